@@ -101,10 +101,17 @@ apply_invented(struct world *world, struct slice bytes)
 	buffer_fini(&value);
 }
 
-static void
-apply_newest_level(struct world *world)
+/* Inputs of odd size start at the newest feature level, and the others at each earlier one. */
+static unsigned
+level_of_input(size_t size)
 {
-	const struct command command = level_command(LEVEL_NEWEST);
+	return size % 2 == 1 ? LEVEL_NEWEST : (unsigned)(size / 2 % LEVEL_NEWEST);
+}
+
+static void
+apply_level(struct world *world, unsigned level)
+{
+	const struct command command = level_command(level);
 	struct buffer value = BUFFER_EMPTY;
 
 	command_encode(&value, &command);
@@ -150,8 +157,8 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 
 	world_open(&world);
 	apply_session(&world);
-	if (size % 2 == 1) /* the other inputs start at level 0 */
-		apply_newest_level(&world);
+	if (level_of_input(size) > 0)
+		apply_level(&world, level_of_input(size));
 	for (unsigned i = 0; i < VALUES_MAX && size >= 3; i++) {
 		size_t length = bytes[0] | (size_t)bytes[1] << 8;
 		bool is_invented = length == INVENTED;

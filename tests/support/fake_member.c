@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "server/namespace/level.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -43,6 +44,7 @@ struct fake_member {
 	uint8_t cluster_id[CLUSTER_ID_SIZE];
 	bool is_mute;
 	uint64_t away_ms;
+	bool has_notice_request; /* a PING has asked for a PONG when the leader is lost */
 	uint64_t members_version;
 	bool answers_keepalives;
 	int keepalive_error;
@@ -635,6 +637,11 @@ write_pong(struct fake_member *member, struct connection *connection, uint64_t n
 static void
 on_ping(struct fake_member *member, struct connection *connection, const struct frame *frame)
 {
+	struct cursor cursor;
+
+	cursor_init(&cursor, frame->body);
+	if (member->level >= 2 && cursor_array(&cursor) > 1)
+		member->has_notice_request = true;
 	write_pong(member, connection, number_in(frame));
 }
 
@@ -847,6 +854,7 @@ fake_member_new(struct fake_ensemble *ensemble, struct transport *transport, str
 
 	member->ensemble = ensemble;
 	member->clock = clock;
+	member->level = LEVEL_NEWEST;
 	member->answers_keepalives = true;
 	memcpy(member->cluster_id, ensemble->cluster_id, CLUSTER_ID_SIZE);
 	member->stop_item.kind = FAKE_ITEM_STOP;
@@ -941,9 +949,14 @@ fake_member_set_level(struct fake_member *member, unsigned level)
 void
 fake_member_set_away(struct fake_member *member, uint64_t away_ms)
 {
+	bool sends_notice;
+
 	lock(member);
 	member->away_ms = away_ms;
+	sends_notice = member->has_notice_request && away_ms > 0;
 	unlock(member);
+	if (sends_notice)
+		actor_post(member->actor, &member->news_item);
 }
 
 void

@@ -114,8 +114,9 @@ void fake_member_free(struct fake_member *member);
 
 void fake_member_set_greeting(struct fake_member *member, enum fake_greeting greeting, int error);
 void fake_member_set_cluster(struct fake_member *member, uint8_t byte);
-void fake_member_set_mute(struct fake_member *member, bool is_mute);    /* answers no PING */
-void fake_member_set_level(struct fake_member *member, unsigned level); /* what HELLO says; 0 */
+void fake_member_set_mute(struct fake_member *member, bool is_mute); /* answers no PING */
+/* Set the feature level in HELLO.  The default is the newest. */
+void fake_member_set_level(struct fake_member *member, unsigned level);
 /* What PONG says; UINT64_MAX: nothing, as members of before do. */
 void fake_member_set_away(struct fake_member *member, uint64_t away_ms);
 /* The same: grows when members come or go.  Whoever is connected hears it at once. */

@@ -124,7 +124,6 @@ write_of_a_revoked_certificate_is_refused_when_it_is_applied(void **state)
 
 	(void)state;
 	fixture_open(&fixture);
-	raise_level(&fixture);
 	admin = join(&fixture, 9);
 	assert_int_equal(SYNOD_OK, open_with_login(&fixture, "ann//" FIRST "@100", 2, &earlier));
 	assert_int_equal(SYNOD_OK, open_with_login(&fixture, "ann//" THIRD "@900", 3, &later));

@@ -188,7 +188,6 @@ set_up(void **state)
 {
 	(void)state;
 	fake_local_start(&local, 1);
-	fake_member_set_level(local.members[0], TRACE_LEVEL);
 	client = open_client(fake_member_address(local.members[0]));
 	memset(closed, 0, sizeof closed);
 	atomic_store(&is_stopping, false);

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
+#include "server/namespace/level.h"
 #include "shared/base/error.h"
 #include "tests/support/fake_client.h"
 
@@ -62,7 +63,7 @@ static void
 a_watcher_with_a_session_sends_only_keepalives(void **state)
 {
 	(void)state;
-	open_watcher(2, true);
+	open_watcher(LEVEL_NEWEST, true);
 	assert_int_equal(pings_in_a_minute(), 0);
 	assert_in_range(fake_member_keepalives(setting->members[0]), 18, 19);
 }
@@ -71,7 +72,7 @@ static void
 a_watcher_without_a_session_pings_a_quiet_member(void **state)
 {
 	(void)state;
-	open_watcher(2, false);
+	open_watcher(LEVEL_NEWEST, false);
 	assert_in_range(pings_in_a_minute(), 16, 18);
 }
 
@@ -82,7 +83,7 @@ a_watcher_without_a_session_pings_a_member_that_keeps_sending(void **state)
 	uint64_t before;
 
 	(void)state;
-	open_watcher(2, false);
+	open_watcher(LEVEL_NEWEST, false);
 	before = setting->synod->session->uplink.ping_number;
 	for (unsigned ms = 0; ms < MINUTE_MS; ms += 1000) {
 		fake_member_tell_ended(setting->members[0], 999);
@@ -105,7 +106,7 @@ keepalives_leave_on_boundaries_of_the_wall_clock_and_never_later(void **state)
 	unsigned seen = 0;
 
 	(void)state;
-	open_watcher(2, true);
+	open_watcher(LEVEL_NEWEST, true);
 	for (unsigned ms = 0; ms < 2 * SESSION_TIMEOUT_DEFAULT_MS; ms++) {
 		fake_world_run_for(setting->world, 1);
 		assert_true(synod_session_remaining_ms(setting->synod) > 5650);
@@ -130,7 +131,7 @@ static void
 an_unanswered_keepalive_is_not_repeated_early(void **state)
 {
 	(void)state;
-	assert_int_equal(keepalives_without_answers(2), 2);
+	assert_int_equal(keepalives_without_answers(LEVEL_NEWEST), 2);
 }
 
 static void

@@ -12,8 +12,9 @@
 #include "shared/base/error.h"
 #include "tests/support/fake_client.h"
 
-#define TIMEOUT_MS 6000
-#define MARGIN_MS  600
+#define TIMEOUT_MS   6000
+#define KEEPALIVE_MS (TIMEOUT_MS / 3)
+#define MARGIN_MS    600
 
 static struct setting *setting;
 
@@ -148,7 +149,7 @@ suspends_when_keepalives_are_not_answered(void **state)
 	fake_world_run_for(setting->world, TIMEOUT_MS);
 	assert_int_equal(last_state(), SYNOD_SUSPENDED);
 	fake_member_set_keepalive(setting->members[0], true, SYNOD_OK);
-	fake_world_run_for(setting->world, 1000);
+	fake_world_run_for(setting->world, KEEPALIVE_MS);
 	assert_int_equal(last_state(), SYNOD_CONNECTED);
 }
 
@@ -326,7 +327,7 @@ asks_before_it_sends_when_the_session_may_have_ended_meanwhile(void **state)
 	fake_world_run_for(setting->world, 100);
 	assert_false(reply.is_done);
 	fake_member_set_keepalive(setting->members[0], true, SYNOD_OK);
-	assert_int_equal(setting_await(setting, &reply, 1000), SYNOD_OK);
+	assert_int_equal(setting_await(setting, &reply, KEEPALIVE_MS), SYNOD_OK);
 	assert_int_equal(setting->ensemble->session_count, 2);
 }
 

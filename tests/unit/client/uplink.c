@@ -447,20 +447,34 @@ ignore(void *context, struct synod_watch *watch, const struct synod_event *event
 
 /* Whoever waits for events alone must not be deaf for a quarter of a minute. */
 static void
-notices_sooner_where_it_listens_for_events(void **state)
+assert_watcher_notices_silence(unsigned ping_ms)
 {
 	struct synod_watch_options options = {.on_event = ignore};
 	struct synod_watch *watch;
 
-	(void)state;
 	setting_open(setting, 1, 0);
 	assert_int_equal(synod_watch_open(setting->synod, "/a", &options, &watch), SYNOD_OK);
 	fake_world_run_for(setting->world, 60000);
 	assert_int_equal(setting->state_count, 1);
 	fake_member_set_mute(setting->members[0], true);
-	fake_world_run_for(setting->world, 5000);
+	fake_world_run_for(setting->world, ping_ms + 3000);
 	assert_true(setting->state_count > 1);
 	assert_int_equal(setting->states[1], SYNOD_SUSPENDED);
+}
+
+static void
+notices_sooner_where_it_listens_for_events(void **state)
+{
+	(void)state;
+	assert_watcher_notices_silence(UPLINK_QUIET_MS);
+}
+
+static void
+watcher_notices_a_silent_member_of_level_1(void **state)
+{
+	(void)state;
+	fake_member_set_level(setting->members[0], 1);
+	assert_watcher_notices_silence(UPLINK_LISTEN_MS);
 }
 
 static struct synod_watch *
@@ -493,6 +507,15 @@ leaves_a_member_that_answers_but_is_cut_off_from_the_others(void **state)
 	assert_int_equal(fake_member_connections(setting->members[1 - first]), 1);
 	fake_world_run_for(setting->world, 60000);
 	assert_int_equal(fake_member_connections(setting->members[first]), 1);
+}
+
+/* That member reports a lost leader only in response to a PING. */
+static void
+watcher_leaves_a_cut_off_member_of_level_1(void **state)
+{
+	for (unsigned i = 0; i < 2; i++)
+		fake_member_set_level(setting->members[i], 1);
+	leaves_a_member_that_answers_but_is_cut_off_from_the_others(state);
 }
 
 /* As one does whose disk is full.  An election would be over soon, so this one is asked first. */
@@ -534,8 +557,10 @@ static void
 stays_with_a_member_of_before_that_does_not_say(void **state)
 {
 	(void)state;
-	for (unsigned i = 0; i < 2; i++)
+	for (unsigned i = 0; i < 2; i++) {
+		fake_member_set_level(setting->members[i], 0);
 		fake_member_set_away(setting->members[i], UINT64_MAX);
+	}
 	open_with_watch(2);
 	fake_world_run_for(setting->world, 60000);
 	assert_int_equal(setting->state_count, 1);
@@ -711,7 +736,9 @@ main(void)
 		TEST(waits_for_a_slow_member_that_answers_pings),
 		TEST(notices_on_an_idle_connection_that_the_member_is_gone),
 		TEST(notices_sooner_where_it_listens_for_events),
+		TEST(watcher_notices_a_silent_member_of_level_1),
 		TEST(leaves_a_member_that_answers_but_is_cut_off_from_the_others),
+		TEST(watcher_leaves_a_cut_off_member_of_level_1),
 		TEST(leaves_at_once_who_refuses_reads_and_does_not_follow),
 		TEST(does_not_wander_when_no_member_has_a_quorum),
 		TEST(stays_with_a_member_of_before_that_does_not_say),

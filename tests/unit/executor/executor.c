@@ -194,6 +194,22 @@ start(struct fixture *fixture)
 	fixture->executor = executor_new(&options);
 }
 
+/* The level is stored without a command, so that the tests count their slots from 1. */
+static void
+store_newest_level(struct fixture *fixture)
+{
+	const struct command level = level_command(LEVEL_NEWEST);
+	struct namespace *namespace;
+	struct database *database;
+
+	assert_int_equal(open_state(fixture, &namespace, &database), SYNOD_OK);
+	assert_int_equal(level_apply(namespace, &level), SYNOD_OK);
+	assert_int_equal(namespace_write_back(namespace), SYNOD_OK);
+	assert_int_equal(database_commit(database), SYNOD_OK);
+	namespace_close(namespace);
+	database_close(database);
+}
+
 static struct fixture *
 fixture_new(void)
 {
@@ -211,6 +227,7 @@ fixture_new(void)
 	fixture->now_ms = 10000;
 	fixture->member = actor_new("member", ACTOR_MANUAL, &handler, fixture);
 	sink_init(&fixture->sink);
+	store_newest_level(fixture);
 	start(fixture);
 	return fixture;
 }
@@ -621,6 +638,9 @@ commits_once_the_interval_has_passed(void **state)
 	struct fixture *fixture = fixture_new();
 
 	(void)state;
+	/* Otherwise the first tick scrubs the database, which ends with a commit. */
+	assert_int_equal(database_note_checked(fixture->database, clock_wall_ms(&fixture->clock)),
+	                 SYNOD_OK);
 	feed_open(fixture, NULL);
 	run(fixture);
 	assert_int_equal(committed_slot(fixture), 1);
@@ -922,7 +942,6 @@ ordered_reads_continue_when_their_client_has_caught_up(void **state)
 static void
 feed_configuration(struct fixture *fixture)
 {
-	struct command level = level_command(1);
 	struct configuration first = {
 		.version = 1,
 		.epoch = 1,
@@ -945,7 +964,6 @@ feed_configuration(struct fixture *fixture)
 
 	configuration_encode(&packed, &first);
 	command.disk_id = buffer_slice(&packed);
-	feed_entry(fixture, entry_of(&level), NULL);
 	feed_entry(fixture, entry_of(&command), NULL);
 	buffer_fini(&packed);
 }
@@ -964,7 +982,7 @@ another_database_tells_at_once_who_its_members_are(void **state)
 	memcpy(path, fixture->path, sizeof path);
 	memcpy(fixture->path, other->path, sizeof path);
 	tick_after(fixture, 100);
-	assert_int_equal(fixture->rewound_to, 2);
+	assert_int_equal(fixture->rewound_to, 1);
 	assert_int_equal(fixture->rewound_version, 1);
 	stop(fixture);
 	memcpy(fixture->path, path, sizeof path);
@@ -1534,7 +1552,7 @@ overflow_page(const struct fixture *fixture)
 	sqlite3_stmt *statement;
 
 	assert_int_equal(sqlite3_prepare_v2(database_handle(fixture->database),
-	                                    "SELECT max(pageno) FROM dbstat WHERE name = 'node' "
+	                                    "SELECT max(pageno) FROM dbstat WHERE name = 'large' "
 	                                    "AND pagetype = 'overflow'",
 	                                    -1, &statement, NULL),
 	                 SQLITE_OK);
@@ -1544,7 +1562,7 @@ overflow_page(const struct fixture *fixture)
 	return page;
 }
 
-/* /large is, and what stands beside it; /small-49 is not. */
+/* The value of /large is corrupt, and /small-49 is intact. */
 static struct fixture *
 fixture_new_damaged(enum repair_source repair_source)
 {
@@ -1565,7 +1583,6 @@ fixture_new_damaged(enum repair_source repair_source)
 	run(fixture);
 	stop(fixture);
 	start(fixture);
-	assert_int_equal(database_protect(fixture->database), SYNOD_OK);
 	page = overflow_page(fixture);
 	stop(fixture);
 	change_page(fixture, page);
@@ -1663,7 +1680,6 @@ static struct fixture *
 fixture_with_held_history(void)
 {
 	static uint8_t value[64000];
-	struct command level = level_command(LEVEL_NEWEST);
 	struct fixture *fixture = fixture_new();
 
 	stop(fixture);
@@ -1671,7 +1687,6 @@ fixture_with_held_history(void)
 	fixture->options.change_count_max = HELD_WRITES;
 	start(fixture);
 	feed_open(fixture, NULL);
-	feed_entry(fixture, entry_of(&level), NULL);
 	for (unsigned i = 0; i < HELD_WRITES; i++)
 		feed_entry(fixture, put_of(fixture, "/a", (struct slice){value, sizeof value}),
 		           NULL);
@@ -1781,7 +1796,6 @@ static void
 deferred_rows_reach_their_table_some_seconds_after_the_last_write(void **state)
 {
 	struct fixture *fixture = fixture_new();
-	struct command level = level_command(2);
 	const struct namespace *namespace;
 
 	(void)state;
@@ -1790,7 +1804,6 @@ deferred_rows_reach_their_table_some_seconds_after_the_last_write(void **state)
 	start(fixture);
 	namespace = executor_namespace(fixture->executor);
 	feed_open(fixture, NULL);
-	feed_entry(fixture, entry_of(&level), NULL);
 	for (unsigned i = 0; i < 4; i++) {
 		feed_put(fixture, "/a", "value", NULL);
 		tick_after(fixture, 100);
@@ -1825,12 +1838,10 @@ static void
 the_first_commit_that_writes_in_place_again_is_small(void **state)
 {
 	struct fixture *fixture = fixture_new();
-	struct command level = level_command(2);
 	unsigned deferred_size;
 
 	(void)state;
 	feed_open(fixture, NULL);
-	feed_entry(fixture, entry_of(&level), NULL);
 	tick_after(fixture, 100);
 	sweep_start_deferring(fixture->namespace);
 	deferred_size = write_until_commit(fixture);
@@ -1844,7 +1855,6 @@ static void
 on_a_full_disk_one_deferred_row_does_not_keep_a_long_log(void **state)
 {
 	struct fixture *fixture = fixture_new();
-	struct command level = level_command(2);
 	const struct namespace *namespace;
 	char value[801] = "";
 
@@ -1855,7 +1865,6 @@ on_a_full_disk_one_deferred_row_does_not_keep_a_long_log(void **state)
 	start(fixture);
 	namespace = executor_namespace(fixture->executor);
 	feed_open(fixture, NULL);
-	feed_entry(fixture, entry_of(&level), NULL);
 	memset(value, 'v', sizeof value - 1);
 	for (unsigned i = 0; i < 40; i++) {
 		feed_put(fixture, i < 4 ? "/old" : "/hot", value, NULL);

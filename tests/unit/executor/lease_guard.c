@@ -42,6 +42,7 @@ set_up(void **state)
 	guarded->anonymous_lease = grant_lease(fixture);
 	assert_true(permits(guarded, "bob", guarded->anonymous_lease));
 	close_ensemble(fixture, &root);
+	grant(fixture, "/alice", "alice", "create"); /* or she may not have leases */
 	follow(guarded);
 	alice.session = open_session_of(fixture, "alice", 3);
 	alice.seq = 0;

@@ -25,6 +25,7 @@ static void
 fixture_init(struct fixture *fixture)
 {
 	static const struct namespace_options options = {0};
+	const struct command level = level_command(LEVEL_NEWEST);
 	char why[512] = "";
 
 	memset(fixture, 0, sizeof *fixture);
@@ -32,6 +33,7 @@ fixture_init(struct fixture *fixture)
 	assert_int_equal(namespace_open(&fixture->namespace, database_handle(fixture->database),
 	                                &options, why),
 	                 SYNOD_OK);
+	assert_int_equal(level_apply(fixture->namespace, &level), SYNOD_OK);
 }
 
 static void

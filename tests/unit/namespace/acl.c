@@ -12,7 +12,6 @@ set_up(void **state)
 	struct fixture *fixture = check_calloc(1, sizeof *fixture);
 
 	fixture_open_with(fixture, ":memory:", &options);
-	raise_level(fixture);
 	*state = fixture;
 	return 0;
 }
@@ -549,13 +548,11 @@ static void
 certificates_count_from_level_3(void **state)
 {
 	struct fixture *fixture = *state;
-	struct command level_2 = level_command(2);
 
-	apply(fixture, &level_2);
 	identify(fixture, CERTIFICATE ALICE);
 	assert_int_equal(create_with_acl(fixture, "/named", "", "x509:CN=app:a"), SYNOD_BAD_ACL);
 	assert_int_equal(create_with_acl(fixture, "/early", "", "auth:x509:a"), SYNOD_OK);
-	raise_level(fixture);
+	raise_level_to(fixture, 3);
 	assert_int_equal(create_with_acl(fixture, "/named", "", "x509:CN=app:a"), SYNOD_OK);
 	assert_int_equal(create_with_acl(fixture, "/both", "", "auth:x509:a"), SYNOD_OK);
 	assert_int_equal(create_with_acl(fixture, "/digest", "", "auth::a"), SYNOD_OK);
@@ -582,8 +579,7 @@ main(void)
 		TEST(only_super_the_ensemble_and_administrators_bypass_acls),
 		TEST(the_history_stays_hidden_whatever_happens_to_the_node),
 		TEST(a_listing_snapshot_keeps_what_was_protected),
-		cmocka_unit_test_setup_teardown(certificates_count_from_level_3, fixture_set_up,
-	                                        tear_down),
+		TEST_AT_LEVEL(certificates_count_from_level_3, 2),
 		TEST(keys_of_consul_obey_acls),
 		TEST(a_forged_lock_does_not_change_a_protected_key),
 		TEST(a_large_prefix_delete_keeps_protected_folders),

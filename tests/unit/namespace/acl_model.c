@@ -284,7 +284,6 @@ run_seed(struct world *world, uint64_t seed)
 	add_span(&world->model, "/", 0, 0);
 	for (size_t i = 0; i < 2; i++, options.cache_nodes = 3) {
 		fixture_open_with(&world->fixtures[i], ":memory:", &options);
-		raise_level(&world->fixtures[i]);
 	}
 	for (unsigned step = 1; step <= STEPS; step++) {
 		run_transaction(world);

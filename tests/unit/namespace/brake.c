@@ -49,6 +49,13 @@ children_of(struct fixture *fixture, const char *path)
 	return stat_of(fixture, path).children;
 }
 
+/* When a kept suspect is deleted.  Below level 3 the hour counts from its owner's expiry. */
+static uint64_t
+kept_until_ms(const struct fixture *fixture, uint64_t expired_ms, uint64_t kept_ms)
+{
+	return (namespace_level(fixture->namespace) >= 3 ? kept_ms : expired_ms) + BRAKE_MS;
+}
+
 static void
 a_service_is_a_container_with_a_brake(void **state)
 {
@@ -234,13 +241,13 @@ a_lock_is_granted_at_once_when_its_holder_expires(void **state)
 
 /* How many of COUNT instances are left in the end if SUSPECTS of them expire together. */
 static uint64_t
-left_of(uint64_t percent, unsigned count, unsigned suspects)
+left_of(unsigned level, uint64_t percent, unsigned count, unsigned suspects)
 {
 	struct party parties[16];
 	struct fixture fixture;
 	uint64_t left;
 
-	fixture_open(&fixture);
+	fixture_open_at_level(&fixture, level, NULL);
 	make_instances(&fixture, "/s", percent, parties, count);
 	expire_all(&fixture, parties, suspects);
 	assert_int_equal(children_of(&fixture, "/s"), count);
@@ -256,14 +263,16 @@ static void
 the_brake_holds_when_more_than_its_share_are_suspect(void **state)
 {
 	(void)state;
-	assert_int_equal(left_of(0, 10, 5), 5);
-	assert_int_equal(left_of(0, 10, 6), 10);
-	assert_int_equal(left_of(30, 10, 3), 7);
-	assert_int_equal(left_of(30, 10, 4), 10);
-	assert_int_equal(left_of(30, 9, 3), 9);
-	assert_int_equal(left_of(99, 10, 9), 1);
-	assert_int_equal(left_of(99, 10, 10), 10);
-	assert_int_equal(left_of(100, 10, 10), 0);
+	for (unsigned level = 2; level <= LEVEL_NEWEST; level++) {
+		assert_int_equal(left_of(level, 0, 10, 5), 5);
+		assert_int_equal(left_of(level, 0, 10, 6), 10);
+		assert_int_equal(left_of(level, 30, 10, 3), 7);
+		assert_int_equal(left_of(level, 30, 10, 4), 10);
+		assert_int_equal(left_of(level, 30, 9, 3), 9);
+		assert_int_equal(left_of(level, 99, 10, 9), 1);
+		assert_int_equal(left_of(level, 99, 10, 10), 10);
+		assert_int_equal(left_of(level, 100, 10, 10), 0);
+	}
 }
 
 static void
@@ -271,9 +280,11 @@ the_brake_never_holds_fewer_than_three(void **state)
 {
 	(void)state;
 	assert_int_equal(BRAKE_MIN, 3);
-	assert_int_equal(left_of(1, 2, 2), 0);
-	assert_int_equal(left_of(1, 10, 2), 8);
-	assert_int_equal(left_of(1, 10, 3), 10);
+	for (unsigned level = 2; level <= LEVEL_NEWEST; level++) {
+		assert_int_equal(left_of(level, 1, 2, 2), 0);
+		assert_int_equal(left_of(level, 1, 10, 2), 8);
+		assert_int_equal(left_of(level, 1, 10, 3), 10);
+	}
 }
 
 static void
@@ -281,6 +292,7 @@ what_the_brake_holds_goes_in_the_end(void **state)
 {
 	struct party parties[3];
 	struct fixture *fixture = *state;
+	uint64_t until_ms = kept_until_ms(fixture, 1000, 1000 + TIMEOUT_MS);
 	uint64_t revision;
 
 	make_instances(fixture, "/s", 50, parties, 3);
@@ -291,16 +303,16 @@ what_the_brake_holds_goes_in_the_end(void **state)
 	assert_true(namespace_revision(fixture->namespace) == revision);
 	assert_int_equal(last_change_count(fixture), 0);
 	assert_int_equal(stat_of(fixture, "/s/1").ttl_ms, BRAKE_MS);
-	assert_int_equal(namespace_next_due_ms(fixture->namespace), 1000 + BRAKE_MS);
+	assert_int_equal(namespace_next_due_ms(fixture->namespace), until_ms);
 	assert_hash_is_true(fixture);
 	commit(fixture);
 	crash(fixture);
-	assert_int_equal(namespace_next_due_ms(fixture->namespace), 1000 + BRAKE_MS);
-	assert_int_equal(collect_at(fixture, 1000 + BRAKE_MS - 1), 0);
-	assert_int_equal(collect_at(fixture, 1000 + BRAKE_MS), 3);
+	assert_int_equal(namespace_next_due_ms(fixture->namespace), until_ms);
+	assert_int_equal(collect_at(fixture, until_ms - 1), 0);
+	assert_int_equal(collect_at(fixture, until_ms), 3);
 	assert_int_equal(last_change_count(fixture), 3);
 	assert_int_equal(last_change(fixture, 2).cause, CAUSE_EXPIRED);
-	assert_int_equal(collect_at(fixture, 1000 + BRAKE_MS + CONTAINER_LINGER_MS), 1);
+	assert_int_equal(collect_at(fixture, until_ms + CONTAINER_LINGER_MS), 1);
 	assert_int_equal(namespace_nodes(fixture->namespace), 2);
 	assert_hash_is_true(fixture);
 }
@@ -319,9 +331,9 @@ a_suspect_is_judged_once(void **state)
 	delete_node(fixture, "/s/0");
 	act_as(fixture, &parties[3]);
 	delete_node(fixture, "/s/1");
-	assert_int_equal(collect_at(fixture, BRAKE_MS - 1), 0);
+	assert_int_equal(collect_at(fixture, kept_until_ms(fixture, 0, TIMEOUT_MS) - 1), 0);
 	assert_int_equal(stat_of(fixture, "/s/2").kind, NODE_SUSPECT);
-	assert_int_equal(collect_at(fixture, BRAKE_MS), 1);
+	assert_int_equal(collect_at(fixture, kept_until_ms(fixture, 0, TIMEOUT_MS)), 1);
 }
 
 /* Nobody came to judge it within the time that the brake gives. */
@@ -377,8 +389,12 @@ the_order_within_one_collection_does_not_matter(void **state)
 		snprintf(path, sizeof path, "/s/%u", i);
 		assert_int_equal(stat_of(fixture, path).ttl_ms, BRAKE_MS);
 	}
-	assert_int_equal(namespace_next_due_ms(fixture->namespace), BRAKE_MS);
-	assert_int_equal(collect_at(fixture, BRAKE_MS + 1), 2); /* each by its own end */
+	assert_int_equal(namespace_next_due_ms(fixture->namespace),
+	                 kept_until_ms(fixture, 0, TIMEOUT_MS + 10));
+	if (namespace_level(fixture->namespace) >= 3)
+		assert_int_equal(collect_at(fixture, TIMEOUT_MS + 10 + BRAKE_MS), 3);
+	else
+		assert_int_equal(collect_at(fixture, BRAKE_MS + 1), 2); /* each by its own end */
 }
 
 /* ---- what can be done to a suspect ---- */
@@ -403,7 +419,7 @@ taking_a_suspect_over_ends_the_suspicion(void **state)
 	assert_true(stat.owner == again.session);
 	assert_int_equal(stat.ttl_ms, 0);
 	assert_int_equal(stat.version, 1);
-	assert_int_equal(collect_at(fixture, BRAKE_MS), 2);
+	assert_int_equal(collect_at(fixture, kept_until_ms(fixture, 0, TIMEOUT_MS)), 2);
 	assert_int_equal(children_of(fixture, "/s"), 1);
 	assert_hash_is_true(fixture);
 	fixture->uptime_ms = 2 * BRAKE_MS; /* and it can begin anew */
@@ -490,6 +506,8 @@ a_failed_transaction_leaves_it_suspect_and_due(void **state)
 
 /* ---- very many ---- */
 
+#define SLICES_MAX (10000 / COLLECT_SLICE)
+
 /* COUNT instances of /s, all of LEASE. */
 static void
 make_many(struct fixture *fixture, uint64_t lease, unsigned first, unsigned count)
@@ -505,30 +523,30 @@ make_many(struct fixture *fixture, uint64_t lease, unsigned first, unsigned coun
 
 /* Of 10,000 instances SUSPECTS expire; how many went in the end, with the hashes on the way. */
 static uint64_t
-run_many(unsigned cache_nodes, unsigned suspects, struct state_hash *hashes)
+run_many(unsigned level, unsigned cache_nodes, unsigned suspects, struct state_hash *hashes)
 {
 	struct namespace_options options = {.cache_nodes = cache_nodes};
 	struct fixture fixture;
 	struct party lost;
 	uint64_t gone = 0;
 
-	fixture_open_with(&fixture, ":memory:", &options);
+	fixture_open_at_level(&fixture, level, &options);
 	make_service(&fixture, OP_CREATE, "/s", 50);
 	lost.session = grant_lease(&fixture);
 	make_many(&fixture, lost.session, 0, suspects);
 	make_many(&fixture, grant_lease(&fixture), suspects, 10000 - suspects);
 	expire_all(&fixture, &lost, 1);
 	*hashes++ = namespace_hash(fixture.namespace);
-	for (unsigned i = 0; i < 10; i++) {
+	for (unsigned i = 0; i < SLICES_MAX; i++) {
 		assert_int_equal(namespace_next_due_ms(fixture.namespace),
-		                 i * COLLECT_MAX < suspects ? 5000 : UINT64_MAX);
+		                 i * COLLECT_SLICE < suspects ? 5000 : UINT64_MAX);
 		gone += collect_at(&fixture, 5000);
 		*hashes++ = namespace_hash(fixture.namespace);
 		if (namespace_next_due_ms(fixture.namespace) != 5000)
 			break;
 	}
 	assert_int_equal(namespace_next_due_ms(fixture.namespace),
-	                 gone > 0 ? UINT64_MAX : BRAKE_MS);
+	                 gone > 0 ? UINT64_MAX : kept_until_ms(&fixture, 0, 5000));
 	assert_int_equal(children_of(&fixture, "/s"), 10000 - gone);
 	assert_hash_is_true(&fixture);
 	fixture_close(&fixture);
@@ -539,16 +557,17 @@ static void
 ten_thousand_are_judged_alike_whatever_the_cache(void **state)
 {
 	static const struct {
-		unsigned suspects, gone;
-	} rows[] = {{10000, 0}, {5001, 0}, {5000, 5000}};
+		unsigned level, suspects, gone;
+	} rows[] = {{2, 10000, 0}, {LEVEL_NEWEST, 5001, 0}, {LEVEL_NEWEST, 5000, 5000}};
 
 	(void)state;
 	for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-		struct state_hash small[11] = {{0}};
-		struct state_hash large[11] = {{0}};
+		struct state_hash small[SLICES_MAX + 1] = {{0}};
+		struct state_hash large[SLICES_MAX + 1] = {{0}};
 
-		assert_int_equal(run_many(3, rows[i].suspects, small), rows[i].gone);
-		assert_int_equal(run_many(65536, rows[i].suspects, large), rows[i].gone);
+		assert_int_equal(run_many(rows[i].level, 3, rows[i].suspects, small), rows[i].gone);
+		assert_int_equal(run_many(rows[i].level, 65536, rows[i].suspects, large),
+		                 rows[i].gone);
 		assert_memory_equal(small, large, sizeof small);
 	}
 }
@@ -577,6 +596,13 @@ main(void)
 		TEST(a_suspect_has_no_children),
 		TEST(a_failed_transaction_leaves_it_suspect_and_due),
 		TEST(ten_thousand_are_judged_alike_whatever_the_cache),
+		/* Level 3 replaced the rule that decides these. */
+		TEST_AT_LEVEL(what_the_brake_holds_goes_in_the_end, 2),
+		TEST_AT_LEVEL(a_suspect_is_judged_once, 2),
+		TEST_AT_LEVEL(a_suspect_judged_too_late_goes, 2),
+		TEST_AT_LEVEL(the_service_is_judged_by_as_it_is_then, 2),
+		TEST_AT_LEVEL(the_order_within_one_collection_does_not_matter, 2),
+		TEST_AT_LEVEL(taking_a_suspect_over_ends_the_suspicion, 2),
 	};
 
 	alarm(280);

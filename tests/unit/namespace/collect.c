@@ -112,20 +112,19 @@ keeps_a_ttl_node_while_it_has_children(void **state)
 }
 
 static void
-collects_a_bounded_number_those_due_first_first(void **state)
+assert_collects_in_slices(unsigned level, unsigned slice)
 {
 	struct namespace_options options = {.cache_nodes = 16};
 	struct fixture fixture;
 	char path[32];
 
-	(void)state;
-	fixture_open_with(&fixture, ":memory:", &options);
-	for (unsigned i = 0; i < COLLECT_MAX + 10; i++) {
+	fixture_open_at_level(&fixture, level, &options);
+	for (unsigned i = 0; i < slice + 10; i++) {
 		snprintf(path, sizeof path, "/t%u", i);
 		fixture.acknowledged = fixture.seq;
 		create_ttl(&fixture, path, 10000 - i);
 	}
-	assert_int_equal(collect_at(&fixture, 20000), COLLECT_MAX);
+	assert_int_equal(collect_at(&fixture, 20000), slice);
 	assert_int_equal(namespace_nodes(fixture.namespace), 2 + 10);
 	assert_true(exists(&fixture, "/t0")); /* the last to be due */
 	assert_true(exists(&fixture, "/t9"));
@@ -137,24 +136,12 @@ collects_a_bounded_number_those_due_first_first(void **state)
 }
 
 static void
-collects_smaller_slices_from_level_1_on(void **state)
+collects_a_bounded_number_those_due_first_first(void **state)
 {
-	struct command level = level_command(1);
-	struct fixture fixture;
-	char path[32];
-
 	(void)state;
-	fixture_open(&fixture);
-	assert_int_equal(apply(&fixture, &level), SYNOD_OK);
-	for (unsigned i = 0; i < COLLECT_SLICE + 10; i++) {
-		snprintf(path, sizeof path, "/t%u", i);
-		fixture.acknowledged = fixture.seq;
-		create_ttl(&fixture, path, 10000);
-	}
-	assert_int_equal(collect_at(&fixture, 20000), COLLECT_SLICE);
-	assert_int_equal(namespace_next_due_ms(fixture.namespace), 10000);
-	assert_int_equal(collect_at(&fixture, 20000), 10);
-	fixture_close(&fixture);
+	assert_collects_in_slices(0, COLLECT_MAX);
+	assert_collects_in_slices(1, COLLECT_SLICE);
+	assert_collects_in_slices(LEVEL_NEWEST, COLLECT_SLICE);
 }
 
 static void
@@ -223,7 +210,6 @@ main(void)
 		cmocka_unit_test(collects_a_ttl_node_that_is_not_written),
 		cmocka_unit_test(keeps_a_ttl_node_while_it_has_children),
 		cmocka_unit_test(collects_a_bounded_number_those_due_first_first),
-		cmocka_unit_test(collects_smaller_slices_from_level_1_on),
 		cmocka_unit_test(finds_the_next_one_after_a_restart),
 		cmocka_unit_test(undoes_nothing_that_is_due_out_of_sight),
 		cmocka_unit_test(counts_no_further_than_the_rows_do),

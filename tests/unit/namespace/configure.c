@@ -1,6 +1,5 @@
 /* The configuration in the state: recorded once, kept across restarts, changed by requests and by
  * STOP. */
-#include "server/namespace/level.h"
 #include "server/namespace/readdress.h"
 #include "tests/unit/namespace/batch.h"
 
@@ -41,10 +40,7 @@ found(struct fixture *fixture)
 static void
 open_founded(struct fixture *fixture)
 {
-	struct command level = level_command(1);
-
 	fixture_open(fixture);
-	assert_int_equal(apply(fixture, &level), SYNOD_OK);
 	assert_int_equal(found(fixture), SYNOD_OK);
 }
 
@@ -223,16 +219,16 @@ readdress(struct fixture *fixture, uint64_t version, const char *a, const char *
 static void
 addresses_change_together_or_not_at_all(void **state)
 {
-	struct command level = level_command(2);
 	const struct configuration *configuration;
 	struct fixture fixture;
 
 	(void)state;
-	open_founded(&fixture);
+	fixture_open_at_level(&fixture, 1, NULL);
+	assert_int_equal(found(&fixture), SYNOD_OK);
 	assert_int_equal(add(&fixture), SYNOD_OK);
 	configuration = namespace_configuration(fixture.namespace);
 	readdress(&fixture, 2, "x:7401", "y:7401"); /* below level 2 */
-	assert_int_equal(apply(&fixture, &level), SYNOD_OK);
+	raise_level(&fixture);
 	assert_int_equal(readdress(&fixture, 1, "x:7401", "y:7401"), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(readdress(&fixture, 2, "x:7401", "no port"), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(readdress(&fixture, 2, "b:7401", "b:7401"), SYNOD_IS_MEMBER);

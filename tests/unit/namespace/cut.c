@@ -13,11 +13,8 @@ open_at_level(struct fixture *fixture, unsigned level, uint64_t change_count_max
 {
 	struct namespace_options options = {
 		.cut_nodes = 10, .purge_nodes = 4, .change_count_max = change_count_max};
-	struct command command = level_command(1);
 
-	fixture_open_with(fixture, ":memory:", &options);
-	if (level > 0)
-		assert_int_equal(apply(fixture, &command), SYNOD_OK);
+	fixture_open_at_level(fixture, level, &options);
 }
 
 static void
@@ -60,7 +57,7 @@ all_is_gone_at_once_and_the_rows_follow(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 1, 0);
+	open_at_level(&fixture, LEVEL_NEWEST, 0);
 	make_tree(&fixture, "/a");
 	assert_true(namespace_next_due_ms(fixture.namespace) == UINT64_MAX);
 	assert_int_equal(delete_tree(&fixture, "/a"), SYNOD_OK);
@@ -88,7 +85,7 @@ what_is_made_anew_stays(void **state)
 	struct cursor cursor;
 
 	(void)state;
-	open_at_level(&fixture, 1, 0);
+	open_at_level(&fixture, LEVEL_NEWEST, 0);
 	make_tree(&fixture, "/a");
 	delete_tree(&fixture, "/a");
 	collect_at(&fixture, 0);
@@ -114,7 +111,7 @@ a_transaction_that_fails_brings_all_of_it_back(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 1, 0);
+	open_at_level(&fixture, LEVEL_NEWEST, 0);
 	make_tree(&fixture, "/a");
 	make_tree(&fixture, "/b");
 	delete_tree(&fixture, "/b");
@@ -164,7 +161,7 @@ no_more_is_written_down_than_is_kept(void **state)
 	unsigned count = 0;
 
 	(void)state;
-	open_at_level(&fixture, 1, 12);
+	open_at_level(&fixture, LEVEL_NEWEST, 12);
 	make_tree(&fixture, "/a");
 	delete_tree(&fixture, "/a");
 	assert_int_equal(
@@ -194,7 +191,7 @@ a_database_of_the_first_release_gets_what_it_lacks(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 1, 0);
+	open_at_level(&fixture, LEVEL_NEWEST, 0);
 	make_tree(&fixture, "/a");
 	commit(&fixture);
 	namespace_close(fixture.namespace);
@@ -225,7 +222,7 @@ a_session_has_room_for_other_locks_at_once(void **state)
 	char path[32];
 
 	(void)state;
-	open_at_level(&fixture, 1, 0);
+	open_at_level(&fixture, LEVEL_NEWEST, 0);
 	for (unsigned i = 0; i < CONTENDERS_PER_SESSION_MAX; i++) {
 		snprintf(path, sizeof path, "/l/%u", i);
 		fixture.acknowledged = fixture.seq;

@@ -1,6 +1,5 @@
 /* Deferred rows: when they are used, their limits, and the cost of queries that merge them. */
 #include "server/namespace/deferred/sweep.h"
-#include "server/namespace/level.h"
 #include "server/namespace/session/owned_count.h"
 #include "tests/support/random.h"
 #include "tests/support/scratch.h"
@@ -53,16 +52,14 @@ open_scene(struct scene *scene, unsigned level)
 	const struct namespace_options options = {
 		.cache_nodes = 200, .write_buffer_bytes = BUFFER_BYTES, .defer_nodes = 1000};
 	struct fixture *fixture = &scene->fixture;
-	struct command command = level_command(level);
 
 	*scene = (struct scene){.random.state = 1};
 	snprintf(scene->directory, sizeof scene->directory, "%s/synod-deferred-XXXXXX",
 	         scratch_root());
 	assert_non_null(mkdtemp(scene->directory));
 	snprintf(scene->file, sizeof scene->file, "%s/db", scene->directory);
-	fixture_open_with(fixture, scene->file, &options);
+	fixture_open_file(fixture, scene->file, level, &options);
 	execute(fixture->db, "COMMIT; PRAGMA synchronous=OFF; PRAGMA journal_mode=WAL; BEGIN");
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
 	for (unsigned i = 1; i <= NODES; i++) {
 		put_number(fixture, i - 1);
 		if (i % COMMIT_NODES == 0)
@@ -92,7 +89,7 @@ only_scattered_writes_are_deferred(void **state)
 	uint64_t total;
 
 	(void)state;
-	open_scene(&scene, 2);
+	open_scene(&scene, LEVEL_NEWEST);
 	assert_int_equal(namespace_deferred_total(scene.fixture.namespace), 0);
 	scatter(&scene, 3, NODES);
 	assert_true(namespace_has_deferred(scene.fixture.namespace));
@@ -127,7 +124,7 @@ memory_log_and_sweeps_are_bounded(void **state)
 	size_t most = 0;
 
 	(void)state;
-	open_scene(&scene, 2);
+	open_scene(&scene, LEVEL_NEWEST);
 	deferred = &scene.fixture.namespace->deferred;
 	for (unsigned i = 0; i < 200; i++) {
 		size_t count = deferred->set.by_key.count, bytes;
@@ -151,7 +148,7 @@ a_restart_finds_the_buffer_and_draining_empties_it(void **state)
 	size_t count;
 
 	(void)state;
-	open_scene(&scene, 2);
+	open_scene(&scene, LEVEL_NEWEST);
 	scatter(&scene, 50, NODES);
 	count = fixture->namespace->deferred.set.by_key.count;
 	crash(fixture);
@@ -174,7 +171,7 @@ low_space_ends_deferring_and_a_retried_commit_does_not_grow(void **state)
 	size_t count;
 
 	(void)state;
-	open_scene(&scene, 2);
+	open_scene(&scene, LEVEL_NEWEST);
 	scatter(&scene, 20, NODES);
 	namespace = scene.fixture.namespace;
 	count = namespace->deferred.set.by_key.count;
@@ -204,7 +201,7 @@ a_malformed_log_is_corruption(void **state)
 	char why[256];
 
 	(void)state;
-	open_scene(&scene, 2);
+	open_scene(&scene, LEVEL_NEWEST);
 	scatter(&scene, 4, NODES);
 	for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
 		execute(scene.fixture.db, changes[i]);
@@ -224,10 +221,8 @@ merged_range_queries_do_not_sort(void **state)
 	                                        STATEMENT_SUBTREE,    STATEMENT_CUT_ROWS,
 	                                        STATEMENT_QUOTA_ROWS, STATEMENT_OWNED};
 	struct fixture *fixture = *state;
-	struct command command = level_command(2);
 	bool has_row;
 
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
 	sweep_start_deferring(fixture->namespace);
 	for (size_t i = 0; i < sizeof ranges / sizeof ranges[0]; i++) {
 		sqlite3_stmt *statement = statement_of(fixture->namespace, ranges[i]);
@@ -247,11 +242,9 @@ a_deferred_ephemeral_node_is_counted_and_ends_with_its_session(void **state)
 	struct operation ephemeral = {
 		.op = OP_CREATE, .kind = NODE_EPHEMERAL, .path = slice_of("/e")};
 	struct fixture *fixture = *state;
-	struct command command = level_command(2);
 	struct buffer body = BUFFER_EMPTY;
 	uint64_t count;
 
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
 	sweep_start_deferring(fixture->namespace);
 	assert_int_equal(write_operation(fixture, &ephemeral, NULL), SYNOD_OK);
 	commit(fixture);
@@ -273,10 +266,8 @@ a_deferred_row_that_gets_an_owner_is_indexed(void **state)
 {
 	struct operation create = {.op = OP_CREATE, .path = slice_of("/e")};
 	struct fixture *fixture = *state;
-	struct command command = level_command(2);
 	uint64_t count;
 
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
 	sweep_start_deferring(fixture->namespace);
 	assert_int_equal(write_operation(fixture, &create, NULL), SYNOD_OK);
 	assert_int_equal(namespace_owned_count(fixture->namespace, &count), SYNOD_OK);

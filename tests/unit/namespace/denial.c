@@ -1,4 +1,4 @@
-/* Refusals, withheld history and permissions on leases and locks, at feature levels 1 and 2. */
+/* Refusals, withheld history and permissions on leases and locks. */
 #include "tests/unit/namespace/batch.h"
 #include "tests/unit/namespace/rules.h"
 
@@ -8,13 +8,9 @@ static struct person root = {.name = "root"}, alice = {.name = "alice"}, anonymo
 static void
 open_at_level(struct fixture *fixture, unsigned level)
 {
-	struct command command = level_command(level);
-
-	fixture_open(fixture);
+	fixture_open_at_level(fixture, level, NULL);
 	anonymous.session = fixture->session;
 	close_ensemble(fixture, &root);
-	if (level > 1)
-		assert_int_equal(apply(fixture, &command), SYNOD_OK);
 	alice.session = open_session_of(fixture, "alice", 3);
 	alice.seq = anonymous.seq = 0;
 	grant(fixture, "/app", "alice", "read");
@@ -82,7 +78,7 @@ a_refusal_names_user_permission_and_path(void **state)
 	struct fixture *f = &fixture;
 
 	(void)state;
-	open_at_level(f, 2);
+	open_at_level(f, LEVEL_NEWEST);
 	grant(f, "/w", "alice", "write,delete");
 	grant(f, "/w/a/kept", "alice", "none");
 	become(f, &root, &alice);
@@ -117,6 +113,9 @@ stored_answers_are_unchanged_at_level_1(void **state)
 
 	(void)state;
 	open_at_level(&fixture, 1);
+	put(&fixture, "/tree/kept", "");
+	grant(&fixture, "/tree", "alice", "read,delete");
+	grant(&fixture, "/tree/kept", "alice", "read");
 	become(&fixture, &root, &alice);
 	assert_int_equal(put(&fixture, "/app/x", "1"), SYNOD_DENIED);
 	assert_int_equal(fixture.result.size, 1);
@@ -126,6 +125,9 @@ stored_answers_are_unchanged_at_level_1(void **state)
 	assert_true(batch_result(&fixture).has_failed);
 	assert_int_equal(revoke_id(&fixture, root.session, true), SYNOD_NO_LEASE);
 	assert_int_equal(fixture.result.size, 1);
+	assert_int_equal(write_node(&fixture, OP_DELETE, OP_RECURSIVE, "/tree", NULL),
+	                 SYNOD_DENIED);
+	assert_null(memmem(fixture.result.bytes, fixture.result.size, "alice", 5));
 	become(&fixture, &alice, &anonymous);
 	assert_int_equal(try_grant(&fixture, 5000), SYNOD_OK);
 	fixture_close(&fixture);
@@ -137,7 +139,7 @@ a_lease_needs_a_permission_that_makes_it_useful(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 2);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	grant(&fixture, "/services", ACCESS_EVERYONE, "read");
 	become(&fixture, &root, &anonymous);
 	assert_denied(&fixture, try_grant(&fixture, 5000),
@@ -157,7 +159,7 @@ a_contender_may_leave_after_losing_the_lock_permission(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	for (unsigned level = 1; level <= 2; level++) {
+	for (unsigned level = 1; level <= LEVEL_NEWEST; level++) {
 		open_at_level(&fixture, level);
 		grant(&fixture, "/l", "alice", "lock");
 		become(&fixture, &root, &alice);
@@ -187,7 +189,7 @@ unrelated_changes_of_permissions_keep_history_visible(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 2);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	put(&fixture, "/app/colour", "blue");
 	grant(&fixture, "/app", "bob", "read");
 	grant(&fixture, "/elsewhere", "alice", "read");
@@ -206,7 +208,7 @@ withheld_history_is_reported(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 2);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	put(&fixture, ACCESS_ROLES_PATH "/dev/alice", "");
 	for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
 		put(&fixture, "/app/colour", "blue");
@@ -232,7 +234,7 @@ a_change_that_the_list_has_dropped_still_withholds_history(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 2);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	put(&fixture, "/app/colour", "blue");
 	grant(&fixture, "/app", "alice", "read,watch");
 	for (int i = 0; i < 300; i++)
@@ -247,7 +249,7 @@ hidden_nodes_show_in_neither_the_notice_nor_the_count_of_children(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 2);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	put(&fixture, "/app/dir/shown", "1");
 	grant(&fixture, "/app/dir/hidden", "alice", "none");
 	grant(&fixture, "/app/dir/absent", "alice", "none");
@@ -276,7 +278,7 @@ a_listing_counts_the_readable_children_beside_hidden_ones(void **state)
 	struct cursor cursor;
 
 	(void)state;
-	open_at_level(&fixture, 2);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	put(&fixture, "/app/dir/one", "1");
 	put(&fixture, "/app/dir/two", "2");
 	put(&fixture, "/app/dir/hidden", "3");

@@ -208,6 +208,15 @@ add_other(struct stream *stream)
 	}
 }
 
+/* Seeds count from 1.  Each earlier level from FIRST on gets one, and the newest gets the rest. */
+static unsigned
+level_of_seed(uint64_t seed, unsigned first)
+{
+	uint64_t level = first + seed - 1;
+
+	return level < LEVEL_NEWEST ? (unsigned)level : LEVEL_NEWEST;
+}
+
 static void
 stream_init(struct stream *stream, uint64_t seed, unsigned level)
 {
@@ -318,8 +327,10 @@ assert_rows_are_sound(struct fixture *fixture)
 	            number_of_sql(fixture,
 	                          "SELECT coalesce(min(expires_ms), -1) FROM node"
 	                          " WHERE expires_ms != 0 AND (children = 0 OR kind = 5)"));
-	assert_int_equal(number_of_sql(fixture, "SELECT count(*) FROM node WHERE expires_ms != 0"
-	                                        " AND kind NOT IN (3, 4, 5, 7, 8)"),
+	assert_int_equal(number_of_sql(fixture,
+	                               "SELECT count(*) FROM node WHERE expires_ms != 0"
+	                               " AND kind NOT IN (3, 4, 5, 7, 8)"
+	                               " AND NOT (kind = 0 AND mode = 1)"), /* implicit parents */
 	                 0);
 	assert_int_equal(number_of_sql(fixture, "SELECT count(*) FROM node WHERE kind = 8"
 	                                        " AND (owner != 0 OR children != 0 OR ttl_ms = 0"
@@ -418,7 +429,7 @@ same_commands_same_answers_hashes_and_rows(void **state)
 
 	(void)state;
 	for (uint64_t seed = 1; seed <= 7; seed++)
-		run_seed(seed, seed > 4, seen);
+		run_seed(seed, level_of_seed(seed, 0), seen);
 	for (unsigned kind = 0; kind <= HELD; kind++)
 		assert_true(seen[kind]);
 }
@@ -513,7 +524,7 @@ compare_views(uint64_t seed)
 	struct fixture whole, sliced;
 	size_t cuts_max = 0;
 
-	stream_init(&stream, seed, 1);
+	stream_init(&stream, seed, level_of_seed(seed, 1));
 	open_slicing(&whole, UINT32_MAX, 1);
 	while (whole.slot < stream.count)
 		look(&whole, &stream, &views[whole.slot]);
@@ -595,7 +606,7 @@ compare_with_deferred(uint64_t seed)
 	struct fixture direct, deferring;
 	unsigned with_deferred = 0;
 
-	stream_init(&stream, seed, 2);
+	stream_init(&stream, seed, level_of_seed(seed, 2));
 	open_deferring(&direct, seed);
 	while (direct.slot < stream.count) {
 		look(&direct, &stream, &views[direct.slot]);

@@ -1,6 +1,9 @@
 /*
  * A namespace over a database in memory (or in a file), with one session, and the
  * calls that make tests short.  Every write goes through namespace_apply().
+ *
+ * It starts at the newest feature level.  A test of an earlier release's behaviour names its level
+ * with fixture_open_at_level() or TEST_AT_LEVEL().
  */
 #ifndef TESTS_UNIT_NAMESPACE_FIXTURE_H
 #define TESTS_UNIT_NAMESPACE_FIXTURE_H
@@ -17,6 +20,7 @@
 #include <unistd.h>
 
 #include "server/namespace/access/quotas.h"
+#include "server/namespace/level.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -128,8 +132,24 @@ open_session_as(struct fixture *fixture, uint64_t timeout_ms, uint8_t secret)
 	return error;
 }
 
+/* Fails unless LEVEL is higher, so a test of an upgrade cannot start at its target by mistake. */
 static inline void
-fixture_open_with(struct fixture *fixture, const char *file,
+raise_level_to(struct fixture *fixture, unsigned level)
+{
+	struct command command = level_command(level);
+
+	assert_true(namespace_level(fixture->namespace) < level);
+	assert_int_equal(apply(fixture, &command), SYNOD_OK);
+}
+
+static inline void
+raise_level(struct fixture *fixture)
+{
+	raise_level_to(fixture, LEVEL_NEWEST);
+}
+
+static inline void
+fixture_open_file(struct fixture *fixture, const char *file, unsigned level,
                   const struct namespace_options *options)
 {
 	*fixture = (struct fixture){.wall_ms = 1000};
@@ -139,6 +159,22 @@ fixture_open_with(struct fixture *fixture, const char *file,
 	open_namespace(fixture);
 	assert_int_equal(open_session_as(fixture, 10000, 1), SYNOD_OK);
 	fixture->session = fixture->applied.session_opened;
+	if (namespace_level(fixture->namespace) != level)
+		raise_level_to(fixture, level);
+}
+
+static inline void
+fixture_open_at_level(struct fixture *fixture, unsigned level,
+                      const struct namespace_options *options)
+{
+	fixture_open_file(fixture, ":memory:", level, options);
+}
+
+static inline void
+fixture_open_with(struct fixture *fixture, const char *file,
+                  const struct namespace_options *options)
+{
+	fixture_open_file(fixture, file, LEVEL_NEWEST, options);
 }
 
 static inline void
@@ -155,12 +191,14 @@ fixture_close(struct fixture *fixture)
 	buffer_fini(&fixture->result);
 }
 
-/* For cmocka: a test finds its own in *STATE. */
+/* For cmocka: a test finds its own in *STATE.  On entry, that is NULL or points to a level. */
 static inline int
 fixture_set_up(void **state)
 {
+	const unsigned *level = *state;
+
 	*state = check_calloc(1, sizeof(struct fixture));
-	fixture_open(*state);
+	fixture_open_at_level(*state, level != NULL ? *level : LEVEL_NEWEST, NULL);
 	return 0;
 }
 
@@ -171,6 +209,10 @@ fixture_tear_down(void **state)
 	free(*state);
 	return 0;
 }
+
+#define TEST_AT_LEVEL(test, level)                                                                 \
+	cmocka_unit_test_prestate_setup_teardown(test, fixture_set_up, fixture_tear_down,          \
+	                                         &(unsigned){level})
 
 static inline void
 commit(struct fixture *fixture)

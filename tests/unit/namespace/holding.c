@@ -17,20 +17,16 @@ struct twins {
 };
 
 static struct twins *
-twins_new(struct namespace_options options, bool is_level_2)
+twins_new(struct namespace_options options, unsigned level)
 {
 	struct twins *twins = check_calloc(1, sizeof *twins);
 
 	options.chunk_bytes = 1000;
 	if (options.change_count_max == 0)
 		options.change_count_max = KEPT;
-	fixture_open_with(&twins->plain, ":memory:", &options);
+	fixture_open_at_level(&twins->plain, level, &options);
 	options.hold_bytes = 1u << 20;
-	fixture_open_with(&twins->holder, ":memory:", &options);
-	if (is_level_2) {
-		raise_level(&twins->plain);
-		raise_level(&twins->holder);
-	}
+	fixture_open_at_level(&twins->holder, level, &options);
 	commit(&twins->holder);
 	return twins;
 }
@@ -176,7 +172,7 @@ a_commit_stores_outlines_until_the_chunks_are_due(void **state)
 {
 	static const char chunks[] = "SELECT total(length(changes)) FROM change";
 	static const char outlines[] = "SELECT total(length(outlines)) FROM change_outline";
-	struct twins *twins = twins_new((struct namespace_options){0}, true);
+	struct twins *twins = twins_new((struct namespace_options){0}, LEVEL_NEWEST);
 	struct fixture *holder = &twins->holder;
 
 	(void)state;
@@ -217,26 +213,27 @@ only_a_history_that_fits_and_is_replaced_quickly_is_held(void **state)
 	struct twins *twins;
 
 	(void)state;
-	twins = twins_new(usual, true);
+	twins = twins_new(usual, LEVEL_NEWEST);
 	twins->step_ms = HOLD_TURNOVER_MS / KEPT * 3 / 4;
 	assert_true(holds(twins));
 
-	twins = twins_new(usual, true);
+	twins = twins_new(usual, LEVEL_NEWEST);
 	twins->step_ms = HOLD_TURNOVER_MS / KEPT * 5 / 4;
 	assert_false(holds(twins));
 
-	twins = twins_new(usual, true);
+	twins = twins_new(usual, LEVEL_NEWEST);
 	namespace_pause_holding(twins->holder.namespace, true);
 	assert_false(holds(twins));
 
-	assert_false(holds(twins_new(usual, false)));
-	assert_false(holds(twins_new((struct namespace_options){.change_count_max = 5000}, true)));
+	assert_false(holds(twins_new(usual, 1)));
+	assert_false(holds(
+		twins_new((struct namespace_options){.change_count_max = 5000}, LEVEL_NEWEST)));
 }
 
 static void
 memory_is_bounded_even_if_nothing_is_committed(void **state)
 {
-	struct twins *twins = twins_new((struct namespace_options){0}, true);
+	struct twins *twins = twins_new((struct namespace_options){0}, LEVEL_NEWEST);
 	struct namespace *namespace = twins->holder.namespace;
 
 	(void)state;
@@ -253,7 +250,7 @@ memory_is_bounded_even_if_nothing_is_committed(void **state)
 static void
 check_loss(bool is_altered)
 {
-	struct twins *twins = twins_new((struct namespace_options){0}, true);
+	struct twins *twins = twins_new((struct namespace_options){0}, LEVEL_NEWEST);
 	uint64_t slot, from;
 
 	overwrite(twins, 2 * KEPT);
@@ -285,7 +282,7 @@ the_history_starts_after_a_command_that_is_lost_or_altered(void **state)
 static void
 a_damaged_outline_is_corruption(void **state)
 {
-	struct twins *twins = twins_new((struct namespace_options){0}, true);
+	struct twins *twins = twins_new((struct namespace_options){0}, LEVEL_NEWEST);
 	struct namespace *other;
 	char why[WHY_SIZE];
 
@@ -349,7 +346,7 @@ run_seed(uint64_t seed)
 	struct twins *twins;
 
 	options.cut_nodes = seed % 3 == 0 ? 2 : 0;
-	twins = twins_new(options, true);
+	twins = twins_new(options, LEVEL_NEWEST);
 	while (twins->plain.slot < 3000) {
 		write_at_random(twins, &chance);
 		disturb(twins, &chance);

@@ -4,14 +4,6 @@
 #include "shared/protocol/quota.h"
 #include "tests/unit/namespace/keys.h"
 
-static void
-set_level(struct fixture *fixture, unsigned level)
-{
-	struct command command = level_command(level);
-
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
-}
-
 static uint64_t
 index_of(struct fixture *fixture, enum kv_verb verb, const char *key)
 {
@@ -50,7 +42,6 @@ deleting_keys_spares_native_locks_and_nodes_without_data(void **state)
 		.op = OP_ACQUIRE, .path = slice_of("/jobs/nightly"), .data = slice_of("holder")};
 	struct acquired held;
 
-	set_level(fixture, 2);
 	assert_int_equal(write_operation(fixture, &acquire, NULL), SYNOD_OK);
 	held = acquired(fixture);
 	create(fixture, "/jobs/empty");
@@ -64,13 +55,33 @@ deleting_keys_spares_native_locks_and_nodes_without_data(void **state)
 }
 
 static void
+only_a_native_delete_ends_a_held_key(void **state)
+{
+	struct fixture *fixture = *state;
+	uint64_t session = kv_session(fixture, false, 0);
+
+	create_ttl(fixture, "/ttl", 1000);
+	create_leased(fixture, "/leased", grant_lease(fixture));
+	assert_int_equal(kv_do(fixture, KV_LOCK, "ttl", session), SYNOD_BAD_ARGUMENT);
+	assert_int_equal(kv_do(fixture, KV_LOCK, "leased", session), SYNOD_BAD_ARGUMENT);
+	assert_int_equal(kv_do(fixture, KV_LOCK, "held", session), SYNOD_OK);
+	assert_int_equal(write_node(fixture, OP_SET, 0, "/held", NULL), SYNOD_BAD_ARGUMENT);
+	assert_int_equal(kv_get(fixture, "held").session, session);
+	assert_int_equal(delete_node(fixture, "/held"), SYNOD_OK);
+	assert_int_equal(stat_of(fixture, KV_METADATA_PATH).children, 0);
+	put(fixture, "/held", "new");
+	assert_int_equal(kv_get(fixture, "held").session, 0);
+	assert_int_equal(kv_get(fixture, "held").flags, 0);
+	assert_hash_is_true(fixture);
+}
+
+static void
 key_that_goes_natively_takes_its_lock_and_flags_along(void **state)
 {
 	struct fixture *fixture = *state;
 	static const char *const keys[] = {"ttl", "leased", "cleared"};
 	uint64_t session, lease;
 
-	set_level(fixture, 2);
 	session = kv_session(fixture, false, 0);
 	lease = grant_lease(fixture);
 	create_ttl(fixture, "/ttl", 1000);
@@ -93,7 +104,6 @@ native_node_with_the_name_of_metadata_does_not_affect_its_parent_key(void **stat
 	struct fixture *fixture = *state;
 	uint64_t holder, other;
 
-	set_level(fixture, 2);
 	holder = kv_session(fixture, false, 10);
 	other = kv_session(fixture, false, 0);
 	assert_int_equal(kv_do(fixture, KV_LOCK, "a", holder), SYNOD_OK);
@@ -126,7 +136,6 @@ unchanged_value_and_other_keys_leave_the_index_alone(void **state)
 	struct fixture *fixture = *state;
 	uint64_t index;
 
-	set_level(fixture, 2);
 	kv_do(fixture, KV_SET, "app/a", 0);
 	index = fixture->slot;
 	kv_do(fixture, KV_SET, "app/a", 0);
@@ -137,13 +146,13 @@ unchanged_value_and_other_keys_leave_the_index_alone(void **state)
 	assert_int_equal(index_of(fixture, KV_GET_TREE, "ap"), index);
 }
 
+/* kv_long_keys.c tests the limits of later levels. */
 static void
 key_that_cannot_be_stored_is_missing(void **state)
 {
 	struct fixture *fixture = *state;
 	char key[2000] = "";
 
-	set_level(fixture, 2);
 	memset(key, 'x', sizeof key - 1);
 	assert_int_equal(kv_get(fixture, key).failure, KV_MISSING);
 	assert_int_equal(kv_do(fixture, KV_DELETE, key, 0), SYNOD_OK);
@@ -163,7 +172,6 @@ locks_of_the_previous_release_survive_the_upgrade(void **state)
 	struct fixture *fixture = *state;
 	uint64_t session, shadow, next;
 
-	set_level(fixture, 1);
 	session = kv_session(fixture, true, 5);
 	shadow = grant_lease(fixture);
 	put_leased(fixture, "/leader", session);
@@ -174,7 +182,7 @@ locks_of_the_previous_release_survive_the_upgrade(void **state)
 	put_leased(fixture, "/consul/keys/kept/!delay", shadow);
 	assert_int_equal(kv_get(fixture, "leader").session, session);
 	assert_int_equal(kv_do(fixture, KV_SET, "x", 0), SYNOD_UNSUPPORTED);
-	set_level(fixture, 2);
+	raise_level(fixture);
 
 	next = kv_session(fixture, false, 0);
 	assert_refused(fixture, KV_LOCK, "leader", next, KV_WRONG_SESSION);
@@ -198,12 +206,11 @@ folder_keys_of_the_previous_release_stay_where_they_are(void **state)
 	struct fixture *fixture = *state;
 	uint64_t index;
 
-	set_level(fixture, 1);
 	put(fixture, "/dir/a", "a");
 	put(fixture, "/consul/keys/dir/!folder", "old");
 	put(fixture, "/consul/keys/dir/!folder/!flags", "42");
 	put(fixture, "/consul/keys/gone/!flags", "9"); /* its key was deleted natively */
-	set_level(fixture, 2);
+	raise_level(fixture);
 	assert_int_equal(kv_get(fixture, "dir/").flags, 42);
 	assert_int_equal(kv_do(fixture, KV_LOCK, "dir/", kv_session(fixture, false, 0)), SYNOD_OK);
 	assert_data(fixture, "/consul/keys/dir/!folder", "v");
@@ -228,7 +235,6 @@ permissions_follow_from_the_key(void **state)
 	uint64_t foreign, own;
 
 	close_ensemble(fixture, &ann);
-	set_level(fixture, 2);
 	grant(fixture, "/web", "web", "read,write,create,delete");
 	grant(fixture, "/web/secret", "web", "watch");
 	grant(fixture, "/services/web", "web", "read,write,create,delete");
@@ -290,7 +296,7 @@ writer_may_create_only_the_session_node_of_its_lease(void **state)
 	become(fixture, &ann, &web);
 	other.lease = own = grant_lease(fixture);
 	assert_int_equal(kv_describe_session(fixture, own, "{}"), SYNOD_DENIED);
-	set_level(fixture, 2);
+	raise_level(fixture);
 	kv_session_node(foreign, &path);
 	other.path = kv_slice(&path);
 	assert_int_equal(write_operation(fixture, &other, NULL), SYNOD_DENIED);
@@ -326,7 +332,6 @@ quota_covers_every_form_of_key(void **state)
 	struct fixture *fixture = *state;
 	uint64_t session;
 
-	set_level(fixture, 2);
 	session = kv_session(fixture, false, 0);
 	limit_nodes(fixture, "/team", 2);
 	limit_nodes(fixture, "/services/web", 2);
@@ -374,7 +379,6 @@ full_disk_admits_only_deletes_and_releases(void **state)
 	static const uint8_t large[5000];
 	struct kv_operation verb = {.verb = KV_SET, .key = slice_of("a")};
 
-	set_level(fixture, 2);
 	verb.session = kv_session(fixture, false, 0);
 	kv_do(fixture, KV_LOCK, "a", verb.session);
 	assert_int_equal(write_on_low_disk(fixture, verb), SYNOD_NO_SPACE);
@@ -400,7 +404,6 @@ pages_of_a_result_show_its_first_revision_to_its_user_only(void **state)
 	struct kv_result result;
 	struct kv_entry entry;
 
-	set_level(fixture, 2);
 	for (size_t i = 0; i < 4; i++)
 		kv_one(fixture, (struct kv_operation){.key = slice_of(keys[i]),
 		                                      .value = {value, sizeof value}});
@@ -435,7 +438,6 @@ large_tree_is_deleted_with_a_tombstone(void **state)
 {
 	struct fixture *fixture = *state;
 
-	set_level(fixture, 2);
 	for (unsigned i = 0; i < NAMESPACE_CUT_NODES; i++) {
 		char key[32];
 
@@ -456,7 +458,6 @@ prefix_delete_is_refused_if_it_would_leave_unreadable_keys(void **state)
 	struct person root = {.name = "root"}, ann = {.name = "ann"};
 	struct fixture *fixture = *state;
 
-	set_level(fixture, 3);
 	close_ensemble(fixture, &root);
 	grant(fixture, "/app", "ann", "read,delete");
 	grant(fixture, "/app/secret", "ann", "delete");
@@ -474,11 +475,12 @@ prefix_delete_is_refused_if_it_would_leave_unreadable_keys(void **state)
 
 #define BUDGET 1000
 
+/* Level 2 counts the rows of a request.  Later levels count them in the units of the meter. */
 static void
 set_budget(struct fixture *fixture)
 {
-	set_level(fixture, 2);
 	fixture->namespace->options.kv_work_max = BUDGET;
+	fixture->namespace->options.work_max = (uint64_t)BUDGET * METER_COST_ROW;
 }
 
 static void
@@ -502,6 +504,22 @@ assert_delete_too_large(struct fixture *fixture, const char *prefix)
 	assert_int_equal(fixture->namespace->nodes, nodes);
 	assert_int_equal(fixture->namespace->cuts.count, cuts);
 	assert_hash_is_true(fixture);
+}
+
+static void
+prefix_delete_beyond_the_meter_undoes_its_tombstone(void **state)
+{
+	struct fixture *fixture = *state;
+
+	set_keys(fixture, "tree/", NAMESPACE_CUT_NODES + 10);
+	set_keys(fixture, "trunk", 1000);
+	fixture->namespace->options.work_max = 70000; /* enough for either of them */
+	assert_delete_too_large(fixture, "tr");
+	assert_int_equal(kv_get(fixture, "tree/7").value.size, 1);
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "tre", 0), SYNOD_OK);
+	assert_int_equal(fixture->namespace->cuts.count, 1);
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "tr", 0), SYNOD_OK);
+	assert_false(exists(fixture, "/trunk7"));
 }
 
 static void
@@ -578,22 +596,27 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(deleting_keys_spares_native_locks_and_nodes_without_data),
-		TEST(key_that_goes_natively_takes_its_lock_and_flags_along),
+		TEST_AT_LEVEL(deleting_keys_spares_native_locks_and_nodes_without_data, 2),
+		TEST_AT_LEVEL(key_that_goes_natively_takes_its_lock_and_flags_along, 2),
+		TEST(only_a_native_delete_ends_a_held_key),
 		TEST(native_node_with_the_name_of_metadata_does_not_affect_its_parent_key),
 		TEST(unchanged_value_and_other_keys_leave_the_index_alone),
-		TEST(key_that_cannot_be_stored_is_missing),
-		TEST(locks_of_the_previous_release_survive_the_upgrade),
-		TEST(folder_keys_of_the_previous_release_stay_where_they_are),
+		TEST_AT_LEVEL(key_that_cannot_be_stored_is_missing, 2),
+		TEST_AT_LEVEL(locks_of_the_previous_release_survive_the_upgrade, 1),
+		TEST_AT_LEVEL(folder_keys_of_the_previous_release_stay_where_they_are, 1),
 		TEST(permissions_follow_from_the_key),
-		TEST(writer_may_create_only_the_session_node_of_its_lease),
+		TEST_AT_LEVEL(writer_may_create_only_the_session_node_of_its_lease, 1),
 		TEST(quota_covers_every_form_of_key),
 		TEST(full_disk_admits_only_deletes_and_releases),
 		TEST(pages_of_a_result_show_its_first_revision_to_its_user_only),
 		TEST(large_tree_is_deleted_with_a_tombstone),
 		TEST(prefix_delete_is_refused_if_it_would_leave_unreadable_keys),
-		TEST(prefix_delete_beyond_the_budget_changes_nothing),
+		TEST(prefix_delete_beyond_the_meter_undoes_its_tombstone),
+		TEST_AT_LEVEL(prefix_delete_beyond_the_budget_changes_nothing, 2),
 		TEST(listing_is_limited_by_what_it_visits),
+		TEST_AT_LEVEL(listing_is_limited_by_what_it_visits, 2),
 		TEST(recounts_for_a_quota_share_the_budget),
+		TEST_AT_LEVEL(recounts_for_a_quota_share_the_budget, 2),
 	};
 
 	alarm(120);

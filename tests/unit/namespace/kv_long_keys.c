@@ -1,14 +1,6 @@
 /* Consul's keys with long segments and deep paths, and their move to the long layout. */
 #include "tests/unit/namespace/keys.h"
 
-static void
-set_level(struct fixture *fixture, unsigned level)
-{
-	struct command command = level_command(level);
-
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
-}
-
 /* Return START, COUNT times UNIT, and END. */
 static struct kv_text
 repeated(const char *start, const char *unit, unsigned count, const char *end)
@@ -51,11 +43,10 @@ every_long_or_deep_node_is_a_key_from_level_3(void **state)
 	};
 	const unsigned count = sizeof paths / sizeof paths[0];
 
-	set_level(fixture, 2);
 	for (unsigned i = 0; i < count; i++)
 		assert_int_equal(put(fixture, paths[i].bytes, "native"), SYNOD_OK);
 	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "app", 0), SYNOD_OK); /* as in 0.3.0 */
-	set_level(fixture, 3);
+	raise_level(fixture);
 	assert_int_equal(count_keys(fixture, "app"), count);
 	for (unsigned i = 0; i < count; i++) {
 		const char *key = paths[i].bytes + 1;
@@ -80,7 +71,6 @@ key_beyond_the_limits_is_refused(void **state)
 	struct kv_text keys[] = {repeated("", "n", PATH_SIZE_MAX, ""),
 	                         repeated("d", "/d", PATH_DEPTH_MAX, "")};
 
-	set_level(fixture, 3);
 	for (unsigned i = 0; i < 2; i++) {
 		assert_int_equal(kv_do(fixture, KV_SET, keys[i].bytes, 0), SYNOD_BAD_PATH);
 		assert_int_equal(kv_get(fixture, keys[i].bytes).failure, KV_MISSING);
@@ -102,11 +92,11 @@ lock_and_lock_delay_hold_in_both_layouts(void **state)
 		const struct kv_text key = repeated("app/", "n", 300 + level, "/leader");
 		uint64_t holder, other;
 
-		set_level(fixture, level);
 		holder = kv_session(fixture, true, 15);
 		other = kv_session(fixture, false, 0);
 		assert_int_equal(kv_do(fixture, KV_LOCK, key.bytes, holder), SYNOD_OK);
-		set_level(fixture, 3);
+		if (level == 2)
+			raise_level(fixture);
 		kv_do(fixture, KV_LOCK, key.bytes, other);
 		assert_int_equal(count_keys(fixture, key.bytes), 1);
 		assert_int_equal(kv_first(fixture).session, holder);
@@ -124,10 +114,9 @@ prefix_covers_both_layouts(void **state)
 			     path = repeated("/app/", "n", 300, "/old");
 	uint64_t index;
 
-	set_level(fixture, 2);
 	assert_int_equal(kv_do(fixture, KV_SET, path.bytes + 1, 0), SYNOD_OK);
 	assert_int_equal(put(fixture, path.bytes, "native"), SYNOD_OK);
-	set_level(fixture, 3);
+	raise_level(fixture);
 	for (unsigned i = 1; i <= 1100; i++) /* enough for a tombstone */
 		assert_int_equal(
 			kv_do(fixture, KV_SET, repeated(prefix.bytes, "x", i, "").bytes, 0),
@@ -148,10 +137,10 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(every_long_or_deep_node_is_a_key_from_level_3),
+		TEST_AT_LEVEL(every_long_or_deep_node_is_a_key_from_level_3, 2),
 		TEST(key_beyond_the_limits_is_refused),
-		TEST(lock_and_lock_delay_hold_in_both_layouts),
-		TEST(prefix_covers_both_layouts),
+		TEST_AT_LEVEL(lock_and_lock_delay_hold_in_both_layouts, 2),
+		TEST_AT_LEVEL(prefix_covers_both_layouts, 2),
 	};
 
 	alarm(120);

@@ -290,7 +290,6 @@ run(uint64_t seed)
 	struct model model = {.random = random_for(seed, 0)};
 
 	fixture_open_with(&model.fixture, ":memory:", &options);
-	raise_level(&model.fixture);
 	for (unsigned i = 0; i < SESSIONS; i++)
 		model.sessions[i] = kv_session(&model.fixture, i == 1, i);
 	for (unsigned i = 0; i < STEPS; i++)

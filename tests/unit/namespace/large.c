@@ -10,12 +10,9 @@ static void
 open_at_level(struct fixture *fixture, unsigned level)
 {
 	struct namespace_options options = {.cut_nodes = 4, .purge_nodes = 4};
-	struct command command = level_command(1);
 
 	memset(large, 'l', SIZE);
-	fixture_open_with(fixture, ":memory:", &options);
-	if (level > 0)
-		assert_int_equal(apply(fixture, &command), SYNOD_OK);
+	fixture_open_at_level(fixture, level, &options);
 }
 
 static uint64_t
@@ -31,7 +28,7 @@ a_value_moves_as_it_grows_and_shrinks(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 1);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	put(&fixture, "/a", "small");
 	assert_int_equal(values(&fixture), 0);
 	put(&fixture, "/a", large);
@@ -55,15 +52,14 @@ a_value_moves_as_it_grows_and_shrinks(void **state)
 }
 
 static void
-it_goes_with_its_node(void **state)
+assert_values_are_deleted(unsigned level)
 {
 	struct fixture fixture;
 	char path[32];
 
-	(void)state;
-	open_at_level(&fixture, 1);
+	open_at_level(&fixture, level);
 	put(&fixture, "/a", large);
-	put(&fixture, "/b/x", large); /* few: deleted at once */
+	put(&fixture, "/b/x", large); /* few: cut off only if the size of values counts */
 	for (unsigned i = 0; i < 10; i++) {
 		snprintf(path, sizeof path, "/c/%u", i); /* many: cut off */
 		put(&fixture, path, large);
@@ -72,7 +68,7 @@ it_goes_with_its_node(void **state)
 	delete_node(&fixture, "/a");
 	assert_int_equal(values(&fixture), 11);
 	write_node(&fixture, OP_DELETE, OP_RECURSIVE, "/b", NULL);
-	assert_int_equal(values(&fixture), 10);
+	assert_int_equal(values(&fixture), level >= 3 ? 11 : 10);
 	write_node(&fixture, OP_DELETE, OP_RECURSIVE, "/c", NULL);
 	assert_hash_is_true(&fixture);
 	while (fixture.namespace->cuts.count > 0)
@@ -83,13 +79,21 @@ it_goes_with_its_node(void **state)
 }
 
 static void
+it_goes_with_its_node(void **state)
+{
+	(void)state;
+	assert_values_are_deleted(2);
+	assert_values_are_deleted(LEVEL_NEWEST);
+}
+
+static void
 a_transaction_that_fails_leaves_it_as_it_was(void **state)
 {
 	struct fixture fixture;
 	struct batch batch = {0};
 
 	(void)state;
-	open_at_level(&fixture, 1);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	put(&fixture, "/a", large);
 	put(&fixture, "/b/x", large);
 	commit(&fixture);
@@ -109,13 +113,12 @@ static void
 before_level_1_it_stays_with_its_node(void **state)
 {
 	struct fixture fixture;
-	struct command command = level_command(1);
 
 	(void)state;
 	open_at_level(&fixture, 0);
 	put(&fixture, "/a", large);
 	assert_int_equal(values(&fixture), 0);
-	assert_int_equal(apply(&fixture, &command), SYNOD_OK);
+	raise_level_to(&fixture, 1);
 	commit(&fixture);
 	crash(&fixture);
 	assert_data(&fixture, "/a", large);
@@ -133,7 +136,7 @@ a_quota_counts_it(void **state)
 	struct buffer place = BUFFER_EMPTY, text = BUFFER_EMPTY;
 
 	(void)state;
-	open_at_level(&fixture, 1);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	put(&fixture, "/a/large", large);
 	put(&fixture, "/a/small", "small");
 	quota_path(&place, limits.path);
@@ -171,7 +174,7 @@ who_looks_for_others_reads_none_of_it(void **state)
 	char path[32];
 
 	(void)state;
-	open_at_level(&fixture, 1);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	for (unsigned i = 0; i < 64; i++) {
 		snprintf(path, sizeof path, "/a/%02u", i);
 		put(&fixture, path, i == 40 ? "small" : large);
@@ -191,7 +194,7 @@ it_is_not_written_again_when_only_its_node_changes(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 1);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	put(&fixture, "/a", large);
 	commit(&fixture);
 	put(&fixture, "/a/child", "small");

@@ -27,7 +27,7 @@ the_level_is_a_part_of_the_state(void **state)
 	unsigned members = 0;
 
 	(void)state;
-	fixture_open(&fixture);
+	fixture_open_at_level(&fixture, 0, NULL);
 	assert_int_equal(namespace_level(fixture.namespace), 0);
 	before = namespace_hash(fixture.namespace);
 	assert_int_equal(raise_to(&fixture, 1), SYNOD_OK);
@@ -52,7 +52,7 @@ a_delayed_proposal_does_not_lower_the_level(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	fixture_open(&fixture);
+	fixture_open_at_level(&fixture, 0, NULL);
 	assert_int_equal(raise_to(&fixture, 2), SYNOD_OK);
 	assert_int_equal(raise_to(&fixture, 1), SYNOD_OK);
 	assert_int_equal(namespace_level(fixture.namespace), 2);
@@ -71,9 +71,9 @@ a_commit_follows_at_once(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	fixture_open(&fixture);
+	fixture_open_at_level(&fixture, 0, NULL);
 	assert_false(namespace_wants_commit(fixture.namespace));
-	assert_int_equal(raise_to(&fixture, 1), SYNOD_OK);
+	raise_level(&fixture);
 	assert_true(namespace_wants_commit(fixture.namespace));
 	commit(&fixture);
 	assert_false(namespace_wants_commit(fixture.namespace));
@@ -178,7 +178,7 @@ a_sequential_node_takes_the_next_free_number_from_level_1_on(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	fixture_open(&fixture);
+	fixture_open_at_level(&fixture, 0, NULL);
 	put(&fixture, "/q", "");
 	put(&fixture, "/q/job-0000000002", "");
 	put(&fixture, "/q/job-0000000003", "");
@@ -216,17 +216,18 @@ a_counter_is_taken_over_from_level_1_on(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-		for (unsigned level = 0; level <= 1; level++) {
+		for (unsigned level = 0; level <= LEVEL_NEWEST; level++) {
 			struct fixture fixture;
 
-			fixture_open(&fixture);
+			fixture_open_at_level(&fixture, 0, NULL);
 			put(&fixture, "/there", "");
 			if (level > 0)
 				assert_int_equal(raise_to(&fixture, level), SYNOD_OK);
 			assert_int_equal(
 				write_counted(&fixture, rows[i].op, rows[i].path, rows[i].kind, 7),
 				SYNOD_OK);
-			assert_int_equal(stat_of(&fixture, rows[i].path).sequence, level * 7);
+			assert_int_equal(stat_of(&fixture, rows[i].path).sequence,
+			                 level > 0 ? 7 : 0);
 			assert_hash_is_true(&fixture);
 			fixture_close(&fixture);
 		}
@@ -240,7 +241,6 @@ a_counter_never_goes_back_and_has_room_to_go_on(void **state)
 
 	(void)state;
 	fixture_open(&fixture);
-	assert_int_equal(raise_to(&fixture, 1), SYNOD_OK);
 	assert_int_equal(write_counted(&fixture, OP_PUT, "/q", 0, 7), SYNOD_OK);
 	assert_int_equal(create_job(&fixture), SYNOD_OK);
 	assert_true(is_there(&fixture, "/q/job-0000000007"));
@@ -263,7 +263,6 @@ a_transaction_that_fails_puts_the_counter_back(void **state)
 
 	(void)state;
 	fixture_open(&fixture);
-	assert_int_equal(raise_to(&fixture, 1), SYNOD_OK);
 	put(&fixture, "/q", "");
 	batch_add_with(&batch, THEN, &counted, NULL);
 	assert_int_equal(batch_run(&fixture, &batch), SYNOD_OK);
@@ -294,7 +293,7 @@ errors_keep_their_released_wording_below_level_2(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	fixture_open(&fixture);
+	fixture_open_at_level(&fixture, 0, NULL);
 	assert_int_equal(write_node(&fixture, OP_ACQUIRE, 0, "/lock", NULL), SYNOD_OK);
 	assert_child_of_lock_is_refused_with(&fixture, old_text);
 	assert_int_equal(raise_to(&fixture, 1), SYNOD_OK);
@@ -319,7 +318,7 @@ numbers_below_an_unused_root_start_at_0_from_level_2_on(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	fixture_open(&fixture);
+	fixture_open_at_level(&fixture, 0, NULL);
 	assert_int_equal(raise_to(&fixture, 2), SYNOD_OK);
 	commit(&fixture);
 	assert_int_equal(namespace_rehash(fixture.namespace, &recomputed), SYNOD_OK);
@@ -329,7 +328,7 @@ numbers_below_an_unused_root_start_at_0_from_level_2_on(void **state)
 	assert_next_below_root(&fixture, "/n-0000000001");
 	fixture_close(&fixture);
 
-	fixture_open(&fixture);
+	fixture_open_at_level(&fixture, 0, NULL);
 	assert_int_equal(raise_to(&fixture, 1), SYNOD_OK);
 	assert_next_below_root(&fixture, "/n-0000000001");
 	assert_int_equal(raise_to(&fixture, 2), SYNOD_OK);
@@ -343,8 +342,8 @@ level_3_is_the_same_state_with_or_without_level_2_before_it(void **state)
 	struct fixture direct, stepwise;
 
 	(void)state;
-	fixture_open(&direct);
-	fixture_open(&stepwise);
+	fixture_open_at_level(&direct, 0, NULL);
+	fixture_open_at_level(&stepwise, 0, NULL);
 	assert_int_equal(raise_to(&direct, 3), SYNOD_OK);
 	assert_int_equal(raise_to(&direct, 2), SYNOD_OK); /* delayed */
 	assert_int_equal(raise_to(&direct, 3), SYNOD_OK); /* repeated */

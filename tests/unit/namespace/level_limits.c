@@ -185,10 +185,8 @@ the_work_of_a_large_transaction_is_limited(void **state)
 {
 	static char large[DATA_SIZE_MAX + 1];
 	struct fixture *fixture = *state;
-	struct command level = level_command(2);
 	struct batch batch = {0};
 
-	assert_int_equal(apply(fixture, &level), SYNOD_OK);
 	memset(large, 'x', DATA_SIZE_MAX);
 	put(fixture, "/a", large);
 	put(fixture, "/b", large);
@@ -222,7 +220,6 @@ a_setting_says_how_long_empty_containers_stay(void **state)
 	struct fixture *fixture = *state;
 	struct batch batch = {0};
 
-	raise_level(fixture);
 	assert_int_equal(put(fixture, LINGER, "0"), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(put(fixture, LINGER, "1s"), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(put(fixture, SETTINGS_PATH "/other", "5"), SYNOD_BAD_ARGUMENT);
@@ -252,7 +249,6 @@ a_node_without_the_brake_goes_with_its_session(void **state)
 	struct fixture *fixture = *state;
 	struct party party;
 
-	raise_level(fixture);
 	write_kind(fixture, OP_CREATE, "/s", NODE_SERVICE, 0, 0);
 	party = join(fixture, 7);
 	node.path = slice_of("/s/native");
@@ -287,7 +283,6 @@ a_count_has_the_descendants_that_the_user_may_read(void **state)
 	struct fixture *fixture = *state;
 
 	close_ensemble(fixture, &root);
-	raise_level(fixture);
 	put(fixture, "/app/open/a", "");
 	put(fixture, "/app/secret/b/c", "");
 	put(fixture, "/app/secret/shared/d", "");
@@ -315,12 +310,12 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(long_paths_need_level_2),
-		TEST(new_flags_and_operations_are_unknown_below_level_2),
-		TEST(versions_compare_modulo_2_to_the_32),
-		TEST(ttls_from_1_ms_need_level_2),
-		TEST(ten_thousand_operations_are_atomic),
-		TEST(the_work_of_a_large_transaction_is_limited),
+		TEST_AT_LEVEL(long_paths_need_level_2, 1),
+		TEST_AT_LEVEL(new_flags_and_operations_are_unknown_below_level_2, 0),
+		TEST_AT_LEVEL(versions_compare_modulo_2_to_the_32, 1),
+		TEST_AT_LEVEL(ttls_from_1_ms_need_level_2, 1),
+		TEST_AT_LEVEL(ten_thousand_operations_are_atomic, 1),
+		TEST_AT_LEVEL(the_work_of_a_large_transaction_is_limited, 2),
 		TEST(a_setting_says_how_long_empty_containers_stay),
 		TEST(a_node_without_the_brake_goes_with_its_session),
 		TEST(a_count_has_the_descendants_that_the_user_may_read),

@@ -4,15 +4,6 @@
 #define MINUTE_MS UINT64_C(60000)
 #define NO_WRITE  "world:anyone:cdra"
 
-static struct fixture *
-at_level(struct fixture *fixture, unsigned level)
-{
-	struct command command = level_command(level);
-
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
-	return fixture;
-}
-
 /* Return the token, or 0 if the session waits. */
 static uint64_t
 lock(struct fixture *fixture, const char *path)
@@ -44,7 +35,7 @@ pass_time(struct fixture *fixture, uint64_t duration_ms)
 static void
 a_lock_is_collected_with_the_parents_that_it_created(void **state)
 {
-	struct fixture *fixture = at_level(*state, 3);
+	struct fixture *fixture = *state;
 
 	assert_int_equal(create(fixture, "/app"), SYNOD_OK);
 	lock(fixture, "/app/orders/17/lock");
@@ -60,7 +51,7 @@ a_lock_is_collected_with_the_parents_that_it_created(void **state)
 static void
 data_and_acls_keep_automatic_nodes_until_they_are_removed(void **state)
 {
-	struct fixture *fixture = at_level(*state, 3);
+	struct fixture *fixture = *state;
 
 	lock(fixture, "/a/b");
 	assert_int_equal(put(fixture, "/a", ""), SYNOD_OK);
@@ -79,7 +70,7 @@ data_and_acls_keep_automatic_nodes_until_they_are_removed(void **state)
 static void
 locking_leaves_a_persistent_node_persistent(void **state)
 {
-	struct fixture *fixture = at_level(*state, 3);
+	struct fixture *fixture = *state;
 	struct batch batch = {0};
 
 	assert_int_equal(create(fixture, "/a"), SYNOD_OK);
@@ -102,7 +93,7 @@ locking_leaves_a_persistent_node_persistent(void **state)
 static void
 the_upgrade_saves_values_that_were_due(void **state)
 {
-	struct fixture *fixture = at_level(*state, 2);
+	struct fixture *fixture = *state;
 
 	lock(fixture, "/old/lost");
 	assert_int_equal(put(fixture, "/old/lost", "v"), SYNOD_OK);
@@ -115,7 +106,8 @@ the_upgrade_saves_values_that_were_due(void **state)
 	assert_int_equal(write_kind(fixture, OP_CREATE, "/service", NODE_SERVICE, 0, 0), SYNOD_OK);
 	assert_int_equal(create(fixture, "/service/a"), SYNOD_OK);
 	assert_int_equal(delete_node(fixture, "/service/a"), SYNOD_OK);
-	pass_time(at_level(fixture, 3), MINUTE_MS);
+	raise_level(fixture);
+	pass_time(fixture, MINUTE_MS);
 	assert_data(fixture, "/lock", "v");
 	assert_data(fixture, "/service", "kind");
 	assert_true(exists(fixture, "/old"));
@@ -124,14 +116,15 @@ the_upgrade_saves_values_that_were_due(void **state)
 static void
 a_key_held_since_level_2_outlasts_the_lifetime_of_its_node(void **state)
 {
-	struct fixture *fixture = at_level(*state, 2);
+	struct fixture *fixture = *state;
 	uint64_t session = kv_session(fixture, false, 0), lease = grant_lease(fixture);
 
 	assert_int_equal(create_ttl(fixture, "/ttl", 1000), SYNOD_OK);
 	assert_int_equal(create_leased(fixture, "/leased", lease), SYNOD_OK);
 	assert_int_equal(kv_do(fixture, KV_LOCK, "ttl", session), SYNOD_OK);
 	assert_int_equal(kv_do(fixture, KV_LOCK, "leased", session), SYNOD_OK);
-	pass_time(at_level(fixture, 3), MINUTE_MS);
+	raise_level(fixture);
+	pass_time(fixture, MINUTE_MS);
 	assert_int_equal(revoke_id(fixture, lease, false), SYNOD_OK);
 	assert_int_equal(kv_get(fixture, "ttl").session, session);
 	assert_int_equal(kv_get(fixture, "leased").session, session);
@@ -140,7 +133,7 @@ a_key_held_since_level_2_outlasts_the_lifetime_of_its_node(void **state)
 static void
 a_consul_release_or_delete_grants_the_native_waiter(void **state)
 {
-	struct fixture *fixture = at_level(*state, 3);
+	struct fixture *fixture = *state;
 	uint64_t session = kv_session(fixture, false, 15);
 
 	assert_int_equal(kv_do(fixture, KV_LOCK, "a", session), SYNOD_OK);
@@ -161,7 +154,7 @@ a_consul_release_or_delete_grants_the_native_waiter(void **state)
 static void
 a_consul_lock_delay_binds_native_clients(void **state)
 {
-	struct fixture *fixture = at_level(*state, 3);
+	struct fixture *fixture = *state;
 	uint64_t session = kv_session(fixture, true, 15);
 
 	assert_int_equal(kv_do(fixture, KV_LOCK, "a", session), SYNOD_OK);
@@ -177,7 +170,7 @@ a_consul_lock_delay_binds_native_clients(void **state)
 static void
 a_native_lock_delay_binds_consul_sessions(void **state)
 {
-	struct fixture *fixture = at_level(*state, 3);
+	struct fixture *fixture = *state;
 	uint64_t session = kv_session(fixture, false, 0);
 	struct party holder = join(fixture, 2), other = join(fixture, 3);
 
@@ -195,7 +188,7 @@ a_native_lock_delay_binds_consul_sessions(void **state)
 static void
 only_deleting_its_metadata_frees_a_held_key(void **state)
 {
-	struct fixture *fixture = at_level(*state, 3);
+	struct fixture *fixture = *state;
 
 	assert_int_equal(kv_do(fixture, KV_LOCK, "a", kv_session(fixture, false, 0)), SYNOD_OK);
 	assert_int_equal(lock(fixture, "/a"), 0);
@@ -214,7 +207,7 @@ only_deleting_its_metadata_frees_a_held_key(void **state)
 static void
 consul_refuses_an_unchanged_value_on_an_expiring_node(void **state)
 {
-	struct fixture *fixture = at_level(*state, 3);
+	struct fixture *fixture = *state;
 
 	assert_int_equal(create_ttl(fixture, "/a", 1000), SYNOD_OK);
 	assert_int_equal(put(fixture, "/a", "v"), SYNOD_OK);
@@ -230,8 +223,8 @@ main(void)
 		TEST(a_lock_is_collected_with_the_parents_that_it_created),
 		TEST(data_and_acls_keep_automatic_nodes_until_they_are_removed),
 		TEST(locking_leaves_a_persistent_node_persistent),
-		TEST(the_upgrade_saves_values_that_were_due),
-		TEST(a_key_held_since_level_2_outlasts_the_lifetime_of_its_node),
+		TEST_AT_LEVEL(the_upgrade_saves_values_that_were_due, 2),
+		TEST_AT_LEVEL(a_key_held_since_level_2_outlasts_the_lifetime_of_its_node, 2),
 		TEST(a_consul_release_or_delete_grants_the_native_waiter),
 		TEST(a_consul_lock_delay_binds_native_clients),
 		TEST(a_native_lock_delay_binds_consul_sessions),

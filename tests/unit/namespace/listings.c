@@ -42,8 +42,6 @@ child_path(uint64_t number, const char *suffix)
 static void
 populate(struct fixture *fixture, unsigned count, const char *value)
 {
-	if (namespace_level(fixture->namespace) == 0)
-		raise_level(fixture);
 	for (unsigned i = 0; i < count; i++) {
 		fixture->acknowledged = fixture->seq;
 		assert_int_equal(put(fixture, child_path(2 * i, ""), value), SYNOD_OK);
@@ -213,16 +211,15 @@ interrupted_listing(struct fixture *fixture)
 }
 
 /* Other members have no such snapshot, and all members must apply a transaction alike. */
+/* Levels above 2 reject the transaction. */
 static void
 a_transaction_does_not_use_a_snapshot(void **state)
 {
 	struct fixture *fixture = *state;
 	struct batch batch = {0};
-	struct command level = level_command(2); /* later ones reject the transaction */
 	struct operation operation;
 	struct reader reader;
 
-	assert_int_equal(apply(fixture, &level), SYNOD_OK);
 	populate(fixture, 10, large_value('a'));
 	reader = interrupted_listing(fixture);
 	operation = next_request(&reader);
@@ -325,7 +322,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(overlapping_listings_each_show_the_revision_of_their_first_page),
 		WITH_FIXTURE(names_are_listed_while_children_are_added_and_removed),
-		WITH_FIXTURE(a_transaction_does_not_use_a_snapshot),
+		TEST_AT_LEVEL(a_transaction_does_not_use_a_snapshot, 2),
 		WITH_FIXTURE(an_abandoned_snapshot_expires),
 		WITH_FIXTURE(a_recreated_parent_restarts_the_listing),
 		WITH_FIXTURE(a_new_permission_does_not_reveal_an_overwritten_value),

@@ -557,7 +557,9 @@ transaction_can_put_another_node_where_the_lock_was(void **state)
 	batch_add(&batch, THEN, OP_CREATE, 0, "/lock", "no lock");
 	act_as(&scene.fixture, &scene.parties[5]);
 	assert_int_equal(batch_run(&scene.fixture, &batch), SYNOD_OK);
-	assert_int_equal(enter(&scene, 2, 0, 0, 0), SYNOD_NOT_A_LOCK);
+	assert_int_equal(stat_of(&scene.fixture, "/lock").kind, NODE_PERSISTENT);
+	take(&scene.fixture, &scene.parties[2], "/lock"); /* the old contenders are gone */
+	assert_data(&scene.fixture, "/lock", "no lock");
 	assert_int_equal(release(&scene.fixture, &scene.parties[0], "/lock"), SYNOD_NOT_HELD);
 	fixture_close(&scene.fixture);
 }

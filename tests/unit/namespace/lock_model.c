@@ -485,8 +485,6 @@ behaves_like_the_model(void **state)
 
 		fixture_open(&world.a);
 		fixture_open_with(&world.b, ":memory:", &little);
-		raise_level(&world.a);
-		raise_level(&world.b);
 		for (unsigned i = 0; i < PARTIES; i++)
 			join_both(&world, i);
 		for (unsigned i = 0; i < STEPS; i++)

@@ -25,12 +25,10 @@ subtrees_beyond_the_last_tombstone_are_deleted_node_by_node(void **state)
 {
 	const struct namespace_options options = {.cut_nodes = 1};
 	struct fixture *fixture = check_calloc(1, sizeof *fixture);
-	struct command level = level_command(2);
 	uint64_t nodes;
 
 	fixture_open_with(fixture, ":memory:", &options);
 	*state = fixture;
-	assert_int_equal(apply(fixture, &level), SYNOD_OK);
 	nodes = fixture->namespace->nodes;
 	for (unsigned i = 0; i < SUBTREES; i++)
 		fill_subtree(fixture, i);

@@ -18,7 +18,6 @@ set_brake(struct fixture *fixture, uint64_t percent)
 static struct fixture *
 begin(void **state, uint64_t percent)
 {
-	raise_level(*state);
 	set_brake(*state, percent);
 	return *state;
 }
@@ -216,7 +215,7 @@ main(void)
 		TEST(a_crash_loop_leaves_one_generation),
 		TEST(steady_churn_does_not_accumulate),
 		TEST(an_explicit_brake_keeps_both_parts_of_a_spreading_outage),
-		TEST(suspects_of_an_earlier_level_keep_their_time),
+		TEST_AT_LEVEL(suspects_of_an_earlier_level_keep_their_time, 2),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,14 +6,6 @@
 
 #define BUDGET 8000
 
-static int
-set_up(void **state)
-{
-	fixture_set_up(state);
-	raise_level(*state);
-	return 0;
-}
-
 static void
 restart_with(struct fixture *fixture, struct namespace_options options)
 {
@@ -328,7 +320,6 @@ charges_are_as_recorded_whatever_is_cached(void **state)
 	struct fixture *warm = *state, cold;
 
 	fixture_open(&cold);
-	raise_level(&cold);
 	for (unsigned i = 0; i < sizeof recorded / sizeof *recorded; i++) {
 		restart_with(&cold, (struct namespace_options){.cache_nodes = 1, .row_bytes = 10});
 		assert_int_equal(run_step(warm, i), SYNOD_OK);
@@ -339,7 +330,7 @@ charges_are_as_recorded_whatever_is_cached(void **state)
 	fixture_close(&cold);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
 
 int
 main(void)

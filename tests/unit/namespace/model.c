@@ -1,5 +1,7 @@
 /* Thousands of random operations, against a model that is too simple to be wrong. */
 #include "server/namespace/collect.h"
+#include "server/namespace/session/mass_expiry.h"
+#include "shared/protocol/silence.h"
 #include "tests/unit/namespace/living.h"
 #include "tests/unit/namespace/random.h"
 
@@ -14,11 +16,14 @@ struct model_node {
 	uint8_t kind;
 	uint64_t owner, ttl_ms, mode;
 	uint64_t due_ms; /* 0: never */
+	bool has_explicit_brake;
+	uint64_t loss_ms; /* of a service: see struct silence */
 };
 
 struct model {
 	struct model_node nodes[NODES_MAX];
 	unsigned count;
+	unsigned level;
 	uint64_t uptime_ms;
 	uint64_t session;
 	uint64_t leases[RANDOM_LEASES]; /* 0: it has ended */
@@ -80,7 +85,9 @@ model_set_data(struct model_node *node, struct slice data)
 static void
 model_linger(struct model *model, struct model_node *node)
 {
-	if (node->kind == NODE_CONTAINER || node->kind == NODE_SERVICE)
+	if (model->level >= 3 && node->kind == NODE_SERVICE && node->has_data)
+		node->due_ms = 0;
+	else if (node->kind == NODE_CONTAINER || node->kind == NODE_SERVICE)
 		node->due_ms = model_children(model, node->path) > 0 || node->sequence == 0
 		                       ? 0
 		                       : model->uptime_ms + CONTAINER_LINGER_MS;
@@ -95,9 +102,16 @@ model_live(struct model *model, struct model_node *node, const struct operation 
 		node->ttl_ms = operation->ttl_ms;
 		node->owner = operation->kind == NODE_EPHEMERAL ? model->session : operation->lease;
 		node->mode = operation->brake_percent;
+		node->has_explicit_brake = operation->brake_percent != 0;
+		node->loss_ms = 0;
+		if (model->level >= 3 && operation->brake_percent == BRAKE_PERCENT)
+			node->ttl_ms = BRAKE_MARK_EXPLICIT;
 		if (node->kind == NODE_SERVICE && node->mode == 0)
 			node->mode = BRAKE_PERCENT;
 		node->due_ms = 0;
+		model_linger(model, node);
+	} else if (model->level >= 3 && (node->has_data || node->due_ms == 0) &&
+	           node->kind == NODE_SERVICE) {
 		model_linger(model, node);
 	}
 	if (node->kind == NODE_TTL)
@@ -216,7 +230,8 @@ struct model_due {
 	char path[64];
 	char parent[64];
 	bool is_looked_at; /* its parent, for the first of its suspects */
-	bool holds;
+	bool holds;        /* below level 3 */
+	enum silence_verdict verdict;
 };
 
 static int
@@ -231,7 +246,7 @@ compare_due(const void *a, const void *b)
 	return order != 0 ? order : strcmp(left->path, right->path);
 }
 
-/* Does the suspect at INDEX of DUE stay? */
+/* Does the suspect at INDEX of DUE stay, below level 3? */
 static bool
 model_spares(struct model *model, struct model_due *due, unsigned index)
 {
@@ -249,6 +264,110 @@ model_spares(struct model *model, struct model_due *due, unsigned index)
 	if (!due[first].holds || node->due_ms - node->ttl_ms + BRAKE_MS <= model->uptime_ms)
 		return false;
 	node->due_ms += BRAKE_MS - node->ttl_ms;
+	node->ttl_ms = BRAKE_MS;
+	model->held++;
+	return true;
+}
+
+static bool
+is_suspect_of(struct model *model, const struct model_node *node, const struct model_node *service)
+{
+	return node->kind == NODE_SUSPECT && model_parent(model, node->path) == service;
+}
+
+/* When the newest mass expiry of SERVICE ends, or 0 if none keeps a suspect. */
+static uint64_t
+model_kept_until_ms(struct model *model, const struct model_node *service)
+{
+	uint64_t until_ms = 0;
+
+	for (const struct model_node *node = model->nodes; node < model->nodes + model->count;
+	     node++)
+		if (is_suspect_of(model, node, service) && node->ttl_ms == BRAKE_MS &&
+		    node->due_ms > until_ms)
+			until_ms = node->due_ms;
+	return until_ms > model->uptime_ms ? until_ms : 0;
+}
+
+/* Was SUSPECT silent at the start of the mass expiry that ends at UNTIL_MS? */
+static bool
+was_silent(const struct model_node *suspect, uint64_t until_ms)
+{
+	return until_ms != 0 &&
+	       suspect->due_ms - suspect->ttl_ms <= until_ms - BRAKE_MS + suspect->ttl_ms;
+}
+
+static void
+model_end_mass_expiry(struct model *model, const struct model_node *service)
+{
+	for (struct model_node *node = model->nodes; node < model->nodes + model->count; node++)
+		if (is_suspect_of(model, node, service) && node->ttl_ms == BRAKE_MS &&
+		    node->due_ms > model->uptime_ms)
+			node->due_ms = model->uptime_ms;
+}
+
+/* Decide on SUSPECT and its siblings, and end the mass expiry that they replace. */
+static enum silence_verdict
+model_decide(struct model *model, const struct model_node *suspect, uint64_t until_ms)
+{
+	const struct model_node *service = model_parent(model, suspect->path);
+	struct silence silence = {.others = model_children(model, service->path),
+	                          .percent = service->mode,
+	                          .has_kept = until_ms != 0,
+	                          .loss_ms = service->loss_ms,
+	                          .now_ms = model->uptime_ms,
+	                          .window_ms = 3 * suspect->ttl_ms};
+	uint64_t first_expired = UINT64_MAX, last_created = 0;
+	enum silence_verdict verdict;
+
+	for (const struct model_node *node = model->nodes; node < model->nodes + model->count;
+	     node++) {
+		if (!is_suspect_of(model, node, service))
+			continue;
+		silence.others--;
+		if (node->ttl_ms == BRAKE_MS) {
+			if (node->due_ms > model->uptime_ms && node->modified < first_expired)
+				first_expired = node->modified;
+		} else if (!was_silent(node, until_ms)) {
+			silence.silent++;
+			if (node->created > last_created)
+				last_created = node->created;
+		}
+	}
+	verdict = silence_judge(silence);
+	if (verdict == SILENCE_BEGINS_EVENT &&
+	    (!service->has_explicit_brake || last_created > first_expired))
+		model_end_mass_expiry(model, service);
+	return verdict;
+}
+
+/* Does the suspect at INDEX of DUE stay, from level 3 on? */
+static bool
+model_keeps(struct model *model, struct model_due *due, unsigned index)
+{
+	struct model_node *node = model_find(model, due[index].path);
+	struct model_node *service = model_parent(model, node->path);
+	uint64_t until_ms = model_kept_until_ms(model, service);
+	struct model_due *first = due;
+
+	if (node->ttl_ms == BRAKE_MS || service->kind != NODE_SERVICE || service->mode == 100 ||
+	    node->due_ms - node->ttl_ms + BRAKE_MS <= model->uptime_ms)
+		return false;
+	while (strcmp(first->parent, service->path) != 0)
+		first++;
+	if (!was_silent(node, until_ms)) {
+		if (!first->is_looked_at)
+			first->verdict = model_decide(model, node, until_ms);
+		first->is_looked_at = true;
+		if (first->verdict == SILENCE_NOT_KEPT) {
+			if (model_children(model, service->path) >= BRAKE_MIN)
+				service->loss_ms = model->uptime_ms;
+			return false;
+		}
+		if (first->verdict == SILENCE_BEGINS_EVENT)
+			until_ms = model->uptime_ms + BRAKE_MS;
+	}
+	node->due_ms = until_ms;
 	node->ttl_ms = BRAKE_MS;
 	model->held++;
 	return true;
@@ -274,7 +393,7 @@ model_collect(struct model *model, uint64_t slot)
 	qsort(due, count, sizeof *due, compare_due);
 	for (unsigned i = 0; i < count; i++)
 		if (model_find(model, due[i].path)->kind != NODE_SUSPECT ||
-		    !model_spares(model, due, i))
+		    !(model->level >= 3 ? model_keeps(model, due, i) : model_spares(model, due, i)))
 			model_remove(model, due[i].path, slot);
 }
 
@@ -525,18 +644,18 @@ let_time_pass(struct fixture *fixture, struct model *model, struct chance *chanc
 }
 
 static void
-run(unsigned cache_nodes, uint64_t seed, unsigned operations)
+run(unsigned level, unsigned cache_nodes, uint64_t seed, unsigned operations)
 {
 	static struct model model;
 	struct namespace_options options = {.cache_nodes = cache_nodes};
 	struct chance chance = {.random.state = seed, .has_kinds = true};
 	struct fixture fixture;
 
-	fixture_open_with(&fixture, ":memory:", &options);
-	model = (struct model){.count = 2};
+	fixture_open_at_level(&fixture, level, &options);
+	model = (struct model){.count = 2, .level = level};
 	strcpy(model.nodes[0].path, "/");
 	strcpy(model.nodes[1].path, "/synod");
-	model.nodes[0].sequence = 1;
+	model.nodes[0].sequence = level >= 2 ? 0 : 1;
 	model.nodes[0].children_version = 1;
 	model.session = fixture.session;
 	for (unsigned i = 0; i < RANDOM_LEASES; i++)
@@ -574,14 +693,21 @@ static void
 agrees_with_the_model(void **state)
 {
 	(void)state;
-	run(65536, 11, 4000);
+	run(LEVEL_NEWEST, 65536, 11, 4000);
 }
 
 static void
 agrees_with_the_model_with_hardly_any_cache(void **state)
 {
 	(void)state;
-	run(3, 12, 4000);
+	run(LEVEL_NEWEST, 3, 12, 4000);
+}
+
+static void
+agrees_with_the_model_at_level_0(void **state)
+{
+	(void)state;
+	run(0, 65536, 11, 4000);
 }
 
 int
@@ -590,6 +716,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(agrees_with_the_model),
 		cmocka_unit_test(agrees_with_the_model_with_hardly_any_cache),
+		cmocka_unit_test(agrees_with_the_model_at_level_0),
 	};
 
 	alarm(120);

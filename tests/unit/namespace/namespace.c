@@ -81,7 +81,8 @@ wants_a_commit_after_enough_operations(void **state)
 
 	(void)state;
 	fixture_open_with(&fixture, ":memory:", &options);
-	for (unsigned i = 0; i < 8; i++)
+	commit(&fixture); /* which the new feature level asks for */
+	for (unsigned i = 0; i < 9; i++)
 		put(&fixture, "/a", "x");
 	assert_false(namespace_wants_commit(fixture.namespace));
 	put(&fixture, "/a", "x");
@@ -103,6 +104,7 @@ wants_a_commit_after_a_few_large_values(void **state)
 	(void)state;
 	memset(value, 'x', sizeof value - 1);
 	fixture_open(&fixture);
+	commit(&fixture); /* which the new feature level asks for */
 	do {
 		snprintf(path, sizeof path, "/a%u", count++);
 		put(&fixture, path, value);
@@ -121,6 +123,7 @@ wants_a_commit_with_enough_nodes_to_write_back(void **state)
 
 	(void)state;
 	fixture_open_with(&fixture, ":memory:", &options);
+	commit(&fixture); /* which the new feature level asks for */
 	for (unsigned i = 0; i < 100; i++)
 		put(&fixture, "/a", "x");
 	assert_false(namespace_wants_commit(fixture.namespace));
@@ -223,7 +226,7 @@ reports_a_full_disk(void **state)
 		node_end_change(fixture.namespace, root);
 	}
 	assert_int_equal(namespace_write_back(fixture.namespace), SYNOD_NO_SPACE);
-	assert_non_null(strstr(namespace_why(fixture.namespace), "NODE_UPDATE"));
+	assert_non_null(strstr(namespace_why(fixture.namespace), "LARGE_WRITE"));
 	free(large);
 	fixture_close(&fixture);
 }

@@ -78,7 +78,6 @@ open_scene(struct scene *scene, const struct kind_row *row)
 	struct fixture *fixture = &scene->fixture;
 
 	fixture_open(fixture);
-	raise_level(fixture);
 	scene->owner.session = fixture->session;
 	scene->lease = kv_session(fixture, false, 0);
 	for (size_t i = 0; i < 3 && row->steps[i].op != 0; i++)

@@ -90,16 +90,17 @@ refuses_a_second_place_for_one_session(void **state)
 }
 
 static void
-needs_a_lock_or_nothing_at_its_path(void **state)
+assert_lockable_paths(unsigned level, int for_persistent_leaf)
 {
 	struct fixture fixture;
 	struct party party;
 
-	(void)state;
-	fixture_open(&fixture);
+	fixture_open_at_level(&fixture, level, NULL);
 	party = join(&fixture, 1);
 	create(&fixture, "/node");
-	assert_int_equal(acquire(&fixture, &party, "/node"), SYNOD_NOT_A_LOCK);
+	put(&fixture, "/parent/child", "");
+	assert_int_equal(acquire(&fixture, &party, "/node"), for_persistent_leaf);
+	assert_int_equal(acquire(&fixture, &party, "/parent"), SYNOD_NOT_A_LOCK);
 	assert_int_equal(acquire(&fixture, &party, "/synod/lock"), SYNOD_RESERVED);
 	take(&fixture, &party, "/lock");
 	assert_int_equal(acquire(&fixture, &party, "/lock/0000000000"), SYNOD_NOT_A_LOCK);
@@ -108,6 +109,14 @@ needs_a_lock_or_nothing_at_its_path(void **state)
 	assert_int_equal(stat_of(&fixture, "/lock").children, 1);
 	assert_hash_is_true(&fixture);
 	fixture_close(&fixture);
+}
+
+static void
+refuses_a_node_that_cannot_become_a_lock(void **state)
+{
+	(void)state;
+	assert_lockable_paths(2, SYNOD_NOT_A_LOCK);
+	assert_lockable_paths(LEVEL_NEWEST, SYNOD_OK);
 }
 
 static void
@@ -130,28 +139,35 @@ needs_an_ancestor_without_an_owner(void **state)
 }
 
 static void
-needs_room_for_the_names_of_contenders(void **state)
+assert_path_limits(unsigned level, size_t size_max, unsigned depth_max)
 {
-	char deep[2 * SHORT_PATH_DEPTH_MAX + 1] = "";
-	char path[SHORT_PATH_SIZE_MAX + 1];
+	char deep[2 * PATH_DEPTH_MAX + 1] = "";
+	char path[PATH_SIZE_MAX + 1];
 	struct fixture fixture;
 	struct party party;
 
-	(void)state;
-	fixture_open(&fixture);
+	fixture_open_at_level(&fixture, level, NULL);
 	party = join(&fixture, 1);
-	for (size_t i = 0; i < SHORT_PATH_SIZE_MAX; i++)
+	for (size_t i = 0; i < size_max; i++)
 		path[i] = i % 200 == 0 ? '/' : 'x';
-	path[SHORT_PATH_SIZE_MAX - SEQUENCE_DIGITS_MAX] = '\0';
+	path[size_max - SEQUENCE_DIGITS_MAX] = '\0';
 	assert_int_equal(acquire(&fixture, &party, path), SYNOD_BAD_PATH);
-	path[SHORT_PATH_SIZE_MAX - SEQUENCE_DIGITS_MAX - 1] = '\0';
+	path[size_max - SEQUENCE_DIGITS_MAX - 1] = '\0';
 	assert_int_equal(acquire(&fixture, &party, path), SYNOD_OK);
-	for (unsigned i = 0; i < SHORT_PATH_DEPTH_MAX; i++)
+	for (unsigned i = 0; i < depth_max; i++)
 		strcat(deep, "/x");
 	assert_int_equal(acquire(&fixture, &party, deep), SYNOD_BAD_PATH);
 	assert_false(exists(&fixture, "/x"));
 	assert_int_equal(acquire(&fixture, &party, deep + 2), SYNOD_OK);
 	fixture_close(&fixture);
+}
+
+static void
+needs_room_for_the_names_of_contenders(void **state)
+{
+	(void)state;
+	assert_path_limits(1, SHORT_PATH_SIZE_MAX, SHORT_PATH_DEPTH_MAX);
+	assert_path_limits(LEVEL_NEWEST, PATH_SIZE_MAX, PATH_DEPTH_MAX);
 }
 
 static void
@@ -328,7 +344,6 @@ a_lease_contends_for_whoever_names_it(void **state)
 
 	(void)state;
 	fixture_open(&fixture);
-	raise_level(&fixture);
 	parties[0] = join(&fixture, 1);
 	parties[1] = join(&fixture, 2);
 	first = lease_of(&fixture, &parties[0]);
@@ -362,7 +377,6 @@ a_lock_goes_with_the_lease_that_holds_it(void **state)
 
 	(void)state;
 	fixture_open(&fixture);
-	raise_level(&fixture);
 	party = join(&fixture, 1);
 	lease.session = lease_of(&fixture, &party);
 	assert_int_equal(acquire_for(&fixture, &party, lease.session, 0), SYNOD_OK);
@@ -384,7 +398,6 @@ needs_a_lease_where_it_names_one(void **state)
 
 	(void)state;
 	fixture_open(&fixture);
-	raise_level(&fixture);
 	party = join(&fixture, 1);
 	assert_int_equal(acquire_for(&fixture, &party, 999, 0), SYNOD_NO_LEASE);
 	assert_int_equal(acquire_for(&fixture, &party, fixture.namespace->slot - 2, 0),
@@ -402,7 +415,7 @@ the_session_contends_where_leases_cannot_yet(void **state)
 	struct party party;
 
 	(void)state;
-	fixture_open(&fixture);
+	fixture_open_at_level(&fixture, 0, NULL);
 	party = join(&fixture, 1);
 	assert_int_equal(acquire_for(&fixture, &party, 999, 0), SYNOD_OK);
 	assert_true(stat_of(&fixture, "/lock/0000000000").owner == party.session);
@@ -438,7 +451,7 @@ main(void)
 		cmocka_unit_test(makes_the_lock_and_is_granted_at_once),
 		cmocka_unit_test(waits_behind_the_holder_and_says_how_many_are_ahead),
 		cmocka_unit_test(refuses_a_second_place_for_one_session),
-		cmocka_unit_test(needs_a_lock_or_nothing_at_its_path),
+		cmocka_unit_test(refuses_a_node_that_cannot_become_a_lock),
 		cmocka_unit_test(needs_an_ancestor_without_an_owner),
 		cmocka_unit_test(needs_room_for_the_names_of_contenders),
 		cmocka_unit_test(changes_nothing_when_it_only_tries),

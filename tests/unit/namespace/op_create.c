@@ -158,7 +158,7 @@ starts_a_missing_parents_sequence_at_zero(void **state)
 }
 
 static void
-refuses_a_sequential_name_that_is_taken(void **state)
+skips_a_sequential_name_that_is_taken(void **state)
 {
 	struct fixture fixture;
 
@@ -166,8 +166,8 @@ refuses_a_sequential_name_that_is_taken(void **state)
 	fixture_open(&fixture);
 	create(&fixture, "/q");
 	create(&fixture, "/q/n0000000001");
-	assert_int_equal(write_node(&fixture, OP_CREATE, OP_SEQUENTIAL, "/q/n", NULL),
-	                 SYNOD_EXISTS);
+	assert_int_equal(write_node(&fixture, OP_CREATE, OP_SEQUENTIAL, "/q/n", NULL), SYNOD_OK);
+	assert_true(slice_equal(written(&fixture).path, slice_of("/q/n0000000002")));
 	fixture_close(&fixture);
 }
 
@@ -291,7 +291,7 @@ main(void)
 		cmocka_unit_test(creates_missing_parents_on_request),
 		cmocka_unit_test(appends_the_number_of_creations_to_sequential_names),
 		cmocka_unit_test(starts_a_missing_parents_sequence_at_zero),
-		cmocka_unit_test(refuses_a_sequential_name_that_is_taken),
+		cmocka_unit_test(skips_a_sequential_name_that_is_taken),
 		cmocka_unit_test(tells_absent_data_from_empty),
 		cmocka_unit_test(creates_again_what_was_deleted),
 		cmocka_unit_test(creates_nodes_of_every_kind),

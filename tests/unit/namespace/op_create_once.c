@@ -29,20 +29,11 @@ assert_created(struct fixture *fixture, const char *prefix, const char *key, con
 }
 
 static void
-set_level(struct fixture *fixture, unsigned level)
-{
-	struct command command = level_command(level);
-
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
-}
-
-static void
 repeated_key_returns_the_first_result_for_a_day(void **state)
 {
 	struct fixture *fixture = *state;
 	uint64_t first;
 
-	set_level(fixture, 2);
 	assert_int_equal(create_once(fixture, "/q/job-", "one"), SYNOD_NO_PARENT);
 	assert_false(exists(fixture, "/idempotency"));
 	create(fixture, "/q");
@@ -68,7 +59,6 @@ keys_are_per_user_and_need_only_the_create_permission(void **state)
 	struct person admin = {.name = "admin"}, ann = {.name = "ann"};
 
 	close_ensemble(fixture, &admin);
-	set_level(fixture, 2);
 	create(fixture, "/q");
 	grant(fixture, "/q", "ann", "create");
 	assert_created(fixture, "/q/", "one", "/q/0000000000");
@@ -99,7 +89,7 @@ key_of_an_earlier_release_is_not_executed_again(void **state)
 	create(fixture, "/q");
 	assert_int_equal(create_once(fixture, "/q/", "one"), SYNOD_UNSUPPORTED);
 	assert_int_equal(write_operation(fixture, &old_key, NULL), SYNOD_OK);
-	set_level(fixture, 2);
+	raise_level(fixture);
 	assert_int_equal(create_once(fixture, "/q/", "one"), SYNOD_EXISTS);
 	assert_int_equal(stat_of(fixture, "/q").children, 0);
 }
@@ -113,7 +103,6 @@ nothing_is_created_if_the_key_cannot_be_stored(void **state)
 	struct operation quota = {.op = OP_PUT, .flags = OP_PARENTS};
 	struct fixture *fixture = *state;
 
-	set_level(fixture, 2);
 	create(fixture, "/q");
 	create_ephemeral(fixture, "/idempotency");
 	assert_int_equal(create_once(fixture, "/q/", "one"), SYNOD_NO_CHILDREN);
@@ -140,7 +129,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(repeated_key_returns_the_first_result_for_a_day),
 		TEST(keys_are_per_user_and_need_only_the_create_permission),
-		TEST(key_of_an_earlier_release_is_not_executed_again),
+		TEST_AT_LEVEL(key_of_an_earlier_release_is_not_executed_again, 1),
 		TEST(nothing_is_created_if_the_key_cannot_be_stored),
 	};
 

@@ -33,12 +33,11 @@ set_up(void **state)
 	const struct namespace_options options = {
 		.cut_nodes = 10, .purge_nodes = 4, .count_nodes = 3};
 	struct fixture *fixture = check_calloc(1, sizeof *fixture);
-	struct command level = level_command(2);
 
 	fixture_open_with(fixture, ":memory:", &options);
 	close_ensemble(fixture, &admin);
 	*state = fixture;
-	return apply(fixture, &level);
+	return 0;
 }
 
 static int
@@ -547,8 +546,7 @@ main(void)
 		TEST(withdrawals_and_check_results_pass_a_full_quota),
 		TEST(withdrawals_and_check_results_pass_a_full_disk),
 		TEST(draining_instance_can_fail_on_a_full_disk),
-		cmocka_unit_test_setup_teardown(register_needs_feature_level_2, fixture_set_up,
-	                                        fixture_tear_down),
+		TEST_AT_LEVEL(register_needs_feature_level_2, 1),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

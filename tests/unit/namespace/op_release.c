@@ -91,7 +91,6 @@ gives_back_what_the_lease_holds_that_is_named(void **state)
 
 	(void)state;
 	fixture_open(&fixture);
-	raise_level(&fixture);
 	parties[0] = join(&fixture, 1);
 	parties[1] = join(&fixture, 2);
 	act_as(&fixture, &parties[0]);

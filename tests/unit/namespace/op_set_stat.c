@@ -9,7 +9,6 @@ static int
 set_up(void **state)
 {
 	fixture_set_up(state);
-	raise_level(*state);
 	return put(*state, "/n", "data");
 }
 
@@ -37,9 +36,6 @@ run(struct fixture *fixture, struct operation operation)
 static void
 it_is_unknown_below_level_3(void **state)
 {
-	struct command level = level_command(2);
-
-	assert_int_equal(apply(*state, &level), SYNOD_OK);
 	assert_int_equal(run(*state, stat_write("/")), SYNOD_UNSUPPORTED);
 }
 
@@ -184,8 +180,7 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(it_is_unknown_below_level_3, fixture_set_up,
-	                                        fixture_tear_down),
+		TEST_AT_LEVEL(it_is_unknown_below_level_3, 2),
 		TEST(the_history_has_the_new_version_with_the_data),
 		TEST(invalid_values_and_nodes_in_use_are_refused),
 		TEST(only_an_administrator_of_the_root_may),

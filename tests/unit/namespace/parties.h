@@ -2,22 +2,12 @@
 #ifndef TESTS_UNIT_NAMESPACE_PARTIES_H
 #define TESTS_UNIT_NAMESPACE_PARTIES_H
 
-#include "server/namespace/level.h"
 #include "tests/unit/namespace/batch.h"
 
 struct party {
 	uint64_t session;
 	uint64_t seq;
 };
-
-/* Everything that this version knows. */
-static inline void
-raise_level(struct fixture *fixture)
-{
-	struct command command = level_command(LEVEL_NEWEST);
-
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
-}
 
 /* Open a session whose secret is NUMBER. */
 static inline struct party

@@ -11,7 +11,6 @@ as_writer(struct fixture *fixture)
 {
 	admin = (struct person){.name = "admin"};
 	close_ensemble(fixture, &admin);
-	raise_level(fixture);
 	grant(fixture, "/", "writer", "read,write,create,lock");
 	writer = (struct person){"writer", open_session_of(fixture, "writer", 3), 0};
 	become(fixture, &admin, &writer);
@@ -81,7 +80,6 @@ the_acl_of_the_parent_protects_an_automatic_node(void **state)
 {
 	struct fixture *fixture = *state;
 
-	raise_level(fixture);
 	assert_int_equal(create_with_acl(fixture, "/p", NULL, "world:anyone:crwa"), SYNOD_OK);
 	assert_int_equal(write_node(fixture, OP_ACQUIRE, 0, "/p/a", NULL), SYNOD_OK);
 	assert_int_equal(put(fixture, "/p/a", "v"), SYNOD_OK);

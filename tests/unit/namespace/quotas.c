@@ -5,15 +5,6 @@
 #include "tests/unit/namespace/batch.h"
 #include "tests/unit/namespace/living.h"
 
-static void
-open_with(struct fixture *fixture, const struct namespace_options *options)
-{
-	struct command command = level_command(1);
-
-	fixture_open_with(fixture, ":memory:", options);
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
-}
-
 static int
 write_quota(struct fixture *fixture, const char *path, const char *text)
 {
@@ -81,7 +72,7 @@ refuses_what_goes_beyond_and_says_which(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_with(&fixture, NULL);
+	fixture_open_with(&fixture, ":memory:", NULL);
 	set_quota(&fixture, "/a", 3, 10);
 	assert_int_equal(put(&fixture, "/a/b/c", "12345"), SYNOD_OK);
 	assert_use(&fixture, "/a", 3, 5);
@@ -109,7 +100,7 @@ what_frees_room_is_done_above_the_limit_too(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_with(&fixture, NULL);
+	fixture_open_with(&fixture, ":memory:", NULL);
 	put(&fixture, "/a/b", "12345678");
 	put(&fixture, "/a/c", "12345678");
 	set_quota(&fixture, "/a", 1, 4);
@@ -127,7 +118,7 @@ each_quota_above_is_charged_and_the_tightest_holds(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_with(&fixture, NULL);
+	fixture_open_with(&fixture, ":memory:", NULL);
 	set_quota(&fixture, "/", 100, QUOTA_NONE);
 	set_quota(&fixture, "/a", QUOTA_NONE, 6);
 	set_quota(&fixture, "/a/b", 2, 100);
@@ -153,7 +144,7 @@ locks_and_names_that_the_server_chooses_count(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_with(&fixture, NULL);
+	fixture_open_with(&fixture, ":memory:", NULL);
 	set_quota(&fixture, "/a", 3, QUOTA_NONE);
 	assert_int_equal(write_node(&fixture, OP_ACQUIRE, 0, "/a/l", NULL), SYNOD_OK);
 	assert_use(&fixture, "/a", 3, 0);
@@ -181,7 +172,7 @@ a_transaction_is_judged_by_what_it_leaves(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_with(&fixture, NULL);
+	fixture_open_with(&fixture, ":memory:", NULL);
 	set_quota(&fixture, "/a", 3, 100);
 	put(&fixture, "/a/b", "1");
 	put(&fixture, "/a/c", "1");
@@ -207,7 +198,7 @@ what_is_undone_has_used_nothing(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_with(&fixture, &options);
+	fixture_open_with(&fixture, ":memory:", &options);
 	set_quota(&fixture, "/a", 100, 100);
 	set_quota(&fixture, "/a/b", 100, 100);
 	for (unsigned i = 0; i < 3; i++)
@@ -233,7 +224,7 @@ a_deleted_subtree_is_out_of_the_use_at_once(void **state)
 	char path[32];
 
 	(void)state;
-	open_with(&fixture, &options);
+	fixture_open_with(&fixture, ":memory:", &options);
 	set_quota(&fixture, "/a", 100, 1000);
 	set_quota(&fixture, "/a/t/2", 100, 1000);
 	for (unsigned i = 0; i < 12; i++) {
@@ -265,7 +256,7 @@ what_a_session_owned_is_given_back_with_it(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_with(&fixture, NULL);
+	fixture_open_with(&fixture, ":memory:", NULL);
 	set_quota(&fixture, "/a", 1000, 1000);
 	for (unsigned i = 0; i < 300; i++) {
 		fixture.acknowledged = fixture.seq;
@@ -291,7 +282,7 @@ what_was_there_is_counted_while_it_changes(void **state)
 	char path[32];
 
 	(void)state;
-	open_with(&fixture, &options);
+	fixture_open_with(&fixture, ":memory:", &options);
 	for (unsigned i = 0; i < THERE; i++) {
 		snprintf(path, sizeof path, "/a/%u/%02u", i % 4, i);
 		put(&fixture, path, "123");
@@ -329,7 +320,7 @@ use_is_known_after_a_restart(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_with(&fixture, NULL);
+	fixture_open_with(&fixture, ":memory:", NULL);
 	set_quota(&fixture, "/a", 3, 10);
 	put(&fixture, "/a/b", "12345");
 	commit(&fixture);
@@ -380,7 +371,7 @@ a_soft_share_is_told_once(void **state)
 	char path[32];
 
 	(void)state;
-	open_with(&fixture, NULL);
+	fixture_open_with(&fixture, ":memory:", NULL);
 	set_quota(&fixture, "/a", 20, QUOTA_NONE);
 	for (unsigned i = 0; i < 14; i++) {
 		snprintf(path, sizeof path, "/a/%02u", i);
@@ -414,7 +405,7 @@ what_is_no_quota_is_refused(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_with(&fixture, NULL);
+	fixture_open_with(&fixture, ":memory:", NULL);
 	assert_int_equal(write_quota(&fixture, "/a", "/a\nnodes 5\n"), SYNOD_OK);
 	assert_int_equal(write_quota(&fixture, "/a", "/a\nnodes many\n"), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(write_quota(&fixture, "/a", "/b\nnodes 5\n"), SYNOD_BAD_ARGUMENT);
@@ -435,7 +426,7 @@ there_are_at_most_a_thousand(void **state)
 	char path[32];
 
 	(void)state;
-	open_with(&fixture, NULL);
+	fixture_open_with(&fixture, ":memory:", NULL);
 	for (unsigned i = 0; i < QUOTAS_MAX; i++) {
 		snprintf(path, sizeof path, "/%u", i);
 		fixture.acknowledged = fixture.seq;
@@ -455,7 +446,7 @@ tells_those_at_a_path_above_and_below(void **state)
 	struct cursor cursor;
 
 	(void)state;
-	open_with(&fixture, NULL);
+	fixture_open_with(&fixture, ":memory:", NULL);
 	set_quota(&fixture, "/a", 7, QUOTA_NONE);
 	set_quota(&fixture, "/a/b/c", 7, QUOTA_NONE);
 	set_quota(&fixture, "/a/c", 7, QUOTA_NONE);

@@ -64,7 +64,7 @@ exists_at(const char *path)
 }
 
 static void
-failed_read_does_not_stop_the_others_at_level_0(void **state)
+failed_read_does_not_stop_the_others(void **state)
 {
 	const struct operation check = {
 		.op = OP_CHECK, .path = slice_of("/"), .condition_count = 1};
@@ -198,7 +198,8 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(failed_read_does_not_stop_the_others_at_level_0),
+		TEST(failed_read_does_not_stop_the_others),
+		TEST_AT_LEVEL(failed_read_does_not_stop_the_others, 0),
 		TEST(conditions_choose_the_branch),
 		TEST(each_read_needs_its_permission),
 		TEST(writes_are_refused_and_logged_transactions_are_unchanged),

@@ -1,17 +1,8 @@
 /* SESSION_RESUME in the namespace: feature levels and users. */
 #include "server/namespace/session/resume.h"
-#include "server/namespace/level.h"
 #include "server/namespace/session/sessions_end.h"
 #include "server/namespace/session/silence.h"
 #include "tests/unit/namespace/rules.h"
-
-static void
-enter_level(struct fixture *fixture, unsigned level)
-{
-	struct command command = level_command(level);
-
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
-}
 
 static int
 resume(struct fixture *fixture, uint64_t session, uint8_t secret, const char *user)
@@ -47,11 +38,10 @@ resuming_needs_level_2(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	fixture_open(&fixture);
-	enter_level(&fixture, 1);
+	fixture_open_at_level(&fixture, 1, NULL);
 	assert_int_equal(resume(&fixture, fixture.session, 1, ""), SYNOD_UNSUPPORTED);
 	assert_int_equal(position_of(&fixture, fixture.session).seq, 0);
-	enter_level(&fixture, 2);
+	raise_level_to(&fixture, 2);
 	assert_int_equal(resume(&fixture, fixture.session, 1, ""), SYNOD_OK);
 	commit(&fixture);
 	crash(&fixture);
@@ -86,10 +76,9 @@ resuming_and_restoring_clear_the_mark_of_silence(void **state)
 	uint64_t lease;
 
 	(void)state;
-	fixture_open(&fixture);
-	enter_level(&fixture, 2);
+	fixture_open_at_level(&fixture, 2, NULL);
 	assert_int_equal(mark_silent(&fixture, fixture.session), SYNOD_BAD_MESSAGE);
-	enter_level(&fixture, 3);
+	raise_level(&fixture);
 	assert_int_equal(write_body(&fixture, OP_LEASE_GRANT, slice_of("\x91\xcd\x27\x10")),
 	                 SYNOD_OK);
 	lease = fixture.applied.session_opened;
@@ -113,7 +102,6 @@ only_its_user_resumes_a_session(void **state)
 
 	(void)state;
 	fixture_open(&fixture);
-	enter_level(&fixture, 2);
 	close_ensemble(&fixture, &root);
 	session = open_session_of(&fixture, "alice", 3);
 	assert_int_equal(resume(&fixture, session, 3, "root"), SYNOD_DENIED);

@@ -2,7 +2,6 @@
 #ifndef TESTS_UNIT_NAMESPACE_RULES_H
 #define TESTS_UNIT_NAMESPACE_RULES_H
 
-#include "server/namespace/level.h"
 #include "shared/protocol/access.h"
 #include "tests/unit/namespace/living.h"
 
@@ -74,9 +73,6 @@ ungrant(struct fixture *fixture, const char *path, const char *subject)
 static inline void
 close_ensemble(struct fixture *fixture, struct person *who)
 {
-	struct command level = level_command(1);
-
-	assert_int_equal(apply(fixture, &level), SYNOD_OK);
 	who->session = open_session_of(fixture, who->name, 2);
 	who->seq = 0;
 	become(fixture, NULL, who);

@@ -14,12 +14,8 @@ static struct person root = {.name = "root"};
 static void
 open_at_level(struct fixture *fixture, unsigned level)
 {
-	struct command command = level_command(level);
-
-	fixture_open(fixture);
+	fixture_open_at_level(fixture, level, NULL);
 	close_ensemble(fixture, &root);
-	if (level > 1)
-		assert_int_equal(apply(fixture, &command), SYNOD_OK);
 	assert_int_equal(put(fixture, INSTANCE, PASSING), SYNOD_OK);
 	assert_int_equal(put(fixture, "/dir/a", "12345"), SYNOD_OK);
 	assert_int_equal(put(fixture, "/dir/b", "12345"), SYNOD_OK);
@@ -98,7 +94,7 @@ reads_and_removals_pass_without_the_reserve(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 2);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	assert_int_equal(run_low(&fixture, space, &batch),
 	                 SYNOD_NO_SPACE); /* the readiness probe */
 	batch_add(&batch, THEN, OP_GET, 0, "/dir/a", NULL);
@@ -119,7 +115,7 @@ a_removal_does_not_carry_growth_along(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 2);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	batch_add(&batch, THEN, OP_DELETE, 0, "/dir/a", NULL);
 	batch_add(&batch, THEN, OP_PUT, 0, "/dir/b", padded_record(1000));
 	assert_int_equal(run_low(&fixture, COMMAND_SPACE_LOW, &batch), SYNOD_NO_SPACE);
@@ -155,7 +151,7 @@ only_an_existing_instance_can_be_withdrawn(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 2);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	for (size_t i = 0; i < sizeof in_service / sizeof in_service[0]; i++)
 		assert_int_equal(put_low(&fixture, INSTANCE, in_service[i]), SYNOD_NO_SPACE);
 	assert_int_equal(put_low(&fixture, "/services/web/new", CRITICAL), SYNOD_NO_SPACE);
@@ -176,7 +172,7 @@ access_writes_need_the_reserve_or_an_administrator(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 2);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	put(&fixture, ACCESS_USERS_PATH "/ann/password", "old");
 	assert_int_equal(write_one(&fixture, space, OP_PUT, "/synod/revoked/ab", "ann"), SYNOD_OK);
 	assert_int_equal(put_low(&fixture, ACCESS_USERS_PATH "/ann/password", "new"), SYNOD_OK);
@@ -216,7 +212,7 @@ a_quota_admits_withdrawals_only(void **state)
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 2);
+	open_at_level(&fixture, LEVEL_NEWEST);
 	fill_quota(&fixture);
 	assert_int_equal(put(&fixture, "/services/web/new", CRITICAL), SYNOD_QUOTA);
 	assert_int_equal(put(&fixture, INSTANCE, padded_record(9000)), SYNOD_QUOTA);

@@ -104,7 +104,7 @@ changes_nothing_when_an_operation_fails(void **state)
 	assert_data(&fixture, "/a", "1");
 	assert_int_equal(stat_of(&fixture, "/a").version, 0);
 	assert_false(exists(&fixture, "/b"));
-	assert_int_equal(stat_of(&fixture, "/").sequence, 2);
+	assert_int_equal(stat_of(&fixture, "/").sequence, 1);
 	assert_hash_is_true(&fixture);
 	fixture_close(&fixture);
 }

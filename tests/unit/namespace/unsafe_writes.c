@@ -1,16 +1,7 @@
-/* Writes that stop, stall or split members of 0.3.0, at that release's feature level. */
+/* Writes that stop, stall or split members of 0.3.0, at that release's level and the newest. */
 #include "server/namespace/node.h"
 #include "server/namespace/screen.h"
 #include "tests/unit/namespace/acls.h"
-
-static void
-open_at(struct fixture *fixture, unsigned level, struct namespace_options options)
-{
-	struct command command = level_command(level);
-
-	fixture_open_with(fixture, ":memory:", &options);
-	assert_int_equal(apply(fixture, &command), SYNOD_OK);
-}
 
 static const char *
 long_name(size_t size)
@@ -29,7 +20,7 @@ deleting_an_overlong_prefix_deletes_nothing(void **state)
 	for (unsigned level = 2; level <= LEVEL_NEWEST; level++) {
 		struct fixture fixture;
 
-		open_at(&fixture, level, (struct namespace_options){0});
+		fixture_open_at_level(&fixture, level, NULL);
 		assert_int_equal(create_with_acl(&fixture, "/n", "v", "world:anyone:r"), SYNOD_OK);
 		for (size_t size = 1024; size <= 5120; size += 1024)
 			assert_int_equal(kv_do(&fixture, KV_DELETE_TREE, long_name(size + 1), 0),
@@ -40,12 +31,11 @@ deleting_an_overlong_prefix_deletes_nothing(void **state)
 }
 
 static void
-a_node_that_leaves_the_cache_keeps_its_one_undo_image(void **state)
+roll_back_evicted_nodes(unsigned level)
 {
 	struct fixture fixture;
 
-	(void)state;
-	open_at(&fixture, 2, (struct namespace_options){.cache_nodes = 1});
+	fixture_open_at_level(&fixture, level, &(struct namespace_options){.cache_nodes = 1});
 	put(&fixture, "/a", "old a");
 	put(&fixture, "/b", "old b");
 	undo_begin(fixture.namespace);
@@ -69,12 +59,19 @@ a_node_that_leaves_the_cache_keeps_its_one_undo_image(void **state)
 }
 
 static void
-a_session_ends_although_many_deleted_rows_have_one_path(void **state)
+a_node_that_leaves_the_cache_keeps_its_one_undo_image(void **state)
+{
+	(void)state;
+	roll_back_evicted_nodes(2);
+	roll_back_evicted_nodes(LEVEL_NEWEST);
+}
+
+static void
+end_session_with_deleted_rows(unsigned level)
 {
 	struct fixture fixture;
 
-	(void)state;
-	open_at(&fixture, 2, (struct namespace_options){.cut_nodes = 1});
+	fixture_open_at_level(&fixture, level, &(struct namespace_options){.cut_nodes = 1});
 	for (unsigned i = 0; i < 260; i++) {
 		put(&fixture, "/t/d/d/d/d/d/d/d/d/d/d/d/d/d/d/d/d/d", "");
 		assert_int_equal(create_ephemeral(&fixture, "/t/owned"), SYNOD_OK);
@@ -90,17 +87,24 @@ a_session_ends_although_many_deleted_rows_have_one_path(void **state)
 	fixture_close(&fixture);
 }
 
+static void
+a_session_ends_although_many_deleted_rows_have_one_path(void **state)
+{
+	(void)state;
+	end_session_with_deleted_rows(2);
+	end_session_with_deleted_rows(LEVEL_NEWEST);
+}
+
 /* A member that restarts reads the rules from their nodes, so the others must have the same. */
 static void
-rules_survive_a_transaction_that_is_rolled_back(void **state)
+roll_back_rules(unsigned level)
 {
 	struct person root = {.name = "root"};
 	struct buffer rules = BUFFER_EMPTY;
 	struct batch batch = {0};
 	struct fixture fixture;
 
-	(void)state;
-	open_at(&fixture, 2, (struct namespace_options){0});
+	fixture_open_at_level(&fixture, level, NULL);
 	close_ensemble(&fixture, &root);
 	grant(&fixture, "/team", "ann", "read");
 	access_rules_path(&rules, slice_of("/team"));
@@ -112,6 +116,14 @@ rules_survive_a_transaction_that_is_rolled_back(void **state)
 	                              slice_of("/team")));
 	buffer_fini(&rules);
 	fixture_close(&fixture);
+}
+
+static void
+rules_survive_a_transaction_that_is_rolled_back(void **state)
+{
+	(void)state;
+	roll_back_rules(2);
+	roll_back_rules(LEVEL_NEWEST);
 }
 
 static int
@@ -132,11 +144,11 @@ as_of_in_a_transaction_is_refused(void **state)
 	const struct operation list = {.op = OP_LIST, .path = slice_of("/"), .as_of = 1};
 
 	(void)state;
-	for (unsigned level = 2; level <= 3; level++) {
+	for (unsigned level = 2; level <= LEVEL_NEWEST; level++) {
 		struct batch batch = {0};
 		struct fixture fixture;
 
-		open_at(&fixture, level, (struct namespace_options){0});
+		fixture_open_at_level(&fixture, level, NULL);
 		batch_add_with(&batch, ELSE, &list, NULL);
 		assert_int_equal(screen_batch(&batch), SYNOD_BAD_ARGUMENT);
 		/* At level 2 a leader of 0.3.0 may have proposed it. */

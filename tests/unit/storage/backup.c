@@ -258,12 +258,10 @@ a_new_ensemble_begins_with_all_but_the_sessions(void **state)
 static void
 its_views_show_rows_that_were_deferred(void **state)
 {
-	struct command command = level_command(2);
 	struct fixture fixture;
 
 	(void)state;
 	fixture_open_with(&fixture, other, NULL);
-	assert_int_equal(apply(&fixture, &command), SYNOD_OK);
 	sweep_start_deferring(fixture.namespace);
 	assert_int_equal(put(&fixture, "/late", "value"), SYNOD_OK);
 	commit(&fixture);
@@ -307,16 +305,14 @@ first_slot_is_above_the_backup_and_above_earlier_restores(void **state)
 	assert_true(restore_first_slot(again, NOW_MS) > restore_first_slot(again, NOW_MS - 1));
 }
 
-/* With all features, at `path`. */
+/* Open an empty namespace at `path`. */
 static struct fixture
-fixture_at_level(const struct namespace_options *options)
+replace_database(const struct namespace_options *options)
 {
-	struct command command = level_command(1);
 	struct fixture fixture;
 
 	unlink(path);
 	fixture_open_with(&fixture, path, options);
-	assert_int_equal(apply(&fixture, &command), SYNOD_OK);
 	return fixture;
 }
 
@@ -336,7 +332,7 @@ open_restored(void)
 static void
 a_subtree_that_was_deleted_goes_on_going(void **state)
 {
-	struct fixture fixture = fixture_at_level(&(struct namespace_options){.cut_nodes = 2});
+	struct fixture fixture = replace_database(&(struct namespace_options){.cut_nodes = 2});
 	struct command command = {.type = COMMAND_COLLECT};
 
 	(void)state;
@@ -365,7 +361,7 @@ a_subtree_that_was_deleted_goes_on_going(void **state)
 static void
 lock_passes_to_the_waiting_lease_with_a_new_token(void **state)
 {
-	struct fixture fixture = fixture_at_level(&(struct namespace_options){.cut_nodes = 2});
+	struct fixture fixture = replace_database(&(struct namespace_options){.cut_nodes = 2});
 	struct operation for_lease = {
 		.op = OP_ACQUIRE, .path = slice_of("/lock"), .lease = grant_lease(&fixture)};
 	struct command collect = {.type = COMMAND_COLLECT};
@@ -395,11 +391,33 @@ lock_passes_to_the_waiting_lease_with_a_new_token(void **state)
 	fixture_close(&fixture);
 }
 
+static void
+backup_of_each_earlier_level_is_restored(void **state)
+{
+	(void)state;
+	for (unsigned level = 0; level < LEVEL_NEWEST; level++) {
+		struct fixture fixture;
+
+		unlink(path);
+		unlink(other);
+		fixture_open_file(&fixture, path, level, NULL);
+		assert_int_equal(put(&fixture, "/a", "value"), SYNOD_OK);
+		commit(&fixture);
+		fixture_close(&fixture);
+		assert_int_equal(backup_complete(path, &facts, why), SYNOD_OK);
+		fixture = open_restored();
+		assert_int_equal(namespace_level(fixture.namespace), level);
+		assert_data(&fixture, "/a", "value");
+		assert_hash_is_true(&fixture);
+		fixture_close(&fixture);
+	}
+}
+
 /* They stand apart from their nodes. */
 static void
 large_values_are_in_it_and_restored(void **state)
 {
-	struct fixture fixture = fixture_at_level(&(struct namespace_options){.row_bytes = 3});
+	struct fixture fixture = replace_database(&(struct namespace_options){.row_bytes = 3});
 
 	(void)state;
 	assert_int_equal(put(&fixture, "/a", "large"), SYNOD_OK);
@@ -428,11 +446,9 @@ store_level(unsigned level)
 static void
 backup_of_an_unknown_level_is_restored_by_a_version_that_knows_it(void **state)
 {
-	struct command command = level_command(LEVEL_NEWEST);
-	struct fixture fixture = fixture_at_level(NULL);
+	struct fixture fixture = replace_database(NULL);
 
 	(void)state;
-	assert_int_equal(apply(&fixture, &command), SYNOD_OK);
 	grant_lease(&fixture);
 	grant_lease(&fixture);
 	sweep_start_deferring(fixture.namespace);
@@ -493,6 +509,7 @@ main(void)
 		TEST(a_subtree_that_was_deleted_goes_on_going),
 		TEST(lock_passes_to_the_waiting_lease_with_a_new_token),
 		TEST(large_values_are_in_it_and_restored),
+		TEST(backup_of_each_earlier_level_is_restored),
 		TEST(backup_of_an_unknown_level_is_restored_by_a_version_that_knows_it),
 		TEST(nothing_is_restored_from_damage),
 		TEST(first_slot_is_above_the_backup_and_above_earlier_restores),

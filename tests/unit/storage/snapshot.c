@@ -74,6 +74,7 @@ make_part(void)
 		.client_address = slice_of("b:2"),
 		.disk_id = {disk_of_member_2, DISK_ID_SIZE},
 	};
+	const struct command level = level_command(LEVEL_NEWEST);
 	struct namespace *namespace;
 	struct database *database;
 	char path[128], why[512];
@@ -83,7 +84,7 @@ make_part(void)
 	assert_int_equal(namespace_open(&namespace, database_handle(database), NULL, why),
 	                 SYNOD_OK);
 	apply(namespace, &member);
-	assert_int_equal(namespace_skip(namespace, 2), SYNOD_OK);
+	apply(namespace, &level);
 	assert_int_equal(namespace_skip(namespace, 3), SYNOD_OK);
 	assert_int_equal(namespace_write_back(namespace), SYNOD_OK);
 	assert_int_equal(database_commit(database), SYNOD_OK);
@@ -134,16 +135,21 @@ the_database_of_another_ensemble_is_refused(void **state)
 	assert_string_equal(why, "the database belongs to another ensemble");
 }
 
+/* Pages keep valid checksums, so only the state hash can reveal the change. */
 static void
 change_part(const char *sql)
 {
-	char path[128];
+	char path[128], why[512];
+	struct database *database;
 	sqlite3 *db;
 
 	snprintf(path, sizeof path, "%s/snapshot.part", directory);
-	assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
+	assert_int_equal(database_open(path, NULL, &database, why), SYNOD_OK);
+	db = database_handle(database);
 	assert_int_equal(sqlite3_exec(db, sql, NULL, NULL, NULL), SQLITE_OK);
-	sqlite3_close(db);
+	assert_int_equal(sqlite3_exec(db, "COMMIT; PRAGMA journal_mode=DELETE", NULL, NULL, NULL),
+	                 SQLITE_OK);
+	database_close(database);
 }
 
 static void

@@ -46,11 +46,6 @@ bench_set_up(void **state)
 	struct bench *bench = check_calloc(1, sizeof *bench);
 
 	fixture_open(&bench->fixture);
-	for (unsigned level = 1; level <= 2; level++) {
-		struct command command = level_command(level);
-
-		assert_int_equal(apply(&bench->fixture, &command), SYNOD_OK);
-	}
 	bench->watches = watches_new(&bench->flusher, 0);
 	for (struct peer *peer = bench->peers; peer < bench->peers + PEERS; peer++) {
 		sink_init(&peer->sink);
