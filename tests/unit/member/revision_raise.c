@@ -131,13 +131,14 @@ restore_from_first(void)
 	char why[BACKUP_WHY_SIZE];
 	sqlite3 *db;
 
-	caller_close(&writer);
-	caller_close(&reader);
 	stage_stop(stage, 0);
 	assert_int_equal(sqlite3_open("a/namespace.db", &db), SQLITE_OK);
 	assert_int_equal(sqlite3_exec(db, "VACUUM INTO 'backup'", NULL, NULL, NULL), SQLITE_OK);
 	sqlite3_close(db);
 	assert_int_equal(backup_complete("backup", &facts, why), SYNOD_OK);
+	/* After the assertions: if one fails, tear_down() closes the callers. */
+	caller_close(&writer);
+	caller_close(&reader);
 	stage_restore(stage, "backup");
 	stage_run(stage, 1000); /* until the founders are recorded */
 	caller_open(&writer, stage, 0);
