@@ -210,9 +210,10 @@ fixture_tear_down(void **state)
 	return 0;
 }
 
+/* Its name is "TEST@LEVEL", because a test may run at several levels. */
 #define TEST_AT_LEVEL(test, level)                                                                 \
-	cmocka_unit_test_prestate_setup_teardown(test, fixture_set_up, fixture_tear_down,          \
-	                                         &(unsigned){level})
+	((struct CMUnitTest){#test "@" #level, test, fixture_set_up, fixture_tear_down,            \
+	                     &(unsigned){level}})
 
 static inline void
 commit(struct fixture *fixture)
