@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/member/catch_up.h"
 #include "server/member/feed.h"
 #include "server/namespace/revision.h"
 #include "server/storage/backup/backup.h"
@@ -23,11 +24,18 @@
 static struct stage *stage;
 static struct caller writer, reader;
 
+static bool
+has_caught_up(void *member)
+{
+	return !catch_up_awaits_leader(member) && !catch_up_is_replaying(member);
+}
+
 static int
 set_up(void **state)
 {
 	(void)state;
 	stage = stage_new_on_files(3);
+	assert_true(stage_run_until(stage, WAIT_MS, has_caught_up, stage->members[2].member));
 	caller_open(&writer, stage, 0);
 	caller_open_session(&writer, TIMEOUT_MS);
 	caller_open(&reader, stage, 2);
