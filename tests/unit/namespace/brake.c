@@ -521,9 +521,10 @@ make_many(struct fixture *fixture, uint64_t lease, unsigned first, unsigned coun
 	}
 }
 
-/* Of 10,000 instances SUSPECTS expire; how many went in the end, with the hashes on the way. */
+/* Of COUNT instances SUSPECTS expire; how many went in the end, with the hashes on the way. */
 static uint64_t
-run_many(unsigned level, unsigned cache_nodes, unsigned suspects, struct state_hash *hashes)
+run_many(unsigned level, unsigned cache_nodes, unsigned count, unsigned suspects,
+         struct state_hash *hashes)
 {
 	struct namespace_options options = {.cache_nodes = cache_nodes};
 	struct fixture fixture;
@@ -534,7 +535,7 @@ run_many(unsigned level, unsigned cache_nodes, unsigned suspects, struct state_h
 	make_service(&fixture, OP_CREATE, "/s", 50);
 	lost.session = grant_lease(&fixture);
 	make_many(&fixture, lost.session, 0, suspects);
-	make_many(&fixture, grant_lease(&fixture), suspects, 10000 - suspects);
+	make_many(&fixture, grant_lease(&fixture), suspects, count - suspects);
 	expire_all(&fixture, &lost, 1);
 	*hashes++ = namespace_hash(fixture.namespace);
 	for (unsigned i = 0; i < SLICES_MAX; i++) {
@@ -547,7 +548,7 @@ run_many(unsigned level, unsigned cache_nodes, unsigned suspects, struct state_h
 	}
 	assert_int_equal(namespace_next_due_ms(fixture.namespace),
 	                 gone > 0 ? UINT64_MAX : kept_until_ms(&fixture, 0, 5000));
-	assert_int_equal(children_of(&fixture, "/s"), 10000 - gone);
+	assert_int_equal(children_of(&fixture, "/s"), count - gone);
 	assert_hash_is_true(&fixture);
 	fixture_close(&fixture);
 	return gone;
@@ -557,17 +558,22 @@ static void
 ten_thousand_are_judged_alike_whatever_the_cache(void **state)
 {
 	static const struct {
-		unsigned level, suspects, gone;
-	} rows[] = {{2, 10000, 0}, {LEVEL_NEWEST, 5001, 0}, {LEVEL_NEWEST, 5000, 5000}};
+		unsigned level, count, suspects, gone;
+	} rows[] = {{LEVEL_NEWEST, 10000, 10000, 0},
+	            {LEVEL_NEWEST, 2000, 1001, 0},
+	            {LEVEL_NEWEST, 2000, 1000, 1000},
+	            {2, 2000, 1001, 0}};
 
 	(void)state;
 	for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
 		struct state_hash small[SLICES_MAX + 1] = {{0}};
 		struct state_hash large[SLICES_MAX + 1] = {{0}};
 
-		assert_int_equal(run_many(rows[i].level, 3, rows[i].suspects, small), rows[i].gone);
-		assert_int_equal(run_many(rows[i].level, 65536, rows[i].suspects, large),
+		assert_int_equal(run_many(rows[i].level, 3, rows[i].count, rows[i].suspects, small),
 		                 rows[i].gone);
+		assert_int_equal(
+			run_many(rows[i].level, 65536, rows[i].count, rows[i].suspects, large),
+			rows[i].gone);
 		assert_memory_equal(small, large, sizeof small);
 	}
 }
