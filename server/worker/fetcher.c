@@ -422,6 +422,13 @@ dial(struct fetcher *fetcher)
 
 /* ---- items ---- */
 
+bool
+fetcher_lower_priority(void)
+{
+	return setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, (id_t)getpid()) + NICENESS) ==
+	       0;
+}
+
 /* The systemd unit of 0.1.0, which people may have copied, has a process killed that changes its
  * priority.  Where calls are filtered a child finds out. */
 bool
@@ -438,7 +445,7 @@ fetcher_may_give_way(void)
 	child = fork();
 	if (child == 0) {
 		prctl(PR_SET_DUMPABLE, 0);
-		may_give_way = setpriority(PRIO_PROCESS, 0, NICENESS) == 0;
+		may_give_way = fetcher_lower_priority();
 		_exit(write(ends[1], &may_give_way, sizeof may_give_way) < 0);
 	}
 	close(ends[1]);
@@ -456,7 +463,7 @@ static void
 give_way(const struct fetcher *fetcher)
 {
 	if (fetcher->options.mode == ACTOR_THREAD && fetcher_may_give_way())
-		setpriority(PRIO_PROCESS, 0, NICENESS);
+		fetcher_lower_priority();
 }
 
 static void

@@ -8,11 +8,13 @@
 #include <errno.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -501,6 +503,29 @@ nobody_is_killed_for_giving_way(void **state)
 	assert_int_equal(status, 0);
 }
 
+static void *
+lower_priority_twice(void *niceness)
+{
+	fetcher_lower_priority();
+	fetcher_lower_priority();
+	*(int *)niceness = getpriority(PRIO_PROCESS, 0);
+	return NULL;
+}
+
+/* Runs last, because the process may not raise its priority again. */
+static void
+priority_is_relative_to_the_main_thread(void **state)
+{
+	int base = nice(7), niceness = 0;
+	pthread_t thread;
+
+	(void)state;
+	assert_int_equal(pthread_create(&thread, NULL, lower_priority_twice, &niceness), 0);
+	pthread_join(thread, NULL);
+	assert_int_equal(niceness, base + 5 < 19 ? base + 5 : 19);
+	assert_int_equal(getpriority(PRIO_PROCESS, 0), base);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
@@ -518,6 +543,7 @@ main(void)
 		TEST(what_does_not_fit_is_not_begun),
 		TEST(the_senders_reason_is_passed_on),
 		cmocka_unit_test(nobody_is_killed_for_giving_way),
+		cmocka_unit_test(priority_is_relative_to_the_main_thread),
 	};
 
 	alarm(120);
