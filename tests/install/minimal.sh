@@ -1,72 +1,103 @@
 #!/usr/bin/env bash
-# Runs the README's commands on a fresh Debian 12 that has only make and git: in a debootstrap directory, with an empty
-# environment, no terminal and no git history.  Needs root.  DEBIAN_MIRROR replaces debootstrap's default mirror.
+# Runs each of the README's commands on its own fresh Debian that has only make: in a debootstrap directory, with an empty
+# environment and no git history.  Only apt-get has a network.  Needs root.
+#
+#     minimal.sh SUITE root         as root, without a terminal
+#     minimal.sh SUITE sudo         as a user that types a password for sudo, under nice
+#     minimal.sh SUITE container    `make package` and `make check` with a default container's capabilities
+#
+# DEBIAN_MIRROR replaces debootstrap's default mirror.
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
+suite=$1 account=$2
+[[ $account =~ ^(root|sudo|container)$ ]] || fail "unknown account '$account': use root, sudo or container"
 
 # The mounts and processes end with these namespaces, before the directory is removed.
-if [ $# = 0 ]; then
+if [ $# = 2 ]; then
 	namespaces=(unshare --mount --pid --mount-proc --fork --kill-child)
 	"${namespaces[@]}" true 2>/dev/null || skip "debootstrap needs root and namespaces"
 	place=$(mktemp -d)
 	trap 'rm -rf --one-file-system "$place"' EXIT
-	"${namespaces[@]}" bash tests/install/minimal.sh "$place"
+	"${namespaces[@]}" bash tests/install/minimal.sh "$@" "$place"
 	exit
 fi
-root=$1/root
+place=$3 password=$SRANDOM$SRANDOM
 PATH=$PATH:/usr/sbin:/sbin
-enter=(setsid --wait chroot "$root" env -i -C /synod)
 
-online() {
-	"${enter[@]}" "$@" </dev/null 2>&1 | sed '/^  \(CC\|LD\|AR\) /d'
+create_image() {
+	local image=$place/image packages=make
+	[ "$account" != sudo ] || packages+=,sudo
+	debootstrap --variant=minbase --include="$packages" "$suite" "$image" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"} >"$place/log" 2>&1 ||
+		fail "$(cat "$place/log")"
+	rm -r "$image"/var/lib/apt/lists/*
+	echo "127.0.0.1 localhost $HOSTNAME" >"$image/etc/hosts"
+	# Process 1 is this script.
+	printf '#!/bin/sh\nexec nsenter --net=/proc/1/ns/net /usr/bin/apt-get "$@"\n' >"$image/usr/local/bin/apt-get"
+	chmod +x "$image/usr/local/bin/apt-get"
+	mkdir "$image/synod"
+	git ls-files -z | tar -c --null -T - | tar -x -C "$image/synod"
+	[ "$account" != sudo ] ||
+		chroot "$image" sh -ec "useradd -m -G sudo user; echo user:$password | chpasswd; chown -R user: /synod"
 }
 
-# step TITLE COMMAND...: with loopback as the only network.
-step() {
-	local start=$SECONDS enter=(unshare --net sh -c 'ip link set lo up && exec "$@"' sh "${enter[@]}")
-	printf '\n== %s\n' "$1"
-	online "${@:2}"
-	printf '== %s: passed in %s s\n' "$1" $((SECONDS - start))
+# new_system NAME: a copy of the image in $root, with the mounts that a container runtime provides.
+new_system() {
+	root=$place/$1
+	cp -a "$place/image" "$root"
+	mount -t proc proc "$root/proc"
+	mount -t tmpfs tmpfs "$root/dev/shm"
+	mount -t devpts -o newinstance,ptmxmode=666 devpts "$root/dev/pts"
 }
 
-# assert_absent TARGET PATTERN: no installed package matches.
-assert_absent() {
-	grep -E "^Package: ($2)" "$root/var/lib/dpkg/status" || return 0
-	echo "make $1 has installed these packages, which it must not need"
-	exit 1
+inside() {
+	unshare --net sh -c 'ip link set lo up && exec "$@"' sh setsid --wait chroot "$root" env -i -C /synod "$@" 2>&1 |
+		tee "$root.log" | sed -u '/^  \(CC\|LD\|AR\) /d'
 }
 
-debootstrap --variant=minbase --include=make,git bookworm "$root" ${DEBIAN_MIRROR:+"$DEBIAN_MIRROR"} >"$1/log" 2>&1 ||
-	{ cat "$1/log"; exit 1; }
-# What a container runtime provides.
-cp /etc/hosts "$root/etc/hosts"
-mount -t proc proc "$root/proc"
-mount -t tmpfs tmpfs "$root/dev/shm"
-mount -t devpts -o newinstance,ptmxmode=666 devpts "$root/dev/pts"
-mkdir "$root/synod"
-git ls-files -z | tar -c --null -T - | tar -x -C "$root/synod"
+make_as_root() {
+	inside make "$1" </dev/null
+}
 
-online make deps-build
-step "make demo" make demo
-assert_absent demo 'libcmocka|python|jq'
+# The kernel refuses user namespaces inside a chroot, so this user has no namespaces.
+make_as_sudo() {
+	local keyboard
+	mkfifo "$root.keyboard"
+	exec {keyboard}<>"$root.keyboard"
+	{
+		until grep -qs 'password for user' "$root.log"; do sleep 0.2; done
+		echo "$password"
+	} >&"$keyboard" &
+	inside setpriv --reuid=user --regid=user --init-groups --reset-env script -qec "nice make $1" /dev/null <&"$keyboard"
+	sed '/password for user/q' "$root.log" | grep '^Installing .* libnng-dev' >/dev/null || fail "no list before the password prompt"
+}
 
-online make deps-test
-online make clean
-step "make check, from a clean tree" make check
-assert_absent check 'openjdk|chromium|nodejs'
+# Without CAP_SYS_ADMIN apt-get cannot reach the network, so the packages are installed first.
+make_as_container() {
+	local capabilities=-all,+chown,+dac_override,+fowner,+fsetid,+kill,+setgid,+setuid,+setpcap,+net_bind_service,+net_raw,+sys_chroot
+	inside sh -c "make deps-${1/check/test} && setpriv --inh-caps=-all --bounding-set=$capabilities make $1" </dev/null
+}
 
-capabilities=-all,+chown,+dac_override,+fowner,+fsetid,+kill,+setgid,+setuid,+setpcap,+net_bind_service,+net_raw,+sys_chroot
-step "make check, with a default container's capabilities" setpriv --inh-caps=-all --bounding-set="$capabilities" make check
+# run TARGET PATTERN: it installs packages once, and none that matches.
+run() {
+	local title="make $1 on $suite ($account)" start
+	new_system "$1"
+	start=$SECONDS
+	printf '\n== %s\n' "$title"
+	"make_as_$account" "$1"
+	[ "$(grep -c '^Installing ' "$root.log")" = 1 ] || fail "make $1 did not install its packages in one step"
+	! grep -E "^Package: ($2)" "$root/var/lib/dpkg/status" || fail "make $1 must not need these packages"
+	! grep 'warning: ' "$root.log" || fail "make $1 printed warnings"
+	printf '== %s: passed in %s s\n' "$title" $((SECONDS - start))
+}
 
-# The kernel refuses user namespaces inside a chroot.
-chown -R 65534:65534 "$root/synod"
-step "make check, without root and namespaces" setpriv --reuid=65534 --regid=65534 --clear-groups make check
-
-online apt-get purge -y -qq --auto-remove libcmocka-dev python3 jq >/dev/null
-online make package
-assert_absent package 'libcmocka|python|jq|openjdk'
-echo "minimal system: passed"
+create_image
+if [ "$account" = container ]; then
+	run package 'libcmocka|python|jq|openjdk'
+else
+	run demo 'libcmocka|jq|openjdk'
+fi
+run check 'openjdk|chromium|nodejs'

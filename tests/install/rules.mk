@@ -11,6 +11,7 @@ installcheck: deps-install all ## install into a temporary directory, then build
 NEEDS_minimal := debootstrap=debootstrap git=git iproute2=ip
 $(eval $(call dependency_rule,minimal,))
 
+SYSTEMS ?= bookworm:root trixie:sudo bookworm:container
 .PHONY: check-minimal
-check-minimal: deps-minimal ## run `make demo` and `make check` in a fresh debootstrap directory (as root)
-	+$(Q)tests/install/minimal.sh
+check-minimal: deps-minimal ## run `make demo` and `make check` on a minimal Debian 12 and 13, or SYSTEMS=trixie:root (as root)
+	+$(Q)for system in $(SYSTEMS); do tests/install/minimal.sh $${system%:*} $${system#*:} || exit; done
