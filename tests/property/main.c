@@ -25,8 +25,8 @@ static const char usage[] =
 	"  --light           omit the largest requests\n"
 	"  --heavy           generate them in every seed\n"
 	"  --trace           print every command\n"
-	"  --compare LIBRARY compare with release 0.3.0 at feature level 2\n"
-	"  --test LIBRARY    test release 0.3.0 instead of this version\n";
+	"  --compare LIBRARY compare with a release at its feature level\n"
+	"  --test LIBRARY    test a release instead of this version\n";
 
 /* Shared with the child process. */
 struct campaign {
@@ -161,8 +161,9 @@ reaches_namespace(unsigned op)
 }
 
 static unsigned
-count_unsuccessful(const struct run_totals *totals, bool has_level_3)
+count_unsuccessful(const struct run_totals *totals, const struct replica_ops *released)
 {
+	bool has_level_3 = released == NULL || released->level >= 3;
 	unsigned count = 0;
 
 	for (unsigned op = 0; op < COUNT_OF(totals->successes); op++) {
@@ -204,7 +205,7 @@ main(int argc, char **argv)
 		}
 	}
 	if (totals->commands >= COVERAGE_COMMANDS)
-		failures += count_unsuccessful(totals, campaign->options.released == NULL);
+		failures += count_unsuccessful(totals, campaign->options.released);
 	printf("%" PRIu64 " seeds, %" PRIu64 " commands, %" PRIu64 " reads, %" PRIu64
 	       " too large, %" PRIu64 " restarts, at most %" PRIu64
 	       " MiB for one request; %u failed\n",

@@ -18,7 +18,7 @@ for version in "${RELEASED_VERSIONS[@]}"; do
 	mkdir -p "$B/property-include"
 	ln -sfn "$RELEASES/$version"/{server,shared} "$B/property-include"
 	# shellcheck disable=SC2086 # both variables hold several words
-	${CC:-cc} -std=c11 -D_GNU_SOURCE -DRELEASED -O1 -fPIC -shared -I"$B/property-include" -I. -o "$library" \
+	${CC:-cc} -std=c11 -D_GNU_SOURCE -O1 -fPIC -shared -I"$B/property-include" -I. -o "$library" \
 		tests/property/replica.c -Wl,-Bsymbolic,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free \
 		"$build/lib/namespace.a" "$build/lib/shared.a" -lsqlite3 -lsodium ${SHARED_LIBS:--lmsgpackc -lxxhash -lssl -lcrypto}
 

@@ -1,4 +1,4 @@
-/* Drives one namespace as the executor does.  RELEASED is defined when it is that of 0.3.0. */
+/* Drives one namespace as the executor does.  It may be that of an earlier release. */
 #include "tests/property/replica.h"
 
 #include <stdlib.h>
@@ -7,6 +7,7 @@
 #include "server/namespace/deferred/sweep.h"
 #include "server/namespace/history/holding.h"
 #include "server/namespace/history_limit.h"
+#include "server/namespace/level.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/hash_map.h"
@@ -76,7 +77,7 @@ open_replica(const struct replica_settings *settings)
 		.count_nodes = settings->count_nodes,
 		.kv_work_max = settings->kv_work_max,
 	};
-#ifndef RELEASED
+#if LEVEL_NEWEST >= 3
 	replica->options.work_max = settings->work_max;
 #endif
 	/* A temporary file with a member's page cache, so that stored rows do not count as memory.
@@ -173,7 +174,7 @@ execute(struct replica *replica, const struct input *input, struct outcome *outc
 		.revision = namespace_revision(namespace),
 		.next_due_ms = namespace_next_due_ms(namespace),
 	};
-#ifndef RELEASED
+#if LEVEL_NEWEST >= 3
 	if (namespace_level(namespace) >= 3 && input->kind != INPUT_STOP &&
 	    input->op != OP_SESSION_ATTACH)
 		outcome->work = namespace_work(namespace);
@@ -233,7 +234,7 @@ add_to_view(void *context, const struct state_item *item)
 			.holder_limit = stat->holders,
 			.children_modified = stat->children_modified,
 		};
-#ifndef RELEASED
+#if LEVEL_NEWEST >= 3
 		view->stat = (struct stat_view){
 			.version = stat->version,
 			.cversion = stat->children_version,
@@ -268,5 +269,5 @@ permits(struct replica *replica, struct slice user, unsigned rights, struct slic
 }
 
 const struct replica_ops replica_ops = {
-	open_replica, close_replica, execute, commit, restart, inspect, permits,
+	LEVEL_NEWEST, open_replica, close_replica, execute, commit, restart, inspect, permits,
 };

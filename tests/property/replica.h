@@ -1,5 +1,5 @@
 /*
- * One namespace with its database.  replica.c is also compiled against the sources of 0.3.0, so
+ * One namespace with its database.  replica.c is also compiled against earlier releases, so
  * this interface uses no structure of the server.  A fault of the namespace fails the test.
  */
 #ifndef TESTS_PROPERTY_REPLICA_H
@@ -75,6 +75,7 @@ struct node_view {
 typedef struct slice log_reader(void *context, uint64_t slot);
 
 struct replica_ops {
+	unsigned level; /* the newest that this version supports */
 	struct replica *(*open)(const struct replica_settings *settings);
 	/* Check the state hash against the rows, and free the replica. */
 	void (*close)(struct replica *replica);

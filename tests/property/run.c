@@ -151,7 +151,7 @@ start(struct driver *driver)
 
 	if (options->released != NULL) {
 		driver->profile.replica_count = REPLICAS;
-		driver->profile.level = 2;
+		driver->profile.level = options->released->level;
 	}
 	if (options->is_traced)
 		describe_profile(&driver->profile);

@@ -5,7 +5,7 @@
 #include "tests/property/profile.h"
 
 struct run_options {
-	const struct replica_ops *released; /* if not NULL, the last replica; the level stays 2 */
+	const struct replica_ops *released; /* if not NULL, the last replica; its level is kept */
 	bool tests_released; /* all replicas are of that version, and all properties are checked */
 	enum sizes sizes;
 	bool is_traced; /* print each input */
