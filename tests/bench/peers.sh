@@ -17,7 +17,7 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/support/ensemble.sh
 # shellcheck source=tests/bench/reference.sh
 . tests/bench/reference.sh
-SYSTEMS=(synod zookeeper etcd zookeeper-leader)
+SYSTEMS=(synod zookeeper etcd zookeeper-leader etcd-leader)
 round=0
 synod_warmup=0.3 # seconds of each turn; the other systems always have 0.3
 suspended=()     # systems that run only during their own turns
@@ -33,10 +33,16 @@ zookeeper_status() {
 	fi
 }
 
-zookeeper_leader() {
+# etcd_status PORT
+etcd_status() {
+	curl -s ${REFERENCE_PEM:+--cert "$REFERENCE_PEM" --cacert "$REFERENCE_CA"} "http${REFERENCE_PEM:+s}://127.0.0.1:$1/metrics"
+}
+
+# leader_port SYSTEM
+leader_port() {
 	local port
-	for port in $(tr , ' ' <"$PEERS_DIR/zookeeper.ports"); do
-		[[ $(zookeeper_status "$port") == *'Mode: leader'* ]] && echo "$port" && return
+	for port in $(tr , ' ' <"$PEERS_DIR/$1.ports"); do
+		[[ $("$1_status" "$port") =~ 'Mode: leader'|'etcd_server_is_leader 1' ]] && echo "$port" && return
 	done
 	return 1
 }
@@ -44,7 +50,7 @@ zookeeper_leader() {
 # All ports of a system.  Each round starts at the next one, so a single connection visits every member.
 ports_of() {
 	local ports
-	[ "$1" != zookeeper-leader ] || { zookeeper_leader; return; }
+	[[ $1 != *-leader ]] || { leader_port "${1%-leader}"; return; }
 	IFS=, read -ra ports <"$PEERS_DIR/$1.ports"
 	echo "${ports[round % 3]},${ports[(round + 1) % 3]},${ports[(round + 2) % 3]}"
 }
