@@ -3,6 +3,7 @@
 #
 #     make analyze                  every source that tests/analyze-exempt.txt does not list
 #     make analyze FILES="a.c b.py" these files, exempt or not
+#     make analyze ANALYZED=COMMIT  repeat the slow path-sensitive checks only for files that differ from COMMIT
 #
 # The Makefile passes the compiler's flags in ANALYZE_FLAGS.
 set -u
@@ -30,17 +31,24 @@ check_exemptions() {
 # tidy FILE: prints the findings in one piece, because several run in parallel.
 # shellcheck disable=SC2317 # called through xargs
 tidy() {
-	local flags output
+	local flags output options=(--quiet)
 	read -ra flags <<<"$ANALYZE_FLAGS"
 	# The default of 225,000 states per function takes three times as long.
 	flags+=(-Xclang -analyzer-config -Xclang max-nodes=40000)
 	# This header tells the analyzer that a failed cmocka assertion does not return.
 	[[ $1 != tests/*.c ]] || ! grep -q 'assert_' "$1" || flags+=(-include tests/support/analyzer.h)
-	output=$(clang-tidy --quiet "$1" -- -x c "${flags[@]}" 2>&1) && return
+	! grep -qxF "$1" "$UNCHANGED" || options+=('--checks=-clang-analyzer-*')
+	output=$(clang-tidy "${options[@]}" "$1" -- -x c "${flags[@]}" 2>&1) && return
 	grep -v ' generated\.$' <<<"$output" >&2
 	return 1
 }
 export -f tidy
+
+# Without that commit, the list is empty.
+export UNCHANGED=$cache/unchanged
+if [ -n "${ANALYZED:-}" ] && git diff --name-only --no-renames "$ANALYZED" -- >"$cache/changed"; then
+	git ls-files | grep -vxFf "$cache/changed"
+fi >"$UNCHANGED"
 
 files=("$@")
 if [ $# = 0 ]; then

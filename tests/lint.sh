@@ -217,11 +217,25 @@ $(cat "$list")"
 	missing_tool "clang-format 14" clang-format-14
 }
 
+# Prints a shell library without its functions, and declares the global variables that they use.
+outline() {
+	sed '/^[a-z_]*() {$/,/^}$/d' "$1"
+	grep -oE '\$\{?[A-Z][A-Z_]+' "$1" | tr -d '{$' | sort -u | xargs echo export
+}
+
+# ShellCheck analyses a sourced file again for every script, which for ensemble.sh takes ten times as long as the script.
+# So it runs in a copy of the tree that has only that library's outline.  The library itself is checked once.
 # SC2329 (since shellcheck 0.11) reports every function that a script calls through a variable.
 check_scripts() {
+	local copy scripts
 	have_tool shellcheck || return
-	find tests examples etc .ci -name '*.sh' -print0 -o -path .ci/run -print0 |
-		xargs -0 -n 20 -P "$(nproc)" shellcheck -x --exclude=SC2329 || complain "shellcheck failed"
+	copy=$(mktemp -d)
+	mapfile -t scripts < <(find tests examples etc .ci -name '*.sh' -o -path .ci/run)
+	cp --parents "${scripts[@]}" "$copy"
+	outline tests/support/ensemble.sh >"$copy/tests/support/ensemble.sh"
+	printf '%s\0' "${scripts[@]/#/"$PWD"/}" |
+		env -C "$copy" xargs -0 -n 20 -P "$(nproc)" shellcheck -x --exclude=SC2329 || complain "shellcheck failed"
+	rm -r "$copy"
 }
 
 check_pages() {

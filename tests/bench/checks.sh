@@ -57,7 +57,7 @@ measure() {
 . tests/support/ensemble.sh
 if [ "${1:-}" = --measure ]; then
 	measure "$2" "$3"
-	exit
+	exit $?
 fi
 
 work=$(mktemp -d)

@@ -15,6 +15,7 @@ timeout_s=10
 sleep_s=13
 
 # A member with the clocks of its own machine: see tests/preload/asleep.c.
+# shellcheck disable=SC2317 # ensemble.sh calls it
 member_prefix() {
 	printf 0000 >"$ENSEMBLE_DIR/$1.slept"
 	MEMBER_PREFIX=(env "SLEPT_FILE=$ENSEMBLE_DIR/$1.slept" "LD_PRELOAD=$base/asleep.so")
