@@ -13,16 +13,26 @@ SHORT_TESTS = $(IN_PROCESS) tests/sim/check.sh $(call system_tests,cli_files.sh 
               gateway_requests.sh consul_kv.sh dns_names.sh zookeeper_access.sh fast_failover.sh restore.sh failure_report.sh \
               record_formats.sh dependencies.sh callbacks refusals)
 
-# The gate runs every system test under ASan, and repeats these in the release build.
+# The gate runs each other system test in one flavour, and `.ci/run --release` in both.  Tests of protocols and libraries run
+# under ASan.  Those that ASan skips, distorts or makes very slow run in the release build, as do most operating procedures.
 LIFECYCLE_TESTS = $(filter tests/system/lifecycle/%,$(SYSTEM_SCRIPTS))
-REDUCED_BY_ASAN = abi.sh symbols.sh valgrind.sh released.sh released_state.sh cplusplus.sh consul_differential.sh \
-                  python_stress.sh storm crowd discovery living
-ABOUT_TIMING    = failover rolling.sh asleep.sh brake.sh holders.sh cli_living.sh hung_disk.sh catch_up.sh limits.sh
-ABOUT_LOAD      = write_buffer.sh history_held.sh snapshots.sh trimming.sh consul_concurrent.sh zookeeper_concurrent.sh \
-                  bench_pause.sh http_large.sh large_dump.sh large_listing.sh consul.sh
+PROCEDURES      = $(filter $(patsubst %,tests/system/%/%,backup cli ensemble harness lifecycle storage upgrade),$(SYSTEM_SCRIPTS))
+REDUCED_BY_ASAN = abi.sh symbols.sh valgrind.sh cplusplus.sh consul_differential.sh python_stress.sh storm crowd discovery living
+ABOUT_TIMING    = failover brake.sh limits.sh fleet.sh discovery/partition.sh consul_proxy.sh
+ABOUT_LOAD      = history_held.sh consul_concurrent.sh zookeeper_concurrent.sh http_large.sh large_dump.sh large_listing.sh \
+                  consul.sh daemon/memory.sh
+ABOUT_CLIENTS   = go/module.sh go/mixed.sh go/outside.sh console.sh role_presets.sh
 ABOUT_MEMORY    = zookeeper_filter.sh hostile forks inherited
-RELEASE_TESTS   = synod-exhaustive tests/property/released.sh $(LIFECYCLE_TESTS) \
-                  $(call system_tests,$(REDUCED_BY_ASAN) $(ABOUT_TIMING) $(ABOUT_LOAD) $(ABOUT_MEMORY))
+ASAN_PROCEDURES = lifecycle_restart.sh recover.sh members.sh snapshot_released.sh damage_alone.sh failed_sync.sh doctor.sh top.sh
+RELEASE_TESTS   = $(filter-out $(SHORT_TESTS) $(call system_tests,$(ASAN_PROCEDURES)),$(PROCEDURES)) \
+                  $(call system_tests,$(REDUCED_BY_ASAN) $(ABOUT_TIMING) $(ABOUT_LOAD) $(ABOUT_CLIENTS))
+
+# `make check` runs these long searches, and shorter tests run the same code under ASan.
+LONG_SEARCHES = tests/sim/check.sh unit/paxos/ensemble unit/namespace/determinism unit/storage/journal_crash
+
+GATE_OF_release = synod-exhaustive tests/property/released.sh $(RELEASE_TESTS) $(call system_tests,$(ABOUT_MEMORY))
+GATE_OF_asan    = $(filter-out $(RELEASE_TESTS) $(LONG_SEARCHES),$(TESTS_OF_asan))
+GATE_OF_tsan    = $(filter-out $(call system_tests,storm crowd),$(TESTS_OF_tsan))
 
 # These start first, so that no processor is idle at the end.
 SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECYCLE_TESTS) $(call system_tests,manual.sh \
@@ -60,8 +70,8 @@ $(foreach pattern,$(ONLY),$(if $(filter $(pattern),$(ALL_TESTS)),,$(error no tes
 	$(filter $(CHOSEN),$(SLOW_TESTS)) $(filter-out $(SLOW_TESTS),$(CHOSEN))
 endef
 
-.PHONY: check check-all check-release system scenario
-check check-all check-release system scenario: deps-test
+.PHONY: check check-all check-gate system scenario
+check check-all check-gate system scenario: deps-test
 	$(run_suite)
 
 check: ## run the short suite, or ONLY="unit/storage/% %/dns.sh"
@@ -76,8 +86,8 @@ endif
 check-all: ## run all unit, system and simulator tests
 check-all: SUITE = %
 
-check-release: ## run the tests that `make check` and `make asan` do not cover
-check-release: SUITE = $(filter-out $(SHORT_TESTS),$(RELEASE_TESTS))
+check-gate: ## run the tests that the gate runs in this FLAVOUR, beyond `make check`
+check-gate: SUITE = $(GATE_OF_$(FLAVOUR))
 
 system: ## run the tests of real processes
 system: SUITE = $(SYSTEM_TESTS)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the tests of this folder in their own network, mount and PID namespaces, so that they reach no other host and
 # leave nothing behind.  Called by `make check-containers`; the last line is "N passed, M failed".
+# CLUSTERS selects clusters by their IP versions: any of 4, 6 and 4,6.
 set -eu -o pipefail
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
@@ -24,6 +25,7 @@ declare -A runs
 
 # start IP_VERSIONS PYTEST_ARGUMENT...: the clusters mostly wait, so they run at the same time.
 start() {
+	[[ " ${CLUSTERS:-$1} " == *" $1 "* ]] || return 0
 	setpriv --pdeathsig KILL "${namespaces[@]}" bash "$0" isolated "$place" "$@" >"$place/$1.log" 2>&1 &
 	runs[$1]=$!
 }
