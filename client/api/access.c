@@ -73,7 +73,7 @@ read_answer(struct slice result, struct synod_access **access)
 	return cursor.failed ? SYNOD_BAD_MESSAGE : SYNOD_NO_MEMORY;
 }
 
-/* Until a member has said something. */
+/* Try the members in turn, until one responds and can serve the request. */
 static int
 ask(struct synod *synod, struct slice body, unsigned timeout_ms, struct synod_access **access)
 {
@@ -82,8 +82,10 @@ ask(struct synod *synod, struct slice body, unsigned timeout_ms, struct synod_ac
 	int error = answers == NULL ? SYNOD_NO_MEMORY : SYNOD_OK;
 
 	while (error == SYNOD_OK && asked < count) {
-		error = query(synod, &answers[asked], 1, OP_ACCESS, body, timeout_ms);
-		if (answers[asked++].frame.size > 0)
+		struct answer *answer = &answers[asked++];
+
+		error = query(synod, answer, 1, OP_ACCESS, body, timeout_ms);
+		if (answer->frame.size > 0 && answer->error != SYNOD_RETRY)
 			break;
 	}
 	if (error == SYNOD_OK && answers[asked - 1].frame.size > 0 &&

@@ -434,7 +434,8 @@ rights_ask(struct cli *cli, const char *path, const char *user, struct synod_acc
 		uint64_t slow_ns = monotonic_ns() + timeout_ms * NANOSECONDS_PER_MS / 2;
 		int error = synod_access(cli->synod, path, user, timeout_ms, access);
 
-		if (error != SYNOD_TIMEOUT || monotonic_ns() >= deadline_ns)
+		if ((error != SYNOD_TIMEOUT && error != SYNOD_RETRY) ||
+		    monotonic_ns() >= deadline_ns)
 			return error;
 		/* Each attempt logs in again, so a slow password check needs a longer one. */
 		if (monotonic_ns() >= slow_ns)

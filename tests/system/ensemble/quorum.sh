@@ -51,6 +51,11 @@ member_kill "$leader"
 last=${followers[0]}
 until_true grep -q 'no leader with a quorum' "$ENSEMBLE_DIR/$last.log"
 exits 7 synod status >/dev/null
+# A command that first asks for the user's permissions also waits for the election.
+synod -e "${MEMBER_CLIENTS[$last]}" --timeout 120 access grant ann read /app &
+granting=$!
+exits 7 synod -e "${MEMBER_CLIENTS[$last]}" --timeout 3 access grant bob read /app
 member_start "$leader"
+wait "$granting" || fail "access grant did not wait for a leader"
 until_true grep -q 'contact with a leader restored' "$ENSEMBLE_DIR/$last.log"
 until_true says '; 1 not participating; 0 more may fail;'

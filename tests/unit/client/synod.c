@@ -524,6 +524,25 @@ tells_the_members(void **state)
 }
 
 static void
+access_query_skips_a_member_without_a_leader(void **state)
+{
+	const char *address = fake_member_address(member);
+	struct fake_fault fault = {OP_ACCESS, 1, FAKE_ANSWER, SYNOD_RETRY, NULL, {NULL, 0}, 0};
+	char endpoints[200];
+	struct synod_options options = {.endpoints = endpoints};
+	struct synod_access *access;
+
+	(void)state;
+	snprintf(endpoints, sizeof endpoints, "%s,localhost%s", address, strrchr(address, ':'));
+	assert_int_equal(synod_open(&options, &synod), SYNOD_OK);
+	fake_member_fault(member, fault);
+	fault.error = SYNOD_DENIED;
+	fake_member_fault(member, fault);
+	assert_int_equal(synod_access(synod, "/", "ann", PATIENCE_MS, &access), SYNOD_DENIED);
+	assert_int_equal(fake_member_requests(member, OP_ACCESS), 2);
+}
+
+static void
 asks_the_next_member_to_hand_over_when_one_does_not_lead(void **state)
 {
 	char endpoints[200];
@@ -592,6 +611,7 @@ main(void)
 		TEST(tells_of_a_member_that_does_not_answer_in_time),
 		TEST(tells_of_a_member_that_refuses_or_talks_nonsense),
 		TEST(tells_the_members),
+		TEST(access_query_skips_a_member_without_a_leader),
 		TEST(asks_the_next_member_to_hand_over_when_one_does_not_lead),
 		TEST(says_whom_a_question_to_members_did_not_reach),
 	};
