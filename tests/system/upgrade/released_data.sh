@@ -2,6 +2,8 @@
 # This version opens the data directories and restores the backup of every release, and then answers queries as that
 # release did.  The test needs no git history: see tests/data/README.md.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/system/upgrade/data/member.sh
 . tests/system/upgrade/data/member.sh
 

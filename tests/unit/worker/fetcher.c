@@ -21,6 +21,7 @@
 
 #include "server/base/log.h"
 #include "server/namespace/command.h"
+#include "server/namespace/level.h"
 #include "server/namespace/namespace.h"
 #include "server/network/greeting.h"
 #include "server/storage/database/database.h"
@@ -345,6 +346,7 @@ make_image(const uint8_t disk_id[DISK_ID_SIZE])
 		.client_address = slice_of("b:2"),
 		.disk_id = {disk_id, DISK_ID_SIZE},
 	};
+	const struct command commands[] = {command, level_command(LEVEL_NEWEST)};
 	struct buffer value = BUFFER_EMPTY, result = BUFFER_EMPTY;
 	struct namespace *namespace;
 	struct database *database;
@@ -356,9 +358,13 @@ make_image(const uint8_t disk_id[DISK_ID_SIZE])
 	assert_int_equal(database_open(path, NULL, &database, why), SYNOD_OK);
 	assert_int_equal(namespace_open(&namespace, database_handle(database), NULL, why),
 	                 SYNOD_OK);
-	command_encode(&value, &command);
-	assert_int_equal(namespace_apply(namespace, 1, buffer_slice(&value), &applied, &result),
-	                 SYNOD_OK);
+	for (unsigned i = 0; i < sizeof commands / sizeof *commands; i++) {
+		buffer_clear(&value);
+		command_encode(&value, &commands[i]);
+		assert_int_equal(
+			namespace_apply(namespace, i + 1, buffer_slice(&value), &applied, &result),
+			SYNOD_OK);
+	}
 	assert_int_equal(namespace_write_back(namespace), SYNOD_OK);
 	assert_int_equal(database_commit(database), SYNOD_OK);
 	namespace_close(namespace);
