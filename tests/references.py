@@ -56,8 +56,7 @@ def named_releases(path: str) -> Iterator[str]:
         text = re.sub(r"^## Compatibility\n.*?^## ", "", text, flags=re.M | re.S)
     releases = "|".join(map(re.escape, re.findall(r"^## (\d+\.\d+\.\d+)", read("CHANGELOG.md"), re.M)))
     yield from re.findall(rf"(?<![\w.:])(?:{releases})(?!\.?\d)", text)  # not in an IP address or an image tag
-    if path.endswith(".md"):
-        yield from (f"level {number}" for number in re.findall(r"\b[Ll]evel(?:\]\(\S+\))?\s+(\d+)\b", text))
+    yield from (f"level {number}" for number in re.findall(r"\b[Ll]evel(?:\]\(\S+\))?\s+(\d+)\b", text))
 
 
 findings = sorted({f"{path}: {name} does not exist" for path in files() for name in broken(path)})
