@@ -13,6 +13,7 @@ import synod
 from hosts import Host
 from lookups import CREDENTIALS, Lookups
 from servers import DETECTION_S, SERVICES, Server
+from waiting import wait_until
 
 Member = collections.namedtuple("Member", "pid http dns")
 DEADLINE_S = 12 * DETECTION_S  # allows for a slow machine; protection lasts an hour
@@ -145,7 +146,14 @@ def lost_host(fleet):
     fleet.converge("a host is lost")
     fleet.observe_for(REMOVAL_S - DETECTION_S)
     fleet.recover(servers)
+    # A new registration at its address and port replaces a dormant instance, so the sessions return after the probes.
+    for server in servers:
+        server.process.send_signal(signal.SIGSTOP)
     host.restore()
+    endpoints = {server.endpoint for server in servers}
+    wait_until(lambda: endpoints <= fleet.observe()["rest of rest-http"], "the dormant instances return", DEADLINE_S)
+    for server in servers:
+        server.process.send_signal(signal.SIGCONT)
     fleet.converge("the host returns")
 
 
