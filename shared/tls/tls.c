@@ -295,6 +295,9 @@ trust(SSL_CTX *context, STACK_OF(X509) * authorities)
 	for (int i = 0; i < sk_X509_num(authorities); i++) {
 		X509 *authority = sk_X509_value(authorities, i);
 
+		/* Parse its extensions before threads share it.  OpenSSL would do that on first
+		 * use, with atomics that ThreadSanitizer cannot see. */
+		X509_get_extension_flags(authority);
 		/* Clients with several certificates choose by these names. */
 		if (X509_STORE_add_cert(store, authority) != 1 ||
 		    SSL_CTX_add_client_CA(context, authority) != 1)
