@@ -20,8 +20,8 @@ PROCEDURES      = $(filter $(patsubst %,tests/system/%/%,backup cli ensemble har
 REDUCED_BY_ASAN = abi.sh symbols.sh valgrind.sh cplusplus.sh consul_differential.sh python_stress.sh storm crowd discovery living
 ABOUT_TIMING    = failover brake.sh limits.sh fleet.sh discovery/partition.sh consul_proxy.sh
 ABOUT_LOAD      = history_held.sh consul_concurrent.sh zookeeper_concurrent.sh http_large.sh large_dump.sh large_listing.sh \
-                  consul.sh daemon/memory.sh
-ABOUT_CLIENTS   = go/module.sh go/mixed.sh go/outside.sh console.sh role_presets.sh
+                  consul.sh daemon/memory.sh large_history_and_paths.sh catalog_index.sh ca_rotation.sh
+ABOUT_CLIENTS   = go/module.sh go/mixed.sh go/outside.sh console.sh role_presets.sh cli_discovery.sh python_learners.sh
 ABOUT_MEMORY    = zookeeper_filter.sh hostile forks inherited
 ASAN_PROCEDURES = lifecycle_restart.sh recover.sh members.sh snapshot_released.sh damage_alone.sh failed_sync.sh doctor.sh top.sh
 RELEASE_TESTS   = $(filter-out $(SHORT_TESTS) $(call system_tests,$(ASAN_PROCEDURES)),$(PROCEDURES)) \
@@ -40,8 +40,10 @@ SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECY
              write_buffer.sh python_stress.sh cli_words.sh console.sh snapshots.sh trimming.sh http.sh damage.sh crowd backup.sh \
              rejoin.sh consul_differential.sh zookeeper_differential.sh upgrade.sh)
 
-# ThreadSanitizer needs threads, and few tests of these layers start any.
-THREADLESS := $(patsubst %,unit/%/%,paxos namespace storage config watch auth worker executor member)
+# ThreadSanitizer needs threads, and few tests of these layers start any.  Neither do the slow tests listed after them.
+THREADLESS := $(patsubst %,unit/%/%,paxos namespace storage config watch auth worker executor member) \
+              $(addprefix unit/,gateway/catalog_index zookeeper/filter client/cache) \
+              $(addprefix unit/discovery/,rules zones ring resolver_model resolver_work)
 THREADED    = $(patsubst tests/%.c,%,$(shell grep -l pthread_create tests/unit/*/*.c))
 
 TESTS_OF_release  = $(TESTS_OF_asan) synod-exhaustive tests/property/released.sh

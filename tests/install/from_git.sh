@@ -9,6 +9,7 @@ cd "$(dirname "$0")/../.."
 . tests/support/skip.sh
 SYNOD_BIN=${BUILD:-$PWD/build}/release # with a member to talk to
 unset MAKEFLAGS MAKELEVEL MFLAGS BUILD
+export CFLAGS="${CFLAGS:-} -O0 -U_FORTIFY_SOURCE" # the main build has already compiled these sources with optimization
 url=file://$PWD
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT

@@ -82,6 +82,18 @@ pattern(size_t at)
 	return (uint8_t)(at * 31 + (at >> 8));
 }
 
+/* One period of the pattern.  Sanitizers check whole ranges much faster than single bytes. */
+static uint8_t period[1 << 16];
+
+/* Return at most SIZE bytes of the pattern from AT on. */
+static struct slice
+pattern_chunk(size_t at, size_t size)
+{
+	size_t offset = at % sizeof period, left = sizeof period - offset;
+
+	return (struct slice){period + offset, size < left ? size : left};
+}
+
 static void
 end_on_open(void *context)
 {
@@ -99,9 +111,13 @@ end_on_data(void *context, struct slice bytes)
 
 	if (atomic_load(&end->close_count) > 0)
 		atomic_fetch_add(&end->wrong, 1);
-	for (size_t i = 0; i < bytes.size; i++)
-		if (bytes.bytes[i] != pattern(at + i))
+	for (size_t i = 0; i < bytes.size;) {
+		struct slice chunk = pattern_chunk(at + i, bytes.size - i);
+
+		if (memcmp(bytes.bytes + i, chunk.bytes, chunk.size) != 0)
 			atomic_fetch_add(&end->wrong, 1);
+		i += chunk.size;
+	}
 	if (end->echoes) {
 		stream_write(end->stream, bytes);
 		stream_flush(end->stream);
@@ -130,8 +146,12 @@ write_pattern(struct stream *stream, size_t from, size_t size)
 {
 	uint8_t *bytes = malloc(size);
 
-	for (size_t i = 0; i < size; i++)
-		bytes[i] = pattern(from + i);
+	for (size_t i = 0; i < size;) {
+		struct slice chunk = pattern_chunk(from + i, size - i);
+
+		memcpy(bytes + i, chunk.bytes, chunk.size);
+		i += chunk.size;
+	}
 	stream_write(stream, (struct slice){bytes, size});
 	stream_flush(stream);
 	free(bytes);
@@ -1169,6 +1189,8 @@ main(void)
 	int failed = 0;
 
 	alarm(300);
+	for (size_t at = 0; at < sizeof period; at++)
+		period[at] = pattern(at);
 	failed += cmocka_run_group_tests_name("epoll", of_systems, make_epoll, free_transport);
 	failed += cmocka_run_group_tests_name("epoll", of_all, make_epoll, free_transport);
 	failed += cmocka_run_group_tests_name("served", of_systems, make_served, free_served);
