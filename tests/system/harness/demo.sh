@@ -44,8 +44,8 @@ echo 'request = DELETE' >"$place/.curlrc"
 demo=(env --default-signal=INT "SYNOD_BIN=$build" "HOME=$place" "SYNOD_CREDENTIALS=$place/missing"
 	"PYTHONHOME=$place/missing" http_proxy=invalid:// KEEP=1 bash examples/demo/run.sh)
 
-# The pipe ends only if no remaining process holds the demo's output open.
-"${demo[@]}" 2>&1 | cat >"$place/kept.out"
+# The pipe ends only if no remaining process holds the demo's output open.  A new session has no job control, as in a container.
+setsid --wait "${demo[@]}" 2>&1 | cat >"$place/kept.out"
 [ "${PIPESTATUS[0]}" = 0 ] || fail "the demo failed"
 instruction() { sed -n "s/^  $1: *//p" "$place/kept.out"; }
 
