@@ -87,7 +87,7 @@ assert_text(const char *file, const char *sql, const char *expected)
 	assert_int_equal(sqlite3_open_v2(file, &db, SQLITE_OPEN_READONLY, NULL), SQLITE_OK);
 	assert_int_equal(sqlite3_prepare_v2(db, sql, -1, &statement, NULL), SQLITE_OK);
 	assert_int_equal(sqlite3_step(statement), SQLITE_ROW);
-	assert_string_equal(sqlite3_column_text(statement, 0), expected);
+	assert_string_equal((const char *)sqlite3_column_text(statement, 0), expected);
 	sqlite3_finalize(statement);
 	sqlite3_close(db);
 }
