@@ -14,6 +14,8 @@
  *     2    0.3.0   leases obey permissions; writes that only remove or revoke pass a full quota
  *     3    0.4.0   every command has a budget; one rule for lifetimes; one holder per path;
  *                  indirect deletion needs the permission to delete
+ *     4    0.5.0   error messages are not replicated state; the lock delay follows every grant
+ *                  that the holder did not end; a released lock blocks no other path
  *
  * The leader proposes a higher level (RECORD_LEVEL in command.h) once every voter
  * is linked with it and has said in its HELLO that it knows that level.  Whoever
@@ -38,7 +40,7 @@
 
 #include "server/namespace/command.h"
 
-#define LEVEL_NEWEST       3 /* that this version knows */
+#define LEVEL_NEWEST       4 /* that this version knows */
 #define LEVEL_RELEASE_SIZE 16
 #define RECORD_LATER_LEVEL (RECORD_LEVEL + 24) /* has the fields of RECORD_LEVEL */
 
