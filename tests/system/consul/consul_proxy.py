@@ -12,7 +12,7 @@ import ssl
 import subprocess
 import threading
 import time
-from typing import Any, Callable, Optional
+from typing import Any, Callable, Iterator, Optional
 
 import web
 from hosts import Host
@@ -22,6 +22,9 @@ WORK, PKI = pathlib.Path(os.environ["ENSEMBLE_DIR"]), pathlib.Path(os.environ["E
 MANUAL = pathlib.Path("docs/compatibility/consul-proxy.md").read_text()
 PREPARE, INSTALL, USE = re.findall(r"```sh\n(.*?)```", MANUAL, re.S)
 KEY = "/v1/kv/app/colour"
+# HAProxy 3.3 and later do this by default.
+AUTOMATIC_SNI = "defaults\n    default-server sni req.hdr(host),field(1,:)\n"
+NO_TIMEOUT = ("timeout server 75s", "timeout server 1h")  # so that something else must end a request
 
 
 def synod(*arguments: str) -> str:
@@ -51,16 +54,28 @@ def response_of(connection: http.client.HTTPConnection) -> tuple[int, bytes]:
 
 
 class Machine(Host):
+    proxy: Optional[subprocess.Popen] = None
+
     def spawn(self, *command: str) -> subprocess.Popen:
         with open(WORK / f"{os.path.basename(command[0])}-{self.address}.log", "a") as log:
             return self.start(*command, stdout=log, stderr=log)
 
-    def start_proxy(self, old: str = "", new: str = "") -> subprocess.Popen:
-        path = WORK / f"{self.address}.cfg"
-        path.write_text((WORK / "haproxy.cfg").read_text().replace(old, new))
-        proxy = self.spawn("haproxy", "-db", "-n", "200", "-f", str(path))
+    def start_proxy(self, *edits: tuple[str, str]) -> None:
+        """Start or reload the proxy.  EDITS are patterns of the configuration, and their replacements."""
+        path, text = WORK / f"{self.address}.cfg", AUTOMATIC_SNI + (WORK / "haproxy.cfg").read_text()
+        for edit in edits:
+            text, count = re.subn(*edit, text)
+            assert count, edit
+        path.write_text(text)
+        reload = ("-sf", str(self.proxy.pid)) if self.proxy else ()
+        self.proxy = self.spawn("haproxy", "-db", "-n", "200", "-f", str(path), *reload)
+        if reload:
+            log = WORK / f"haproxy-{self.address}.log"
+            wait_until(lambda: f"({reload[1]}) : Proxy synod-consul stopped" in log.read_text(), "the reload is done")
         wait_until(lambda: self.request("GET", "/livez")[0], "the proxy responds")
-        return proxy
+
+    def lock(self, *arguments: str) -> subprocess.Popen:
+        return self.spawn("consul", "lock", "-token-file", str(WORK / "token"), *arguments)
 
     def send(self, method: str, target: str, body: str = "",
              headers: Optional[dict] = None) -> http.client.HTTPConnection:
@@ -127,7 +142,7 @@ def install() -> None:
     path = WORK / "haproxy.cfg"
     path.write_text(path.read_text().replace("/etc/haproxy", str(WORK)))
     for host in CLIENT, DOOMED, C:
-        host.start_proxy()
+        host.start_proxy(NO_TIMEOUT)
     with CLIENT.entered():
         run_block(USE)
 
@@ -138,9 +153,9 @@ def the_proxy_adds_no_identity_and_verifies_members() -> None:
         assert C.request("GET", KEY, headers=headers)[0] == 403, headers
     assert C.request("PUT", "/v1/kv/other")[0] == 403
     assert CLIENT.request("GET", KEY, headers={"Host": "example.test"})[0] == 421
-    for edit in ("verifyhost ", "verifyhost not-"), ("synod-members.crt", "pki/a/clients.crt"):
+    for edit in (r"sni str\(", "sni str(not-"), ("synod-members.crt", "pki/a/clients.crt"):
         with Machine(14) as host:
-            host.start_proxy(*edit)
+            host.start_proxy(edit)
             # The proxy closes a request that is connecting to a member when it marks that member as down.
             assert wait_until(lambda: host.request("GET", KEY)[0], "a response") == 500, edit
 
@@ -159,7 +174,7 @@ def members_in_use() -> int:
 
 
 def fail_over(fault: Callable[[], None]) -> None:
-    """Blocking queries that began before FAULT must succeed, or get the status that clients retry."""
+    """Blocking queries that began before FAULT must succeed, or end in a way that clients retry."""
     wait_until(lambda: members_in_use() == 3, "the proxy uses all members")
     index = CLIENT.ok("GET", KEY)[0]["ModifyIndex"]
     queries = [CLIENT.send("GET", f"{KEY}?index={index}&wait=10m") for _ in range(6)]
@@ -168,13 +183,32 @@ def fail_over(fault: Callable[[], None]) -> None:
     CLIENT.ok("PUT", KEY, str(index))
     statuses = {response_of(query)[0] for query in queries}
     wait_until(lambda: all(CLIENT.request("GET", KEY)[0] == 200 for _ in range(6)), "only working members are used")
-    assert statuses <= {200, 500}, statuses
+    assert statuses <= {0, 200, 500}, statuses  # HAProxy 3.0 closes the connection
+
+
+def waiting_reads_end_without_health_checks() -> None:
+    target = f"{KEY}?index={CLIENT.ok('GET', KEY)[0]['ModifyIndex']}"
+    with Machine(15) as host:
+        host.start_proxy(("wait=[16]0s", "wait=1ms"))
+        for options in "", "&wait=10m", "&wait=0s", "&wait=300000ms", "&consistent=", "&consistent&wait=59s":
+            assert host.request("GET", target + options)[0] == 200, options
+        started = time.monotonic()
+        host.ok("GET", target + "&consistent&wait=300ms")
+        assert time.monotonic() - started > 0.25, "a short wait is kept"
+        # As in the old process after a reload, nothing marks the frozen member as down.
+        host.start_proxy((" check verifyhost", " verifyhost"), (r"server [ab]\b.*", ""), (r"(server \d)5s", r"\1s"))
+        queries = [host.send("GET", target + options) for options in ("", "&consistent=")]
+        host.ok("GET", KEY)
+        C.process.send_signal(signal.SIGSTOP)
+        assert [response_of(query)[0] for query in queries] == [500, 500]
+    C.process.send_signal(signal.SIGCONT)
+    C.wait_ready()
 
 
 def clients_and_sessions_survive_the_faults_of_one_member() -> None:
     kept = {host.session(member) for host, member in ((CLIENT, None), (A, A), (B, B), (C, None))}
-    holder = CLIENT.spawn("consul", "lock", "-token-file", str(WORK / "token"), "-monitor-retry", "60", "app/job",
-                          f"touch {WORK}/held; while [ -e {WORK}/held ]; do sleep 1; done")
+    holder = CLIENT.lock("-monitor-retry", "60", "app/job",
+                         f"touch {WORK}/held; while [ -e {WORK}/held ]; do sleep 1; done")
     wait_until((WORK / "held").exists, "the lock is held")
     for member in MEMBERS:
         fail_over(member.stop)
@@ -191,6 +225,19 @@ def clients_and_sessions_survive_the_faults_of_one_member() -> None:
     (WORK / "held").unlink()
 
 
+@contextlib.contextmanager
+def cut_off_after_a_reload() -> Iterator[None]:
+    """Cut off DOOMED.  Its waiting read must end, and its lock holder must stop before the next one starts."""
+    DOOMED.lock("app/single", f"exec 9>{WORK}/mutex; flock 9; touch {WORK}/working; exec sleep 300")
+    wait_until((WORK / "working").exists, "the lock is held")
+    query = DOOMED.send("GET", f"{KEY}?index={DOOMED.ok('GET', KEY)[0]['ModifyIndex']}")
+    DOOMED.start_proxy()
+    DOOMED.cut()
+    yield
+    assert C.lock("-child-exit-code", "app/single", f"flock --nonblock {WORK}/mutex true").wait(120) == 0
+    assert response_of(query)[0] in (0, 500)
+
+
 def a_session_ends_only_if_no_member_hears_its_host() -> None:
     # The members lose c, but not the proxy on its host.  Only b hears the client.
     kept = {host.session(TTL=ttl) for host in (CLIENT, C) for ttl in ("", "1h")}
@@ -201,10 +248,10 @@ def a_session_ends_only_if_no_member_hears_its_host() -> None:
     for session in lost:
         assert (sessions()[session]["Node"], sessions()[session]["NodeChecks"]) == (DOOMED.address, ["serfHealth"])
         assert DOOMED.ok("PUT", f"/v1/kv/app/{session}?acquire={session}")
-    DOOMED.cut()
-    wait_long(lambda: not lost & sessions().keys(), "the sessions of the dead host have ended")
-    assert not any(A.admin.ok("GET", "/v1/kv/app/" + session)[0].get("Session") for session in lost)
-    assert kept <= sessions().keys()
+    with cut_off_after_a_reload():
+        wait_long(lambda: not lost & sessions().keys(), "the sessions of the dead host have ended")
+        assert not any(A.admin.ok("GET", "/v1/kv/app/" + session)[0].get("Session") for session in lost)
+        assert kept <= sessions().keys()
     assert serf_health("c") == ["passing"]
     assert [entry["Node"]["Node"] for entry in A.admin.ok("GET", "/v1/health/service/consul?passing")] == ["a", "b"]
     CLIENT.blackhole("delete", A)
@@ -235,6 +282,7 @@ def reads_survive_without_a_quorum_and_without_space() -> None:
     wait_long(lambda: A.admin.status("GET", "/readyz?read") == 503, "a has no quorum")
     wait_until(lambda: members_in_use() == 0, "the proxy has noticed")
     CLIENT.ok("GET", KEY + "?stale")
+    assert CLIENT.request("GET", KEY + "?consistent=") == (500, b"No cluster leader: the proxy reaches no ready member")
     A.stop()
     for member in A, C:
         member.run("--space-reserve-bytes", "1024G")
@@ -274,7 +322,7 @@ def only_reads_are_repeated() -> None:
 
 with Member("a", 21) as A, Member("b", 22) as B, Member("c", 23) as C, Machine(11) as CLIENT, Machine(12) as DOOMED:
     MEMBERS = (A, B, C)
-    for step in (install, the_proxy_adds_no_identity_and_verifies_members,
+    for step in (install, the_proxy_adds_no_identity_and_verifies_members, waiting_reads_end_without_health_checks,
                  clients_and_sessions_survive_the_faults_of_one_member, a_session_ends_only_if_no_member_hears_its_host,
                  a_dead_member_ends_only_the_sessions_of_its_node, reads_survive_without_a_quorum_and_without_space,
                  only_reads_are_repeated):
