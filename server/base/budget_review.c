@@ -15,24 +15,22 @@
 #define REPORT_MS 1000
 #define LINGER_MS 2000 /* reviews continue for this long after the shortage */
 
-/* A connection is stalled if it has transferred less than this share of what it holds, for a time
- * that depends on what it waits for. */
-#define PROGRESS_SHARE  32
-#define PEER_MS         2000
-#define MEMORY_MS       5000
-#define MEMBER_MS       30000
+/* Transfers age in steps of several reviews, so a pause of the member does not count. */
+#define AGE_STEP_MS      200
+#define AGE_MAX_MS       3000
+#define LARGE_AGE_MAX_MS 1000 /* with more than BUDGET_LARGE, and waiting for the client */
 
-#define PREFERRED_BYTES (8U << 20) /* of the budget, for each preferred connection */
+#define PREFERRED_BYTES  (8U << 20) /* of the budget, for each preferred connection */
 
 struct holder {
 	struct budget_account *account; /* with a reference to its socket */
 	size_t held;
-	bool is_stalled;
+	bool is_overdue;
 	bool is_only_requests;
 };
 
 struct round {
-	uint64_t now_ms;
+	bool is_age_step;
 	struct holder *holders;
 	size_t count, capacity;
 	bool has_waiters;
@@ -46,7 +44,7 @@ static struct {
 	atomic_bool was_tight; /* since the last review */
 	/* The rest belongs to the timer. */
 	uint64_t tight_ms; /* when memory was last short; 0: the reviews had stopped */
-	uint64_t begun_ms, reported_ms;
+	uint64_t rounds, reported_ms;
 	uint64_t reported_count;
 	size_t largest; /* of the connections closed since the report */
 	char largest_peer[ADDRESS_NUMBER_MAX];
@@ -59,25 +57,17 @@ awaits_other_clients(const struct budget_account *account)
 	return account->wait_reviews > 0 && budget_used(BUDGET_REQUESTS) < budget_bytes() / 4;
 }
 
+/* Age ACCOUNT by one step, and return true if it is overdue.  Time for which the client is not
+ * responsible counts less. */
 static bool
-is_stalled(struct budget_account *account, size_t held, uint64_t now_ms)
+age(struct budget_account *account, size_t held)
 {
-	bool is_new = account->progress_ms < review.begun_ms;
-	bool awaits_peer;
-	uint64_t progress;
+	unsigned step_ms = awaits_other_clients(account) ? AGE_STEP_MS / 2 : AGE_STEP_MS / 10;
+	bool awaits_peer = epoll_awaits_peer(account->socket);
 
-	if (!is_new && now_ms < account->progress_ms + PEER_MS)
-		return false;
-	/* A response that is being collected also advances, without any transfer. */
-	progress = epoll_progress(account->socket, &awaits_peer) + account->held[BUDGET_INPUT];
-	if (is_new || progress - account->progress > held / PROGRESS_SHARE) {
-		account->progress = progress;
-		account->progress_ms = now_ms;
-		return false;
-	}
-	return awaits_peer ||
-	       now_ms >= account->progress_ms +
-	                         (awaits_other_clients(account) ? MEMORY_MS : MEMBER_MS);
+	account->age_ms += awaits_peer ? AGE_STEP_MS : step_ms;
+	return account->age_ms >
+	       (awaits_peer && held > BUDGET_LARGE ? LARGE_AGE_MAX_MS : AGE_MAX_MS);
 }
 
 static void
@@ -93,14 +83,14 @@ visit(void *context, struct budget_account *account)
 	}
 	if (account->is_closing || held == 0) {
 		round->closing_bytes += held;
-		account->progress_ms = 0;
+		account->age_ms = 0;
 		account->is_preferred = false;
 		return;
 	}
 	stream_retain(account->socket);
 	ARRAY_RESERVE(round->holders, round->capacity, round->count + 1);
 	round->holders[round->count++] =
-		(struct holder){account, held, is_stalled(account, held, round->now_ms),
+		(struct holder){account, held, round->is_age_step && age(account, held),
 	                        account->held[BUDGET_REQUESTS] >= held};
 }
 
@@ -113,16 +103,16 @@ largest_first(const void *a, const void *b)
 }
 
 static void
-close_down_to(struct round *round, size_t target, bool only_stalled)
+close_down_to(struct round *round, size_t target, bool only_overdue)
 {
 	for (size_t i = 0; i < round->count && round->total > target + round->closing_bytes; i++) {
 		const struct holder *holder = &round->holders[i];
 		struct stream *socket = holder->account->socket;
 
-		if (holder->account->is_closing || (only_stalled && !holder->is_stalled))
+		if (holder->account->is_closing || (only_overdue && !holder->is_overdue))
 			continue;
 		/* Closing would not end its requests. */
-		if (!holder->is_stalled && holder->is_only_requests)
+		if (!holder->is_overdue && holder->is_only_requests)
 			continue;
 		if (holder->held > review.largest) {
 			review.largest = holder->held;
@@ -166,9 +156,10 @@ report(uint64_t now_ms)
 
 /* Return true if a connection has waited recently, and needs further reviews. */
 static bool
-review_all(uint64_t now_ms)
+review_all(void)
 {
-	struct round round = {.now_ms = now_ms, .total = budget_total()};
+	struct round round = {.is_age_step = review.rounds++ % (AGE_STEP_MS / REVIEW_MS) == 0,
+	                      .total = budget_total()};
 
 	budget_each(visit, &round);
 	if (round.count == 0)
@@ -201,14 +192,14 @@ on_timer(void *context)
 	bool is_last;
 
 	if (review.tight_ms == 0) {
-		review.begun_ms = review.reported_ms = review.tight_ms = now_ms;
+		review.reported_ms = review.tight_ms = now_ms;
 		log_warning("applying backpressure: clients hold %zu bytes in unread responses and "
 		            "unfinished requests; see connection_memory_bytes",
 		            budget_bytes());
 	}
 	if (atomic_exchange(&review.was_tight, false) || budget_level() >= BUDGET_TIGHT)
 		review.tight_ms = now_ms;
-	is_last = !review_all(now_ms) && now_ms >= review.tight_ms + LINGER_MS;
+	is_last = !review_all() && now_ms >= review.tight_ms + LINGER_MS;
 	if (is_last || now_ms >= review.reported_ms + REPORT_MS)
 		report(now_ms);
 	if (!is_last) {

@@ -1,7 +1,8 @@
 /*
  * Enforces the memory budget (shared/net/budget.h).  While memory is short, a timer reviews all
- * connections: it resumes those that may read again, and closes the stalled ones that hold the
- * most.
+ * connections: it resumes those that may read again, and closes those that have kept their memory
+ * too long, the largest first.  A transfer that advances slowly holds as much as one that has
+ * stopped, so progress does not count.
  */
 #ifndef SERVER_BASE_BUDGET_REVIEW_H
 #define SERVER_BASE_BUDGET_REVIEW_H

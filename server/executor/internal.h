@@ -146,7 +146,7 @@ void read_take(struct executor *executor, struct pending *pending);
 /* Execute PENDING at the applied slot, and respond. */
 void read_serve(struct executor *executor, struct pending *pending);
 /* Return true if PENDING must wait until its client has received earlier responses. */
-bool read_is_client_behind(struct executor *executor, const struct pending *pending);
+bool read_is_client_behind(struct executor *executor, struct pending *pending);
 /* Return how long PENDING may wait for its slot. */
 unsigned read_wait_max_ms(const struct executor *executor, const struct pending *pending);
 /* Serve the waiting reads whose slot is applied, or move them to the fair queue. */

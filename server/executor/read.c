@@ -237,43 +237,43 @@ read_serve(struct executor *executor, struct pending *pending)
 /* ---- waiting ---- */
 
 /* Only running a read shows its size.  A later page is not run, as it may end its snapshot. */
-static bool
-is_large(struct executor *executor, const struct pending *pending)
+static size_t
+response_size(struct executor *executor, const struct pending *pending)
 {
 	struct slice body = {pending->body, pending->body_size};
 	struct requester caller = pending_caller(pending);
-	struct watch_request watch;
 	struct operation list;
-	const char *why;
 	uint64_t revision;
 	int error = SYNOD_OK;
 
 	if (pending->op == OP_PATH_WATCH)
-		return false;
+		return 0;
 	if (pending->op == OP_WATCH)
-		return watch_request_decode(body, &watch, &why) == SYNOD_OK &&
-		       (watch.flags & WATCH_INITIAL) != 0;
+		return watches_initial_size(executor->namespace, pending);
 	if (pending->op == OP_LIST && operation_decode(OP_LIST, body, &list, NULL) == SYNOD_OK &&
 	    list.as_of != 0)
-		return true;
+		return BUDGET_LARGE;
 	/* A failure repeats when the read is served.  Only a multiRead may exceed the usual size.
 	 */
 	buffer_clear(&executor->result);
 	namespace_read_as(executor->namespace, &caller, pending->op, body, &error, &revision,
 	                  &executor->result);
-	return executor->result.size > BUDGET_SMALL || error == SYNOD_TOO_LARGE;
+	return error == SYNOD_TOO_LARGE ? SIZE_MAX : executor->result.size;
 }
 
 static bool
-waits_for_memory(struct executor *executor, const struct pending *pending)
+waits_for_memory(struct executor *executor, struct pending *pending)
 {
 	const struct stream *stream = pending->connection->stream;
+	size_t size = pending->awaited_bytes;
 
-	if (budget_admits(stream) || is_abandoned(pending))
+	if (budget_admits(stream, SIZE_MAX) || is_abandoned(pending))
 		return false;
-	if (!stream_is_in_process(stream) && !budget_has_waited(stream) &&
-	    !is_large(executor, pending))
+	if (size == 0)
+		size = response_size(executor, pending);
+	if (budget_admits(stream, size))
 		return false;
+	pending->awaited_bytes = size;
 	budget_note_wait(stream);
 	return true;
 }
@@ -290,7 +290,7 @@ unsent_before(const struct pending *pending)
 
 /* Apply backpressure: further responses for this client would only fill memory and delay others. */
 bool
-read_is_client_behind(struct executor *executor, const struct pending *pending)
+read_is_client_behind(struct executor *executor, struct pending *pending)
 {
 	if (executor->reads_to_check == 0 && budget_level() == BUDGET_AMPLE)
 		return false;
@@ -302,13 +302,13 @@ read_is_client_behind(struct executor *executor, const struct pending *pending)
 	     !waits_for_memory(executor, pending)) ||
 	    PLANTED(ANSWERS_WITHOUT_BOUND))
 		return false;
-	if (!budget_has_waited(pending->connection->stream)) /* otherwise the next tick is enough */
-		executor->awaits_client = true;
+	if (pending->awaited_bytes == 0 || pending->connection->stream->account == NULL)
+		executor->awaits_client = true; /* otherwise the next tick is enough */
 	return true;
 }
 
 static bool
-is_readable(struct executor *executor, const struct pending *pending)
+is_readable(struct executor *executor, struct pending *pending)
 {
 	uint64_t applied;
 
@@ -361,7 +361,8 @@ uses_fair_queue(const struct pending *pending)
 static bool
 must_park(const struct pending *pending)
 {
-	return uses_fair_queue(pending) && budget_has_waited(pending->connection->stream);
+	return uses_fair_queue(pending) && pending->awaited_bytes > 0 &&
+	       budget_has_waited(pending->connection->stream);
 }
 
 static void
@@ -462,13 +463,14 @@ read_expire_waiting(struct executor *executor, uint64_t now_ms)
 	while (*link) {
 		struct pending *pending = *link;
 		bool is_full = reports_full_disk(executor, pending);
+		int error = pending->awaited_bytes > 0 ? SYNOD_BUSY : SYNOD_RETRY;
 
 		if (now_ms - pending->started_ms < read_wait_max_ms(executor, pending)) {
 			link = &pending->next;
 			continue;
 		}
 		take_waiting(executor, link);
-		respond_error(executor, pending, is_full ? SYNOD_NO_SPACE : SYNOD_RETRY);
+		respond_error(executor, pending, is_full ? SYNOD_NO_SPACE : error);
 	}
 }
 

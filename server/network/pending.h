@@ -55,12 +55,13 @@ struct pending {
 	size_t cost;
 	uint64_t begun_us;
 	bool is_under_way, is_in_turn;
-	uint64_t tag;       /* forwarded to the leader under this number */
-	uint64_t target;    /* ... which is this member */
-	uint64_t index;     /* apply up to this revision first, */
-	uint64_t read_slot; /* and up to this slot: a confirmed read index */
-	uint64_t slot;      /* a write that was proposed: its own */
-	uint64_t stale_ms;  /* a local read */
+	uint64_t tag;         /* forwarded to the leader under this number */
+	uint64_t target;      /* ... which is this member */
+	uint64_t index;       /* apply up to this revision first, */
+	uint64_t read_slot;   /* and up to this slot: a confirmed read index */
+	uint64_t slot;        /* a write that was proposed: its own */
+	uint64_t stale_ms;    /* a local read */
+	size_t awaited_bytes; /* not 0: its response has had to wait for so much memory */
 	/* The response as one packed element, where it is not written at once: SESSION_OPEN and
 	 * SESSION_ATTACH are answered through the member, which binds the connection first; others
 	 * wait for the events that they reflect. */

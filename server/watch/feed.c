@@ -136,7 +136,7 @@ tell_slice(struct watches *watches, const struct namespace *namespace, struct po
 		if (!is_reading(namespace, watch, begin) ||
 		    !position_is_before(watch->position, watches->run.end))
 			continue;
-		if (watch_must_wait(watches, watch)) {
+		if (watch_must_wait(watches, watch, 0)) {
 			run_forget(watch);
 			queue_park(watches, watch);
 		} else {
@@ -177,6 +177,11 @@ make_up(struct watches *watches, struct namespace *namespace, struct watch *watc
 
 	if (failure != SYNOD_OK)
 		return failure;
+	if (watch_must_wait(watches, watch, watches->state.items.size)) {
+		queue_for_state(watches, watch);
+		queue_park(watches, watch);
+		return SYNOD_OK;
+	}
 	queue_remove(watches, watch);
 	watch_miss_nothing(watch);
 	watch->visibility = watch_visibility(namespace, watch);
@@ -197,7 +202,7 @@ watches_catch_up(struct watches *watches, struct namespace *namespace)
 	int failure;
 
 	CHECK(namespace_applied_revision(namespace) == watches->told);
-	while (first && watch_must_wait(watches, first)) {
+	while (first && watch_must_wait(watches, first, first->subscriber->awaited_bytes)) {
 		queue_park(watches, first);
 		first = watches->queue;
 	}

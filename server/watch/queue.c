@@ -7,9 +7,8 @@
 /* Of the bound of its output: below this a slow connection has drained. */
 #define DRAINED_SHARE 4
 /* A connection's output is looked at whenever so much of it was written. */
-#define LOOK_SHARE 16
-/* About the size of a change in an event, without its path and data. */
-#define CHANGE_BYTES 64
+#define LOOK_SHARE     16
+#define GATEWAY_FACTOR 8
 
 /* ---- waiting for a turn ---- */
 
@@ -96,43 +95,53 @@ has_more_unsent(const struct subscriber *subscriber, size_t usual_max)
 {
 	const struct connection *connection = subscriber->connection;
 
+	/* One connection carries all event streams of an HTTP user, and is refilled once per tick.
+	 */
+	if (stream_is_in_process(connection->stream) && budget_bytes() > 0 &&
+	    budget_level() == BUDGET_AMPLE)
+		usual_max *= GATEWAY_FACTOR;
 	return connection_unsent(connection) > budget_allowance(connection->stream, usual_max);
 }
 
 static bool
 waits_for_memory(const struct subscriber *subscriber)
 {
-	if (budget_admits(subscriber->connection->stream))
+	if (budget_admits(subscriber->connection->stream, subscriber->awaited_bytes))
 		return false;
 	budget_note_wait(subscriber->connection->stream);
 	return true;
 }
 
-/* An event from the history, which is still to be read, may have any size. */
-static bool
-may_be_large(const struct run *run, const struct watch *watch)
+static size_t
+size_of_hits(const struct run *run, const struct watch *watch)
 {
 	size_t size = 0;
 
-	for (uint32_t i = 0; i < run->count && size <= BUDGET_SMALL; i++)
-		size += CHANGE_BYTES + run->changes[i].path.size +
-		        (watch->with_data ? run->changes[i].data.size : 0);
-	return size > BUDGET_SMALL || watch->queue != QUEUE_NONE;
+	for (uint32_t at = watch->first_hit; at != NO_HIT; at = run->hits[at].next) {
+		const struct change *change =
+			&run->changes[run->hits[at].change & ~HIT_WITHOUT_DATA];
+
+		size += EVENT_ITEM_BYTES + change->path.size +
+		        (watch->with_data ? change->data.size : 0);
+	}
+	return size;
 }
 
 bool
-watch_must_wait(struct watches *watches, const struct watch *watch)
+watch_must_wait(struct watches *watches, const struct watch *watch, size_t more_bytes)
 {
 	struct subscriber *subscriber = watch->subscriber;
 	bool is_tight = budget_level() >= BUDGET_TIGHT;
 
-	if (subscriber->is_slow ||
-	    (!is_tight && subscriber->unlooked_size < watches->output_max / LOOK_SHARE))
+	if (subscriber->is_slow || (!is_tight && subscriber->awaited_bytes == 0 &&
+	                            subscriber->unlooked_size < watches->output_max / LOOK_SHARE))
 		return subscriber->is_slow;
 	subscriber->unlooked_size = 0;
-	if (!has_more_unsent(subscriber, watches->output_max) &&
-	    !(is_tight && may_be_large(&watches->run, watch) && waits_for_memory(subscriber)))
+	subscriber->awaited_bytes = is_tight ? size_of_hits(&watches->run, watch) + more_bytes : 0;
+	if (!has_more_unsent(subscriber, watches->output_max) && !waits_for_memory(subscriber)) {
+		subscriber->awaited_bytes = 0;
 		return false;
+	}
 	subscriber->is_slow = true;
 	subscriber->next_slow = watches->slow;
 	watches->slow = subscriber;

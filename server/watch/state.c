@@ -3,6 +3,7 @@
 #include "server/watch/table.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/budget.h"
 
 static void
 encode_item(struct buffer *out, const struct state_item *item, bool with_data)
@@ -79,6 +80,42 @@ state_gather(struct watches *watches, struct namespace *namespace, struct watch 
 		failure = namespace_each_node(namespace, path, watch->scope, gather_item, state);
 	CHECK(!state->items.failed);
 	return failure != SYNOD_OK ? failure : namespace_acl_fault(namespace);
+}
+
+struct estimate {
+	size_t size;
+	bool with_data;
+};
+
+static bool
+estimate_item(void *context, const struct state_item *item)
+{
+	struct estimate *estimate = context;
+
+	estimate->size +=
+		EVENT_ITEM_BYTES + item->path.size + (estimate->with_data ? item->data.size : 0);
+	return estimate->size < BUDGET_LARGE;
+}
+
+/* A failure repeats when the watch starts. */
+size_t
+watches_initial_size(struct namespace *namespace, const struct pending *pending)
+{
+	struct slice body = {pending->body, pending->body_size};
+	struct estimate estimate = {0};
+	struct watch_request request;
+	const char *why;
+
+	if (watch_request_decode(body, &request, &why) != SYNOD_OK ||
+	    !(request.flags & WATCH_INITIAL))
+		return 0;
+	estimate.with_data = (request.flags & WATCH_WITH_DATA) != 0;
+	if (request.scope != WATCH_OWNED)
+		namespace_each_node(namespace, request.path, request.scope, estimate_item,
+		                    &estimate);
+	else if (pending->session != 0)
+		namespace_each_owned(namespace, pending->session, estimate_item, &estimate);
+	return estimate.size;
 }
 
 void

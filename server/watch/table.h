@@ -97,6 +97,7 @@ struct subscriber {
 	/* Answers, in their order; pending->index is their revision. */
 	struct pending *held, **held_end;
 	size_t held_bytes, charged; /* of their responses: shared/net/budget.h */
+	size_t awaited_bytes;       /* of the event that waits for memory */
 	uint64_t marked;            /* the last mark told */
 	uint64_t marked_ms;
 	uint32_t count;
@@ -239,8 +240,9 @@ void queue_for_state(struct watches *watches, struct watch *watch);
 /* To its end. */
 void queue_rotate(struct watches *watches, struct watch *watch);
 void queue_park(struct watches *watches, struct watch *watch);
-/* Return true if its client is not reading, or the present run has to wait for memory. */
-bool watch_must_wait(struct watches *watches, const struct watch *watch);
+/* Return true if its client is not reading, or if there is no memory for its hits and MORE_BYTES.
+ */
+bool watch_must_wait(struct watches *watches, const struct watch *watch, size_t more_bytes);
 void slow_look(struct watches *watches); /* which have drained? */
 void slow_forget(struct watches *watches, struct subscriber *subscriber);
 void holding_forget(struct watches *watches, struct subscriber *subscriber);
@@ -256,6 +258,9 @@ void early_note(struct subscriber *subscriber, uint64_t number, uint64_t order);
 /* Was the watch that was asked for with ORDER ended since?  Its note is used up. */
 bool early_take(struct subscriber *subscriber, uint64_t number, uint64_t order);
 void early_clear(struct subscriber *subscriber);
+
+/* About the size of a change or node in an event, without its path and data. */
+#define EVENT_ITEM_BYTES 64
 
 /* watch_event.c: what is written. */
 void run_clear(struct run *run);

@@ -352,7 +352,7 @@ tell_live(struct watches *watches, struct watch *watch, uint64_t revision)
 {
 	if (watch->queue != QUEUE_NONE) /* it gets the state instead */
 		return;
-	if (!watch_must_wait(watches, watch)) {
+	if (!watch_must_wait(watches, watch, 0)) {
 		run_tell(watches, watch);
 		return;
 	}

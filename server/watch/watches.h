@@ -79,6 +79,9 @@ int watches_end(struct watches *watches, const struct pending *pending, struct b
 struct path_watches *watches_paths(struct watches *watches, const struct namespace *namespace);
 struct path_watch_counts watches_path_counts(const struct watches *watches);
 
+/* Estimate the size of the state with which the watch of PENDING begins, up to BUDGET_LARGE. */
+size_t watches_initial_size(struct namespace *namespace, const struct pending *pending);
+
 /* May a watch of this connection be started, or is there too much unsent? */
 bool watches_may_start(const struct watches *watches, const struct pending *pending);
 

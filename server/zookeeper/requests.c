@@ -173,6 +173,7 @@ zk_requests_take(struct zk_stream *stream, struct slice bytes)
 		size_t used, size_max = is_first ? CONNECT_SIZE_MAX : ZK_PACKET_SIZE_MAX;
 		int error = jute_packet_parse(rest, size_max, &packet, &used);
 
+		budget_expect(stream->inner, used);
 		if (error == SYNOD_RETRY)
 			return taken;
 		stream->needs_polling =

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #define WAIT_REVIEWS    20 /* for so many reviews, a connection counts as having waited */
+#define RESERVE_SHARE   32 /* a message may take this fraction of the free reserve */
 
 #define TLS_STATE_BYTES (22U << 10) /* in OpenSSL 3.0, with a client certificate */
 #define TLS_SHARE_BYTES (4U << 10)  /* of that comes out of the budget */
@@ -67,6 +68,12 @@ budget_level(void)
 
 /* ---- charging ---- */
 
+static bool
+is_between_transfers(const struct budget_account *account)
+{
+	return budget_held(account) == account->held[BUDGET_REQUESTS];
+}
+
 void
 budget_set(struct budget_account *account, enum budget_part part, size_t *charged, size_t bytes)
 {
@@ -80,6 +87,9 @@ budget_set(struct budget_account *account, enum budget_part part, size_t *charge
 		account->held[part] += growth;
 	budget.used[part] += growth;
 	before = atomic_fetch_add(&budget.total, growth);
+	if (account != NULL && account->age_ms > 0 && before + growth < before &&
+	    is_between_transfers(account))
+		account->age_ms = 0;
 	limit = budget_bytes();
 	if (before + growth > before && before < limit && before + growth >= limit)
 		budget.on_tight(budget.context);
@@ -117,22 +127,70 @@ budget_allowance(const struct stream *stream, size_t usual)
 	return stream->account != NULL && budget_level() >= BUDGET_TIGHT ? BUDGET_SMALL : usual;
 }
 
-bool
-budget_admits(const struct stream *stream)
+static bool
+fits(size_t size, size_t granted, bool has_waited)
 {
-	enum budget_level level = budget_level();
+	size_t bytes = budget_bytes(), total = budget.total + granted, end = bytes / 2 * 3;
 
-	if (level == BUDGET_AMPLE)
+	if (budget_level() == BUDGET_AMPLE && granted <= bytes / 8)
+		return true;
+	if (!has_waited && total + MIN(size, bytes / 4) < bytes / 4 * 5)
+		return true;
+	return total < end && size <= (end - total) / RESERVE_SHARE / (has_waited ? 2 : 1);
+}
+
+static bool
+is_ordinary(size_t size)
+{
+	return size <= (budget_level() == BUDGET_EXHAUSTED ? BUDGET_SMALL : BUDGET_ORDINARY);
+}
+
+bool
+budget_has_room(size_t size)
+{
+	return fits(size, 0, false) || is_ordinary(size);
+}
+
+bool
+budget_has_room_again(size_t size, size_t granted)
+{
+	return fits(size, granted, true) || is_ordinary(size);
+}
+
+/* Partial messages free nothing until some are complete.  But complete requests end only when the
+ * member has executed them, so they must not pile up. */
+static bool
+has_room_for_requests(void)
+{
+	return budget.used[BUDGET_REQUESTS] < budget_bytes() / 8 * 5;
+}
+
+bool
+budget_admits(const struct stream *stream, size_t size)
+{
+	if (budget_level() == BUDGET_AMPLE || is_ordinary(size))
 		return true;
 	/* A gateway always reads, and serves many clients: it waits only for other gateways. */
 	if (stream->account == NULL)
 		return !stream_is_in_process(stream) ||
 		       budget.used[BUDGET_IN_PROCESS] < budget_bytes() / 4;
-	if (level == BUDGET_TIGHT && !budget_has_waited(stream))
+	return fits(size, 0, budget_has_waited(stream)) ||
+	       (stream->account->is_preferred && has_room_for_requests());
+}
+
+bool
+budget_admits_input(const struct stream *stream, size_t at_least)
+{
+	const struct budget_account *account = stream->account;
+	size_t size;
+
+	if (account == NULL || budget_level() == BUDGET_AMPLE)
 		return true;
-	/* Partial messages free nothing until some are complete.  Requests end by themselves. */
-	return stream->account->is_preferred &&
-	       budget.used[BUDGET_REQUESTS] < budget_bytes() / 8 * 5;
+	/* A buffer can have twice the size of its contents. */
+	size = MAX(at_least, account->held[BUDGET_INPUT] / 2);
+	size = MAX(size, account->expected);
+	return fits(size, 0, budget_has_waited(stream)) ||
+	       ((is_ordinary(size) || account->is_preferred) && has_room_for_requests());
 }
 
 bool

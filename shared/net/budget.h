@@ -4,11 +4,12 @@
  * Each accepted socket has an account.  Every layer above it states what it holds for the
  * connection, and asks before it takes much more.  What happens depends on the total:
  *
- *     TIGHT      at the budget  Connections with unread output get no more.  Stalled ones are
- *                               closed, the largest first (server/base/budget_review.h).
- *     FULL       at 5/4 of it   Large transfers wait, until the total is below the budget again.
- *                               So the last quarter is left to clients that have not waited yet.
- *     EXHAUSTED  at twice       The largest connections are closed, stalled or not.
+ *     TIGHT      at the budget  Connections with unread output get no more.  Those that keep their
+ *                               memory too long are closed (server/base/budget_review.h).
+ *     FULL       at 5/4 of it   Large messages wait.  The quarter above is a reserve, of which one
+ *                               message may take a fraction of what is left.  So messages of one
+ *                               size, however many, leave memory for smaller ones.
+ *     EXHAUSTED  at twice       The largest connections are closed at once.
  *
  * A process has one budget.  Until budget_start(), as in the library and the simulator, streams
  * have no account and everything is admitted.  All functions may be called from any thread.
@@ -21,8 +22,10 @@
 
 #include "shared/net/transport.h"
 
-#define BUDGET_UNIT  2048 /* charges are rounded down, so small requests write no shared memory */
-#define BUDGET_SMALL 4096 /* a message up to this size never waits */
+#define BUDGET_UNIT     2048 /* charges are rounded down, so small requests write no shared memory */
+#define BUDGET_SMALL    4096        /* a message up to this size never waits */
+#define BUDGET_ORDINARY (32U << 10) /* output up to this size waits only at EXHAUSTED */
+#define BUDGET_LARGE    (1U << 20)  /* the size to assume for a large message of unknown size */
 
 enum budget_part {
 	BUDGET_OUTPUT,     /* that the client has not read */
@@ -45,13 +48,14 @@ struct budget_account {
 	struct stream *socket;
 	atomic_size_t held[BUDGET_PARTS];
 	atomic_size_t share;      /* of output that is charged once for several connections */
+	atomic_size_t expected;   /* the declared size of the partial message */
+	atomic_uint age_ms;       /* of its present transfer, as the review counts it */
 	atomic_uint wait_reviews; /* not 0: it was refused recently; each review counts down */
 	atomic_bool is_preferred; /* it may finish its message while others wait */
 	atomic_bool is_closing;
 
 	/* Guarded by the list's mutex. */
 	LIST_ENTRY(budget_account) link;
-	uint64_t progress, progress_ms; /* when the review last saw it advance; 0: never */
 };
 
 /* Call these while no port is open.  ON_TIGHT is called when the total reaches BYTES,
@@ -97,6 +101,14 @@ budget_trim(struct buffer *buffer)
 		buffer_fini(buffer);
 }
 
+/* State the size that STREAM's partial message will have: 0 if there is none, or it is unknown. */
+static inline void
+budget_expect(const struct stream *stream, size_t size)
+{
+	if (stream->account != NULL)
+		atomic_store_explicit(&stream->account->expected, size, memory_order_relaxed);
+}
+
 size_t budget_held(const struct budget_account *account);
 
 /* The state of open TLS connections is not in the total, because backpressure cannot reduce it.
@@ -109,8 +121,18 @@ size_t budget_tls_state(void);
 /* Return the unread output at which STREAM gets no more: USUAL, unless memory is short. */
 size_t budget_allowance(const struct stream *stream, size_t usual);
 
-/* Return true if STREAM may take memory for a large message now. */
-bool budget_admits(const struct stream *stream);
+/* Return true if there is memory for SIZE bytes of new output. */
+bool budget_has_room(size_t size);
+
+/* The same for output that has waited, which leaves more for new messages.  GRANTED is what the
+ * caller has admitted and is not charged yet. */
+bool budget_has_room_again(size_t size, size_t granted);
+
+/* Return true if STREAM may take memory for SIZE bytes of output now. */
+bool budget_admits(const struct stream *stream, size_t size);
+
+/* The same for the rest of its partial message, or for AT_LEAST bytes if that is more. */
+bool budget_admits_input(const struct stream *stream, size_t at_least);
 
 /* The same for a TLS handshake, which waits only for other handshakes. */
 bool budget_admits_handshake(const struct stream *stream);

@@ -180,6 +180,7 @@ forget_partial(struct connection *connection)
 {
 	buffer_clear(&connection->partial);
 	budget_trim(&connection->partial);
+	budget_expect(connection->stream, 0);
 	budget_charge(connection->stream, BUDGET_INPUT, &connection->charged, 0);
 }
 
@@ -222,6 +223,7 @@ complete_partial(struct connection *connection, struct slice *bytes, uint64_t no
 		if (used == 0)
 			used = FRAME_HEADER_SIZE;
 		CHECK(used > connection->partial.size);
+		budget_expect(connection->stream, used);
 		if (bytes->size == 0 || !keep(connection, bytes, used - connection->partial.size))
 			return false;
 	}
@@ -257,6 +259,7 @@ read_frames(struct connection *connection, struct slice bytes, uint64_t now_ms)
 
 		if (error == SYNOD_RETRY) {
 			connection->partial_ms = now_ms;
+			budget_expect(connection->stream, used);
 			keep(connection, &bytes, bytes.size);
 			return;
 		}

@@ -107,7 +107,7 @@ struct epoll_stream {
 
 	struct budget_account account; /* used if base.account is set */
 	size_t charged_input, charged_output;
-	uint64_t received_bytes, sent_bytes;
+	uint64_t received_bytes;
 	struct poller_task waking; /* has a reference while it is posted */
 	bool is_waking;
 	bool is_paused; /* its input waits for memory */
@@ -152,9 +152,9 @@ int epoll_error(int system_error);
 
 /* ---- for the memory budget; any thread, and no handler is called from inside ---- */
 
-/* Return the bytes that the peer has sent or taken.  *AWAITS_PEER: it is the peer's turn to do so.
- * The socket must still be open. */
-uint64_t epoll_progress(struct stream *base, bool *awaits_peer);
+/* Return true if the peer has to read output, or to send the rest of a message.  The socket must
+ * still be open. */
+bool epoll_awaits_peer(struct stream *base);
 /* Return how many bytes the socket is likely to take at once. */
 size_t epoll_room(struct stream *base);
 /* Continue to read, if the input has waited for memory and is admitted now. */

@@ -103,7 +103,7 @@ pause_if_needed(struct epoll_stream *stream)
 		stream->is_paused = !budget_admits_handshake(&stream->base);
 	else
 		stream->is_paused = stream->account.held[BUDGET_INPUT] > BUDGET_SMALL &&
-		                    !stream->is_finishing && !budget_admits(&stream->base);
+		                    !stream->is_finishing && !budget_admits_input(&stream->base, 0);
 	if (stream->is_paused)
 		budget_note_wait(&stream->base);
 	return stream->is_paused;
@@ -229,7 +229,8 @@ make_input(struct epoll_stream *stream)
 		stream->input_capacity = INPUT_SIZE_MIN;
 		stream->quiet_receives = 0;
 	}
-	if (stream->input_capacity > BUDGET_SMALL && !budget_admits(&stream->base))
+	if (stream->input_capacity > BUDGET_SMALL &&
+	    !budget_admits_input(&stream->base, stream->input_capacity))
 		stream->input_capacity = BUDGET_SMALL;
 	stream->input = malloc(stream->input_capacity);
 	budget_charge(&stream->base, BUDGET_REQUESTS, &stream->charged_input,
@@ -366,7 +367,6 @@ send_once(struct epoll_stream *stream)
 	            stream->output.sending.size - stream->output.sent, MSG_DONTWAIT | MSG_NOSIGNAL);
 	error = errno;
 	pthread_mutex_lock(&stream->mutex);
-	stream->sent_bytes += sent > 0 ? (uint64_t)sent : 0;
 	if (sent >= 0)
 		stream->output.sent += (size_t)sent;
 	else if (error == EAGAIN)
@@ -575,25 +575,21 @@ epoll_allow_half_close(struct stream *base)
 
 /* ---- for the review of the memory budget ---- */
 
-uint64_t
-epoll_progress(struct stream *base, bool *awaits_peer)
+/* The kernel's queues decide, because the stream's own thread may be the one that is late. */
+bool
+epoll_awaits_peer(struct stream *base)
 {
 	struct epoll_stream *stream = (struct epoll_stream *)base;
 	bool is_partial = stream->account.held[BUDGET_INPUT] + stream->account.held[BUDGET_TLS] > 0;
-	uint64_t progress;
-	int queued = 0, unread = 0;
+	int queued = 0, unread = -1;
 
 	pthread_mutex_lock(&stream->mutex);
-	/* The kernel reports room only after a slow reader has taken a third of its buffer. */
-	ioctl(stream->socket.descriptor.fd, SIOCOUTQ, &queued);
-	progress = stream->received_bytes + stream->sent_bytes - (uint64_t)queued;
-	if (is_partial)
+	if (stream->is_full)
+		ioctl(stream->socket.descriptor.fd, SIOCOUTQ, &queued);
+	else if (is_partial && stream->turn == EPOLL_TURN_SOCKET && !budget_has_waited(base))
 		ioctl(stream->socket.descriptor.fd, SIOCINQ, &unread);
-	*awaits_peer = (stream->is_full && queued > 0) ||
-	               (is_partial && unread == 0 && stream->turn == EPOLL_TURN_SOCKET &&
-	                !budget_has_waited(base));
 	pthread_mutex_unlock(&stream->mutex);
-	return progress;
+	return queued > 0 || unread == 0;
 }
 
 /* The kernel counts its overhead against the buffer too, and allows half for it: socket(7). */

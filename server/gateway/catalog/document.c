@@ -35,7 +35,8 @@ struct writing {
 	struct json_writer json;
 	size_t next_row;
 	size_t charged; /* for `json`: shared/net/budget.h */
-	bool is_begun, is_complete, is_postponed;
+	size_t awaited; /* not 0: the job has to wait for so much memory */
+	bool is_begun, is_complete;
 	bool is_streamed, is_chunked;
 };
 
@@ -177,6 +178,47 @@ write_rows(struct writing *job, size_t size, uint64_t deadline_us)
 	job->is_complete = true;
 }
 
+/* A queued job does not keep the beginning of its text. */
+static void
+rewind_job(struct writing *job)
+{
+	json_fini(&job->json);
+	job->json = (struct json_writer){0};
+	job->next_row = 0;
+	job->is_begun = job->is_complete = false;
+}
+
+/* Write the first rows, and estimate the size of the text from them.  Return 0 if it is unknown. */
+static size_t
+estimate_size(struct writing *job)
+{
+	if (job->document->is_over_budget)
+		return INLINE_SIZE_MAX;
+	write_rows(job, BUDGET_SMALL, clock_now_us(clock_real()) + SLICE_US);
+	return job->next_row > 0 ? job->json.text.size * job->document->count / job->next_row : 0;
+}
+
+/* On the worker.  Jobs that waited with their rows could hold the whole budget, and wait for each
+ * other. */
+static bool
+may_write(struct writing *job)
+{
+	size_t size;
+
+	job->awaited = 0;
+	if (job->is_begun || job->is_streamed || job->document->counted > 0 ||
+	    budget_level() == BUDGET_AMPLE)
+		return true;
+	size = estimate_size(job);
+	if (size == 0 || job->is_complete)
+		return false;
+	if (budget_has_room(size))
+		return true;
+	job->awaited = size;
+	rewind_job(job);
+	return false;
+}
+
 static void send_text(void *context);
 
 /* On the worker.  The mutex is held while posting, so that `home` still exists. */
@@ -194,20 +236,18 @@ work(void *context)
 		job_free(job);
 		return;
 	}
-	/* Jobs that waited with their rows could hold the whole budget, and wait for each other. */
-	job->is_postponed = !job->is_begun && !job->is_streamed && job->document->counted == 0 &&
-	                    budget_level() >= BUDGET_FULL;
-	if (job->document->is_over_budget && !job->is_postponed)
-		collect_all(job->document);
 	if (job->is_streamed)
 		size_max = budget_level() == BUDGET_AMPLE ? BODY_CHUNK_SIZE / 2 : BUDGET_SMALL;
-	if (!job->is_postponed)
+	if (may_write(job)) {
+		if (job->document->is_over_budget)
+			collect_all(job->document);
 		write_rows(job, size_max, clock_now_us(clock_real()) + SLICE_US);
+	}
 	/* Jobs that take turns hold their texts all at once. */
 	if (is_memory_short() && job->is_begun && !job->is_complete)
 		write_rows(job, size_max, UINT64_MAX);
 	charge(job);
-	is_ready = job->is_postponed || job->is_complete || job->json.text.size >= size_max;
+	is_ready = job->awaited > 0 || job->is_complete || job->json.text.size >= size_max;
 	pthread_mutex_lock(&job->mutex);
 	job->is_on_worker = !is_ready || job->home == NULL;
 	job->task.run = job->is_on_worker ? work : send_text;
@@ -362,8 +402,8 @@ send_text(void *context)
 	struct exchange *exchange = job->exchange;
 	struct buffer chunk;
 
-	if (job->is_postponed) {
-		memory_wait_start(exchange, INLINE_SIZE_MAX, resubmit);
+	if (job->awaited > 0) {
+		memory_wait_start(exchange, job->awaited, resubmit);
 		return;
 	}
 	if (job->is_complete && exchange->resume == NULL) {
@@ -382,25 +422,16 @@ send_text(void *context)
 		exchange->on_gone = on_gone;
 }
 
-/* A queued job does not keep the beginning of its text. */
-static void
-rewind_job(struct writing *job)
-{
-	json_fini(&job->json);
-	job->json = (struct json_writer){0};
-	job->next_row = 0;
-	job->is_begun = job->is_complete = false;
-}
-
 static void
 start_job(struct exchange *exchange)
 {
 	struct writing *job = exchange->work;
-	bool must_wait = memory_wait_is_needed(exchange, INLINE_SIZE_MAX);
+	bool is_inline = !job->document->is_over_budget && !job->document->is_slow;
+	size_t size = is_inline && budget_level() != BUDGET_AMPLE ? estimate_size(job) : 0;
+	bool must_wait = memory_wait_is_needed(exchange, size);
 
-	if (!job->document->is_over_budget && !job->document->is_slow)
-		write_rows(job, must_wait ? BUDGET_SMALL : INLINE_SIZE_MAX,
-		           clock_now_us(clock_real()) + SLICE_US);
+	if (is_inline && !must_wait && !job->is_complete)
+		write_rows(job, INLINE_SIZE_MAX, clock_now_us(clock_real()) + SLICE_US);
 	if (job->is_complete) {
 		send_whole(job);
 		return;
@@ -412,7 +443,7 @@ start_job(struct exchange *exchange)
 	if (job->worker == NULL)
 		refuse(job);
 	else if (must_wait)
-		memory_wait_start(exchange, INLINE_SIZE_MAX / 2, start_job);
+		memory_wait_start(exchange, size, start_job);
 	else
 		submit(job);
 }

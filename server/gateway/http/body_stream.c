@@ -87,6 +87,8 @@ body_stream_stop(struct http_connection *connection)
 	shared_body_release(connection->body);
 	connection->body = NULL;
 	update_share(connection);
+	if (connection->stream->account != NULL)
+		connection->stream->account->age_ms = 0;
 }
 
 static void

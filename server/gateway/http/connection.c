@@ -58,6 +58,7 @@ charge(struct http_connection *connection)
 		input = exchange_size(exchange) - exchange->body.size;
 	else if (exchange != NULL)
 		request = exchange_size(exchange);
+	budget_expect(connection->stream, input > 0 ? exchange->head.body_size : 0);
 	budget_trim(&connection->input);
 	budget_charge(connection->stream, BUDGET_INPUT, &connection->charged_input,
 	              input + budget_size(&connection->input));

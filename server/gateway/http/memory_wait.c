@@ -17,12 +17,9 @@ unread_size(const struct exchange *exchange)
 bool
 memory_wait_is_needed(const struct exchange *exchange, size_t size)
 {
-	enum budget_level level = budget_level();
-
-	if (level == BUDGET_AMPLE || exchange->job != NULL)
+	if (budget_level() == BUDGET_AMPLE || exchange->job != NULL)
 		return false;
-	return (level >= BUDGET_FULL && size > BUDGET_SMALL) ||
-	       unread_size(exchange) > BUDGET_SMALL;
+	return !budget_has_room(size) || unread_size(exchange) > BUDGET_SMALL;
 }
 
 void
@@ -84,7 +81,8 @@ memory_wait_repeats(struct exchange *exchange, size_t size)
 	return true;
 }
 
-/* A route may need a call to the member before it takes its memory, so the retries are paced. */
+/* A route may need a call to the member before it takes its memory, so the retries are paced.
+ * Smaller responses pass those that have to wait on. */
 void
 memory_waits_turn(struct http_server *server)
 {
@@ -97,12 +95,12 @@ memory_waits_turn(struct http_server *server)
 		struct exchange *exchange = TAILQ_FIRST(&server->memory_waits);
 		exchange_handler *retry;
 
-		if (exchange == NULL || budget_level() != BUDGET_AMPLE ||
-		    granted > budget_bytes() / 8)
+		if (exchange == NULL)
 			return;
 		retry = exchange->memory_wait.retry;
 		memory_wait_cancel(exchange);
-		if (unread_size(exchange) > BUDGET_SMALL) {
+		if (!budget_has_room_again(exchange->memory_wait.size, granted) ||
+		    unread_size(exchange) > BUDGET_SMALL) {
 			memory_wait_start(exchange, exchange->memory_wait.size, retry);
 		} else {
 			granted += exchange->memory_wait.size;

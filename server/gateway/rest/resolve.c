@@ -17,11 +17,10 @@
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/budget.h"
 
 #define RIGHTS          (ACCESS_READ | ACCESS_WATCH)
 #define EVENT_ITEMS_MAX 500
-#define INSTANCE_SIZE   500         /* about that of one in JSON */
-#define STATE_SIZE      (32U << 10) /* a guess */
 #define UNREAD_MAX      (32u << 20) /* a client with more unread bytes is disconnected */
 
 struct instance_stream {
@@ -215,15 +214,56 @@ send_postponed(struct exchange *exchange)
 	end_if_broken(stream);
 }
 
+static size_t
+json_size(const struct synod_instance *instance)
+{
+	struct json_writer json = {0};
+	size_t size;
+
+	json_instance(&json, NULL, instance);
+	size = json.text.size;
+	json_fini(&json);
+	return size;
+}
+
+/* Estimate the size of a state from its first instance. */
+static size_t
+estimate_state(const struct instance_stream *stream, const struct catalog_view *view,
+               const struct catalog_grant *grant)
+{
+	const struct catalog_service *service = catalog_get_service(view, stream->service);
+	struct catalog_selection selection = {0};
+	size_t size;
+
+	if (service != NULL)
+		catalog_select(view, service, grant, RIGHTS, &stream->filter, &selection);
+	size = selection.count > 0 ? selection.count * json_size(selection.rows[0]) : 0;
+	free((void *)selection.rows);
+	return size;
+}
+
+static size_t
+estimate_changes(const struct catalog_update *update)
+{
+	const struct catalog_instance *sample = NULL;
+
+	for (size_t i = 0; i < update->transition_count && sample == NULL; i++)
+		if (update->transitions[i].after != NULL && update->transitions[i].after->is_valid)
+			sample = update->transitions[i].after;
+	return sample != NULL ? update->transition_count * json_size(&sample->instance) : 0;
+}
+
 /* The newest state replaces all events until there is memory for it. */
 static void
-postpone(struct instance_stream *stream, const struct catalog_view *view)
+postpone(struct instance_stream *stream, const struct catalog_view *view,
+         const struct catalog_grant *grant)
 {
 	catalog_view_retain(view);
 	if (stream->postponed != NULL)
 		catalog_view_release(stream->postponed);
 	else
-		memory_wait_start(stream->exchange, STATE_SIZE, send_postponed);
+		memory_wait_start(stream->exchange, estimate_state(stream, view, grant),
+		                  send_postponed);
 	stream->postponed = view;
 }
 
@@ -244,10 +284,11 @@ follow(struct instance_stream *stream, const struct catalog_update *update,
 	stream->has_kept = has_kept;
 	stream->uses_kept = uses_kept;
 	if (stream->postponed != NULL ||
-	    memory_wait_is_needed(stream->exchange,
-	                          needs_state ? STATE_SIZE
-	                                      : update->transition_count * INSTANCE_SIZE))
-		postpone(stream, update->view);
+	    (budget_level() != BUDGET_AMPLE &&
+	     memory_wait_is_needed(stream->exchange,
+	                           needs_state ? estimate_state(stream, update->view, grant)
+	                                       : estimate_changes(update))))
+		postpone(stream, update->view, grant);
 	else if (needs_state)
 		send_state(stream, update->view, grant);
 	else

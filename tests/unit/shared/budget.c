@@ -1,4 +1,4 @@
-/* The share of the memory budget that TLS connections take. */
+/* What the memory budget admits, and the share that TLS connections take. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -49,12 +49,50 @@ a_budget_that_falls_below_its_use_starts_the_review(void **state)
 	budget_stop();
 }
 
+static void
+messages_of_one_size_leave_memory_for_smaller_ones(void **state)
+{
+	unsigned calls = 0;
+	size_t charged = 0;
+
+	(void)state;
+	budget_start(64 * MIB, count_call, &calls);
+	for (size_t size = 16 * MIB; size > BUDGET_ORDINARY; size /= 2) {
+		while (budget_has_room(size))
+			budget_set(NULL, BUDGET_OUTPUT, &charged, charged + size);
+		assert_true(budget_has_room(size < MIB ? size / 2 : MIB / 4));
+		assert_true(charged < 96 * MIB);
+	}
+	budget_set(NULL, BUDGET_OUTPUT, &charged, 127 * MIB);
+	assert_true(budget_has_room_again(BUDGET_ORDINARY, 0));
+	budget_set(NULL, BUDGET_OUTPUT, &charged, 128 * MIB);
+	assert_false(budget_has_room(BUDGET_ORDINARY));
+	budget_set(NULL, BUDGET_OUTPUT, &charged, 0);
+	budget_stop();
+}
+
+static void
+each_transfer_has_its_own_age(void **state)
+{
+	struct budget_account account = {.age_ms = 800};
+	size_t charged = 0;
+
+	(void)state;
+	budget_set(&account, BUDGET_OUTPUT, &charged, 2 * MIB);
+	budget_set(&account, BUDGET_OUTPUT, &charged, MIB);
+	assert_int_equal(account.age_ms, 800);
+	budget_set(&account, BUDGET_OUTPUT, &charged, 0);
+	assert_int_equal(account.age_ms, 0);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(tls_connections_take_at_most_half_of_the_budget),
 		cmocka_unit_test(a_budget_that_falls_below_its_use_starts_the_review),
+		cmocka_unit_test(messages_of_one_size_leave_memory_for_smaller_ones),
+		cmocka_unit_test(each_transfer_has_its_own_age),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
