@@ -47,6 +47,20 @@ append_escape(struct json_writer *json, uint32_t code)
 	append(json, escape);
 }
 
+#define BLOCK_SIZE 16
+
+/* Return true if a block needs no escape.  Compilers turn the loop into vector instructions. */
+static bool
+is_plain_block(const uint8_t *bytes)
+{
+	uint8_t special = 0;
+
+	for (unsigned i = 0; i < BLOCK_SIZE; i++)
+		special |= ((uint8_t)(bytes[i] - ' ') >= 0x7f - ' ') | (bytes[i] == '"') |
+		           (bytes[i] == '\\');
+	return special == 0;
+}
+
 /* Append TEXT in quotes (RFC 8259, section 7).  Runs without escapes are copied in one call. */
 static void
 append_string(struct json_writer *json, struct slice text)
@@ -59,6 +73,12 @@ append_string(struct json_writer *json, struct slice text)
 		uint32_t previous = code;
 		bool is_escaped;
 
+		if (i % BLOCK_SIZE == 0 && text.size - i >= BLOCK_SIZE &&
+		    is_plain_block(text.bytes + i)) {
+			size = BLOCK_SIZE;
+			code = text.bytes[i + size - 1];
+			continue;
+		}
 		code = text.bytes[i];
 		size = 1;
 		if (code < 0x80) {
