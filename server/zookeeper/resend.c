@@ -144,7 +144,9 @@ zk_resend_on_timer(struct zk_stream *stream)
 		return;
 	}
 	zk_stream_fail(
-		stream, ZOOKEEPER_CLOSE_UNAVAILABLE,
-		"no leader has accepted a request for %u ms: %s", stream->session.resend_max_ms,
+		stream, ZOOKEEPER_CLOSE_UNAVAILABLE, "%s a request for %u ms: %s",
+		call->sent.refusal == SYNOD_BUSY ? "overload has delayed"
+						 : "no leader has accepted",
+		stream->session.resend_max_ms,
 		error_text(call->sent.refusal != SYNOD_OK ? call->sent.refusal : SYNOD_TIMEOUT));
 }

@@ -136,7 +136,8 @@ class Client:
         """Return the body, parsed if it is JSON, of a request that must succeed. Retry while it is unavailable."""
         def attempt():
             result = self.request(method, target, body, headers)
-            is_unavailable = result[0] == 503 or (result[0] == 500 and result[2].startswith(b"No cluster leader"))
+            texts = b"No cluster leader", b"Member overloaded"
+            is_unavailable = result[0] == 503 or (result[0] == 500 and result[2].startswith(texts))
             return None if is_unavailable else result
         status, fields, data = wait_until(attempt, f"{method} {target} is served")
         assert 200 <= status < 300, (method, target, status, data)

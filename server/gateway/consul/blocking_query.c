@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "server/gateway/http/connection.h"
+#include "server/gateway/http/server.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -15,6 +16,9 @@
 #define WAIT_MAX_MS     600000
 #define JITTER_FRACTION 16
 #define TIMER_STEP_MS   50 /* timeouts within one step share one pass over the waiters */
+
+/* A user with more groups than this gets a connection for their watches. */
+#define SHARING_GROUPS_MAX 4
 
 /* ---- the timer ---- */
 
@@ -74,6 +78,8 @@ struct query_group {
 	struct watch_spec spec;
 	uint64_t revision; /* changes after it wake the group */
 	struct synod_watch *watches[WATCH_SPEC_PATHS];
+	struct watch_client *watcher;
+	bool shares_connection; /* its watches are on the connection for requests */
 	void *subscription;
 	LIST_HEAD(, waiter) waiters;
 };
@@ -188,7 +194,7 @@ blocking_query_wake(struct query_group *group)
 	run_due_waiters(group, UINT64_MAX);
 }
 
-static int open_watches(struct query_group *group, struct synod *synod);
+static int open_watches(struct query_group *group);
 
 /* After a permission error, watch a smaller subtree if the query allows it. */
 static bool
@@ -197,8 +203,7 @@ retry_with_narrower_watch(struct query_group *group)
 	if (group->spec.narrow == NULL || !group->spec.narrow(&group->spec))
 		return false;
 	close_watches(group);
-	return open_watches(group, LIST_FIRST(&group->waiters)->exchange->user->client.synod) ==
-	       SYNOD_OK;
+	return open_watches(group) == SYNOD_OK;
 }
 
 static void
@@ -220,20 +225,24 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 }
 
 static int
-open_watches(struct query_group *group, struct synod *synod)
+open_watches(struct query_group *group)
 {
 	struct synod_watch_options options = {
 		.from = group->revision + 1,
 		.on_event = on_event,
 		.context = group,
 	};
+	struct synod *synod = watch_client_synod(group->watcher);
 	int error = synod != NULL ? SYNOD_OK : SYNOD_NO_MEMORY;
 
+	group->shares_connection = !group->watcher->is_usable;
 	for (size_t i = 0; i < WATCH_SPEC_PATHS && error == SYNOD_OK; i++) {
 		options.scope = group->spec.scope[i];
-		if (group->spec.path[i] != NULL)
-			error = synod_watch_open(synod, group->spec.path[i], &options,
-			                         &group->watches[i]);
+		if (group->spec.path[i] == NULL)
+			continue;
+		if (group->queries->by_key.count > SHARING_GROUPS_MAX || group->spec.is_privileged)
+			watch_client_connect(group->watcher, group->spec.path[i]);
+		error = synod_watch_open(synod, group->spec.path[i], &options, &group->watches[i]);
 	}
 	return error;
 }
@@ -303,6 +312,8 @@ add_group(struct exchange *exchange, const char *key, uint64_t revision)
 		return NULL;
 	}
 	group->queries = queries;
+	group->watcher = group->spec.is_privileged ? &exchange->user->server->own.queries
+	                                           : &exchange->user->queries;
 	group->key = check_strdup(key);
 	group->handler = exchange->blocking.route->handler;
 	group->revision = revision;
@@ -391,9 +402,7 @@ park(struct query_group *group, struct exchange *exchange)
 		error = group->spec.subscribe(&group->spec, exchange, group, group->revision,
 		                              &group->subscription);
 	else if (LIST_EMPTY(&group->waiters))
-		error = open_watches(group, group->spec.is_privileged
-		                                    ? user_context_privileged_synod(exchange->user)
-		                                    : exchange_synod(exchange));
+		error = open_watches(group);
 	while (exchange != NULL) {
 		struct exchange *next = exchange->followers;
 
@@ -445,6 +454,17 @@ free_closed_groups(struct blocking_queries *queries)
 	}
 }
 
+/* Move the watches of GROUP to their own connection, once it is usable. */
+static void
+move_watches(struct query_group *group)
+{
+	if (group->key == NULL || !group->shares_connection || !group->watcher->is_usable)
+		return;
+	close_watches(group);
+	if (open_watches(group) != SYNOD_OK)
+		blocking_query_wake(group);
+}
+
 void
 blocking_queries_tick(struct user_context *user)
 {
@@ -453,8 +473,10 @@ blocking_queries_tick(struct user_context *user)
 
 	/* A response may start further queries, which are inserted at the head. */
 	for (struct query_group *group = LIST_FIRST(&queries->groups); group != NULL;
-	     group = LIST_NEXT(group, link))
+	     group = LIST_NEXT(group, link)) {
 		run_due_waiters(group, now_ms);
+		move_watches(group);
+	}
 	free_closed_groups(queries);
 }
 

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "server/gateway/http/router.h"
+#include "server/gateway/http/shedding.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/protocol.h"
@@ -76,6 +77,10 @@ consul_send_error(struct exchange *exchange, unsigned status, int error, const c
 		exchange_field(exchange, "Retry-After", "1");
 	if (error == SYNOD_OK)
 		send_refusal(exchange, status, why, hint);
+	else if (shedding_is_overload(exchange, error))
+		consul_respond_error(
+			exchange, 500,
+			"Member overloaded: it has a leader, but cannot answer in time");
 	else if (error == SYNOD_TOO_LARGE && exchange->body.size > DATA_SIZE_MAX)
 		consul_respond_error(exchange, 413,
 		                     "Request body(%zu bytes) too large, max size: 1 MiB for a "

@@ -168,6 +168,8 @@ submit_evicted(struct context_table *table)
 	while ((user = table->evicted) != NULL) {
 		table->evicted = user->next_evicted;
 		member_client_detach(&user->client);
+		member_client_detach(&user->streams.client);
+		member_client_detach(&user->queries.client);
 		TAILQ_REMOVE(&table->contexts, user, link);
 		TAILQ_INSERT_TAIL(&reaper->queue, user, link);
 		reaper->count++;
@@ -337,7 +339,8 @@ context_table_tick(struct context_table *table)
 
 		user_context_tick(user);
 		/* A rejected handle stays rejected, so later requests need a new context. */
-		if (synod_problem(user->client.synod, NULL, 0) == SYNOD_WRONG_LOGIN)
+		if (synod_problem(user->client.synod, NULL, 0) == SYNOD_WRONG_LOGIN ||
+		    synod_problem(user->streams.client.synod, NULL, 0) == SYNOD_WRONG_LOGIN)
 			authentication_failed(user);
 		if (has_expired && is_evictable(user))
 			evict(table, user);

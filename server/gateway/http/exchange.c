@@ -16,6 +16,7 @@
 #include "server/gateway/http/parameters.h"
 #include "server/gateway/http/router.h"
 #include "server/gateway/http/server.h"
+#include "server/gateway/http/shedding.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
@@ -767,6 +768,10 @@ exchange_fail(struct exchange *exchange, int error, const char *why)
 			authentication_failed(exchange->user);
 		exchange->api->send_error(exchange, status_of(error), error, why, NULL);
 		return;
+	}
+	if (error != SYNOD_RETRY && shedding_is_overload(exchange, error)) {
+		error = SYNOD_BUSY;
+		why = "the member has a leader, but did not answer in time";
 	}
 	status = failure_status(exchange, error, why);
 	if ((error == SYNOD_TIMEOUT || error == SYNOD_NO_QUORUM) &&

@@ -66,6 +66,7 @@ tick(struct http_server *server)
 	if (server->loop.now_ms < server->ticked_ms + TICK_MS)
 		return;
 	server->ticked_ms = server->loop.now_ms;
+	shedding_tick(server);
 	LIST_FOREACH(connection, &server->connections, link)
 	{
 		if (shedding_must_close(connection))

@@ -42,6 +42,7 @@ struct http_server {
 	struct user_context own; /* acts as the gateway itself */
 	struct context_table *contexts;
 	uint64_t ticked_ms;
+	uint64_t unready_ms; /* when the member was last seen blocked or without a leader */
 
 	struct http_tls tls;
 	struct transport *tls_transport; /* NULL: plain HTTP only */

@@ -5,6 +5,8 @@
 #include "server/gateway/http/connection.h"
 #include "server/gateway/http/server.h"
 
+#define OVERLOAD_WAIT_MS 5000 /* a request that fails sooner was refused, not delayed */
+
 static bool
 is_diagnostic(const struct http_server *server, const char *path)
 {
@@ -27,13 +29,18 @@ shedding_admits(struct exchange *exchange)
 	return false;
 }
 
+static bool
+has_problem(const struct member_client *client)
+{
+	return client->synod != NULL && synod_problem(client->synod, NULL, 0) != SYNOD_OK;
+}
+
 bool
 shedding_must_close(const struct http_connection *connection)
 {
 	const struct readiness *readiness = connection->server->gateway.readiness;
 	const struct exchange *exchange = connection->exchange;
 	bool is_stream = connection->state == HTTP_SENDING_EVENTS;
-	struct synod *synod;
 
 	if (exchange == NULL || readiness == NULL)
 		return false;
@@ -43,6 +50,36 @@ shedding_must_close(const struct http_connection *connection)
 	if (!is_stream || atomic_load(&readiness->state) != READINESS_NO_LEADER)
 		return false;
 	/* With TLS the gateway's client may have moved to a member that has a leader. */
-	synod = exchange->user->client.synod;
-	return synod != NULL && synod_problem(synod, NULL, 0) != SYNOD_OK;
+	return has_problem(&exchange->user->client) || has_problem(&exchange->user->streams.client);
+}
+
+static bool
+is_ready(const struct readiness *readiness)
+{
+	return readiness != NULL && atomic_load(&readiness->state) == READINESS_OK &&
+	       atomic_load(&readiness->role) != NULL;
+}
+
+void
+shedding_tick(struct http_server *server)
+{
+	if (!is_ready(server->gateway.readiness))
+		server->unready_ms = server->loop.now_ms;
+}
+
+bool
+shedding_is_overload(const struct exchange *exchange, int error)
+{
+	const struct http_server *server = exchange->user->server;
+	const struct readiness *readiness = server->gateway.readiness;
+	uint64_t begun_ms = exchange->begun_us / 1000;
+
+	if (readiness == NULL || exchange_has(exchange, "min_revision"))
+		return false;
+	if (error != SYNOD_TIMEOUT && error != SYNOD_NO_QUORUM && error != SYNOD_RETRY)
+		return false;
+	if (atomic_load(&readiness->state) == READINESS_BEHIND)
+		return atomic_load(&readiness->role) != NULL;
+	return is_ready(readiness) && server->unready_ms < begun_ms &&
+	       server->loop.now_ms >= begun_ms + OVERLOAD_WAIT_MS;
 }

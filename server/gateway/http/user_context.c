@@ -40,6 +40,8 @@ user_context_init(struct user_context *user, struct http_server *server, struct 
 		.source = copy_text(identity->source),
 		.certificate = copy_text(identity->certificate),
 	};
+	watch_client_init(&user->streams, &user->client);
+	watch_client_init(&user->queries, &user->client);
 	for (size_t i = 0; server->apis[i] != NULL; i++)
 		if (server->apis[i]->user_state_size > 0)
 			user->api_states[i] = check_calloc(1, server->apis[i]->user_state_size);
@@ -51,6 +53,8 @@ user_context_disconnect(struct user_context *user)
 	worker_pool_fini(&user->workers);
 	lease_renewals_stop(user);
 	member_client_disconnect(&user->client);
+	member_client_disconnect(&user->streams.client);
+	member_client_disconnect(&user->queries.client);
 	lease_renewals_fail(user);
 	worker_pool_fini(&user->workers); /* the last callbacks may have started a worker */
 }

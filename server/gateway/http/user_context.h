@@ -10,6 +10,7 @@
 
 #include <sys/queue.h>
 
+#include "server/gateway/http/watch_client.h"
 #include "server/gateway/http/worker_pool.h"
 #include "server/gateway/member_client.h"
 #include "shared/base/hash_map.h"
@@ -21,7 +22,8 @@ struct http_server;
 struct user_context {
 	struct http_server *server;
 	struct member_client client;
-	struct member_client *privileged; /* see user_context_privileged_synod() */
+	struct member_client *privileged;     /* see user_context_privileged_synod() */
+	struct watch_client streams, queries; /* for event streams, and for blocking queries */
 	struct lease_renewal *renewals;
 	struct pinned_lease *pinned_leases;
 	struct worker_pool workers;

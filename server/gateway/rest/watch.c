@@ -178,7 +178,7 @@ static void on_event(void *context, struct synod_watch *watch, const struct syno
 static int
 open_watch(struct exchange *exchange, uint64_t from, bool initial)
 {
-	struct synod *synod = exchange_synod(exchange);
+	struct synod *synod = watch_client_synod(&exchange->user->streams);
 	struct synod_watch_options options = options_of(exchange, on_event, exchange);
 	struct synod_watch *watch = NULL;
 	int error = SYNOD_NO_MEMORY;
@@ -344,10 +344,11 @@ on_root_listed(void *context, const struct synod_result *result)
 	delegate_snapshot(exchange);
 }
 
-void
-watch_get(struct exchange *exchange)
+/* The watch starts after REVISION, so it includes every write that follows the response header. */
+static void
+on_prepared(void *context, uint64_t revision)
 {
-	struct synod *synod = exchange_synod(exchange);
+	struct exchange *exchange = context;
 	struct synod_read_options options = {.call = {.done = on_root_listed, .context = exchange},
 	                                     .consistency = SYNOD_LOCAL,
 	                                     .with_stat = true,
@@ -356,9 +357,24 @@ watch_get(struct exchange *exchange)
 	               exchange_header(exchange, "Last-Event-ID").size == 0;
 	uint64_t from;
 
+	if (exchange->connection == NULL || user_context_is_closing(exchange->user)) {
+		exchange_fail(exchange, SYNOD_CLOSED, NULL);
+		return;
+	}
 	if (!read_from(exchange, &from))
 		return;
+	if (from == 0 && !initial && revision > 0)
+		from = revision + 1;
 	if (!initial || options_of(exchange, NULL, NULL).scope == SYNOD_WATCH_NODE ||
-	    synod == NULL || synod_list(synod, request_path(exchange), &options, NULL) != SYNOD_OK)
+	    exchange_synod(exchange) == NULL ||
+	    synod_list(exchange_synod(exchange), request_path(exchange), &options, NULL) !=
+	            SYNOD_OK)
 		start_stream(exchange, from, initial);
+}
+
+void
+watch_get(struct exchange *exchange)
+{
+	watch_client_prepare(&exchange->user->streams, request_path(exchange), on_prepared,
+	                     exchange);
 }

@@ -81,7 +81,8 @@ class Member:
             except (ConnectionError, ssl.SSLEOFError):  # the member has closed the idle connection
                 self.connections.pop(user).close()
                 return None
-            return None if result[0] == 503 or result[2].startswith(b"No cluster leader") else result
+            texts = b"No cluster leader", b"Member overloaded"
+            return None if result[0] == 503 or result[2].startswith(texts) else result
         return wait_until(attempt, f"{method} {target} is served")
 
     def ok(self, method, target, body=None, user="ann"):

@@ -13,6 +13,7 @@ import http.client
 import json
 import os
 import resource
+import select
 import selectors
 import socket
 import ssl
@@ -29,6 +30,8 @@ MIB = 1 << 20
 VALUE = b"v" * 300_000
 HELLO, REQUEST = 1, 10
 GET, WATCH = 1, 40
+BUSY = 42
+ORDINARY = b"o" * 20_000
 CACHES = "node_cache", "write_buffer", "held_history", "log_cache"
 HEALTH = "/v1/health/service/web"
 
@@ -53,6 +56,8 @@ def pack(value: object) -> bytes:
         return bytes([0x90 + len(value)]) + b"".join(map(pack, value))
     if isinstance(value, str):
         return bytes([0xA0 + len(value)]) + value.encode()
+    if isinstance(value, int) and value > 127:
+        return b"\xcf" + value.to_bytes(8, "big")
     return bytes([value]) if isinstance(value, int) else b"\xc0"
 
 
@@ -140,10 +145,10 @@ def change_node() -> None:
             receive(connection, int.from_bytes(receive(connection, 4), "big"))
 
 
-def register(number: int = 0) -> None:
+def register(number: int = 0, service: str = "web") -> None:
     metadata = {f"k{i}": os.urandom(120).hex() for i in range(24)}
     record = {"address": "127.0.0.1", "port": 1 + number, "metadata": metadata}
-    call("PUT", f"/v1/tree/services/web/i{number}?parents", json.dumps(record).encode())
+    call("PUT", f"/v1/tree/services/{service}/i{number}?parents", json.dumps(record).encode())
 
 
 @dataclasses.dataclass
@@ -374,7 +379,129 @@ def filter_catalog() -> None:
     load("filter-reading")
 
 
-CASES = {"filters": filter_catalog,
+def send(port: str, request: bytes) -> socket.socket:
+    connection = connect(port, is_narrow=False)
+    connection.sendall(request)
+    return connection
+
+
+def receive_until(connection: socket.socket, text: bytes) -> None:
+    data = b""
+    while text not in data:
+        chunk = connection.recv(65536)
+        assert chunk, data[:500]
+        data += chunk
+
+
+def make_ordinary_requests() -> None:
+    """Read and watch 6 to 20 KB in each way that has its own check for memory."""
+    index = call("GET", "/v1/kv/ordinary")[1]
+    for target, text in [("/v1/tree/ordinary", ORDINARY), ("/v1/tree/ordinary?recurse&data", ORDINARY),
+                         ("/v1/watch/ordinary?data&initial", ORDINARY),
+                         (f"/v1/watch/ordinary?data&from={index}", ORDINARY),
+                         ("/v1/health/service/few", b"k23"), ("/v1/resolve/few", b"k23"),
+                         ("/v1/health/service/few?filter=Service.ID+matches+i", b"k23")]:
+        with send("http", format_request("GET", target)) as connection:
+            receive_until(connection, text)
+    for port, request in [("native", native_get("/ordinary")),
+                          ("native", frame(REQUEST, 1, WATCH, 0, 0, [1, "/ordinary", 1, 3, 0])),
+                          ("native", frame(REQUEST, 1, WATCH, 0, 0, [1, "/ordinary", 1, 2, int(index)])),
+                          ("zookeeper", sized(struct.pack(">ii", 1, 4) + sized(b"/ordinary") + b"\0"))]:
+        with send(port, request) as connection:
+            receive_until(connection, ORDINARY)
+
+
+def serves_ordinary_requests() -> bool:
+    """While others hold the memory, ordinary requests are served, and a large one fails as overload.
+
+    The holders are closed after 30 s, so a very slow machine needs another attempt.
+    """
+    index = call("GET", "/v1/kv/ordinary")[1]
+    query = format_request("GET", f"/v1/kv/ordinary?index={index}", bytes(500_000))
+    closed = metrics()["memory_closed_connections_total"]
+    with contextlib.ExitStack() as stack:
+        for _ in range(4):
+            stack.enter_context(send("http", query))
+        # A header never waits, so these take the total to any level.
+        query = format_request("GET", f"/v1/kv/ordinary?index={index}&padding={'p' * 3500}")
+        while (now := metrics())["connection_memory_bytes"] < 1.26 * now["connection_memory_limit_bytes"]:
+            for _ in range(8):
+                stack.enter_context(send("http", query))
+        large = stack.enter_context(send("native", native_get("/large")))
+        make_ordinary_requests()
+        error = receive_frame(large)[2]
+        is_valid = metrics()["memory_closed_connections_total"] == closed
+    wait_for_use(1)
+    assert error == BUSY or not is_valid
+    return is_valid
+
+
+def transfer_slowly() -> None:
+    """Clients that transfer steadily but slowly are closed, and reconnect.  The others are served."""
+    done, durations = threading.Event(), []
+
+    def run(kind: Kind) -> None:
+        while not done.is_set():
+            with contextlib.suppress(OSError), connect(kind.port) as connection:
+                connection.settimeout(4)
+                for start in range(0, len(kind.request), 4096):
+                    connection.sendall(kind.request[start:start + 4096])
+                    if done.wait(0.15):
+                        return
+                while not done.wait(0.15) and connection.recv(4096):
+                    pass
+
+    def is_served_until(closed: float) -> bool:
+        start = time.monotonic()
+        call("PUT", "/v1/kv/ordinary", ORDINARY + os.urandom(4).hex().encode())
+        make_ordinary_requests()
+        durations.append(time.monotonic() - start)
+        time.sleep(0.7)
+        return metrics()["memory_closed_connections_total"] >= closed
+
+    kinds = [KINDS[f"{port}-{way}"] for port in ("native", "zookeeper", "http") for way in ("unread", "partial")]
+    goal = metrics()["memory_closed_connections_total"] + options.count // 3
+    with ThreadPoolExecutor(options.count) as pool:
+        futures = [pool.submit(run, kinds[number % len(kinds)]) for number in range(options.count)]
+        try:
+            wait_until(lambda: is_served_until(goal), "slow clients are closed")
+        finally:
+            done.set()
+    for future in futures:
+        future.result()
+    wait_for_use(1)
+    print(f"slow-transfers: peak {peak_mib()} MiB, slowest round of 13 requests {max(durations):.2f} s", flush=True)
+
+
+def share_user() -> None:
+    """A user's event streams and blocking queries do not use the connection of its requests."""
+    def write_passes_events() -> bool:
+        mark = os.urandom(8).hex().encode()
+        call("PUT", "/v1/tree/large", VALUE + mark)
+        served = len(select.select(streams, [], [], 0)[0])
+        with ThreadPoolExecutor(len(streams)) as pool:
+            list(pool.map(lambda stream: receive_until(stream, mark), streams))
+        return served < len(streams) * 0.8
+
+    with contextlib.ExitStack() as stack:
+        request = format_request("GET", "/v1/watch/large?data")
+        streams = [stack.enter_context(send("http", request)) for _ in range(options.count)]
+        for stream in streams:
+            receive_until(stream, b"\r\n\r\n")
+        wait_until(write_passes_events, "a write is answered before its events are delivered", 60)
+        clients = wait_until(lambda: metrics().get("member_clients"))
+        index = call("GET", "/v1/kv/large")[1]
+        queries = [stack.enter_context(send("http", format_request("GET", f"/v1/kv/q{i}?raw&index={index}")))
+                   for i in range(8)]
+        wait_until(lambda: metrics().get("member_clients", 0) > clients, "blocking queries get a connection")
+        for number, query in enumerate(queries):
+            time.sleep(0.2)  # some wake before their watches have moved, and some after
+            call("PUT", f"/v1/kv/q{number}", b"changed")
+            receive_until(query, b"changed")
+
+
+CASES = {"filters": filter_catalog, "slow-transfers": transfer_slowly, "shared-user": share_user,
+         "ordinary": lambda: wait_until(serves_ordinary_requests, "requests are served before memory is freed"),
          "probes": hang_probes, "held-answers": hold_answers, "large-hello": send_large_hello}
 
 
@@ -383,6 +510,9 @@ def main() -> None:
     call("PUT", "/v1/tree/small", b"present")
     call("PUT", "/v1/tree/large", VALUE)
     call("PUT", "/v1/kv/large", VALUE)
+    call("PUT", "/v1/kv/ordinary", ORDINARY)
+    for number in range(2):
+        register(number, "few")
     for number in range(30):
         register(number)
     for names in options.kinds:

@@ -13,6 +13,8 @@ load() {
 		"${MEMBER_HTTP[a]}" "${MEMBER_DNS[a]}" "${ENSEMBLE_PEERS#a=}" "${@:2}"
 }
 
+load 100 shared-user
+load 24 ordinary slow-transfers
 load 40 {native,zookeeper,http,events,state,resolve,catalog}-reading http-uploading native-{unread,partial,watch} zookeeper-{unread,partial} \
 	http-{unread,partial,events} probes
 load 120 large-hello held-answers dns-unread tls-handshake

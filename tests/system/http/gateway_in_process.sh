@@ -102,6 +102,9 @@ connect_from_new_host() {
 	has "$out/a.log" 'user eve is limited to 2 connections'
 }
 until_true connect_from_new_host
+# At that limit an event stream gets no connection of its own, and shares the one for requests.
+as eve 70 '/v1/watch/app/colour?initial' -N --max-time 120 >"$out/stream" 2>&1 &
+until_true has "$out/stream" 'event: state'
 
 # A revoked certificate stops working, although its context exists.
 synod cert revoke ann --dir "$pki" >/dev/null
