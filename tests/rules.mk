@@ -70,7 +70,7 @@ $(BUILD)/asan/synod $(BUILD)/asan/synodd: private REAL_LDFLAGS += -no-pie
 
 # A server in which certain writes crash.
 $(B)/synodd-crashing: $(B)/obj/tests/crash/injected.o
-$(B)/synodd-crashing: private REAL_LDFLAGS += -Wl,--wrap=op_put
+$(B)/synodd-crashing: private REAL_LDFLAGS += -Wl,--wrap=op_put,--wrap=member_new
 
 # What programs compiled today rely on: the types of all functions, as the public headers have them.
 # tests/system/library/abi.sh compares every build with client/libsynod.abi.

@@ -11,7 +11,7 @@
 #include "shared/base/planted.h"
 
 #define CRASHES_TO_PAUSE 2
-#define DOUBLINGS_MAX    7
+#define QUADRUPLINGS_MAX 7
 
 static struct slice
 user_of(struct namespace *namespace, const struct command *command)
@@ -80,10 +80,10 @@ static uint64_t
 retry_delay_ms(const struct executor *executor, const struct crash *crash)
 {
 	uint64_t first_ms = executor->options.crash_loop.retry_ms;
-	uint32_t doublings = crash->count > CRASHES_TO_PAUSE ? crash->count - CRASHES_TO_PAUSE : 0;
+	uint32_t retries = crash->count > CRASHES_TO_PAUSE ? crash->count - CRASHES_TO_PAUSE : 0;
 
 	return (first_ms != 0 ? first_ms : CRASH_RETRY_MS)
-	       << (doublings < DOUBLINGS_MAX ? doublings : DOUBLINGS_MAX);
+	       << (2 * (retries < QUADRUPLINGS_MAX ? retries : QUADRUPLINGS_MAX));
 }
 
 static void

@@ -4,8 +4,8 @@
  * others for a snapshot that includes the slot.
  *
  * It never skips the slot, which another member may have applied and acknowledged.  It tries again
- * at the next start, and after a delay that doubles with each crash: the cause may have been a lack
- * of memory, or two unrelated kills.
+ * at the next start, and after a delay that quadruples with each crash: the cause may have been a
+ * lack of memory, or two unrelated kills.
  */
 #ifndef SERVER_EXECUTOR_CRASH_LOOP_H
 #define SERVER_EXECUTOR_CRASH_LOOP_H
@@ -16,7 +16,7 @@
 #include "server/paxos/entry.h"
 #include "server/storage/crash_record.h"
 
-#define CRASH_RETRY_MS     600000
+#define CRASH_RETRY_MS     5000
 #define CRASH_COMMAND_SIZE 128
 
 struct executor;

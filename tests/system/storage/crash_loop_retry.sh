@@ -76,4 +76,15 @@ member_stop a
 member_start a
 until_true has_value a /poison/third three
 
+# After two kills during a harmless command, the member resumes by itself.
+crash_with KILL a
+spawn fourth put /poison/fourth four --timeout 170
+until_true supervise have_crashed 1 a
+ends 137 "${MEMBER_PID[a]}"
+CRASH_KINDS=()
+crashing_start a
+until_true has_value a /poison/fourth four
+kill_own KILL "$pid"
+has "$out/a.log" 'crashes=2; .* trying again in 5 s'
+
 exits 2 "$SYNOD_BIN/synodd" -n --data "$out/a" --skip-slot 1
