@@ -58,7 +58,7 @@ prerequisites = deps-test $(addprefix $(B)/,$(filter-out %.sh,$(1))) \
                 $(if $(filter-out $(SHORT_TESTS),$(filter $(SYSTEM_SCRIPTS),$(1))),deps-all examples) \
                 $(if $(filter $(LIFECYCLE_TESTS),$(1)),releases) \
                 $(if $(filter %/abi.sh,$(1)),$(B)/abi/interface.so) \
-                $(if $(findstring crash_loop,$(filter %.sh,$(1))),$(B)/synodd-crashing) \
+                $(if $(findstring crash_loop,$(filter %.sh,$(1)))$(filter %/divergence.sh,$(1)),$(B)/synodd-crashing) \
                 $(if $(filter tests/property/%,$(1)),$(B)/synod-property) \
                 $(if $(filter tests/sim/%,$(1)),$(B)/synod-sim)
 

@@ -27,6 +27,15 @@ groups:
           summary: "{{ $labels.job }} has no leader and cannot accept writes"
           next: "Run `synod status`. A majority of the voters must be running and able to reach each other."
 
+      # A member that a majority contradicts stops at once, which fires SynodMemberDown instead.
+      - alert: SynodStateHashMismatch
+        expr: synod_state_hash_mismatches > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} and another member hold different data"
+          next: "Start all voters, so that a majority can decide, and run `synod doctor`."
+
       # Members are scraped at different times, so compare with what was chosen a minute ago.
       - alert: SynodMemberLags
         expr: synod_member_applied < on (job) group_left () max by (job) (synod_member_chosen offset 1m)

@@ -24,6 +24,7 @@ tests:
       - {series: 'synod_ca_expiry_timestamp_seconds{job="synod", instance="a"}', values: '15638400x40'}
       - {series: 'synod_member_clock_seconds{job="synod", instance="a"}', values: '0.9+15x40'}
       - {series: 'synod_has_problem{job="synod", instance="a"}', values: '0x40'}
+      - {series: 'synod_state_hash_mismatches{job="synod", instance="a"}', values: '0x38 1'}
     alert_rule_test:
       - {eval_time: 10m, alertname: SynodMemberDown}
       - {eval_time: 10m, alertname: SynodNoLeader}
@@ -39,6 +40,7 @@ tests:
       - {eval_time: 10m, alertname: SynodChecksProtected}
       - {eval_time: 10m, alertname: SynodChecksUnconfirmed}
       - {eval_time: 10m, alertname: SynodProblem}
+      - {eval_time: 10m, alertname: SynodStateHashMismatch}
 
   # Each failure, on member b or on the whole ensemble.
   - interval: 15s
@@ -70,6 +72,7 @@ tests:
       - {series: 'synod_checks_unconfirmed{job="synod", instance="a"}', values: '0x40'}
       - {series: 'synod_checks_unconfirmed{job="synod", instance="b"}', values: '2x40'}
       - {series: 'synod_has_problem{job="synod", instance="b"}', values: '1x40'}
+      - {series: 'synod_state_hash_mismatches{job="synod", instance="b"}', values: '1x40'}
     alert_rule_test:
       - eval_time: 10m
         alertname: SynodMemberDown
@@ -169,3 +172,10 @@ tests:
             exp_annotations:
               summary: b reports a problem
               next: "Run `synod status` for details."
+      - eval_time: 10m
+        alertname: SynodStateHashMismatch
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod, instance: b}
+            exp_annotations:
+              summary: b and another member hold different data
+              next: "Start all voters, so that a majority can decide, and run `synod doctor`."

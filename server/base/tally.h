@@ -33,6 +33,7 @@ struct tallies {
 	struct tally syncs;                   /* of the journal */
 	struct tally checkpoints;             /* of the database */
 	atomic_uint_fast64_t stale_responses; /* from a gateway's cache, without a quorum */
+	atomic_uint_fast64_t hash_mismatches; /* connected members with another state */
 	/* Memory, in bytes. */
 	atomic_uint_fast64_t node_cache, write_buffer, held_history, log_cache;
 };

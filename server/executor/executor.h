@@ -52,6 +52,7 @@ struct session_event {
 struct progress_item {
 	struct actor_item item;
 	uint64_t applied;
+	struct state_hash hash;   /* at `applied` */
 	uint64_t revision_offset; /* see server/namespace/revision.h */
 	uint64_t highest_applied; /* all session events up to this slot have been reported */
 	uint64_t uptime_ms;

@@ -180,6 +180,7 @@ recover_reopen(struct executor *executor)
 	recover_close_database(executor);
 	executor->scrub = (struct scrub){.interval_ms = executor->options.scrub_interval_ms};
 	executor->checkpointed = 0; /* it may be a different database */
+	executor->checkpoint_slot = 0;
 	if (executor->must_set_aside)
 		executor->is_corrupt = false;
 	error = executor->must_set_aside ? executor->options.set_aside(executor->options.context)

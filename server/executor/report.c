@@ -49,6 +49,8 @@ report_progress(struct executor *executor)
 	item = check_calloc(1, sizeof *item + events_size);
 	item->item.kind = EXECUTOR_ITEM_PROGRESS;
 	item->applied = applied;
+	if (!executor->is_down)
+		item->hash = namespace_hash(executor->namespace);
 	item->highest_applied = executor->floor;
 	if (offset > executor->reported_offset)
 		executor->reported_offset = offset;

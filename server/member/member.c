@@ -248,7 +248,6 @@ on_progress(struct member *member, struct progress_item *item)
 	if (item->applied > member->applied) {
 		member->applied = item->applied;
 		feed_note_progress(member);
-		checkpoints_on_progress(member, item);
 		if (item->applied > member->view.applied)
 			member_step(member, &event);
 		if (member->leadership.is_scan_deferred && member->view.is_serving)
@@ -256,6 +255,7 @@ on_progress(struct member *member, struct progress_item *item)
 	}
 	if (item->configuration)
 		changes_on_configuration(member, item->configuration);
+	checkpoints_on_progress(member, item);
 	progress_free(item);
 }
 
@@ -266,6 +266,7 @@ on_rewound(struct member *member, struct rewound_item *item)
 
 	member->applied = item->applied;
 	feed_begin(member, item->generation);
+	checkpoints_forget(member, member->identity.self);
 	snapshots_on_rewound(member, before);
 	/* The last slot may be a STOP, after which nothing is applied until the next epoch. */
 	if (item->configuration)

@@ -286,6 +286,7 @@ on_up(void *owner, uint64_t peer)
 	memcpy(kept.site, facts->site, sizeof kept.site);
 	*facts = kept;
 	log_info("connected to member %s", member_find(member, peer)->name);
+	checkpoints_forget(member, peer);
 	restoring_on_up(member, peer);
 	pledges_on_up(member, peer); /* before anything that it could answer */
 	send_facts(member, peer);

@@ -25,6 +25,7 @@
 #include "server/base/log.h"
 #include "server/member/addresses.h"
 #include "server/member/changes.h"
+#include "server/member/checkpoints.h"
 #include "server/member/levels.h"
 #include "server/member/request/about.h"
 #include "server/member/request/pending.h"
@@ -77,6 +78,9 @@ on_request(void *owner, struct connection *connection, const struct request *req
 	if (snapshots_lacks_slots(member))
 		pending_fail(member, pending, SYNOD_RETRY,
 		             "that member is fetching a snapshot itself");
+	else if (checkpoints_is_disputed(member) && !PLANTED(DISPUTED_SNAPSHOT_SENT))
+		pending_fail(member, pending, SYNOD_RETRY,
+		             "that member has an unresolved state hash mismatch");
 	else
 		about_take(member, pending, request);
 	return SYNOD_OK;

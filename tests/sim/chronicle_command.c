@@ -13,6 +13,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/check/check_crash_loop.h"
+#include "tests/sim/check/check_divergence.h"
 #include "tests/sim/chronicle.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/run.h"
@@ -121,6 +122,8 @@ __wrap_namespace_apply(struct namespace *namespace, uint64_t slot, struct slice 
 		world->statistics.cuts++;
 	if (error == SYNOD_OK && world != NULL)
 		oracle_after_command(world, namespace);
+	if (error == SYNOD_OK && world != NULL && world->divergence != NULL)
+		check_divergence_on_command(world->divergence, namespace);
 
 	if (error == SYNOD_OK && world != NULL && world->options.living > 0 &&
 	    world->restore == NULL)

@@ -15,6 +15,7 @@
 #include "shared/base/planted.h"
 #include "tests/sim/changes.h"
 #include "tests/sim/check/check_addresses.h"
+#include "tests/sim/check/check_divergence.h"
 #include "tests/sim/check/check_restore.h"
 #include "tests/sim/check/check_upgrade.h"
 #include "tests/sim/disk.h"
@@ -630,10 +631,12 @@ on_fatal(struct host *host)
 		host_crash(host, false);
 		return;
 	}
-	if (!host->has_disk_fault && !host->is_rotten)
+	if (world->divergence != NULL)
+		check_divergence_on_fatal(world->divergence, host);
+	else if (!host->has_disk_fault && !host->is_rotten)
 		world_fail(world, "fatal", "%s stopped itself without a fault: %s", host->name,
 		           host->why);
-	if (world->options.copy_on_write && world->options.f_io_error == 0 && !host->is_rotten)
+	else if (world->options.copy_on_write && world->options.f_io_error == 0 && !host->is_rotten)
 		world_fail(world, "fatal", "%s stopped because its disk was full: %s", host->name,
 		           host->why);
 	host_crash(host, false);

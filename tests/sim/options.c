@@ -734,6 +734,7 @@ options_draw(struct options *options, uint64_t seed)
 	rejoin_draw(options, seed);
 	zk_elections_draw(options, seed);
 	draw_crash_loop(options);
+	options->diverge = options->crash_retry_ms != 0; /* both need a plain ensemble */
 	leave_a_leader(options);
 	fit_demand(options);
 	fit_bursts(options);
@@ -746,7 +747,8 @@ options_draw_beyond(struct options *options, uint64_t seed)
 
 	options->beyond = ONE_OF(1, 2);
 	options->living = options->guests = options->upgrade = 0;
-	options->zookeeper = options->ordered_reads = options->crash_retry_ms = 0;
+	options->zookeeper = options->ordered_reads = options->crash_retry_ms = options->diverge =
+		0;
 	options->laden_ms = 0; /* there nothing else may go wrong */
 	options->services = 0;
 	options->history_changes = options->chunk_bytes = options->hold_ms = 0;

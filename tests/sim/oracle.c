@@ -2,6 +2,7 @@
 #include "tests/sim/oracle.h"
 #include "server/executor/internal.h"
 #include "server/member/state.h"
+#include "tests/sim/check/check_divergence.h"
 #include "tests/sim/check/check_upgrade.h"
 #include "tests/sim/run.h"
 
@@ -168,7 +169,8 @@ oracle_on_executor_run(struct oracle *oracle, struct host *host)
 {
 	if (!is_followed(host))
 		return;
-	check_state_on_run(oracle->state, host);
+	if (!check_divergence_is_corrupt(host))
+		check_state_on_run(oracle->state, host);
 	check_upgrade_on_executor_run(host);
 	if (oracle->world->options.living > 0)
 		chronicle_on_run(oracle->world->living->chronicle, host);

@@ -14,6 +14,7 @@
 #include "tests/sim/changes.h"
 #include "tests/sim/check/check_addresses.h"
 #include "tests/sim/check/check_crash_loop.h"
+#include "tests/sim/check/check_divergence.h"
 #include "tests/sim/check/check_placement.h"
 #include "tests/sim/check/check_restore.h"
 #include "tests/sim/check/check_upgrade.h"
@@ -87,6 +88,7 @@ enum phase {
 	PHASE_ADDRESSES,
 	PHASE_REJOIN,
 	PHASE_CRASH_LOOP,
+	PHASE_DIVERGENCE,
 	PHASE_DONE,
 };
 
@@ -266,6 +268,7 @@ advance(struct run *run)
 		               : !check_window_advance(world, &run->scenario);
 	case PHASE_ADDRESSES: return !check_addresses_advance(world->addresses);
 	case PHASE_CRASH_LOOP: return !check_crash_loop_advance(world->crash_loop);
+	case PHASE_DIVERGENCE: return !check_divergence_advance(world->divergence);
 	case PHASE_REJOIN: return !rejoin_advance_finale(world);
 	default: return false;
 	}
@@ -329,6 +332,7 @@ empty(struct world *world)
 	check_restore_free(world->restore);
 	free(world->addresses);
 	free(world->crash_loop);
+	free(world->divergence);
 	living_free(world->living);
 	put_back_free(world->put_back);
 	rejoin_free(world->rejoin);
@@ -405,6 +409,18 @@ end_with_crash_loops(struct run *run)
 }
 
 static void
+end_with_divergence(struct run *run)
+{
+	run->world.divergence = check_divergence_begin(&run->world);
+	if (run->world.divergence == NULL)
+		return;
+	run->world.is_over = false;
+	enter(run, PHASE_DIVERGENCE, 0);
+	go(run);
+	run->world.is_over = true;
+}
+
+static void
 end_with_rejoins(struct run *run)
 {
 	run->world.is_over = false;
@@ -475,6 +491,8 @@ run_seed(uint64_t seed, const struct options *options, bool is_tracing, bool rep
 		end_with_rejoins(run);
 	if (!world->has_failed && world->restore == NULL)
 		end_with_crash_loops(run);
+	if (!world->has_failed && world->restore == NULL)
+		end_with_divergence(run);
 	if (world->has_failed && report)
 		tell(world);
 	memset(result, 0, sizeof *result);

@@ -71,6 +71,7 @@ struct world {
 	struct check_restore *restore;       /* not NULL once the first ensemble is gone */
 	struct check_addresses *addresses;   /* not NULL once the peer addresses change */
 	struct check_crash_loop *crash_loop; /* not NULL once commands crash members */
+	struct check_divergence *divergence; /* not NULL once a state is to be corrupted */
 	unsigned upgrade_step;               /* enum upgrade_step */
 	unsigned other_faults;               /* injected so far, hung disks apart */
 	unsigned damaged_count;              /* disks that have lost what was synced */

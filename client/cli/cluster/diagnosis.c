@@ -76,6 +76,10 @@ diagnosis_fini(struct diagnosis *diagnosis)
 	"wait for a snapshot from another member; if none has applied the slot, see CRASH LOOPS "  \
 	"in synodd(8)"
 
+#define NEXT_HASH_MISMATCH                                                                         \
+	"start all voters, so that a majority can decide; if the mismatch remains, see \"State "   \
+	"hashes differ\" in synodd(8)"
+
 static bool
 is_in_crash_loop(const struct synod_member_status *member)
 {
@@ -230,9 +234,7 @@ diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status
 	judge_acls(diagnosis, verdict->reference);
 	judge_leader_site(diagnosis, status, verdict);
 	if (verdict->hashes == HASHES_DIFFER)
-		add(diagnosis, "ensemble", "state",
-		    "back up each member (`synod -e HOST:PORT backup`), then replace the member "
-		    "that differs",
+		add(diagnosis, "ensemble", "state", NEXT_HASH_MISMATCH,
 		    "members hold different data at slot %" PRIu64, verdict->hash_slot);
 	else if (verdict->hashes == HASHES_AGREE)
 		add(diagnosis, "ensemble", "state", NULL,
@@ -273,6 +275,8 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 		    "stop this member, or remove its address from the endpoints", "%s", why);
 	else if (is_in_crash_loop(member))
 		add(diagnosis, member->name, "health", NEXT_CRASH_LOOP, "%s", member->problem);
+	else if (member->problem && strstr(member->problem, "state hash mismatch") != NULL)
+		add(diagnosis, member->name, "health", NEXT_HASH_MISMATCH, "%s", member->problem);
 	else if (action_for_dns(member->problem) != NULL)
 		add(diagnosis, member->name, "roles", action_for_dns(member->problem), "%.*s",
 		    (int)strcspn(member->problem, ";"), member->problem);

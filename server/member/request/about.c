@@ -9,6 +9,7 @@
 #include "server/base/checker_metrics.h"
 #include "server/executor/status.h"
 #include "server/member/changes.h"
+#include "server/member/checkpoints.h"
 #include "server/member/feed.h"
 #include "server/member/leader_site.h"
 #include "server/member/leadership.h"
@@ -123,7 +124,8 @@ describe_problem(const struct member *member, char *text, size_t size)
 		problem = "disk full: rejecting all writes";
 	else if (member->disk.is_low)
 		problem = "disk nearly full: rejecting writes that add data";
-	else if (snapshots_describe(member, text, size) || bootstrap_describe(member, text, size))
+	else if (checkpoints_describe(member, text, size) ||
+	         snapshots_describe(member, text, size) || bootstrap_describe(member, text, size))
 		return true;
 	else if (!current_leader(member))
 		problem = "no leader is known";

@@ -18,6 +18,7 @@
 #define DECIDED   "snapshot.db"
 #define DATABASE  "namespace.db"
 #define DAMAGED   "namespace.db.damaged"
+#define DIVERGED  "namespace.db.diverged"
 #define ANNOUNCED "snapshot-"
 
 #define NAME_SIZE 160
@@ -375,4 +376,17 @@ snapshot_set_aside(struct disk *disk, const char *directory)
 	int error = move(disk, directory, DATABASE, DAMAGED);
 
 	return error ? error : remove_log(disk, directory);
+}
+
+/* A crash may leave the WAL behind.  SQLite discards it when it creates the new database. */
+int
+snapshot_set_aside_diverged(struct disk *disk, const char *directory)
+{
+	int error = move(disk, directory, DATABASE, DIVERGED);
+
+	if (!error)
+		error = remove_file(disk, directory, DIVERGED "-wal");
+	if (!error && exists(disk, directory, DATABASE "-wal"))
+		error = move(disk, directory, DATABASE "-wal", DIVERGED "-wal");
+	return error;
 }

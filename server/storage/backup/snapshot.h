@@ -85,4 +85,8 @@ int snapshot_install(struct disk *disk, const char *directory, bool *is_new);
  * a new one can be made.  It goes when a snapshot takes its place. */
 int snapshot_set_aside(struct disk *disk, const char *directory);
 
+/* Rename the database, which may be open, and its WAL.  They stay until an operator deletes them.
+ */
+int snapshot_set_aside_diverged(struct disk *disk, const char *directory);
+
 #endif

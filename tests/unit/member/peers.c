@@ -1,4 +1,4 @@
-/* Peers among whole members: whose disks are whose, whose states agree, and what is recorded. */
+/* Peers among whole members: whose disks are whose, and what is recorded. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
-#include "server/member/checkpoints.h"
 #include "server/member/peers.h"
 #include "server/paxos/codec.h"
 #include "shared/base/error.h"
@@ -136,155 +135,6 @@ a_member_that_comes_back_with_its_disk_catches_up(void **state)
 	stage_free(stage);
 }
 
-/* ---- state hashes ---- */
-
-static int
-tell_hash(struct stage *stage, uint64_t from, uint64_t slot, uint64_t low)
-{
-	struct buffer body = BUFFER_EMPTY;
-	struct frame frame = {.type = FRAME_CHECKPOINT};
-	int error;
-
-	pack_array(&body, 3);
-	pack_u64(&body, slot);
-	pack_u64(&body, low);
-	pack_u64(&body, 7);
-	frame.body = buffer_slice(&body);
-	error = peers_handler.on_frame(stage->members[1].member, from, &frame);
-	buffer_fini(&body);
-	return error;
-}
-
-static void
-a_state_other_than_the_leaders_is_fatal(void **state)
-{
-	struct stage *stage = stage_new(3);
-	struct stage_member *row = &stage->members[1];
-
-	(void)state;
-	*checkpoints_at(row->member, 2 * CHECKPOINT_SLOTS) =
-		(struct checkpoint){2 * CHECKPOINT_SLOTS, {.low = 5, .high = 7}};
-	assert_int_equal(tell_hash(stage, 1, 2 * CHECKPOINT_SLOTS, 5), SYNOD_OK);
-	assert_int_equal(tell_hash(stage, 1, 3 * CHECKPOINT_SLOTS, 6), SYNOD_OK);
-	assert_int_equal(tell_hash(stage, 1, (2 + CHECKPOINTS_KEPT) * CHECKPOINT_SLOTS, 6),
-	                 SYNOD_OK);
-	assert_int_equal(tell_hash(stage, 3, 2 * CHECKPOINT_SLOTS, 6), SYNOD_OK);
-	assert_int_equal(row->fatal_count, 0); /* same, unknown, unknown, not the leader's */
-	assert_int_equal(tell_hash(stage, 1, 2 * CHECKPOINT_SLOTS, 6), SYNOD_OK);
-	assert_int_equal(row->fatal_count, 1);
-	assert_int_equal(row->fatal_error, SYNOD_CORRUPT);
-	assert_non_null(strstr(row->why, "state hash mismatch"));
-	assert_non_null(strstr(row->why, "at slot 8192"));
-	stage_free(stage);
-}
-
-struct everybody {
-	struct stage *stage;
-	uint64_t slot;
-};
-
-static bool
-have_all_applied(void *context)
-{
-	const struct everybody *everybody = context;
-
-	for (unsigned i = 0; i < everybody->stage->count; i++)
-		if (everybody->stage->members[i].member->applied < everybody->slot)
-			return false;
-	return true;
-}
-
-static void
-hashes_agree_at_checkpoints(void **state)
-{
-	struct stage *stage = stage_new(3);
-	struct everybody everybody = {stage, CHECKPOINT_SLOTS};
-	struct caller callers[5];
-
-	(void)state;
-	for (unsigned i = 0; i < 5; i++) {
-		caller_open(&callers[i], stage, i % 3);
-		caller_open_session(&callers[i], TIMEOUT_MS);
-		for (unsigned k = 0; k < 900; k++)
-			caller_write(&callers[i], OP_PUT, k % 2 ? "/a" : "/b", "x");
-	}
-	assert_true(stage_run_until(stage, PATIENCE_MS, have_all_applied, &everybody));
-	stage_run(stage, 3000);
-	for (unsigned i = 0; i < 3; i++) {
-		const struct checkpoint *own =
-			checkpoints_at(stage->members[i].member, CHECKPOINT_SLOTS);
-
-		assert_int_equal(own->slot, CHECKPOINT_SLOTS);
-		assert_memory_equal(own, checkpoints_at(stage->members[0].member, CHECKPOINT_SLOTS),
-		                    sizeof *own);
-		assert_int_equal(stage->members[i].fatal_count, 0);
-	}
-	for (unsigned i = 0; i < 5; i++)
-		caller_close(&callers[i]);
-	stage_free(stage);
-}
-
-/* The evidence of a difference crosses a real link. */
-static void
-a_follower_whose_state_differs_stops_once_it_hears_the_leaders_hash(void **state)
-{
-	struct stage *stage = stage_new(3);
-	struct stage_member *follower = &stage->members[1];
-	const struct progress_item item = {
-		.checkpoint_slot = CHECKPOINT_SLOTS,
-		.checkpoint = {1, 2},
-	};
-
-	(void)state;
-	for (unsigned i = 0; i < 3; i++)
-		checkpoints_on_progress(stage->members[i].member, &item);
-	checkpoints_at(follower->member, CHECKPOINT_SLOTS)->hash.high++;
-	stage_run(stage, 1000);
-	assert_int_equal(follower->fatal_count, 1);
-	assert_int_equal(stage->members[0].fatal_count, 0);
-	assert_int_equal(stage->members[2].fatal_count, 0);
-	stage_free(stage);
-}
-
-static void
-a_lagging_member_compares_a_hash_that_arrived_early(void **state)
-{
-	struct stage *stage = stage_new(3);
-	struct stage_member *row = &stage->members[1];
-	struct progress_item item = {.checkpoint = {.low = 5, .high = 7}};
-
-	(void)state;
-	tell_hash(stage, 3, CHECKPOINT_SLOTS, 6); /* not the leader's */
-	for (unsigned i = 1; i <= 3 * CHECKPOINTS_KEPT; i++)
-		tell_hash(stage, 1, i * CHECKPOINT_SLOTS, i == 1 ? 5 : 6);
-	for (unsigned i = 1; i <= 2; i++) {
-		item.checkpoint_slot = i * CHECKPOINT_SLOTS;
-		checkpoints_on_progress(row->member, &item);
-		assert_int_equal(row->fatal_count, i - 1);
-	}
-	assert_non_null(strstr(row->why, "and a at slot 8192"));
-	stage_free(stage);
-}
-
-static void
-a_member_that_was_down_gets_the_hash_that_it_missed(void **state)
-{
-	struct stage *stage = stage_new(3);
-	struct progress_item item = {.checkpoint_slot = CHECKPOINT_SLOTS, .checkpoint = {1, 2}};
-
-	(void)state;
-	stage_stop(stage, 1);
-	checkpoints_on_progress(stage->members[0].member, &item);
-	stage_run(stage, 2000);
-	assert_int_equal(stage_start(stage, 1), SYNOD_OK);
-	item.checkpoint.high++;
-	checkpoints_on_progress(stage->members[1].member, &item);
-	stage_run(stage, 2000);
-	assert_int_equal(stage->members[1].fatal_error, SYNOD_CORRUPT);
-	assert_int_equal(stage->members[0].fatal_count, 0);
-	stage_free(stage);
-}
-
 /* ---- facts ---- */
 
 static void
@@ -403,12 +253,6 @@ main(void)
 		cmocka_unit_test(everybody_knows_every_disk_after_a_power_cut),
 		cmocka_unit_test(a_member_that_lost_its_disk_is_kept_out),
 		cmocka_unit_test(a_member_that_comes_back_with_its_disk_catches_up),
-		cmocka_unit_test(a_state_other_than_the_leaders_is_fatal),
-		cmocka_unit_test(hashes_agree_at_checkpoints),
-		cmocka_unit_test(a_lagging_member_compares_a_hash_that_arrived_early),
-		cmocka_unit_test(a_member_that_was_down_gets_the_hash_that_it_missed),
-		cmocka_unit_test(
-			a_follower_whose_state_differs_stops_once_it_hears_the_leaders_hash),
 		cmocka_unit_test(facts_are_recorded_once_and_again_when_they_change),
 		cmocka_unit_test(the_next_leader_finds_the_facts_recorded),
 		cmocka_unit_test(frames_that_make_no_sense_are_refused_and_unknown_ones_ignored),
