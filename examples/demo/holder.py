@@ -5,15 +5,12 @@
 Freeze it with SIGSTOP.  It writes /report after SIGCONT, without checking whether it still holds the lock.
 """
 
-import os
 import signal
 
 import synod
 
 
 def main() -> None:
-    # Without job control the demo's process group is orphaned, and Linux may send SIGHUP if a member of it is stopped.
-    os.setpgid(0, 0)
     signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCONT])
     with synod.Client(session_timeout=3) as client:
         lock = client.lock("/locks/report")

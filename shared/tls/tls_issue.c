@@ -112,21 +112,21 @@ extend_all(struct making *making)
 /* ---- the certificate ---- */
 
 static bool
-set_serial(X509 *certificate)
+set_serial(X509 *certificate, uint64_t issued_ms)
 {
 	uint8_t serial[SERIAL_SIZE];
 	struct timespec now;
-	uint64_t now_ms;
 	BIGNUM *number;
 	bool is_done;
 
 	if (RAND_bytes(serial, sizeof serial) != 1)
 		return false;
 	clock_gettime(CLOCK_REALTIME, &now);
-	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	if (issued_ms == 0)
+		issued_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 	memcpy(serial, serial_mark, sizeof serial_mark);
-	for (unsigned i = SERIAL_TIME_SIZE; i-- > 0; now_ms >>= 8)
-		serial[SERIAL_MARK_SIZE + i] = (uint8_t)now_ms;
+	for (unsigned i = SERIAL_TIME_SIZE; i-- > 0; issued_ms >>= 8)
+		serial[SERIAL_MARK_SIZE + i] = (uint8_t)issued_ms;
 	number = BN_bin2bn(serial, sizeof serial, NULL);
 	is_done = number != NULL &&
 	          BN_to_ASN1_INTEGER(number, X509_get_serialNumber(certificate)) != NULL;
@@ -170,7 +170,7 @@ compose(struct making *making)
 	EVP_PKEY *signer = authority != NULL ? making->authority.key : making->key;
 
 	return X509_set_version(making->certificate, X509_VERSION_3) == 1 &&
-	       set_serial(making->certificate) &&
+	       set_serial(making->certificate, making->order->issued_ms) &&
 	       set_subject(making->certificate, making->order->name) &&
 	       X509_set_issuer_name(making->certificate, X509_get_subject_name(issuer)) == 1 &&
 	       set_times(making) && X509_set_pubkey(making->certificate, making->key) == 1 &&
@@ -290,6 +290,37 @@ use_of(X509 *certificate)
 	                                                                        : TLS_USE_CLIENT;
 }
 
+static bool
+hash_key(const EVP_PKEY *key, uint8_t key_id[TLS_FINGERPRINT_SIZE])
+{
+	uint8_t *bytes = NULL;
+	int size = i2d_PUBKEY(key, &bytes);
+	bool is_done =
+		size > 0 && EVP_Digest(bytes, (size_t)size, key_id, NULL, EVP_sha256(), NULL) == 1;
+
+	OPENSSL_free(bytes);
+	return is_done;
+}
+
+int
+tls_key_id(const char *file, uint8_t key_id[TLS_FINGERPRINT_SIZE], char *why)
+{
+	EVP_PKEY *key = NULL;
+	int error;
+
+	if (!tls_enter())
+		return SYNOD_CLOSED;
+	error = tls_key_read(file, &key, why);
+	if (error == SYNOD_OK && !hash_key(key, key_id)) {
+		snprintf(why, TLS_WHY_SIZE, "cannot derive the public key of %.100s", file);
+		error = SYNOD_BAD_CONFIG;
+	}
+	EVP_PKEY_free(key);
+	ERR_clear_error();
+	tls_leave();
+	return error;
+}
+
 int
 tls_look(const char *file, struct tls_facts *facts, char *why)
 {
@@ -313,6 +344,7 @@ tls_look(const char *file, struct tls_facts *facts, char *why)
 		                     X509_NAME_entry_count(X509_get_subject_name(first)) == 1;
 		facts->issued_ms = issued_ms_of(first);
 		X509_digest(first, EVP_sha256(), facts->fingerprint, NULL);
+		hash_key(X509_get0_pubkey(first), facts->key_id);
 	}
 	sk_X509_pop_free(certificates, X509_free);
 	ERR_clear_error();

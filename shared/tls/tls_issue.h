@@ -6,7 +6,8 @@
  *
  * A serial number has 20 bytes: "SYN1", the time of issue in milliseconds since 1970 (6 bytes,
  * big-endian), and 10 random bytes.  notBefore is backdated to allow for clock skew, so it cannot
- * tell whether a certificate was issued before or after a revocation.
+ * tell whether a certificate was issued before or after a revocation.  A renewal keeps the time of
+ * issue, so that the revocation of a name covers it even if the CA did not know of that.
  */
 #ifndef SHARED_TLS_ISSUE_H
 #define SHARED_TLS_ISSUE_H
@@ -37,6 +38,7 @@ struct tls_order {
 	const char *authority, *authority_key;
 	/* The key that it is for; NULL: a new one. */
 	const char *key;
+	uint64_t issued_ms; /* 0: now */
 };
 
 /* PEM into CERTIFICATE, and a new key into KEY.  An error has words in WHY (TLS_WHY_SIZE). */
@@ -51,12 +53,16 @@ struct tls_facts {
 	enum tls_use use;
 	int64_t begin_s, end_s;
 	uint8_t fingerprint[TLS_FINGERPRINT_SIZE];
+	uint8_t key_id[TLS_FINGERPRINT_SIZE]; /* SHA-256 of the public key */
 	bool is_own_root;   /* self-signed, and its subject is just a common name */
 	uint64_t issued_ms; /* as in struct certificate_id */
 };
 
 /* The first certificate in FILE. */
 int tls_look(const char *file, struct tls_facts *facts, char *why);
+
+/* Compute the key_id that a certificate for the private key in FILE has. */
+int tls_key_id(const char *file, uint8_t key_id[TLS_FINGERPRINT_SIZE], char *why);
 
 /* Return true if one of the certificates in FILE has this fingerprint. */
 bool tls_file_contains(const char *file, const uint8_t fingerprint[TLS_FINGERPRINT_SIZE]);

@@ -13,6 +13,11 @@ expect '^6432$' synod get /app/db/port
 
 run 'Watching for changes'
 eventually grep '"workers": 16' pool.json
+# Replay a deletion through the same command, in the foreground.
+revision=$(synod --json delete /app/pool | grep -o '"revision":[0-9]*' | cut -d: -f2)
+again 'Watching for changes' 1 "s/--initial/--from $revision -n 1/; s/ &\$//; /^watch=/,\$d"
+grep -q '"workers": 16' pool.json
+synod -q put /app/pool '{}'
 run 'Watching for changes'
 run 'Viewing the change history'
 printed 'modified .*/app/db/host .*db2'

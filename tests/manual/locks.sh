@@ -15,6 +15,24 @@ run 'Listing holders and waiters'
 printed 'nightly report'
 exits 143 wait "$holder"
 
+# Three hosts start together, and the first attempt fails.  A fourth host is late.
+run 'Running a job once per period' 's/date -u/& -r today/'
+touch today
+printf '%s\n' '#!/bin/sh' 'echo ran >>runs' '! mkdir failed-once 2>/dev/null' >nightly.sh
+chmod +x nightly.sh
+hosts=()
+for _ in 1 2 3; do
+	{ ./once-a-day ./nightly.sh || echo failed >>failures; } &
+	hosts+=($!)
+done
+wait "${hosts[@]}"
+run 'Running a job once per period'
+expect '^2 ' wc -l runs
+expect '^1 ' wc -l failures
+touch -d '48 hours' today
+again 'Running a job once per period' 2
+expect '^3 ' wc -l runs
+
 run 'Shared locks and semaphores'
 printed readers
 printed builds

@@ -87,11 +87,28 @@ read_member(char *word, struct place_of_member *member)
 	return NULL;
 }
 
+/* Return all values of a repeatable OPTION, separated by commas, or NULL.  The caller frees it. */
+static char *
+join_values(const struct cli *cli, enum option_name option)
+{
+	const char *values[OPTION_REPEAT_MAX];
+	size_t count = options_list(&cli->options, option, values);
+	char *text = count > 0 ? must_copy(values[0]) : NULL;
+
+	for (size_t i = 1; i < count; i++) {
+		char *longer = must_format("%s,%s", text, values[i]);
+
+		free(text);
+		text = longer;
+	}
+	return text;
+}
+
 /* Append the hosts of --san to those of MEMBER.  Return false after a usage error. */
 static bool
-read_hosts(const struct cli *cli, struct place_of_member *member)
+read_hosts(const struct cli *cli, const char *hosts, struct place_of_member *member)
 {
-	const char *rest = cli->options.text[OPTION_SAN];
+	const char *rest = hosts;
 	size_t used = (size_t)snprintf(member->hosts, sizeof member->hosts, "%s", member->host);
 
 	while (rest != NULL) {
@@ -123,10 +140,10 @@ read_hosts(const struct cli *cli, struct place_of_member *member)
 }
 
 unsigned
-authority_read_members(const struct cli *cli, const char *text,
-                       struct place_of_member members[AUTHORITY_MEMBERS_MAX])
+authority_read_members(const struct cli *cli, struct place_of_member members[AUTHORITY_MEMBERS_MAX])
 {
-	char *copy = must_copy(text), *rest = copy, *word;
+	char *copy = join_values(cli, OPTION_MEMBER), *rest = copy, *word;
+	char *hosts = join_values(cli, OPTION_SAN);
 	unsigned count = 0;
 
 	memset(members, 0, AUTHORITY_MEMBERS_MAX * sizeof *members);
@@ -145,13 +162,14 @@ authority_read_members(const struct cli *cli, const char *text,
 		if (wrong != NULL)
 			cli_usage(cli, "--member: '%s': %s", whole, wrong);
 		free(whole);
-		if (wrong != NULL || !read_hosts(cli, &members[count])) {
-			free(copy);
-			return 0;
+		if (wrong != NULL || !read_hosts(cli, hosts, &members[count])) {
+			count = 0;
+			break;
 		}
 		count++;
 	}
 	free(copy);
+	free(hosts);
 	choose_ports(members, count);
 	return count;
 }
@@ -392,6 +410,17 @@ found_one(const char *directory, const char *whose, unsigned mark)
 	return code;
 }
 
+static int
+write_gitignore(const char *directory)
+{
+	static const char text[] = "# This directory contains private keys.\n*\n";
+	char *path = must_format("%s/.gitignore", directory);
+	int code = authority_write_file(path, text, sizeof text - 1);
+
+	free(path);
+	return code;
+}
+
 int
 authority_found(const char *directory)
 {
@@ -403,6 +432,8 @@ authority_found(const char *directory)
 		code = cli_refuse(directory, SYNOD_EXISTS, "the directory is not empty",
 		                  "choose a new directory; use `synod cert` to add to one that "
 		                  "`synod init` created");
+	if (code == 0)
+		code = write_gitignore(directory);
 	if (code == 0)
 		code = authority_make_directory(path);
 	/* Ensembles are told apart by it, where a certificate is refused. */
@@ -580,32 +611,10 @@ authority_replace_client(const char *directory, const char *name, const char *en
 /* ---- renewing ---- */
 
 int
-authority_renew(const char *directory, const char *name, const char *host, int64_t end_s)
+authority_renew(const char *directory, const char *name, const struct tls_order *order)
 {
-	char *path = authority_certificate(directory, name);
-	char *key = must_format("%s/%s/%s.key", directory, name, name);
-	char why[TLS_WHY_SIZE];
-	struct tls_facts facts;
-	int error = tls_look(path, &facts, why), code;
-
-	if (error != SYNOD_OK) {
-		code = cli_refuse(name, error, why, "`synod cert ls` lists the certificates");
-	} else if (host != NULL && facts.use != TLS_USE_MEMBER) {
-		code = cli_refuse(name, SYNOD_BAD_ARGUMENT,
-		                  "this is a client certificate, which has no address",
-		                  "use `synod cert renew NAME` without --member");
-	} else {
-		struct tls_order order = {.use = facts.use,
-		                          .hosts = host != NULL ? host : facts.hosts,
-		                          .key = key,
-		                          .end_s = end_s};
-
-		code = add(directory, name, facts.use == TLS_USE_MEMBER ? "members" : "clients",
-		           order, false);
-	}
-	free(path);
-	free(key);
-	return code;
+	return add(directory, name, order->use == TLS_USE_MEMBER ? "members" : "clients", *order,
+	           false);
 }
 
 int

@@ -37,9 +37,9 @@ struct place_of_member {
 	char hosts[TLS_HOSTS_SIZE]; /* for its certificate: `host`, then those of --san */
 };
 
-/* Read "NAME=HOST:PORT,...", and choose ports between members.  Returns how many there are, or 0
+/* Read every --member, and choose ports between members.  Returns how many there are, or 0
  * after it has said what is wrong. */
-unsigned authority_read_members(const struct cli *cli, const char *text,
+unsigned authority_read_members(const struct cli *cli,
                                 struct place_of_member members[AUTHORITY_MEMBERS_MAX]);
 
 /* Each returns 0, or an exit code after it has said what is wrong. */
@@ -60,9 +60,8 @@ int authority_replace_member(const char *directory, const struct place_of_member
 int authority_replace_client(const char *directory, const char *name, const char *endpoints,
                              unsigned days);
 
-/* Certificates with another end, for the same key.  HOST: where a member is reached from now on;
- * NULL: where it was. */
-int authority_renew(const char *directory, const char *name, const char *host, int64_t end_s);
+/* Replace the certificate of NAME.  Only renewal.c calls this, after it has checked ORDER's key. */
+int authority_renew(const char *directory, const char *name, const struct tls_order *order);
 
 /* Give the CA of "members" or "clients" a new certificate.  Its name and key stay, so the
  * certificates that it has issued remain valid. */

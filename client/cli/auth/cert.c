@@ -9,14 +9,15 @@
 
 #include "client/base/credentials.h"
 #include "client/cli/auth/authority.h"
-#include "client/cli/auth/issued.h"
+#include "client/cli/auth/renewal.h"
 #include "client/cli/auth/rotation.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "shared/base/error.h"
 #include "shared/protocol/access.h"
 
-#define ASK_MS 1000 /* unless --timeout says otherwise: an ensemble may not have begun yet */
+#define ASK_MS       1000 /* unless --timeout says otherwise: an ensemble may not have begun yet */
+#define RENEW_ASK_MS 3000 /* longer, because keys are replaced if there is no response */
 
 static const char *
 directory_of(const struct cli *cli)
@@ -106,7 +107,7 @@ static int
 issue_member(struct cli *cli, const char *directory)
 {
 	struct place_of_member members[AUTHORITY_MEMBERS_MAX];
-	unsigned count = authority_read_members(cli, cli->options.text[OPTION_MEMBER], members);
+	unsigned count = authority_read_members(cli, members);
 	char *place;
 	int code = count == 0 ? EXIT_USAGE : 0;
 
@@ -165,26 +166,6 @@ issue(struct cli *cli, const char *directory, const char *name)
 	return code;
 }
 
-/* ---- all that there are ---- */
-
-static int
-for_all(struct cli *cli, const char *directory,
-        int (*visit)(struct cli *cli, const char *directory, const char *name, void *context),
-        void *context)
-{
-	char **names = authority_names(directory);
-	int code = 0;
-
-	if (names[0] == NULL)
-		code = cli_refuse(directory, SYNOD_NOT_FOUND,
-		                  "no certificates found in this directory",
-		                  "use --dir to give the directory that `synod init` created");
-	for (size_t i = 0; names[i] != NULL && code == 0; i++)
-		code = visit(cli, directory, names[i], context);
-	authority_names_free(names);
-	return code;
-}
-
 /* ---- what the ensemble believes no more ---- */
 
 /* Credentials without a word on encryption lead to no ensemble that has certificates. */
@@ -205,7 +186,7 @@ cert_fallback_credentials(const struct cli *cli, const char *directory)
 {
 	char *file = must_format("%s/admin/credentials", directory);
 
-	if (cli->options.text[OPTION_CREDENTIALS] == NULL && getenv("SYNOD_CREDENTIALS") == NULL &&
+	if (!cli->options.given[OPTION_CREDENTIALS] && getenv("SYNOD_CREDENTIALS") == NULL &&
 	    access(file, R_OK) == 0)
 		return file;
 	free(file);
@@ -228,36 +209,29 @@ open_briefly(struct cli *cli, const char *directory)
 		options.credentials = file;
 	options.endpoints = cli->options.text[OPTION_ENDPOINTS]; /* or those of the credentials */
 	if (!cli->options.given[OPTION_TIMEOUT])
-		options.call_timeout_ms = ASK_MS;
+		options.call_timeout_ms =
+			strcmp(cli->words[0], "renew") == 0 ? RENEW_ASK_MS : ASK_MS;
 	if (has_ensemble(options.credentials))
 		error = synod_open(&options, &cli->synod);
 	free(file);
 	return error;
 }
 
-void
-cert_find_revoked(struct cli *cli, struct revoked *revoked)
+bool
+cert_find_revoked(struct cli *cli, struct revoke_list *list)
 {
 	char problem[512] = "";
-	int error = SYNOD_OK;
+	int error = open_briefly(cli, directory_of(cli));
 
-	if (!revoked->has_asked)
-		error = open_briefly(cli, directory_of(cli));
-	if (!revoked->has_asked && cli->synod != NULL)
-		error = revoke_list_read(cli->synod, &revoked->list);
-	revoked->has_asked = true;
+	if (cli->synod != NULL)
+		error = revoke_list_read(cli->synod, list);
 	if (error == SYNOD_OK || cli->quiet)
-		return;
+		return error == SYNOD_OK && cli->synod != NULL;
 	if (cli->synod != NULL)
 		synod_problem(cli->synod, problem, sizeof problem);
 	cli_warn("revoked certificates", "status unknown: %s (%s)",
 	         problem[0] ? problem : error_text(error), error_name(error));
-}
-
-static bool
-is_revoked(const struct revoked *revoked, const struct tls_facts *facts)
-{
-	return revoke_list_covers(&revoked->list, facts);
+	return false;
 }
 
 /* ---- endpoints after a change of members ---- */
@@ -362,38 +336,44 @@ update_endpoints(struct cli *cli, const char *directory, char **endpoints)
 
 /* ---- renew ---- */
 
-static int
-renew(struct cli *cli, const char *directory, const char *name, const char *host)
+/* Return true if the credentials in use trust a CA of the directory.  The revocations of another
+ * ensemble would say nothing about its certificates. */
+static bool
+is_own_ensemble(const struct cli *cli, const struct renewal *renewal)
 {
-	char *path = authority_certificate(directory, name);
-	int code = authority_renew(directory, name, host, authority_end_s(cert_days(cli)));
+	struct credentials *credentials = must_calloc(1, sizeof *credentials);
+	char *fallback = cert_fallback_credentials(cli, renewal->directory);
+	char *ca_file = must_format("%s/authority/members.crt", renewal->directory);
+	const char *file = fallback != NULL ? fallback : cli->options.text[OPTION_CREDENTIALS];
+	char why[TLS_WHY_SIZE + CREDENTIALS_WHY_SIZE];
+	struct tls_facts ca, trusted;
+	bool is_own = credentials_find(file, credentials, why) == SYNOD_OK &&
+	              tls_look(credentials->authority, &trusted, why) == SYNOD_OK &&
+	              tls_look(ca_file, &ca, why) == SYNOD_OK &&
+	              (tls_file_contains(credentials->authority, ca.fingerprint) ||
+	               issued_contains(renewal->issued, trusted.fingerprint));
 
-	if (code == 0)
-		puts(path);
-	free(path);
-	return code;
+	free(credentials);
+	free(fallback);
+	free(ca_file);
+	return is_own;
 }
 
-/* Who was shut out stays out, unless he is named. */
-static int
-renew_if_soon(struct cli *cli, const char *directory, const char *name, void *context)
+static bool
+is_due(const struct renewal *renewal, const struct issued *item)
 {
-	char *path = authority_certificate(directory, name);
-	char why[TLS_WHY_SIZE];
-	struct tls_facts facts;
-	int error = tls_look(path, &facts, why);
+	return item->holder != NULL && item->facts.end_s - time(NULL) < CERT_SOON_S &&
+	       !authority_is_from_former_ca(renewal->directory, &item->facts) &&
+	       (renewal->revoked == NULL || !revoke_list_covers(renewal->revoked, &item->facts));
+}
 
-	free(path);
-	if (error != SYNOD_OK)
-		return cli_refuse(name, error, why, "replace this file, or remove it");
-	if (facts.end_s - time(NULL) >= CERT_SOON_S ||
-	    authority_is_from_former_ca(directory, &facts))
-		return 0;
-	cert_find_revoked(cli, context);
-	if (is_revoked(context, &facts))
-		return 0;
-	((struct revoked *)context)->renewed_count++;
-	return renew(cli, directory, name, NULL);
+static bool
+is_any_due(const struct renewal *renewal)
+{
+	for (size_t i = 0; i < renewal->issued->count; i++)
+		if (is_due(renewal, &renewal->issued->items[i]))
+			return true;
+	return false;
 }
 
 /* No certificate lasts longer than its CA, so a renewal falls short during the CA's last year. */
@@ -431,28 +411,61 @@ renew_cas(struct cli *cli, const char *directory)
 }
 
 static int
-renew_all(struct cli *cli, const char *directory)
+renew_due(const struct cli *cli, const struct renewal *renewal, int64_t end_s)
 {
-	struct revoked revoked = {.has_asked = false};
-	int code = for_all(cli, directory, renew_if_soon, &revoked);
+	const struct issued_list *issued = renewal->issued;
+	int code = 0;
 
-	if (code == 0 && revoked.renewed_count == 0 && !cli->quiet)
-		cli_warn(directory,
-		         "nothing to renew: no valid certificate expires within 30 days");
-	revoke_list_fini(&revoked.list);
+	if (issued->count == 0)
+		return cli_refuse(renewal->directory, SYNOD_NOT_FOUND,
+		                  "no certificates found in this directory",
+		                  "use --dir to give the directory that `synod init` created");
+	if (!is_any_due(renewal)) {
+		if (!cli->quiet)
+			cli_warn(renewal->directory,
+			         "nothing to renew: no valid certificate expires within 30 days");
+		return 0;
+	}
+	if (renewal->revoked == NULL && !cli->options.given[OPTION_FORCE])
+		return cli_refuse(renewal->directory, SYNOD_NOT_READY,
+		                  "nothing was renewed, because the revocations cannot be read",
+		                  "connect to the ensemble as an administrator, or use --force to "
+		                  "renew with new keys");
+	for (size_t i = 0; i < issued->count && code == 0; i++)
+		if (is_due(renewal, &issued->items[i]))
+			code = renewal_run(renewal, issued->items[i].holder, NULL, end_s);
 	return code;
 }
 
-/* Those that --member names, for their new addresses. */
+/* Renew NAME, or the members that --member names, or else all that expire soon. */
 static int
-renew_members(struct cli *cli, const char *directory)
+renew(struct cli *cli, const char *directory, const char *name)
 {
 	struct place_of_member members[AUTHORITY_MEMBERS_MAX];
-	unsigned count = authority_read_members(cli, cli->options.text[OPTION_MEMBER], members);
-	int code = count == 0 ? EXIT_USAGE : 0;
+	unsigned count = authority_read_members(cli, members);
+	bool is_named = name != NULL || count > 0;
+	int64_t end_s = authority_end_s(cert_days(cli));
+	struct revoke_list revoked = {0};
+	struct issued_list issued;
+	struct renewal renewal = {.directory = directory, .issued = &issued};
+	int code;
 
+	if (count == 0 && cli->options.given[OPTION_MEMBER])
+		return EXIT_USAGE;
+	if (count > 0 && name != NULL)
+		return cli_usage(cli, "renew takes a NAME or --member, not both");
+	code = issued_read(directory, &issued);
+	if (code == 0 && (is_named || is_any_due(&renewal)) && is_own_ensemble(cli, &renewal) &&
+	    cert_find_revoked(cli, &revoked))
+		renewal.revoked = &revoked;
+	if (code == 0 && name != NULL)
+		code = renewal_run(&renewal, name, NULL, end_s);
 	for (unsigned i = 0; i < count && code == 0; i++)
-		code = renew(cli, directory, members[i].name, members[i].hosts);
+		code = renewal_run(&renewal, members[i].name, members[i].hosts, end_s);
+	if (code == 0 && !is_named)
+		code = renew_due(cli, &renewal, end_s);
+	revoke_list_fini(&revoked);
+	issued_fini(&issued);
 	return code;
 }
 
@@ -476,11 +489,8 @@ command_cert(struct cli *cli)
 		warn_of_expiring_cas(directory);
 	if (strcmp(what, "issue") == 0)
 		return issue(cli, directory, name);
-	if (strcmp(what, "renew") == 0 && cli->options.given[OPTION_MEMBER])
-		return name != NULL ? cli_usage(cli, "renew takes a NAME or --member, not both")
-		                    : renew_members(cli, directory);
 	if (strcmp(what, "renew") == 0)
-		return name != NULL ? renew(cli, directory, name, NULL) : renew_all(cli, directory);
+		return renew(cli, directory, name);
 	if (strcmp(what, "revoke") == 0 && name != NULL)
 		return revoke_run(cli, directory, name);
 	if (strcmp(what, "ls") == 0 && name == NULL)

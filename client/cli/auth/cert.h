@@ -16,14 +16,9 @@ unsigned cert_days(const struct cli *cli);
  * otherwise NULL.  The caller frees it. */
 char *cert_fallback_credentials(const struct cli *cli, const char *directory);
 
-struct revoked {
-	bool has_asked;
-	unsigned renewed_count;
-	struct revoke_list list;
-};
-
-/* Read the revocations on the first call.  Warns if the ensemble does not respond at once. */
-void cert_find_revoked(struct cli *cli, struct revoked *revoked);
+/* Read the revocations into LIST, which the caller has zeroed.  Warns and returns false if the
+ * ensemble does not respond at once. */
+bool cert_find_revoked(struct cli *cli, struct revoke_list *list);
 
 /* ---- cert_list.c and cert_rotate.c: each returns the exit code ---- */
 

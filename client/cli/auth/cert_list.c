@@ -18,7 +18,7 @@
 struct view {
 	struct cli *cli;
 	struct table table;
-	struct revoked revoked;
+	struct revoke_list revoked;
 	struct rotation rotation;
 	struct issued_list issued;
 	/* The CAs in use: those that issue, then the other pair of a running rotation. */
@@ -51,8 +51,8 @@ print_json(const struct view *view, const struct tls_facts *facts, const char *s
 	json_number(&json, "begins", (uint64_t)facts->begin_s);
 	json_number(&json, "ends", (uint64_t)facts->end_s);
 	json_string(&json, "fingerprint", fingerprint);
-	if (view->revoked.list.is_known)
-		json_bool(&json, "revoked", revoke_list_covers(&view->revoked.list, facts));
+	if (view->revoked.is_known)
+		json_bool(&json, "revoked", revoke_list_covers(&view->revoked, facts));
 	json_string(&json, "state", state != NULL ? state : "valid");
 	json_end(&json, '}');
 }
@@ -86,7 +86,7 @@ state_of(const struct view *view, const struct tls_facts *facts, const char *pla
 {
 	int64_t left_s = facts->end_s - time(NULL);
 
-	if (revoke_list_covers(&view->revoked.list, facts))
+	if (revoke_list_covers(&view->revoked, facts))
 		return "revoked";
 	if (left_s <= 0)
 		return "ended";
@@ -209,16 +209,6 @@ add_certificates(struct view *view, bool has_history)
 	}
 }
 
-static bool
-has_file(const struct view *view, const uint8_t fingerprint[TLS_FINGERPRINT_SIZE])
-{
-	for (size_t i = 0; i < view->issued.count; i++)
-		if (memcmp(view->issued.items[i].facts.fingerprint, fingerprint,
-		           TLS_FINGERPRINT_SIZE) == 0)
-			return true;
-	return false;
-}
-
 static void
 add_revocation(struct view *view, const struct revoked_name *entry)
 {
@@ -247,10 +237,10 @@ add_revocation(struct view *view, const struct revoked_name *entry)
 static void
 add_revoked_without_file(struct view *view)
 {
-	const struct revoke_list *list = &view->revoked.list;
+	const struct revoke_list *list = &view->revoked;
 
 	for (size_t i = 0; i < list->name_count; i++)
-		if (!has_file(view, list->names[i].fingerprint))
+		if (!issued_contains(&view->issued, list->names[i].fingerprint))
 			add_revocation(view, &list->names[i]);
 }
 
@@ -277,7 +267,7 @@ view_end(struct view *view, int code)
 	if (code == 0 && !view->cli->json)
 		table_print(&view->table, stdout, cli_bold(view->cli), cli_plain(view->cli));
 	table_fini(&view->table);
-	revoke_list_fini(&view->revoked.list);
+	revoke_list_fini(&view->revoked);
 	issued_fini(&view->issued);
 	free(view);
 	return code;

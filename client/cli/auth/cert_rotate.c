@@ -10,7 +10,7 @@
 
 #include "client/cli/auth/cert.h"
 #include "client/cli/auth/delegated.h"
-#include "client/cli/auth/issued.h"
+#include "client/cli/auth/renewal.h"
 #include "client/cli/auth/rotation_progress.h"
 #include "client/cli/util/denied.h"
 #include "client/cli/util/memory.h"
@@ -233,7 +233,7 @@ static int
 reissue(const struct run *run, const struct issued *item)
 {
 	const struct tls_facts *facts = &item->facts;
-	int code = 0;
+	const struct renewal renewal = {run->rotation.directory, &run->issued, &run->revoked};
 
 	if (needs_successor(run, facts)) {
 		if (facts->use == TLS_USE_MEMBER && !is_in_ensemble(run, facts->name)) {
@@ -242,15 +242,12 @@ reissue(const struct run *run, const struct issued *item)
 			                       "is about to join, use `synod cert renew`");
 			return 0;
 		}
-		code = authority_renew(run->rotation.directory, item->holder, NULL,
-		                       end_of_successor(run, facts));
-	} else if (!rotation_is_from_new(&run->rotation, facts) ||
-	           revoke_list_covers(&run->revoked, facts)) {
-		return 0;
+		return renewal_run(&renewal, item->holder, NULL, end_of_successor(run, facts));
 	}
-	if (code == 0)
+	if (rotation_is_from_new(&run->rotation, facts) &&
+	    !revoke_list_covers(&run->revoked, facts))
 		puts(item->file);
-	return code;
+	return 0;
 }
 
 static int

@@ -117,7 +117,6 @@ print_steps(const struct founding *founding, const char *directory)
 int
 command_init(struct cli *cli)
 {
-	const char *members = cli->options.text[OPTION_MEMBER];
 	unsigned days = cli->options.given[OPTION_DAYS] ? (unsigned)cli->options.number[OPTION_DAYS]
 	                                                : AUTHORITY_DAYS;
 	struct founding founding = {.is_for_systemd = cli->options.given[OPTION_SYSTEMD],
@@ -125,10 +124,10 @@ command_init(struct cli *cli)
 	char *directory;
 	int code;
 
-	if (members == NULL)
+	if (!cli->options.given[OPTION_MEMBER])
 		return cli_usage(cli, "--member is required, for example: --member "
 		                      "a=10.0.0.1:7400,b=10.0.0.2:7400,c=10.0.0.3:7400");
-	founding.count = authority_read_members(cli, members, founding.members);
+	founding.count = authority_read_members(cli, founding.members);
 	if (founding.count == 0)
 		return EXIT_USAGE;
 	for (unsigned i = 0; i < founding.count; i++)

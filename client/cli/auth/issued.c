@@ -130,6 +130,9 @@ compare_for_display(const void *first, const void *second)
 	if (order == 0)
 		order = (a->facts.issued_ms < b->facts.issued_ms) -
 		        (a->facts.issued_ms > b->facts.issued_ms);
+	if (order == 0) /* renewals keep the time of issue */
+		order = (a->facts.begin_s < b->facts.begin_s) -
+		        (a->facts.begin_s > b->facts.begin_s);
 	return order != 0 ? order : compare_fingerprints(a, b);
 }
 
@@ -183,6 +186,16 @@ issued_fini(struct issued_list *list)
 }
 
 /* ---- finding ---- */
+
+bool
+issued_contains(const struct issued_list *list, const uint8_t fingerprint[TLS_FINGERPRINT_SIZE])
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (memcmp(list->items[i].facts.fingerprint, fingerprint, TLS_FINGERPRINT_SIZE) ==
+		    0)
+			return true;
+	return false;
+}
 
 typedef bool item_test(const struct issued *item, const char *text);
 

@@ -35,6 +35,10 @@ void issued_record(const char *directory, const char *file);
 int issued_read(const char *directory, struct issued_list *list);
 void issued_fini(struct issued_list *list);
 
+/* Return true if LIST has the certificate with this FINGERPRINT. */
+bool issued_contains(const struct issued_list *list,
+                     const uint8_t fingerprint[TLS_FINGERPRINT_SIZE]);
+
 /* Return the path of the certificate whose fingerprint starts with TEXT, which has at least
  * ISSUED_ID_DIGITS digits, or NULL.  The caller frees it. */
 char *issued_find_fingerprint(const char *directory, const char *text);

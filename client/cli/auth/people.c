@@ -7,6 +7,7 @@
 
 #include "client/cli/auth/people.h"
 #include "client/cli/auth/presets.h"
+#include "client/cli/auth/revoke.h"
 #include "client/cli/auth/rights.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
@@ -401,9 +402,13 @@ static int
 plan_removal(struct cli *cli, struct rights *rights, void *context)
 {
 	const char *name = context;
-	struct administration before = rights_before(cli, rights);
 	struct person *person = rights_find_person(rights, name);
+	int code = revoke_plan_user(cli, rights, name);
+	struct administration before;
 
+	if (code != 0)
+		return code;
+	before = rights_before(cli, rights);
 	if (person)
 		rights_delete(rights, path_of_user(name));
 	for (size_t i = 0; i < rights->token_count; i++)
@@ -451,9 +456,13 @@ user_remove(struct cli *cli)
 	if (code)
 		return code;
 	if (!is_known)
-		return refuse_unknown(name);
+		return cli_refuse(name, SYNOD_NOT_FOUND, "no such user",
+		                  "`synod user ls` lists the users; for a name that has only a "
+		                  "certificate, use `synod cert revoke`");
 	code = rights_change(cli, plan_removal, (void *)name);
-	text = must_format("removed user %s and its tokens, roles and rules", name);
+	text = must_format(
+		"removed user %s and its tokens, roles and rules, and revoked any certificates",
+		name);
 	if (code == 0)
 		say_done(cli, text);
 	free(text);

@@ -2,9 +2,11 @@
  * (shared/protocol/revocation.h). */
 #include "client/cli/auth/revoke.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -12,6 +14,7 @@
 #include "client/base/credentials.h"
 #include "client/cli/auth/authority.h"
 #include "client/cli/auth/issued.h"
+#include "client/cli/auth/rights.h"
 #include "client/cli/util/denied.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
@@ -26,6 +29,10 @@
 
 #define LINKS_CLOSED_MS 3000 /* members close their links to a revoked member within 2 s */
 
+/* A removed user's certificates are not at hand, so the revocation of its name refers to a
+ * placeholder fingerprint: these bytes, followed by random ones. */
+static const uint8_t placeholder_prefix[REVOCATION_SIZE / 2] = {0};
+
 /* ---- the list ---- */
 
 static void
@@ -38,7 +45,8 @@ add_node(struct revoke_list *list, const struct synod_node *node)
 	                      revocation))
 		return;
 	list->count++;
-	if (revocation->name[0] != '\0')
+	if (revocation->name[0] != '\0' ||
+	    memcmp(revocation->id.fingerprint, placeholder_prefix, sizeof placeholder_prefix) == 0)
 		return;
 	list->name_count++;
 	memcpy(entry->fingerprint, revocation->id.fingerprint, sizeof entry->fingerprint);
@@ -208,17 +216,15 @@ check_quorum(struct cli *cli, const char *directory, const char *file)
 typedef int revoker(struct synod *synod, const struct tls_facts *facts, const char *path,
                     unsigned timeout_ms);
 
-/* The node stays for as long as the certificate would be valid. */
+/* The node outlasts the certificate, so that a later renewal does not sign its key. */
 static int
 revoke_certificate(struct synod *synod, const struct tls_facts *facts, const char *path,
                    unsigned timeout_ms)
 {
-	int64_t left_s = facts->end_s + DAY_S - time(NULL);
-	int64_t ttl_s = left_s < DAY_S ? DAY_S : left_s;
 	const struct synod_write_options options = {
 		.call.timeout_ms = timeout_ms,
 		.kind = SYNOD_TTL,
-		.ttl_ms = (uint64_t)(ttl_s < TTL_MAX_S ? ttl_s : TTL_MAX_S) * 1000,
+		.ttl_ms = TTL_MAX_S * 1000,
 	};
 
 	return synod_put(synod, path, facts->name, strlen(facts->name), &options, NULL);
@@ -247,6 +253,27 @@ plan_node(struct synod *synod, const char *path, const char *data,
 	return error == SYNOD_NOT_FOUND ? SYNOD_OK : error;
 }
 
+/* Return the time up to which the node at NAME_PATH must revoke: now, or later if it already does,
+ * as after a revocation from a machine whose clock is ahead. */
+static uint64_t
+cutoff_ms(struct synod *synod, const char *name_path, unsigned timeout_ms)
+{
+	const struct synod_read_options options = {.call.timeout_ms = timeout_ms};
+	struct synod_result *result = NULL;
+	struct certificate_id previous;
+	struct timespec now;
+	uint64_t time_ms;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	time_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	if (synod_get(synod, name_path, &options, &result) == SYNOD_OK &&
+	    certificate_id_parse((struct slice){result->node.data, result->node.size}, &previous) &&
+	    previous.issued_ms > time_ms)
+		time_ms = previous.issued_ms;
+	synod_result_free(result);
+	return time_ms;
+}
+
 /* Earlier certificates of the name may be valid for longer than the present one. */
 static int
 revoke_name(struct synod *synod, const struct tls_facts *facts, const char *path,
@@ -257,30 +284,39 @@ revoke_name(struct synod *synod, const struct tls_facts *facts, const char *path
 	struct synod_operation operations[4];
 	struct synod_transaction transaction = {.then_operations = operations};
 	struct certificate_id id = id_of(facts);
-	struct timespec now;
-	uint64_t now_ms;
+	uint64_t time_ms;
 	int error;
 
-	clock_gettime(CLOCK_REALTIME, &now);
-	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-	if (id.issued_ms < now_ms)
-		id.issued_ms = now_ms;
-	certificate_id_format(&id, data);
 	revocation_name_path(slice_of(facts->name), facts->use == TLS_USE_MEMBER, name_path);
+	time_ms = cutoff_ms(synod, name_path, timeout_ms);
+	if (id.issued_ms < time_ms)
+		id.issued_ms = time_ms;
+	certificate_id_format(&id, data);
 	error = plan_node(synod, path, facts->name, operations, &transaction.then_count);
 	if (error == SYNOD_OK)
 		error = plan_node(synod, name_path, data, operations, &transaction.then_count);
 	return error == SYNOD_OK ? synod_txn(synod, &transaction, &options, NULL) : error;
 }
 
-/* A member closes the connections of a revoked certificate before it answers the revocation. */
-static bool
-is_refused_as_revoked(struct synod *synod)
+int
+revoke_plan_user(struct cli *cli, struct rights *rights, const char *name)
 {
-	char problem[512] = "";
+	char path[REVOCATION_PATH_SIZE], data[CERTIFICATE_ID_SIZE];
+	struct tls_facts facts = {.use = TLS_USE_CLIENT};
+	struct certificate_id id;
 
-	synod_problem(synod, problem, sizeof problem);
-	return strstr(problem, TLS_OWN_IS_REVOKED) != NULL;
+	snprintf(facts.name, sizeof facts.name, "%s", name);
+	rights->revokes_own_certificate = is_own(cli, &facts, true);
+	if (getrandom(id.fingerprint, sizeof id.fingerprint, 0) != sizeof id.fingerprint)
+		return cli_fail_system("getrandom", errno);
+	memcpy(id.fingerprint, placeholder_prefix, sizeof placeholder_prefix);
+	revocation_path(id.fingerprint, path);
+	rights_put(rights, must_copy(path), name, TTL_MAX_S * 1000);
+	revocation_name_path(slice_of(name), false, path);
+	id.issued_ms = cutoff_ms(cli->synod, path, 0);
+	certificate_id_format(&id, data);
+	rights_put(rights, must_copy(path), data, TTL_MAX_S * 1000);
+	return 0;
 }
 
 /* The answer to revoking the own certificate never comes, and the library waits for it until the
@@ -293,7 +329,7 @@ revoke_own(struct cli *cli, const struct tls_facts *facts, const char *path, rev
 
 	do {
 		error = write_nodes(cli->synod, facts, path, ATTEMPT_MS);
-		if (error != SYNOD_OK && is_refused_as_revoked(cli->synod))
+		if (error != SYNOD_OK && rights_is_refused_as_revoked(cli->synod))
 			return SYNOD_OK;
 	} while ((error == SYNOD_UNKNOWN || error_exit_code(error) == EXIT_NO_QUORUM) &&
 	         monotonic_ns() < deadline_ns);

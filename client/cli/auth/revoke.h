@@ -30,4 +30,9 @@ void revoke_list_fini(struct revoke_list *list);
  */
 int revoke_run(struct cli *cli, const char *directory, const char *name);
 
+/* Add the revocation of all client certificates of NAME to the transaction of RIGHTS.  Returns 0,
+ * or an exit code after a message. */
+struct rights;
+int revoke_plan_user(struct cli *cli, struct rights *rights, const char *name);
+
 #endif

@@ -401,6 +401,10 @@ rights_check(const struct cli *cli, const struct rights *rights, struct administ
 		code = cli_refuse(before.self, SYNOD_CONFLICT,
 		                  "you would lose your own admin permission on /",
 		                  "ask another administrator to do this, or use --force");
+	else if (rights->revokes_own_certificate && !cli->options.given[OPTION_FORCE])
+		code = cli_refuse("users and permissions", SYNOD_CONFLICT,
+		                  "this would revoke your own certificate",
+		                  "ask another administrator to do this, or use --force");
 	free(before.self);
 	return code;
 }
@@ -495,6 +499,38 @@ rights_rule_path(const char *path, const char *subject)
 	return must(out.failed ? NULL : (char *)out.bytes);
 }
 
+bool
+rights_is_refused_as_revoked(struct synod *synod)
+{
+	char problem[512] = "";
+
+	synod_problem(synod, problem, sizeof problem);
+	return strstr(problem, TLS_OWN_IS_REVOKED) != NULL;
+}
+
+/* A member closes the connections of a revoked certificate instead of responding, so this makes
+ * short attempts until that happens.  Returns SYNOD_CONFLICT if the condition fails. */
+static int
+write_until_revoked(struct cli *cli, const struct synod_transaction *transaction)
+{
+	static const struct synod_write_options options = {.call.timeout_ms = 1000};
+	uint64_t deadline_ns = cli_deadline_ns(cli);
+	int error;
+
+	do {
+		struct synod_result *result = NULL;
+
+		error = synod_txn(cli->synod, transaction, &options, &result);
+		if (error == SYNOD_OK && !result->then_taken)
+			error = SYNOD_CONFLICT;
+		synod_result_free(result);
+		if (rights_is_refused_as_revoked(cli->synod))
+			return SYNOD_OK;
+	} while ((error == SYNOD_UNKNOWN || error_exit_code(error) == EXIT_NO_QUORUM) &&
+	         monotonic_ns() < deadline_ns);
+	return error;
+}
+
 /* 0 and *IS_LATE: somebody else was first. */
 static int
 write_changes(struct cli *cli, struct rights *rights, bool *is_late)
@@ -519,8 +555,11 @@ write_changes(struct cli *cli, struct rights *rights, bool *is_late)
 	int error, code = 0;
 
 	memcpy(operations + 1, rights->operations, count * sizeof *operations);
-	error = synod_txn(cli->synod, &transaction, NULL, &result);
-	*is_late = error == SYNOD_CONFLICT || (error == SYNOD_OK && !result->then_taken);
+	error = rights->revokes_own_certificate
+	                ? write_until_revoked(cli, &transaction)
+	                : synod_txn(cli->synod, &transaction, NULL, &result);
+	*is_late = error == SYNOD_CONFLICT ||
+	           (error == SYNOD_OK && result != NULL && !result->then_taken);
 	if (error && !*is_late)
 		code = fail(cli, ACCESS_PATH, error, result);
 	synod_result_free(result);

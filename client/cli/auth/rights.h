@@ -54,6 +54,7 @@ struct rights {
 	/* The transaction to come. */
 	struct synod_operation *operations;
 	size_t operation_count;
+	bool revokes_own_certificate;
 };
 
 /* 0, or an exit code after a message. */
@@ -65,6 +66,9 @@ char *rights_self(const struct cli *cli, const struct rights *rights);
 
 /* Users may have certificates, of which nothing here knows. */
 bool rights_may_have_certificates(const struct cli *cli);
+
+/* Return true if the members reject the certificate of SYNOD as revoked. */
+bool rights_is_refused_as_revoked(struct synod *synod);
 
 /* Does USER administer "/"? */
 bool rights_administers(const struct rights *rights, const char *user);

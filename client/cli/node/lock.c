@@ -130,6 +130,17 @@ await(struct hold *hold)
 	return 0;
 }
 
+/* Scripts take EXIT_CONFLICT to mean that the job is running elsewhere, so this must differ. */
+static int
+refuse_path(const struct hold *hold, int error, const char *reason, const char *hint)
+{
+	char *what = must_format("cannot be locked: %s", reason);
+
+	cli_refuse(hold->path, error, what, hint);
+	free(what);
+	return EXIT_USAGE;
+}
+
 static int
 fail_acquire(const struct hold *hold, int error)
 {
@@ -140,14 +151,18 @@ fail_acquire(const struct hold *hold, int error)
 	    synod_problem(hold->cli->synod, NULL, 0) == SYNOD_OK)
 		return cli_fail(hold->cli, hold->path, SYNOD_HELD, NULL);
 	if (error == SYNOD_CONFLICT)
-		more.message = "other contenders use this lock with a different --holders value";
+		return refuse_path(hold, error, "other contenders use a different --holders value",
+		                   "give all contenders the same value");
+	if (error == SYNOD_NOT_A_LOCK)
+		return refuse_path(hold, error, "the node has children or is not persistent",
+		                   error_hint(error));
 	/* These replicated messages (the second is from below level 2) give advice for a create. */
 	if (strstr(hold->message, "a node below a lock") ||
 	    strstr(hold->message, "children of a lock"))
-		return cli_refuse(
-			hold->path, error,
-			"an ancestor of this path is a lock, and locks cannot be nested",
-			"choose another path; a released lock remains a lock for about a minute");
+		return refuse_path(hold, error, "an ancestor is a lock, and locks cannot be nested",
+		                   "choose another path");
+	if (error != SYNOD_HELD && error_exit_code(error) == EXIT_CONFLICT)
+		return refuse_path(hold, error, error_text(error), "choose another path");
 	return cli_fail(hold->cli, hold->path, error, &more);
 }
 
@@ -232,6 +247,16 @@ start(struct hold *hold)
 static int
 run(struct hold *hold)
 {
+	const struct options *options = &hold->cli->options;
+	const struct child_limits limits = {
+		.remaining_ms = remaining_ms,
+		.context = hold,
+		.term_ms = hold->session_timeout_ms * TERM_SHARE,
+		.kill_ms = hold->session_timeout_ms * KILL_SHARE,
+		.kill_after_ms = options->given[OPTION_KILL_AFTER]
+	                                 ? (unsigned)options->number[OPTION_KILL_AFTER]
+	                                 : CHILD_KILL_AFTER_DEFAULT_MS,
+	};
 	int error = start(hold);
 	int code;
 
@@ -239,8 +264,7 @@ run(struct hold *hold)
 		cli_fail_system(hold->cli->words[1], error);
 		return error == ENOENT ? 127 : 126;
 	}
-	code = child_wait(&hold->child, remaining_ms, hold, hold->session_timeout_ms * TERM_SHARE,
-	                  hold->session_timeout_ms * KILL_SHARE);
+	code = child_wait_all(&hold->child, &limits);
 	if (!hold->child.is_late)
 		return code;
 	cli_warn(hold->path, "the lock may have been lost: the command was stopped");
@@ -266,6 +290,9 @@ check_options(struct cli *cli)
 	if (is_outside(options, OPTION_DELAY, 0, LOCK_DELAY_MAX_MS))
 		return cli_usage(cli, "--delay must be at most %d seconds",
 		                 LOCK_DELAY_MAX_MS / 1000);
+	if (is_outside(options, OPTION_KILL_AFTER, 0, CHILD_KILL_AFTER_MAX_MS))
+		return cli_usage(cli, "--kill-after must be at most %d seconds",
+		                 CHILD_KILL_AFTER_MAX_MS / 1000);
 	if (is_outside(options, OPTION_SESSION_TIMEOUT, SESSION_TIMEOUT_MIN_MS,
 	               SESSION_TIMEOUT_MAX_MS))
 		return cli_usage(cli, "--session-timeout must be between %d and %d seconds",
@@ -281,7 +308,8 @@ hold_and_run(struct cli *cli)
 
 	if (code)
 		return code;
-	child_prepare(CHILD_IN_JOB);
+	cli_synod_options(cli); /* prompts for a password while we are in the foreground */
+	child_prepare(CHILD_UNDER_LOCK);
 	code = open_handle(&hold);
 	if (code == 0)
 		code = acquire(&hold);

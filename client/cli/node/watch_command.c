@@ -124,8 +124,14 @@ run(struct watch_command *command, const struct synod_change *change, const char
 	if (error) {
 		code = cli_fail_system(command->words[0], error);
 	} else {
-		child_wait(&child, NULL, NULL, 0, 0);
+		int status = child_wait(&child);
+
 		command->signal = child.signal;
+		if (status != 0 && child.signal == 0)
+			cli_warn(change->path,
+			         "%s failed with exit status %d for revision %" PRIu64
+			         " and is not retried",
+			         command->words[0], status, change->revision);
 	}
 	if (input >= 0)
 		close(input);

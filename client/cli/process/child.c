@@ -2,12 +2,12 @@
 #include "client/cli/process/child.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -36,9 +36,9 @@ child_prepare(enum child_place where)
 	place = where;
 	front_begin();
 	signals_prepare();
-	front_listen();
+	front_listen(place != CHILD_IN_JOB);
 	/* A registration's checks have children of the library, which collects them itself. */
-	if (place == CHILD_IN_JOB)
+	if (place != CHILD_APART)
 		offspring_adopt();
 	outlet_begin();
 }
@@ -96,11 +96,11 @@ _Noreturn static void
 become(char **words, char **environment, int input, pid_t parent, int report)
 {
 	int error;
+	char go;
 
 	prctl(PR_SET_PDEATHSIG, (long)(place == CHILD_APART ? SIGTERM : SIGKILL), 0L, 0L, 0L);
-	if (getppid() != parent)
+	if (getppid() != parent || read(report, &go, 1) != 1)
 		_exit(EXIT_ERROR);
-	setpgid(0, place == CHILD_APART ? 0 : front_group());
 	if (input >= 0)
 		dup2(input, STDIN_FILENO);
 	signals_restore();
@@ -108,6 +108,16 @@ become(char **words, char **environment, int input, pid_t parent, int report)
 	error = errno;
 	(void)!write(report, &error, sizeof error);
 	_exit(EXIT_ERROR);
+}
+
+/* The new process waits for this, so that it cannot exit or signal its group too early. */
+static void
+place_and_release(pid_t pid, int report)
+{
+	setpgid(pid, place == CHILD_APART ? 0 : front_group());
+	if (place == CHILD_UNDER_LOCK)
+		front_leave_session();
+	(void)!write(report, "", 1);
 }
 
 /* Returns 0 or an errno, also when the command could not be executed. */
@@ -118,13 +128,15 @@ start(struct child *child, char **words, char **environment, int input)
 	int report[2];
 	int error = 0;
 
-	if (pipe2(report, O_CLOEXEC) != 0)
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, report) != 0)
 		return errno;
 	child->pid = _Fork();
 	if (child->pid == 0)
 		become(words, environment, input, parent, report[1]);
 	if (child->pid < 0)
 		error = errno;
+	else
+		place_and_release(child->pid, report[0]);
 	close(report[1]);
 	/* Its end, which is closed by a successful exec, says that all is well. */
 	if (error == 0 && read(report[0], &error, sizeof error) == (ssize_t)sizeof error)
@@ -159,7 +171,7 @@ child_has_ended(struct child *child, int *code)
 {
 	siginfo_t info = {.si_pid = 0};
 
-	if (child->place == CHILD_IN_JOB)
+	if (child->place != CHILD_APART)
 		offspring_collect(child->pid);
 	if (waitid(P_PID, (id_t)child->pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
 		*code = EXIT_ERROR;
@@ -171,12 +183,35 @@ child_has_ended(struct child *child, int *code)
 	return true;
 }
 
+static void
+collect(struct child *child)
+{
+	if (!child->is_collected)
+		waitpid(child->pid, NULL, 0);
+	child->is_collected = true;
+}
+
 void
 child_collect(struct child *child)
 {
 	front_set_command(0);
 	front_promise(UINT_MAX);
-	waitpid(child->pid, NULL, 0);
+	collect(child);
+}
+
+/* The group's ID is not reused while it has members. */
+bool
+child_group_remains(struct child *child)
+{
+	collect(child);
+	return kill(-child->pid, 0) == 0;
+}
+
+void
+child_forward(const struct child *child, int signal)
+{
+	if (!child->is_collected)
+		kill(child->pid, signal);
 }
 
 void
@@ -210,6 +245,18 @@ kill_all(struct child *child, enum offspring_which which)
 }
 
 static void
+kill_and_report(struct child *child)
+{
+	bool has_descendants = offspring_remain(OFFSPRING_ALL, child->pid);
+	int code;
+	bool is_running = has_descendants || !child_has_ended(child, &code);
+
+	kill_all(child, OFFSPRING_ALL);
+	if (is_running)
+		cli_warn("the command", "its remaining processes were killed");
+}
+
+static void
 terminate(struct child *child)
 {
 	if (child->is_terminated)
@@ -224,7 +271,7 @@ stop_in_time(struct child *child, unsigned remaining_ms, unsigned term_ms, unsig
 {
 	child->is_late |= remaining_ms <= term_ms;
 	if (remaining_ms <= kill_ms && !child->is_killed)
-		kill_all(child, OFFSPRING_ALL);
+		kill_and_report(child);
 	else if (remaining_ms <= term_ms)
 		terminate(child);
 	/* Should we be stopped, our front does it: a little later, so as not to get in our way. */
@@ -257,6 +304,13 @@ child_pause(unsigned wait_ms, bool *is_typed)
 	return signal == 0 && !front_is_there() ? SIGKILL : signal;
 }
 
+/* Programs handle these to reload or reopen files, but their subprocesses would die of them. */
+static bool
+is_reload_signal(int signal)
+{
+	return signal == SIGHUP || signal == SIGUSR1 || signal == SIGUSR2;
+}
+
 static void
 take_signal(struct child *child, unsigned wait_ms)
 {
@@ -265,6 +319,10 @@ take_signal(struct child *child, unsigned wait_ms)
 
 	if (signal == 0)
 		return;
+	if (child->place == CHILD_UNDER_LOCK && is_reload_signal(signal) && !is_typed) {
+		child_forward(child, signal);
+		return;
+	}
 	child->signal = signal;
 	if (signal == SIGKILL) {
 		if (child->abandoned_ns == 0)
@@ -283,24 +341,73 @@ is_overdue(const struct child *child)
 	       monotonic_ns() - child->abandoned_ns > ABANDONED_MS * NANOSECONDS_PER_MS;
 }
 
+/* Enforce LIMITS, which may be NULL, and wait briefly for a signal. */
+static void
+supervise(struct child *child, const struct child_limits *limits)
+{
+	unsigned wait_ms = LOOK_MS;
+
+	if (is_overdue(child) && !child->is_killed)
+		kill_and_report(child);
+	if (limits != NULL) {
+		unsigned left_ms = limits->remaining_ms(limits->context);
+
+		stop_in_time(child, left_ms, limits->term_ms, limits->kill_ms);
+		wait_ms = pause_ms(child, left_ms, limits->term_ms, limits->kill_ms);
+	}
+	take_signal(child, wait_ms);
+}
+
 int
-child_wait(struct child *child, unsigned (*remaining_ms)(void *context), void *context,
-           unsigned term_ms, unsigned kill_ms)
+child_wait(struct child *child)
 {
 	int code;
 
-	while (!child_has_ended(child, &code)) {
-		unsigned left = remaining_ms != NULL ? remaining_ms(context) : UINT_MAX;
-
-		if (is_overdue(child) && !child->is_killed)
-			kill_all(child, OFFSPRING_ALL);
-		stop_in_time(child, left, term_ms, kill_ms);
-		take_signal(child, pause_ms(child, left, term_ms, kill_ms));
-	}
-	/* What the command left running must not outlive the lock either.  Daemons, which have made
-	 * a session of their own, are what some locks are for: to start a service once. */
-	if (remaining_ms != NULL && !child->is_killed)
-		kill_all(child, child->is_terminated ? OFFSPRING_ALL : OFFSPRING_OF_SESSION);
+	while (!child_has_ended(child, &code))
+		supervise(child, NULL);
 	child_collect(child);
 	return code;
+}
+
+void
+child_warn_of_descendants(void)
+{
+	cli_warn("the command",
+	         "processes that it left running did not finish in time and were killed\n"
+	         "  make the command wait for them, raise --kill-after, or start daemons with "
+	         "setsid");
+}
+
+/* Returns the signal that interrupted or killed them, or 0.  Daemons are exempt, because some locks
+ * exist to start a service once. */
+static int
+wait_for_descendants(struct child *child, const struct child_limits *limits)
+{
+	uint64_t deadline_ns = monotonic_ns() + limits->kill_after_ms * NANOSECONDS_PER_MS;
+
+	child->signal = 0; /* the command has handled any earlier one */
+	while (!child->is_killed && offspring_remain(OFFSPRING_OF_SESSION, child->pid)) {
+		if (monotonic_ns() >= deadline_ns) {
+			kill_all(child,
+			         child->is_terminated ? OFFSPRING_ALL : OFFSPRING_OF_SESSION);
+			child_warn_of_descendants();
+			return SIGKILL;
+		}
+		supervise(child, limits);
+	}
+	if (child->is_terminated && !child->is_killed)
+		kill_and_report(child);
+	return child->signal;
+}
+
+int
+child_wait_all(struct child *child, const struct child_limits *limits)
+{
+	int code, signal;
+
+	while (!child_has_ended(child, &code))
+		supervise(child, limits);
+	signal = wait_for_descendants(child, limits);
+	child_collect(child);
+	return code == 0 && signal != 0 ? 128 + signal : code;
 }

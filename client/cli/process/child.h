@@ -12,9 +12,14 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#define CHILD_KILL_AFTER_DEFAULT_MS 10000
+#define CHILD_KILL_AFTER_MAX_MS     3600000
+
 enum child_place {
 	/* In the shell's job, like any command: the terminal, Ctrl-C and Ctrl-Z are its own. */
 	CHILD_IN_JOB,
+	/* The same for a single command, whose lock must be kept while the job is stopped. */
+	CHILD_UNDER_LOCK,
 	/* In a process group of its own: Ctrl-C comes to us alone. */
 	CHILD_APART,
 };
@@ -26,7 +31,8 @@ struct child {
 	bool is_late; /* what it depends on could not be counted on any longer */
 	bool is_terminated;
 	bool is_killed;
-	int signal;            /* the last one that came for it; 0: none */
+	bool is_collected;
+	int signal;            /* the last stop signal; 0: none */
 	uint64_t abandoned_ns; /* when our front was killed; 0: it lives */
 };
 
@@ -43,20 +49,37 @@ void child_prepare(enum child_place place);
  */
 int child_start(struct child *child, char **words, const char *const *variables, int input);
 
+/* Wait until the child exits.  Returns its exit code, or 128 + the signal that ended it. */
+int child_wait(struct child *child);
+
+struct child_limits {
+	unsigned (*remaining_ms)(void *context); /* for how long the lock is guaranteed */
+	void *context;
+	unsigned term_ms;       /* with this much left, the process group gets SIGTERM */
+	unsigned kill_ms;       /* with this much left, all descendants get SIGKILL */
+	unsigned kill_after_ms; /* how long descendants may run after the child's exit */
+};
+
 /*
- * Wait until the child ends.  REMAINING_MS (may be NULL: for ever) says how long it may run, and is
- * asked again whenever it could have changed: at TERM_MS its group gets SIGTERM, at KILL_MS
- * everything below it SIGKILL.  Nothing of it is left then, but for what has made a session of its
- * own when the child ended by itself.  Returns the child's exit code, or 128 + the number of the
- * signal that ended it.
+ * Like child_wait(), but also wait for the descendants, and stop them all within LIMITS.  Daemons,
+ * which have their own session, are stopped only if the lock is lost.  The result is not 0 if
+ * descendants were interrupted or killed.
  */
-int child_wait(struct child *child, unsigned (*remaining_ms)(void *context), void *context,
-               unsigned term_ms, unsigned kill_ms);
+int child_wait_all(struct child *child, const struct child_limits *limits);
+
+/* Report that descendants were killed because --kill-after has passed. */
+void child_warn_of_descendants(void);
 
 /* The parts of child_wait(), for who has more to look after meanwhile.  Has it ended?  Then *CODE
  * is the exit code, and child_collect() must follow. */
 bool child_has_ended(struct child *child, int *code);
 void child_collect(struct child *child);
+
+/* After the exit of a CHILD_APART: return true if its process group still has members. */
+bool child_group_remains(struct child *child);
+
+/* Send SIGNAL to the child alone. */
+void child_forward(const struct child *child, int signal);
 
 /* Send SIGNAL to its whole group. */
 void child_send(struct child *child, int signal);

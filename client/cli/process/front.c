@@ -225,14 +225,26 @@ front_begin(void)
 }
 
 void
-front_listen(void)
+front_listen(bool leaves_group)
 {
 	/* By another name who ends all processes called synod ends only the front, which tells us.
 	 */
 	prctl(PR_SET_NAME, "keeper", 0L, 0L, 0L);
 	prctl(PR_SET_PDEATHSIG, (long)SIGNAL_WAKE, 0L, 0L, 0L);
-	setpgid(0, 0);
+	if (leaves_group)
+		setpgid(0, 0);
 	atomic_store(&page->is_listening, true);
+}
+
+void
+front_leave_session(void)
+{
+	/* The leader of a process group cannot create a session. */
+	setpgid(0, group);
+	if (setsid() < 0)
+		setpgid(0, 0);
+	else /* nothing else would resume this process if it is stopped when its parent dies */
+		prctl(PR_SET_PDEATHSIG, (long)SIGCONT, 0L, 0L, 0L);
 }
 
 static int

@@ -21,9 +21,18 @@
  * called before there are threads, and does nothing the second time. */
 void front_begin(void);
 
-/* From now on signals come by front_take(), and no others count.  Those of the terminal go to us no
- * more: we leave the front's process group. */
-void front_listen(void);
+/* Receive signals only through front_take() from now on.  With LEAVES_GROUP, this process keeps
+ * running when the shell's job is stopped or killed. */
+void front_listen(bool leaves_group);
+
+/*
+ * Move to a new session, once the only command has joined the caller's process group.
+ *
+ * Without job control, that group is orphaned.  A member whose parent is in another group of the
+ * same session would change that, and its exit would orphan the group again.  The kernel then sends
+ * SIGHUP to the whole group if any process in it is stopped.
+ */
+void front_leave_session(void);
 
 /* The next signal that the front has got, or 0.  *IS_TYPED: its whole process group got it, from
  * the terminal. */

@@ -35,6 +35,8 @@ struct processes {
 	size_t capacity;
 };
 
+static pid_t session; /* the one in which offspring_adopt() was called */
+
 /* ---- reading ---- */
 
 /* The /proc of another namespace of processes, as a container may see it, has other numbers. */
@@ -141,6 +143,7 @@ process_is_stopped(pid_t pid)
 void
 offspring_adopt(void)
 {
+	session = getsid(0);
 	prctl(PR_SET_CHILD_SUBREAPER, 1L, 0L, 0L, 0L);
 }
 
@@ -158,6 +161,32 @@ offspring_signal(pid_t group, int signal)
 	free(processes.list);
 }
 
+/* A child that exits during a scan can leave children that the scan missed, so it is repeated. */
+bool
+offspring_remain(enum offspring_which which, pid_t spared)
+{
+	bool is_running = false, has_collected = true;
+
+	while (has_collected && !is_running) {
+		struct processes processes;
+
+		has_collected = false;
+		processes_read(&processes);
+		for (size_t i = 0; i < processes.count; i++) {
+			const struct process *process = &processes.list[i];
+
+			if (process->parent != getpid() || process->pid == spared)
+				continue;
+			if (waitpid(process->pid, NULL, WNOHANG) > 0)
+				has_collected = true;
+			else if (which == OFFSPRING_ALL || process->session == session)
+				is_running = true;
+		}
+		free(processes.list);
+	}
+	return is_running;
+}
+
 /* Kill our children; those of theirs are ours the next time.  Returns one that still lives, or 0.
  */
 static pid_t
@@ -173,7 +202,7 @@ kill_children(enum offspring_which which, int *error)
 
 		if (process->parent != getpid() || process->state == 'Z' || process->state == 'X')
 			continue;
-		if (which == OFFSPRING_OF_SESSION && process->session != getsid(0))
+		if (which == OFFSPRING_OF_SESSION && process->session != session)
 			continue;
 		living = process->pid;
 		if (kill(process->pid, SIGKILL) != 0 && errno == EPERM)

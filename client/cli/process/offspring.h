@@ -26,6 +26,9 @@ bool offspring_can_be_seen(void);
 /* Send SIGNAL to every process below this one that belongs to GROUP. */
 void offspring_signal(pid_t group, int signal);
 
+/* Return true if a child other than SPARED is running.  Collects the others that have exited. */
+bool offspring_remain(enum offspring_which which, pid_t spared);
+
 /*
  * Kill everything below this process, and wait until it is gone, at most WAIT_MS.  Children that
  * have ended are not collected.  Returns the number of a process that is still there, for which

@@ -3,6 +3,8 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "client/cli/process/child.h"
@@ -13,9 +15,7 @@
 #include "client/cli/util/signals.h"
 #include "shared/base/error.h"
 
-#define KILL_AFTER_DEFAULT_MS 10000
-
-#define LOOK_MS               100
+#define LOOK_MS 100
 
 enum phase {
 	PHASE_RUNNING,
@@ -29,7 +29,9 @@ struct run {
 	struct upkeep upkeep;
 	struct child child;
 	bool has_command;
-	bool has_child; /* the command was started */
+	bool has_child;    /* the command was started */
+	bool has_exited;   /* only its descendants remain */
+	int reload_signal; /* forwarded like SIGUSR1; 0: none */
 	enum phase phase;
 	uint64_t deadline_ns;
 	int signal;   /* with which it is told to stop */
@@ -54,8 +56,8 @@ tell_to_stop(struct run *run)
 	run->phase = PHASE_STOPPING;
 	run->deadline_ns =
 		in_ms(options->given[OPTION_KILL_AFTER] ? options->number[OPTION_KILL_AFTER]
-	                                                : KILL_AFTER_DEFAULT_MS);
-	if (run->has_child) {
+	                                                : CHILD_KILL_AFTER_DEFAULT_MS);
+	if (run->has_child && run->signal != 0) {
 		child_send(&run->child, run->signal);
 		child_send(&run->child, SIGCONT); /* a stopped one could not end */
 	}
@@ -90,12 +92,16 @@ take_signal(struct run *run, int signal)
 		run->signal = SIGTERM;
 		if (run->phase != PHASE_STOPPING)
 			tell_to_stop(run);
-	} else if (signal == SIGUSR1 || signal == SIGUSR2) {
+	} else if (signal == SIGUSR1 || signal == SIGUSR2 || signal == run->reload_signal) {
 		if (run->has_child)
-			child_send(&run->child, signal);
+			child_forward(&run->child, signal);
 	} else if (run->phase == PHASE_RUNNING) {
 		begin_to_stop(run, signal);
+	} else if (run->signal == 0) { /* the first one, after the command's exit */
+		run->signal = signal;
+		child_send(&run->child, signal);
 	} else if (run->has_child) {
+		cli_warn(run->cli->words[0], "its processes were killed after a second signal");
 		kill_group(run);
 	} else {
 		run->deadline_ns = 0;
@@ -124,6 +130,9 @@ keep_deadline(struct run *run)
 		return;
 	if (run->phase == PHASE_DRAINING) {
 		tell_to_stop(run);
+	} else if (run->has_exited) {
+		child_warn_of_descendants();
+		kill_group(run);
 	} else if (run->has_child && !run->is_killed) {
 		cli_warn(run->cli->words[0], "did not stop in time after signal %d and was killed",
 		         run->signal);
@@ -205,6 +214,27 @@ pause_for_signal(struct run *run)
 		take_signal(run, signal);
 }
 
+/* Deregister the command, which exited with CODE, and let its process group finish.  The result is
+ * not 0 if that was interrupted or killed. */
+static int
+wait_for_descendants(struct run *run, int code)
+{
+	bool was_signalled = run->signal != 0;
+
+	run->has_exited = true;
+	if (run->phase != PHASE_STOPPING)
+		tell_to_stop(run);
+	while (!run->is_killed && child_group_remains(&run->child)) {
+		keep_deadline(run);
+		pause_for_signal(run);
+	}
+	if (code != 0)
+		return code;
+	if (run->is_killed)
+		return 128 + SIGKILL;
+	return run->signal != 0 && !was_signalled ? 128 + run->signal : 0;
+}
+
 /* Until the command has ended, or there is none and we are told to stop.  Returns its code. */
 static int
 stay(struct run *run)
@@ -220,7 +250,7 @@ stay(struct run *run)
 			upkeep_begin(&run->upkeep);
 		}
 		if (run->has_child && child_has_ended(&run->child, &code))
-			return code;
+			return wait_for_descendants(run, code);
 		stop_when_lost(run);
 		keep_deadline(run);
 		if (run->phase == PHASE_STOPPING && !run->has_child)
@@ -256,12 +286,33 @@ prepare(bool has_command)
 }
 
 static int
+read_reload_signal(struct run *run)
+{
+	static const int allowed[] = {SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
+	const char *name = run->cli->options.text[OPTION_RELOAD_SIGNAL];
+
+	if (name == NULL)
+		return 0;
+	if (strncasecmp(name, "SIG", 3) == 0)
+		name += 3;
+	for (size_t i = 0; i < sizeof allowed / sizeof *allowed; i++)
+		if (strcasecmp(name, sigabbrev_np(allowed[i])) == 0)
+			run->reload_signal = allowed[i];
+	if (run->reload_signal == 0)
+		return cli_usage(run->cli, "--reload-signal must be HUP, QUIT, USR1 or USR2");
+	return 0;
+}
+
+static int
 offer_and_run(struct cli *cli, const char *service, bool has_command)
 {
 	struct run run = {.cli = cli, .has_command = has_command};
 	int code = offer_read(cli, service, &run.offer);
 
+	if (code == 0)
+		code = read_reload_signal(&run);
 	if (code == 0) {
+		cli_synod_options(cli); /* prompts for a password while we are in the foreground */
 		prepare(has_command);
 		code = run_registered(&run);
 	}

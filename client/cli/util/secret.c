@@ -1,6 +1,7 @@
 /* Reads passwords without showing them, and makes what the ensemble keeps of them. */
 #include "client/cli/util/secret.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -197,6 +198,12 @@ choose_from_file(const char *name, bool allows_short, char **password)
 	return code;
 }
 
+static bool
+has_outer_space(const char *text)
+{
+	return isspace((unsigned char)text[0]) || isspace((unsigned char)text[strlen(text) - 1]);
+}
+
 static int
 choose(const struct cli *cli, const char *user, bool allows_short, char **password)
 {
@@ -206,6 +213,10 @@ choose(const struct cli *cli, const char *user, bool allows_short, char **passwo
 	*password = NULL;
 	code = !file && isatty(STDIN_FILENO) ? choose_on_terminal(cli, user, allows_short, password)
 	                                     : choose_from_file(file, allows_short, password);
+	if (code == 0 && has_outer_space(*password))
+		cli_warn(user, "the password starts or ends with white space, which is part of it\n"
+		               "  a credentials file drops such space; if it is a mistake, set the "
+		               "password again");
 	if (code == 0)
 		return 0;
 	secret_free(*password);

@@ -107,7 +107,7 @@ watches() {
 	# shellcheck disable=SC2016 # the command's own shell expands it
 	synod watch --children --from "$revision" -n 3 /watched -- sh -c \
 		'echo "$SYNOD_REVISION $SYNOD_PATH $SYNOD_KIND $SYNOD_VERSION $SYNOD_CAUSE <$(cat)>"; exit 9' \
-		>"$out/commands" &
+		>"$out/commands" 2>"$out/warnings" &
 	pid=$!
 	until_true has "$out/commands" '/watched/a deleted'
 	printf 'two\nlines' | synod put -q /watched/c -
@@ -115,6 +115,7 @@ watches() {
 	grep -q "^$revision /watched/b deleted .* revoked <>\$" "$out/commands"
 	grep -q '/watched/c created 0 request <two$' "$out/commands"
 	[ "$(wc -l <"$out/commands")" = 4 ]
+	has "$out/warnings" "/watched/b: sh failed with exit status 9 for revision $revision "
 
 	# With --initial first for what there is.
 	synod put -pq /watched/now/a 1
@@ -136,7 +137,7 @@ watches() {
 locks() {
 	local first session
 	# shellcheck disable=SC2016
-	exits 42 synod lock /locks/a -- sh -c '
+	exits 42 synod lock --session-timeout 120 /locks/a -- sh -c '
 		PATH=$SYNOD_BIN:$PATH
 		synod put -q --guard "$SYNOD_LOCK:$SYNOD_LOCK_TOKEN" /fenced 1 || exit 1
 		synod put -q --guard "$SYNOD_LOCK:$((SYNOD_LOCK_TOKEN + 1000))" /fenced 2
@@ -156,7 +157,7 @@ locks() {
 	until_true is_held /locks/a
 	refuses 4 HELD lock --wait 0 /locks/a -- true
 	refuses 4 HELD lock --wait 2 /locks/a -- true
-	refuses 4 'different --holders value' lock --holders 2 /locks/a -- true
+	refuses 2 'different --holders value' lock --holders 2 /locks/a -- true
 	refuses 4 NO_CHILDREN create "/locks/a/$(synod ls /locks/a)/x"
 	refuses 2 'acquire the lock instead' create /locks/a/x
 	synod locks /locks/a | grep -q '^/locks/a .*holds .*exclusive .*"me"$'
@@ -234,7 +235,7 @@ signals() {
 	kill -TERM "$code"
 	ends 143 "$code"
 	# What the command leaves behind in its group ends with the lock.
-	exits 0 synod lock /locks/signals -- bash -c "sleep 100 & echo \$! >'$out/left'"
+	exits 137 synod lock --kill-after 0 /locks/signals -- bash -c "sleep 100 & echo \$! >'$out/left'"
 	until_true test_dead "$(cat "$out/left")"
 }
 
@@ -295,7 +296,11 @@ bad_input() {
 	has "$out/closed" 'standard input: Bad file descriptor'
 	[ "$(synod get /plain)" = x ]
 	synod put -qp /parent/child x
-	refuses 4 NOT_A_LOCK lock /parent -- true
+	refuses 2 'cannot be locked.*NOT_A_LOCK' lock /parent -- true
+	synod put -q --lease "$(synod -q lease grant 600)" /unlockable 1
+	refuses 2 'cannot be locked.*NOT_A_LOCK' elect --value a --wait 0 /unlockable -- true
+	refuses 2 'cannot be locked.*NO_CHILDREN' lock --wait 60 /unlockable/below -- true
+	refuses 2 'at most 3600' lock --kill-after 3601 /locks/a -- true
 	refuses 2 ': COMMAND is missing' lock /locks/a
 	refuses 2 'cannot be used together' lock --shared --holders 2 /locks/a -- true
 	refuses 2 'between 1 and 10000' lock --holders 0 /locks/a -- true

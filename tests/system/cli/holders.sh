@@ -126,7 +126,7 @@ other_signals() {
 # What has made a session of its own is left when the command has ended by itself: a lock may be there to
 # start a service once.
 daemons() {
-	exits 0 synod lock /locks/daemons -- bash -c "setsid sleep 100 & echo \$! >'$out/daemon'; sleep 100 &
+	exits 137 synod lock --kill-after 0.2 /locks/daemons -- bash -c "setsid sleep 100 & echo \$! >'$out/daemon'; sleep 100 &
 		echo \$! >'$out/job'; until [ \"\$(ps -o sid= \$(cat '$out/daemon') | tr -d ' ')\" = \$(cat '$out/daemon') ]; do
 		sleep 0.02; done"
 	is_dead "$(cat "$out/job")" || fail "a job of the command runs on"

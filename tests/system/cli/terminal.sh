@@ -78,6 +78,14 @@ interrupts() {
 	[ "$(grep -c trapped "$shown")" = 1 ]
 }
 
+prompts_for_a_password() {
+	synod user add ann --file <(echo 'correct horse')
+	synod access grant ann all /locks
+	types "synod --user ann lock /locks/c -- echo lo''cked in"
+	until_true has "$shown" 'password for ann'
+	asks 'correct horse' 'locked in'
+}
+
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR/out
@@ -86,4 +94,5 @@ terminal
 trap 'cat "$shown"; kill_own TERM "$script"; ensemble_cleanup' EXIT
 stops_and_goes_on
 interrupts
+prompts_for_a_password
 types exit

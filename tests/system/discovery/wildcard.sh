@@ -21,7 +21,7 @@ run_part() {
 ensemble_start a
 run_part remote
 member_stop a
-setup_synod cert renew --dir "$ENSEMBLE_PKI" --member "a=${MEMBER_CLIENTS[a]}" --san 127.0.0.1
+setup_synod --timeout 0.2 cert renew --dir "$ENSEMBLE_PKI" --member "a=${MEMBER_CLIENTS[a]}" --san 127.0.0.1
 MEMBER_CLIENTS[a]=127.0.0.1:$(free_port) MEMBER_HTTP[a]=127.0.0.1:$(free_port)
 member_start a
 run_part local

@@ -15,7 +15,7 @@ need_namespaces --net --mount
 certify() {
 	local name
 	for name; do
-		synod -q cert renew --dir "$ENSEMBLE_PKI" --member "$name=${MEMBER_CLIENTS[$name]}" >/dev/null
+		synod -q --timeout 0.2 cert renew --dir "$ENSEMBLE_PKI" --member "$name=${MEMBER_CLIENTS[$name]}" >/dev/null
 	done
 }
 

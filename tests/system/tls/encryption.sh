@@ -120,7 +120,7 @@ load=$!
 MEMBER_PID[load]=$load
 before=$(synod cert show "$place/a/a.crt")
 for _ in 1 2 3; do
-	for name in a b c admin; do synod cert renew "$name" --dir "$place" --days 300; done
+	for name in a b c admin; do synod --timeout 30 cert renew "$name" --dir "$place" --days 300; done
 	sleep 0.5
 done
 [ "$before" != "$(synod cert show "$place/a/a.crt")" ]
@@ -132,17 +132,17 @@ if grep -q '"errors":[1-9]' "$out/bench"; then fail "calls failed: $(cat "$out/b
 synod status --wait 30
 
 # One that ends soon is spoken of, and `renew` without a name finds it.
-synod cert renew a --dir "$place" --days 10
+synod --timeout 30 cert renew a --dir "$place" --days 10
 until_true log_has a "this member's certificate expires in"
 synod --timeout 30 status | grep "a: this member's certificate expires in"
-[ "$(synod cert renew --dir "$place")" = "$place/a/a.crt" ]
+[ "$(synod --timeout 30 cert renew --dir "$place")" = "$place/a/a.crt" ]
 
 # A member that moves needs one for its new address; a client has none.
 copy_without_data "$out/moving"
-synod cert renew --member a=moved.example:7400 --dir "$out/moving" >/dev/null
+synod --timeout 30 cert renew --member a=moved.example:7400 --dir "$out/moving" >/dev/null
 synod cert show "$out/moving/a/a.crt" 2>/dev/null | grep -q ' moved.example$'
 cmp "$place/a/a.key" "$out/moving/a/a.key"
-refuses 'this is a client' synod cert renew --member admin=moved.example:7400 --dir "$out/moving"
+refuses 'this is a client' synod --timeout 30 cert renew --member admin=moved.example:7400 --dir "$out/moving"
 
 # Members that join bring a certificate, too.
 synod cert issue --member "d=127.0.0.1:$(free_port)" --dir "$place" >"$out/joining"
@@ -191,7 +191,7 @@ synod delete -q "$(cat "$out/revoked")"
 [ "$(state_of_ann)" = - ]
 (cd "$place" && synod cert issue bob --days 10 && synod cert revoke bob) >/dev/null
 [ -z "$(synod --timeout 30 cert renew --dir "$place")" ] # but by his name
-synod cert renew bob --dir "$place"
+synod --timeout 30 cert renew bob --dir "$place"
 synod -e "127.0.0.1:$(free_port)" cert ls --dir "$place" >"$out/listed" 2>"$out/unknown"
 grep -q '^ann .* - ' "$out/listed"
 grep -q '^synod: revoked certificates: status unknown: 127.0.0.1:[0-9]*: connection refused' "$out/unknown"

@@ -1,0 +1,144 @@
+#!/usr/bin/env bash
+# Jobs are as safe under `synod lock`, `elect` and `run` as under flock, which runs the same jobs as a control.
+# shellcheck disable=SC2016,SC2317 # the jobs' shells expand their scripts; the parts are called by name
+set -eu
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
+
+# use WRAPPER [OPTION...]: enters a new directory, and sets the array `wrapper` and the `name` of its lock or service.
+use() {
+	cd "$(mktemp -d "$out/XXXXXX")"
+	name=job-${PWD##*/}
+	name=${name,,}
+	case $1 in
+	flock) wrapper=(flock --no-fork lock) ;;
+	lock | elect) wrapper=("$SYNOD_BIN/synod" "$@" --value a --session-timeout 60 "/$name" --) ;;
+	run) wrapper=("$SYNOD_BIN/synod" "$@" --service "$name" --port 1 --reload-signal HUP --) ;;
+	watch) wrapper=("$SYNOD_BIN/synod" watch --from "$revision" -n 1 /watched --) ;;
+	esac
+}
+
+# start SCRIPT: runs it under the wrapper, whose ID becomes $pid, until it creates the file `ready`.
+start() {
+	env --default-signal=HUP "${wrapper[@]}" bash -c "echo \$\$ >command; $1" 2>log &
+	pid=$!
+	until_true test -e ready
+}
+
+await_go() { until [ -e go ] || [ ! -e command ]; do sleep 0.1; done; }
+export -f await_go
+
+# has_exited FILE: the process whose ID is in FILE is gone or a zombie.
+has_exited() { ! grep -qs '^State:.[^Z]' "/proc/$(cat "$1")/status"; }
+
+is_still_held() {
+	case $1 in
+	flock) exits 1 flock --nonblock lock true ;;
+	run) kill -0 "$pid" ;;
+	*) exits 4 synod lock --wait 0 "/$name" -- true ;;
+	esac
+}
+
+compressor_finishes_under_the_lock() {
+	for kind in flock lock elect run; do
+		use "$kind" --kill-after 600
+		start 'seq 1000 | tee >(await_go; gzip >dump.gz) >dump; touch ready'
+		until_true has_exited command
+		is_still_held "$kind"
+		touch go
+		ends 0 "$pid"
+		flock lock true
+		gzip -dc dump.gz | cmp - dump
+	done
+}
+
+worker_completes_its_shutdown() {
+	for kind in flock lock run; do
+		use "$kind" --kill-after 600
+		start '(trap "await_go; touch saved; exit" TERM; echo $BASHPID >worker; touch ready; await_go) & wait'
+		kill -TERM "$pid"
+		[ "$kind" != flock ] || kill -TERM "$(cat worker)"
+		until_true has_exited command
+		is_still_held "$kind"
+		touch go
+		ends 143 "$pid"
+		flock lock test -e saved
+	done
+}
+
+reload_reaches_only_the_command() {
+	for kind in flock lock elect run; do
+		use "$kind"
+		start '(await_go; touch survived) &
+			for signal in HUP USR1 USR2; do trap "touch $signal" $signal; done
+			touch ready; await_go; wait'
+		for signal in HUP USR1 USR2; do
+			kill "-$signal" "$pid"
+			until_true test -e "$signal"
+		done
+		[ "$kind" != run ] || synod resolve --wait 60 "$name"
+		touch go
+		ends 0 "$pid"
+		test -e survived
+	done
+	refuses 2 'must be HUP' run --service web --port 1 --reload-signal KILL -- true
+}
+
+killed_descendants_are_reported() {
+	for kind in lock elect run; do
+		use "$kind" -q --kill-after 0.2
+		start 'sleep 600 & echo $! >worker; touch ready'
+		ends 137 "$pid"
+		has log 'were killed'
+		until_true has_exited worker
+		exits 9 "${wrapper[@]}" sh -c 'sleep 600 & exit 9'
+	done
+}
+
+interrupted_descendants_are_no_success() {
+	for kind in lock run; do
+		use "$kind" --kill-after 600
+		start 'sleep 600 & touch ready'
+		until_true has_exited command
+		is_still_held "$kind"
+		kill -TERM "$pid"
+		ends 143 "$pid"
+	done
+}
+
+lost_lock_stops_all_descendants() {
+	use lock --kill-after 600
+	start 'trap "" TERM; sleep 600 & echo $! >worker; setsid sh -c "echo \$\$ >daemon; touch ready; exec sleep 600" &'
+	until_true has_exited command
+	synod delete "/$name/$(synod ls "/$name")"
+	ends 6 "$pid"
+	has log 'were killed'
+	has_exited worker
+	has_exited daemon
+}
+
+# A new session has no job control, so its process group is orphaned.
+stopped_process_of_the_caller_gets_no_hangup() {
+	for kind in flock lock run watch; do
+		use "$kind"
+		setsid --wait bash -ec '
+			sleep 600 &
+			trap "kill -KILL $!" EXIT
+			kill -STOP $!
+			until grep -q "^State:.T" /proc/$!/status; do sleep 0.02; done
+			"$@" sh -c "sleep 0.1 &"
+			grep -q "^State:.T" /proc/$!/status' bash "${wrapper[@]}"
+	done
+}
+
+SYNOD_BIN=$(realpath "$SYNOD_BIN")
+ensemble_start a
+export SYNOD_ENDPOINTS=$ENDPOINTS
+base=$ENSEMBLE_DIR
+revision=$(synod put /watched 1 | awk '{ print $2 }')
+parts_start compressor_finishes_under_the_lock worker_completes_its_shutdown reload_reaches_only_the_command \
+	killed_descendants_are_reported interrupted_descendants_are_no_success lost_lock_stops_all_descendants \
+	stopped_process_of_the_caller_gets_no_hangup
+parts_wait
