@@ -1116,7 +1116,7 @@ struct synod_contend_options {
 	bool shared;       /* hold together with other shared contenders */
 	bool try_only;     /* SYNOD_HELD instead of waiting */
 	unsigned limit;    /* maximum holders, the same for all contenders; 0: 1 */
-	unsigned delay_ms; /* lock delay after the session expires; at most 600,000 */
+	unsigned delay_ms; /* lock delay after the lock is lost; at most 600,000 */
 	uint64_t lease;    /* contend for this lease instead of the session; 0: none */
 	uint64_t reserved[3];
 };
@@ -1156,7 +1156,7 @@ struct synod_lock_options {
 	size_t size;
 	bool shared;       /* a read lock: together with other shared holders */
 	unsigned limit;    /* for a semaphore: maximum holders; 0: 1 */
-	unsigned delay_ms; /* lock delay: no grant for this long after the holder expires */
+	unsigned delay_ms; /* lock delay: no grant for this long after the lock is lost */
 	bool try_only;     /* SYNOD_HELD instead of waiting */
 	unsigned wait_ms;  /* give up with SYNOD_TIMEOUT; 0: wait for ever */
 	/* If set, synod_lock_acquire() returns at once, and this is called once: with SYNOD_OK when

@@ -28,7 +28,7 @@ func Shared() LockOption { return lockOption(func(o *lockOptions) { o.flags |= f
 // WithHolders makes the lock a semaphore for n holders. All contenders must give the same number.
 func WithHolders(n int) LockOption { return lockOption(func(o *lockOptions) { o.holders = uint64(n) }) }
 
-// WithDelay keeps the lock unavailable for d if this holder's session expires.
+// WithDelay keeps the lock unavailable for d if this holder loses it instead of releasing it.
 func WithDelay(d time.Duration) LockOption { return lockOption(func(o *lockOptions) { o.delay = d }) }
 
 // WithValue describes the holder, for "synod locks" and [Client.Leader].

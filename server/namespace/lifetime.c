@@ -2,6 +2,7 @@
 #include "server/namespace/lifetime.h"
 
 #include "server/namespace/state.h"
+#include "shared/base/planted.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/kv_key.h"
 #include "shared/protocol/path.h"
@@ -59,6 +60,21 @@ lifetime_can_become_lock(const struct namespace *namespace, const struct node *n
 	return !is_internal(path) && !check_is_record_path(path);
 }
 
+bool
+lifetime_is_unused_lock(const struct namespace *namespace, const struct node_stat *stat)
+{
+	return namespace->level >= 4 && stat->kind == NODE_LOCK && stat->children == 0 &&
+	       (stat->delay_ms == 0 || stat->expires_ms <= namespace->uptime_ms ||
+	        PLANTED(DELAYED_LOCK_IS_UNUSED));
+}
+
+bool
+lifetime_is_disposable(const struct namespace *namespace, const struct node_stat *stat)
+{
+	return lifetime_is_automatic(namespace, stat) && !lifetime_has_content(stat) &&
+	       (stat->kind == NODE_PERSISTENT || lifetime_is_unused_lock(namespace, stat));
+}
+
 void
 lifetime_begin_lock(struct node_stat *stat)
 {
@@ -67,15 +83,20 @@ lifetime_begin_lock(struct node_stat *stat)
 }
 
 void
+lifetime_end_lock(struct node_stat *stat)
+{
+	stat->kind = NODE_PERSISTENT;
+	stat->mode = stat->token == LOCK_WAS_PERSISTENT ? 0 : NODE_IMPLICIT;
+	stat->token = 0;
+	stat->delay_ms = 0;
+	stat->expires_ms = 0;
+}
+
+void
 lifetime_end_lock_if_idle(const struct namespace *namespace, struct node_stat *stat)
 {
-	bool was_persistent = stat->token == LOCK_WAS_PERSISTENT;
-
-	if (namespace->level < 3 || stat->kind != NODE_LOCK || stat->children > 0 ||
-	    stat->delay_ms != 0 || !(was_persistent || lifetime_has_content(stat)))
-		return;
-	stat->kind = NODE_PERSISTENT;
-	stat->mode = was_persistent ? 0 : NODE_IMPLICIT;
-	stat->token = 0;
-	stat->expires_ms = 0;
+	if (namespace->level >= 3 && stat->kind == NODE_LOCK && stat->children == 0 &&
+	    stat->delay_ms == 0 &&
+	    (stat->token == LOCK_WAS_PERSISTENT || lifetime_has_content(stat)))
+		lifetime_end_lock(stat);
 }

@@ -7,6 +7,9 @@
  *
  * ACQUIRE also turns a persistent node into a lock.  That node, and every lock with content, is
  * persistent again as soon as it has no contenders and no delay.
+ *
+ * From level 4 on, an unused lock blocks nothing while it waits to be collected.  A new child turns
+ * it into an implicit parent, and a lock above it deletes it.
  */
 #ifndef SERVER_NAMESPACE_LIFETIME_H
 #define SERVER_NAMESPACE_LIFETIME_H
@@ -30,8 +33,14 @@ bool lifetime_is_limited(const struct node_stat *stat);
 bool lifetime_has_implicit_parents(const struct namespace *namespace, struct slice path);
 
 bool lifetime_can_become_lock(const struct namespace *namespace, const struct node *node);
-/* Both change STAT, so call them between node_begin_change() and node_end_change(). */
+/* Return true for a lock without contenders and without a running delay, from feature level 4 on.
+ */
+bool lifetime_is_unused_lock(const struct namespace *namespace, const struct node_stat *stat);
+/* Return true if nothing but children keeps the node with STAT from being collected. */
+bool lifetime_is_disposable(const struct namespace *namespace, const struct node_stat *stat);
+/* These change STAT, so call them between node_begin_change() and node_end_change(). */
 void lifetime_begin_lock(struct node_stat *stat);
+void lifetime_end_lock(struct node_stat *stat);
 void lifetime_end_lock_if_idle(const struct namespace *namespace, struct node_stat *stat);
 
 #endif

@@ -42,6 +42,10 @@ static const char schema_users[] =
 #include "schema_users.sql.h"
 	;
 
+static const char schema_delays[] =
+#include "schema_delays.sql.h"
+	;
+
 static const char schema_large[] =
 #include "schema_large.sql.h"
 	;
@@ -311,6 +315,8 @@ open_database(struct namespace *namespace)
 		error = run_sql(namespace, "extending the schema", schema_cuts);
 	if (error == SYNOD_OK)
 		error = run_sql(namespace, "extending the schema", schema_users);
+	if (error == SYNOD_OK && sqlite3_db_readonly(namespace->db, "main") != 1)
+		error = run_sql(namespace, "extending the schema", schema_delays);
 	if (error == SYNOD_OK)
 		error = has_table(namespace, "large", &has_large);
 	if (error == SYNOD_OK && !has_large)

@@ -15,6 +15,7 @@ struct walk {
 	item_function *each;
 	void *context;
 	bool omits_values;
+	bool finds_delays;
 	bool go_on; /* until EACH returns false */
 };
 
@@ -67,6 +68,8 @@ each_in_range(struct namespace *namespace, struct slice first, struct slice path
 		meter_charge(namespace, namespace->cuts.count * METER_COST_INDEX, 0);
 		if (cuts_part(namespace, buffer_slice(&at), buffer_slice(&end), &next))
 			which = STATEMENT_SUBTREE_OF_ERAS;
+		if (walk->finds_delays)
+			which = STATEMENT_DELAYS;
 		bind_text(statement_of(namespace, which), 1, buffer_slice(&at));
 		bind_text(statement_of(namespace, which), 2, buffer_slice(&next));
 		error = each_row(namespace, which, walk);
@@ -141,6 +144,23 @@ namespace_each_stat(struct namespace *namespace, struct slice path, uint8_t scop
 	struct walk walk = {.each = each, .context = context, .omits_values = true};
 
 	return each_in_scope(namespace, path, scope, &walk);
+}
+
+int
+namespace_each_delay(struct namespace *namespace, struct slice path, item_function *each,
+                     void *context)
+{
+	struct walk walk = {each, context, .omits_values = true, .finds_delays = true,
+	                    .go_on = true};
+	struct node *node;
+	int error = node_find(namespace, path, &node);
+
+	if (error != SYNOD_OK || node == NULL || node->stat.children == 0)
+		return error;
+	error = nodes_write_back(namespace);
+	if (error == SYNOD_OK)
+		error = each_child(namespace, path, &walk);
+	return error == SYNOD_OK ? each_deeper(namespace, path, &walk) : error;
 }
 
 int

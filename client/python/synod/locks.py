@@ -108,7 +108,7 @@ class LocksMixin(BlockingBase):
         wait      raise Timeout after this time; 0 tries once, and None waits for ever
         try_only  raise Held instead of waiting
         on_lost   called with the lock if it is lost
-        delay     for this long after the holder's session expires, nobody gets the lock
+        delay     for this long after the holder loses the lock without releasing it, nobody gets it
 
         Each thread counts as one holder.  Locks are not reentrant: a thread that asks for a lock inside that lock's
         `with` block gets Exists, and so does the main thread if it has acquired the lock without `with`.

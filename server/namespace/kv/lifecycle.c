@@ -194,10 +194,8 @@ kv_on_holder_end(struct namespace *namespace, struct slice path, const struct se
 
 /* ---- native deletions ---- */
 
-/* Is PATH at or below a native node such as /a/!lock?  No key is stored there, and its place below
- * KV_METADATA_PATH belongs to the key "a". */
-static bool
-shadows_metadata(struct slice path)
+bool
+kv_shadows_metadata(struct slice path)
 {
 	for (; path_depth(path) > 1; path = path_parent(path)) {
 		struct slice name = path_name(path);
@@ -222,7 +220,7 @@ kv_on_deleted(struct namespace *namespace, struct slice path, bool is_recursive)
 		return kv_prune(namespace, path);
 	kv_metadata_of(path, &metadata);
 	error = node_find(namespace, kv_slice(&metadata), &node);
-	if (error != SYNOD_OK || node == NULL || shadows_metadata(path))
+	if (error != SYNOD_OK || node == NULL || kv_shadows_metadata(path))
 		return error;
 	if (!is_recursive)
 		return kv_metadata_remove(namespace, &metadata);

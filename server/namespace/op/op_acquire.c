@@ -26,6 +26,19 @@ mode_of(const struct operation *operation)
 	return (operation->flags & OP_SHARED) != 0 ? LOCK_SHARED : LOCK_EXCLUSIVE;
 }
 
+/* Find the node at PATH, after deleting the unused locks below it.  A refusal undoes that. */
+static int
+find_cleared(struct namespace *namespace, struct slice path, struct node **node)
+{
+	int error = node_find(namespace, path, node);
+
+	if (error != SYNOD_OK || namespace->level < 4 || *node == NULL ||
+	    (*node)->stat.kind != NODE_PERSISTENT || (*node)->stat.children == 0)
+		return error;
+	error = delete_unused_locks(namespace, path);
+	return error == SYNOD_OK ? node_find(namespace, path, node) : error;
+}
+
 /* Can there be a lock at PATH, with contenders below it? */
 static int
 check_place(struct namespace *namespace, const struct operation *operation, struct answer *answer)
@@ -41,7 +54,7 @@ check_place(struct namespace *namespace, const struct operation *operation, stru
 		return answer_error(
 			answer, SYNOD_BAD_PATH,
 			"the lock's path is too long or too deep to have contender nodes below it");
-	error = node_find(namespace, operation->path, &node);
+	error = find_cleared(namespace, operation->path, &node);
 	if (error != SYNOD_OK)
 		return error;
 	if (node != NULL && node->stat.kind != NODE_LOCK &&

@@ -45,6 +45,9 @@ parent_check(struct namespace *namespace, const struct operation *operation, str
 		return answer_error(answer, SYNOD_NO_PARENT, NULL);
 	if (parent->stat.owner != 0 || parent->stat.kind == NODE_SUSPECT)
 		return answer_error(answer, SYNOD_NO_CHILDREN, NULL);
+	if (lifetime_is_unused_lock(namespace, &parent->stat) &&
+	    lifetime_has_implicit_parents(namespace, path))
+		return SYNOD_OK;
 	if (parent->stat.kind == NODE_LOCK)
 		return answer_error(answer, SYNOD_BAD_ARGUMENT,
 		                    "cannot create a node below a lock: acquire the lock instead");
@@ -74,6 +77,11 @@ create_with_parents(struct namespace *namespace, struct slice path, struct slice
 			return error;
 		if (*node != NULL)
 			break;
+	}
+	if (lifetime_is_unused_lock(namespace, &(*node)->stat)) {
+		node_begin_change(namespace, *node);
+		lifetime_end_lock(&(*node)->stat);
+		node_end_change(namespace, *node);
 	}
 	while (count-- > 0) {
 		int error = cuts_make_way(namespace, missing[count]);

@@ -11,6 +11,7 @@
 #include "server/namespace/counts.h"
 #include "server/namespace/cut.h"
 #include "server/namespace/hash.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/op/undo.h"
@@ -185,6 +186,34 @@ delete_or_cut(struct namespace *namespace, struct slice path, uint64_t count, ui
 	 * stays. */
 	while (paths.count > 1 && error == SYNOD_OK)
 		error = delete_one(namespace, take_last(&paths));
+	buffer_fini(&paths.bytes);
+	return error;
+}
+
+/* Empty the list at the first descendant that must stay. */
+static bool
+add_if_disposable(void *context, const struct state_item *item)
+{
+	struct paths *paths = context;
+
+	if ((paths->count == 0 || lifetime_is_disposable(paths->namespace, &item->stat)) &&
+	    access_sees_children(paths->namespace, item->path))
+		return add_path(paths, item);
+	paths->count = 0;
+	return false;
+}
+
+int
+delete_unused_locks(struct namespace *namespace, struct slice path)
+{
+	struct paths paths = {.namespace = namespace};
+	int error = namespace_each_stat(namespace, path, WATCH_SUBTREE, add_if_disposable, &paths);
+
+	CHECK(!paths.bytes.failed);
+	namespace->cause = CAUSE_EXPIRED;
+	while (paths.count > 1 && error == SYNOD_OK)
+		error = delete_one(namespace, take_last(&paths));
+	namespace->cause = CAUSE_REQUEST;
 	buffer_fini(&paths.bytes);
 	return error;
 }

@@ -49,7 +49,9 @@ op_release(struct namespace *namespace, const struct operation *operation, struc
 		return error;
 	CHECK(node != NULL);
 	CHECK(parent != NULL);
+	namespace->locks.is_releasing = true;
 	error = node_delete(namespace, parent, node);
+	namespace->locks.is_releasing = false;
 	pack_array(answer->result, 1);
 	pack_u64(answer->result, contender.token);
 	return error;

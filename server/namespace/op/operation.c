@@ -12,6 +12,7 @@
 #include "server/namespace/op/operation.h"
 #include "server/namespace/safety.h"
 #include "server/namespace/session/brake.h"
+#include "server/namespace/session/lock_delays.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
@@ -24,6 +25,24 @@ static operation_function *const functions[] = {
 #define REQUEST(...)
 #include "shared/protocol/ops.def"
 };
+
+static int
+run_permitted(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+{
+	struct buffer delays = BUFFER_EMPTY;
+	int error = lock_delays_save(namespace, operation, &delays);
+
+	if (error == SYNOD_OK)
+		error = functions[operation->op](namespace, operation, answer);
+	if (error == SYNOD_OK)
+		error = namespace_acl_fault(namespace);
+	if (error == SYNOD_OK && answer->error == SYNOD_OK)
+		error = kv_on_operation(namespace, operation);
+	if (error == SYNOD_OK && answer->error == SYNOD_OK)
+		error = lock_delays_restore(namespace, buffer_slice(&delays));
+	buffer_fini(&delays);
+	return error;
+}
 
 int
 operation_run(struct namespace *namespace, const struct operation *operation, struct answer *answer)
@@ -51,12 +70,7 @@ operation_run(struct namespace *namespace, const struct operation *operation, st
 		error = safety_note(namespace, operation);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
-	error = functions[operation->op](namespace, operation, answer);
-	if (error == SYNOD_OK)
-		error = namespace_acl_fault(namespace);
-	if (error != SYNOD_OK || answer->error != SYNOD_OK)
-		return error;
-	return kv_on_operation(namespace, operation);
+	return run_permitted(namespace, operation, answer);
 }
 
 int

@@ -262,6 +262,20 @@ lock_gain(struct namespace *namespace, struct lock *lock, const struct node *nod
 	contender_append(&namespace->locks, lock, &contender);
 }
 
+/* A revoked lease counts even if its own client revoked it: the server cannot tell. */
+bool
+lock_loss_starts_delay(const struct namespace *namespace, const struct node_stat *stat,
+                       enum change_cause cause)
+{
+	if (stat->token == 0 || stat->delay_ms == 0)
+		return false;
+	if (namespace->level < 4 || PLANTED(DELAY_ONLY_AFTER_EXPIRY))
+		return cause == CAUSE_EXPIRED;
+	if (cause == CAUSE_REQUEST)
+		return stat->owner != namespace->session && !namespace->locks.is_releasing;
+	return cause != CAUSE_CLOSED;
+}
+
 int
 lock_lose(struct namespace *namespace, struct slice path, const struct node_stat *stat,
           enum change_cause cause)
@@ -280,7 +294,7 @@ lock_lose(struct namespace *namespace, struct slice path, const struct node_stat
 	if (contender != NULL)
 		contender_remove(locks, lock, contender);
 	touch(locks, lock);
-	if (cause == CAUSE_EXPIRED && stat->token != 0 && stat->delay_ms > 0)
+	if (lock_loss_starts_delay(namespace, stat, cause))
 		return lock_delay(namespace, path_parent(path), stat->delay_ms);
 	return SYNOD_OK;
 }

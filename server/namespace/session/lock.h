@@ -35,6 +35,7 @@ struct lock_table {
 	size_t size_max;        /* locks and contenders that stay indexed between commands */
 	struct lock **touched;
 	size_t touched_count, touched_capacity;
+	bool is_releasing; /* RELEASE is deleting a contender, possibly that of a lease */
 };
 
 void locks_fini(struct lock_table *locks);
@@ -54,6 +55,9 @@ void lock_contender_path(struct buffer *out, const struct lock *lock, uint64_t s
 void lock_gain(struct namespace *namespace, struct lock *lock, const struct node *node);
 /* Set *HAS if TOKEN belongs to a current holder of the lock at PATH. */
 int lock_has_holder(struct namespace *namespace, struct slice path, uint64_t token, bool *has);
+/* Return true if deleting the contender with STAT for CAUSE starts its lock delay. */
+bool lock_loss_starts_delay(const struct namespace *namespace, const struct node_stat *stat,
+                            enum change_cause cause);
 /*
  * Remove the contender at PATH from the index before it is deleted with CAUSE.  All code that
  * removes contenders or their rows calls this.  It reads only the lock's row and writes nothing

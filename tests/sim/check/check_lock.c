@@ -106,6 +106,17 @@ arrive(struct check *check, unsigned index, const struct chronicled *change)
 	snprintf(lock->last_path, sizeof lock->last_path, "%s", change->path);
 }
 
+/* No workload deletes the contender of another client. */
+static bool
+starts_delay(const struct check *check, const struct chronicled *change)
+{
+	const struct commanded *command =
+		chronicle_command_up_to(check->living->chronicle, change->revision);
+
+	return change->cause == SYNOD_CAUSE_EXPIRED ||
+	       (change->cause == SYNOD_CAUSE_REVOKED && command != NULL && command->level >= 4);
+}
+
 static void
 leave(struct check *check, unsigned index, const struct chronicled *change)
 {
@@ -119,7 +130,7 @@ leave(struct check *check, unsigned index, const struct chronicled *change)
 		fail(check, index, "a contender went that was not there", change->revision);
 		return;
 	}
-	if (contender->token != 0 && change->cause == SYNOD_CAUSE_EXPIRED && delay_ms > 0) {
+	if (contender->token != 0 && starts_delay(check, change) && delay_ms > 0) {
 		lock->delay_end_least_ms = change->uptime_least_ms + delay_ms;
 		lock->delay_end_most_ms = change->uptime_most_ms + delay_ms;
 		lock->delay_begun_us = change->at_us;

@@ -240,7 +240,7 @@ delay_follows_the_expiry_of_a_holder(void **state)
 }
 
 static void
-delay_follows_nothing_but_the_expiry_of_a_holder(void **state)
+no_delay_follows_a_release_a_close_or_a_waiter(void **state)
 {
 	struct scene scene;
 
@@ -575,7 +575,7 @@ main(void)
 		cmocka_unit_test(closing_hands_over_in_the_order_of_the_paths),
 		cmocka_unit_test(expiry_hands_over_without_a_delay),
 		cmocka_unit_test(delay_follows_the_expiry_of_a_holder),
-		cmocka_unit_test(delay_follows_nothing_but_the_expiry_of_a_holder),
+		cmocka_unit_test(no_delay_follows_a_release_a_close_or_a_waiter),
 		cmocka_unit_test(delay_holds_for_an_empty_lock_too),
 		cmocka_unit_test(longest_delay_counts),
 		cmocka_unit_test(delay_that_is_over_does_not_wait_to_be_collected),

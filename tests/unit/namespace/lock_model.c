@@ -85,7 +85,7 @@ model_settle(struct world *world, struct model_lock *lock)
 }
 
 static void
-model_lose(struct world *world, struct model_lock *lock, unsigned index, bool has_expired)
+model_lose(struct world *world, struct model_lock *lock, unsigned index, bool starts_delay)
 {
 	struct place gone = lock->places[index];
 	uint64_t until_ms = world->a.uptime_ms + gone.delay_ms;
@@ -95,10 +95,26 @@ model_lose(struct world *world, struct model_lock *lock, unsigned index, bool ha
 	        (lock->count - index) * sizeof gone);
 	if (gone.token != 0)
 		lock->earlier_token = gone.token;
-	if (has_expired && gone.token != 0 && gone.delay_ms > 0 &&
+	if (starts_delay && gone.token != 0 && gone.delay_ms > 0 &&
 	    until_ms > lock->delayed_until_ms)
 		lock->delayed_until_ms = until_ms;
 	model_settle(world, lock);
+}
+
+/* PARTY deletes the lock with its contenders.  Only the delay remains. */
+static void
+model_delete(const struct world *world, struct model_lock *lock, unsigned party)
+{
+	uint64_t until_ms = lock->delayed_until_ms;
+
+	for (unsigned i = 0; i < lock->count; i++) {
+		const struct place *place = &lock->places[i];
+
+		if (place->token != 0 && place->party != party &&
+		    world->a.uptime_ms + place->delay_ms > until_ms)
+			until_ms = world->a.uptime_ms + place->delay_ms;
+	}
+	*lock = (struct model_lock){.last_token = lock->last_token, .delayed_until_ms = until_ms};
 }
 
 static int
@@ -214,8 +230,6 @@ expected_of_acquire(struct world *world, const struct model_lock *lock, unsigned
 	bool is_shared = (operation->flags & OP_SHARED) != 0;
 	uint64_t limit = operation->holders > 0 ? operation->holders : 1;
 
-	if (!lock->exists)
-		return SYNOD_OK;
 	if (model_find(lock, who) >= 0 && who >= SPEAKERS)
 		return expected_again(lock, model_find(lock, who), operation);
 	if (model_find(lock, who) >= 0)
@@ -355,7 +369,8 @@ step_end(struct world *world)
 		int index = model_find(&world->locks[i], who);
 
 		if (index >= 0)
-			model_lose(world, &world->locks[i], (unsigned)index, has_expired);
+			model_lose(world, &world->locks[i], (unsigned)index,
+			           has_expired || who >= SPEAKERS);
 	}
 	join_both(world, who);
 }
@@ -393,11 +408,11 @@ step_delete(struct world *world)
 	if (fails)
 		return;
 	if (!takes_all) {
-		model_lose(world, lock, index, false);
+		model_lose(world, lock, index, lock->places[index].party != who);
 		return;
 	}
 	for (unsigned i = 0; i < LOCKS; i++)
-		world->locks[i] = (struct model_lock){.last_token = world->locks[i].last_token};
+		model_delete(world, &world->locks[i], who);
 }
 
 static void

@@ -312,20 +312,24 @@ run_step(struct fixture *fixture, unsigned step)
 	}
 }
 
-/* After the release of level 3, other numbers need another level. */
+/* After the release of a level, other numbers need another level. */
 static void
 charges_are_as_recorded_whatever_is_cached(void **state)
 {
-	static const uint64_t recorded[] = {790865, 7750, 61335, 9270, 8765, 63825, 227850, 15090};
+	static const uint64_t recorded[LEVEL_NEWEST + 1][8] = {
+		[3] = {790865, 7750, 61335, 9270, 8765, 63825, 227850, 15090},
+		[4] = {790865, 7750, 61335, 9270, 8765, 63825, 227898, 15090},
+	};
 	struct fixture *warm = *state, cold;
+	unsigned level = namespace_level(warm->namespace);
 
-	fixture_open(&cold);
-	for (unsigned i = 0; i < sizeof recorded / sizeof *recorded; i++) {
+	fixture_open_at_level(&cold, level, NULL);
+	for (unsigned i = 0; i < sizeof *recorded / sizeof **recorded; i++) {
 		restart_with(&cold, (struct namespace_options){.cache_nodes = 1, .row_bytes = 10});
 		assert_int_equal(run_step(warm, i), SYNOD_OK);
 		assert_int_equal(run_step(&cold, i), SYNOD_OK);
 		assert_int_equal(namespace_work(cold.namespace), namespace_work(warm->namespace));
-		assert_int_equal(namespace_work(warm->namespace), recorded[i]);
+		assert_int_equal(namespace_work(warm->namespace), recorded[level][i]);
 	}
 	fixture_close(&cold);
 }
@@ -348,6 +352,7 @@ main(void)
 		TEST(a_large_consul_session_deletes_all_its_keys),
 		TEST(large_values_expire_in_slices),
 		TEST(many_readers_get_their_lock_in_slices),
+		TEST_AT_LEVEL(charges_are_as_recorded_whatever_is_cached, 3),
 		TEST(charges_are_as_recorded_whatever_is_cached),
 	};
 

@@ -1,0 +1,174 @@
+/* Which ends of a grant start the lock delay, and that deleting the lock does not end it. */
+#include "server/namespace/session/sessions_end.h"
+#include "tests/unit/namespace/keys.h"
+
+#define LOCK      "/locks/deep/job"
+#define CONTENDER LOCK "/0000000000"
+#define DELAY_MS  5000
+
+/* Return a new session that holds PATH with a delay. */
+static struct party
+hold(struct fixture *fixture, const char *path, uint32_t flags, uint64_t delay_ms)
+{
+	struct party holder = join(fixture, fixture->slot);
+
+	assert_int_equal(acquire_as(fixture, &holder, path, flags, 0, delay_ms), SYNOD_OK);
+	assert_int_not_equal(acquired(fixture).token, 0);
+	return holder;
+}
+
+static void
+become_operator(struct fixture *fixture)
+{
+	fixture->session = join(fixture, fixture->slot).session;
+	fixture->seq = 0;
+}
+
+static void
+delete_tree(struct fixture *fixture, const char *path)
+{
+	assert_int_equal(write_node(fixture, OP_DELETE, OP_RECURSIVE, path, NULL), SYNOD_OK);
+	assert_false(exists(fixture, path));
+}
+
+/* A new waiter gets PATH at END_MS and no sooner, also after a restart. */
+static void
+assert_granted_at(struct fixture *fixture, const char *path, uint64_t end_ms)
+{
+	struct party waiter = join(fixture, fixture->slot);
+	struct acquired place;
+
+	commit(fixture);
+	crash(fixture);
+	assert_int_equal(acquire(fixture, &waiter, path), SYNOD_OK);
+	place = acquired(fixture);
+	if (end_ms > 0) {
+		collect_at(fixture, end_ms - 1);
+		assert_int_equal(token_of(fixture, place.path), 0);
+		collect_at(fixture, end_ms);
+	}
+	assert_int_not_equal(token_of(fixture, place.path), 0);
+	assert_hash_is_true(fixture);
+}
+
+static void
+assert_delayed_from_level_4(struct fixture *fixture)
+{
+	assert_granted_at(fixture, LOCK, namespace_level(fixture->namespace) >= 4 ? DELAY_MS : 0);
+}
+
+static void
+ending_the_session_starts_the_delay(void **state)
+{
+	struct party holder = hold(*state, LOCK, 0, DELAY_MS);
+
+	become_operator(*state);
+	assert_int_equal(revoke_id(*state, holder.session, true), SYNOD_OK);
+	assert_delayed_from_level_4(*state);
+}
+
+static void
+a_restore_starts_the_delay(void **state)
+{
+	struct fixture *fixture = *state;
+
+	hold(fixture, LOCK, 0, DELAY_MS);
+	assert_int_equal(namespace_end_sessions(fixture->namespace, 1), SYNOD_OK);
+	fixture->slot++;
+	assert_delayed_from_level_4(fixture);
+}
+
+static void
+deleting_the_contender_and_then_the_lock_keeps_the_delay(void **state)
+{
+	struct fixture *fixture = *state;
+
+	hold(fixture, LOCK, 0, DELAY_MS);
+	become_operator(fixture);
+	assert_int_equal(delete_node(fixture, CONTENDER), SYNOD_OK);
+	fixture->uptime_ms = 1000;
+	assert_int_equal(delete_node(fixture, LOCK), SYNOD_OK);
+	assert_delayed_from_level_4(fixture);
+}
+
+static void
+deleting_an_ancestor_twice_keeps_the_delay(void **state)
+{
+	struct fixture *fixture = *state;
+
+	hold(fixture, LOCK, 0, DELAY_MS);
+	become_operator(fixture);
+	delete_tree(fixture, "/locks");
+	fixture->uptime_ms = 1000;
+	assert_int_equal(create(fixture, "/locks"), SYNOD_OK);
+	delete_tree(fixture, "/locks");
+	assert_delayed_from_level_4(fixture);
+}
+
+static void
+a_tombstone_keeps_the_longest_delay_of_each_lock(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	fixture_open_with(&fixture, ":memory:", &(struct namespace_options){.cut_nodes = 2});
+	hold(&fixture, LOCK, OP_SHARED, DELAY_MS);
+	hold(&fixture, LOCK, OP_SHARED, 1000);
+	hold(&fixture, "/locks/short", 0, 2000);
+	hold(&fixture, "/locks/plain", 0, 0);
+	become_operator(&fixture);
+	delete_tree(&fixture, "/locks");
+	assert_int_equal(fixture.namespace->cuts.count, 1);
+	assert_granted_at(&fixture, "/locks/plain", 0);
+	assert_granted_at(&fixture, "/locks/short", 2000);
+	assert_granted_at(&fixture, LOCK, DELAY_MS);
+	assert_false(exists(&fixture, KV_METADATA_PATH "/locks"));
+	fixture_close(&fixture);
+}
+
+static void
+consul_sessions_obey_the_delay_of_a_deleted_lock(void **state)
+{
+	struct fixture *fixture = *state;
+	uint64_t session = kv_session(fixture, false, 0);
+
+	hold(fixture, "/job", 0, DELAY_MS);
+	become_operator(fixture);
+	delete_tree(fixture, "/job");
+	fixture->uptime_ms = DELAY_MS - 1;
+	kv_do(fixture, KV_LOCK, "job", session);
+	assert_false(exists(fixture, "/job"));
+	fixture->uptime_ms = DELAY_MS;
+	kv_do(fixture, KV_LOCK, "job", session);
+	assert_int_equal(kv_get(fixture, "job").session, session);
+}
+
+static void
+a_holder_deletes_its_own_lock_without_a_delay(void **state)
+{
+	struct party holder = hold(*state, LOCK, 0, DELAY_MS);
+
+	act_as(*state, &holder);
+	delete_tree(*state, LOCK);
+	assert_granted_at(*state, LOCK, 0);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST_AT_LEVEL(ending_the_session_starts_the_delay, 3),
+		TEST_AT_LEVEL(ending_the_session_starts_the_delay, LEVEL_NEWEST),
+		TEST_AT_LEVEL(a_restore_starts_the_delay, LEVEL_NEWEST),
+		TEST_AT_LEVEL(deleting_the_contender_and_then_the_lock_keeps_the_delay, 3),
+		TEST_AT_LEVEL(deleting_the_contender_and_then_the_lock_keeps_the_delay,
+	                      LEVEL_NEWEST),
+		TEST_AT_LEVEL(deleting_an_ancestor_twice_keeps_the_delay, 3),
+		TEST_AT_LEVEL(deleting_an_ancestor_twice_keeps_the_delay, LEVEL_NEWEST),
+		cmocka_unit_test(a_tombstone_keeps_the_longest_delay_of_each_lock),
+		TEST_AT_LEVEL(consul_sessions_obey_the_delay_of_a_deleted_lock, LEVEL_NEWEST),
+		TEST_AT_LEVEL(a_holder_deletes_its_own_lock_without_a_delay, LEVEL_NEWEST),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
