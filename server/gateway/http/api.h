@@ -39,6 +39,9 @@ struct http_api {
 	/* Is PATH a health probe?  Probes need no credentials, and run in the server's own
 	 * context. */
 	bool (*is_probe)(const char *path);
+	/* Called for a request that lacks a required client certificate, before any other check.
+	 * Return true if it has responded, which it may do only with constant content. */
+	bool (*serve_without_certificate)(struct exchange *exchange);
 	/* Is PATH served even while the member sheds its clients? */
 	bool (*is_diagnostic)(const char *path);
 

@@ -65,6 +65,9 @@ is_allowed(struct exchange *exchange, bool is_trusted_host)
 	if (server->tls.needs_certificate &&
 	    http_connection_certificate_name(exchange->connection)[0] == '\0' &&
 	    !is_probe(exchange)) {
+		if (exchange->api != NULL && exchange->api->serve_without_certificate != NULL &&
+		    exchange->api->serve_without_certificate(exchange))
+			return false;
 		exchange_refuse(exchange, 403, "this member requires a client certificate",
 		                "create one with `synod cert issue NAME`, then use curl --cert "
 		                "NAME.crt --key "
