@@ -108,6 +108,7 @@ case ${1:-} in
 esac
 
 export PATH=$PATH:/usr/sbin:/sbin LC_ALL=C.UTF-8
+export SYNODD_CREDENTIALS_FILE= # no test may find a real member on this machine
 # The system's Python has the modules that the Makefile installs, and starts faster than a version manager's.
 if [ -x /usr/bin/python3 ]; then
 	mkdir -p "$B/bin"

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "client/cli/help.h"
+#include "client/cli/local_member.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/suggest.h"
 
@@ -175,6 +176,7 @@ run_command(struct cli *cli)
 		return fail_missing_argument(cli);
 	if (cli->word_count > command->words_max)
 		return cli_usage(cli, "unexpected argument '%s'", cli->words[command->words_max]);
+	local_member_find(&cli->options);
 	return command->run(cli);
 }
 

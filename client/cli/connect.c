@@ -5,6 +5,7 @@
 #include "client/base/credentials.h"
 #include "client/base/preferences.h"
 #include "client/cli/cli.h"
+#include "client/cli/local_member.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
@@ -38,7 +39,7 @@ cli_endpoints(const struct cli *cli)
 		endpoints = getenv("SYNOD_ENDPOINTS");
 	if (!endpoints || !endpoints[0])
 		endpoints = cli_credentials(cli)->endpoints;
-	return endpoints[0] ? endpoints : "127.0.0.1:7400";
+	return endpoints[0] ? endpoints : local_member_address();
 }
 
 /* Print a library log line for --verbose, escaped because it may quote a member. */

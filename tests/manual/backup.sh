@@ -17,7 +17,7 @@ synod -q put /app/setting after
 
 run_on 'a b c' 'Restoring a backup'
 run_on 'a b c' 'Restoring a backup'
-run 'Restoring a backup'
+on b run 'Restoring a backup'
 expect '^before$' synod get /app/setting
 expect '^revision [0-9]{16} ' synod put /app/setting restored
 synod status --wait 60 >"$OUTPUT"

@@ -129,7 +129,21 @@ load_block() {
 execute() {
 	[ "$LANGUAGE" = sh ] || fail "the block is not a shell script"
 	load_block "${1:-}"
-	eval "$BLOCK" >>"$OUTPUT" 2>&1
+	if [ "$MACHINE" = workstation ]; then
+		eval "$BLOCK"
+	else
+		as_root_on "$MACHINE" eval "$BLOCK"
+	fi >>"$OUTPUT" 2>&1
+}
+
+# as_root_on MACHINE COMMAND...: a member's machine has none of the administrator's variables.
+as_root_on() {
+	local -x SYNODD_CREDENTIALS_FILE=$ENSEMBLE_DIR/machines/$1/run/synod/credentials
+	export -n SYNOD_CREDENTIALS SYNOD_ENDPOINTS
+	"${@:2}"
+	local status=$?
+	export SYNOD_CREDENTIALS SYNOD_ENDPOINTS
+	return "$status"
 }
 
 take() {
@@ -212,7 +226,10 @@ systemctl() {
 	case $* in
 	'start synodd' | 'enable --now synodd')
 		! member_runs "$MACHINE" || fail "the member is already running"
+		local credentials=$ENSEMBLE_DIR/machines/$MACHINE/run/synod/credentials
+		rm -f "$credentials"
 		start_member "$(unit_command synodd)"
+		eventually test -e "$credentials" # the member writes it before it reports that it is ready
 		;;
 	'enable --now synod-backup.timer') ;;
 	'start synod-backup') eval "$(unit_command synod-backup)" ;;

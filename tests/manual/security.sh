@@ -2,7 +2,8 @@
 # shellcheck shell=bash
 
 deploy_plain
-synod -q put /kept value
+as_root_on a synod -q put /kept value
+as_root_on a synod status --wait 60 >"$OUTPUT"
 
 run 'Enabling TLS'
 run_on 'a b c' 'Enabling TLS'
@@ -40,7 +41,13 @@ run 'Access to leases and sessions'
 check_all_used
 open_page security
 
-SYNOD_CREDENTIALS=$PWD/ensemble/web/credentials on a run 'Recovering administrator access' <<<'second password'
+expect operators "${web[@]}" -e 10.0.0.1:7400 --access-key machines/a/var/lib/synod/access.key access show
+# A caller that names an identity or an address never gets the member's certificate.
+for variable in SYNOD_TOKEN= SYNOD_CREDENTIALS= SYNOD_ENDPOINTS=10.0.0.1:7400; do
+	! as_root_on a env "$variable" synod --timeout 1 get /kept 2>"$OUTPUT" || fail "$variable has full access"
+done
+expect '^value$' as_root_on a synod get /kept
+on a run 'Recovering administrator access' <<<'second password'
 ann=(env SYNOD_CREDENTIALS=ann.credentials SYNOD_USER=ann 'SYNOD_PASSWORD=second password' synod)
 expect operators "${ann[@]}" access show
 

@@ -1,0 +1,20 @@
+/*
+ * Defaults from the credentials file of a member on this machine, which only root and the member's
+ * user can read.  They apply only if the caller names neither endpoints nor a credentials file.
+ *
+ * The access key of a member without TLS is never a default: it is valid only at that member and
+ * until its restart, so a command that used it could not fail over.
+ */
+#ifndef CLIENT_CLI_LOCAL_MEMBER_H
+#define CLIENT_CLI_LOCAL_MEMBER_H
+
+#include "client/cli/cli.h"
+
+/* Read the file.  If it has a certificate and the caller gives no identity, make it the value of
+ * --credentials; that option still does not count as given. */
+void local_member_find(struct options *options);
+
+/* Return the address of the member that was found, or else the default of synodd. */
+const char *local_member_address(void);
+
+#endif
