@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "server/base/log_priority.h"
 #include "server/base/log_writer.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
@@ -41,6 +42,7 @@ static struct log_writer writer;
 static struct {
 	int fd;     /* -1: standard error */
 	char *file; /* NULL: standard error */
+	bool is_journal;
 	char name[64];
 	char last_text[TEXT_SIZE_MAX];
 	enum log_level last_level;
@@ -78,9 +80,10 @@ write_line(enum log_level level, const char *text)
 	int size;
 
 	gmtime_r(&seconds, &utc);
-	size = snprintf(line, sizeof line, "%04d-%02d-%02dT%02d:%02d:%02d.%03uZ %s%s%s: %s\n",
-	                utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min,
-	                utc.tm_sec, (unsigned)(wall_ms % 1000), level_names[level],
+	size = snprintf(line, sizeof line, "%s%04d-%02d-%02dT%02d:%02d:%02d.%03uZ %s%s%s: %s\n",
+	                destination.is_journal ? log_priority(level) : "", utc.tm_year + 1900,
+	                utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec,
+	                (unsigned)(wall_ms % 1000), level_names[level],
 	                destination.name[0] != '\0' ? " " : "", destination.name, text);
 	write_whole(line, (size_t)size);
 }
@@ -270,6 +273,7 @@ replace_destination(int fd, char *file)
 		free(destination.file);
 	destination.fd = fd;
 	destination.file = file;
+	destination.is_journal = log_is_journal(fd >= 0 ? fd : STDERR_FILENO);
 }
 
 int

@@ -237,7 +237,8 @@ config_warn(struct config *config, const char *format, ...)
 {
 	va_list arguments;
 
-	CHECK(config->warning_count < CONFIG_WARNINGS_MAX);
+	if (config->warning_count == CONFIG_WARNINGS_MAX)
+		return;
 	va_start(arguments, format);
 	vsnprintf(config->warnings[config->warning_count++], CONFIG_WHY_SIZE, format, arguments);
 	va_end(arguments);

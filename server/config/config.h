@@ -23,7 +23,7 @@
 #define CONFIG_PEERS_MAX     4095
 #define CONFIG_DIGEST_MAX    255
 #define CONFIG_FILE_SIZE_MAX (1u << 20)
-#define CONFIG_WARNINGS_MAX  4
+#define CONFIG_WARNINGS_MAX  12 /* further ones are dropped */
 
 enum config_action {
 	CONFIG_RUN,

@@ -367,6 +367,7 @@ fail:
 static void
 note_directory(struct config *config, const char *file)
 {
+	const char *previous = getenv("SYNOD_CONFIG_DIR");
 	char *path = realpath(file, NULL);
 
 	if (path == NULL || strlen(path) > CONFIG_PATH_MAX) {
@@ -375,7 +376,9 @@ note_directory(struct config *config, const char *file)
 	}
 	*strrchr(path, '/') = '\0';
 	snprintf(config->directory, sizeof config->directory, "%s", path[0] ? path : "/.");
-	setenv("SYNOD_CONFIG_DIR", config->directory, 1);
+	/* At a reload, other threads may be reading the environment. */
+	if (previous == NULL || strcmp(previous, config->directory) != 0)
+		setenv("SYNOD_CONFIG_DIR", config->directory, 1);
 	free(path);
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "server/config/value.h"
@@ -65,6 +66,36 @@ set_path(char *field, const char *value, const char *where, char *why)
 	}
 	snprintf(path, sizeof path, "%s%s", home, value + 1);
 	return set_text(field, CONFIG_PATH_MAX + 1, path, value_path, where, why);
+}
+
+static bool
+looks_like_switch(const char *value)
+{
+	static const char *const words[] = {"on", "off", "true", "false", "yes", "no", "none"};
+
+	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+		if (strcasecmp(value, words[i]) == 0)
+			return true;
+	return false;
+}
+
+/* Existing members depend on these paths, so they keep their meaning.  On the command line, a
+ * relative path is normal. */
+static void
+warn_if_relative(struct config *config, const char *path, const char *where)
+{
+	bool is_audit = path == config->audit;
+
+	if (path[0] == '/' || path[0] == '\0' ||
+	    (is_audit && (strcmp(path, "off") == 0 || strcmp(path, "syslog") == 0)) ||
+	    (config->directory[0] == '\0' && !looks_like_switch(path)))
+		return;
+	config_warn(config,
+	            "%s: \"%.100s\" is a path relative to the working directory%s: write %san "
+	            "absolute path",
+	            where, path,
+	            path == config->data ? ", so a start from elsewhere finds no data" : "",
+	            is_audit ? "off, syslog or " : "");
 }
 
 /* Whoever copies a directory with a configuration copies what belongs to it. */
@@ -188,7 +219,11 @@ setting_set(struct config *config, const struct setting *setting, const char *va
 	switch (setting->kind) {
 	case KIND_NAME:
 		return set_text(field, sizeof config->name, value, naming_check_name, where, why);
-	case KIND_PATH: return set_path(field, value, where, why);
+	case KIND_PATH:
+		if (set_path(field, value, where, why) != SYNOD_OK)
+			return SYNOD_BAD_CONFIG;
+		warn_if_relative(config, field, where);
+		return SYNOD_OK;
 	case KIND_FILE: return set_file(config, field, value, where, why);
 	case KIND_TLS: return set_tls(field, value, where, why);
 	case KIND_SWITCH: return set_switch(field, value, where, why);
@@ -213,6 +248,38 @@ setting_set(struct config *config, const struct setting *setting, const char *va
 	}
 	CHECK(!"a kind of setting that is not handled");
 	return SYNOD_BAD_CONFIG;
+}
+
+static bool
+are_networks_equal(const struct ip_networks *a, const struct ip_networks *b)
+{
+	return a->count == b->count && memcmp(a->all, b->all, a->count * sizeof a->all[0]) == 0;
+}
+
+bool
+setting_is_equal(const struct setting *setting, const struct config *a, const struct config *b)
+{
+	const void *left = (const char *)a + setting->offset;
+	const void *right = (const char *)b + setting->offset;
+
+	switch (setting->kind) {
+	case KIND_TLS: return memcmp(left, right, sizeof(enum config_tls)) == 0;
+	case KIND_SWITCH: return memcmp(left, right, sizeof(bool)) == 0;
+	case KIND_LEVEL: return memcmp(left, right, sizeof(enum log_level)) == 0;
+	case KIND_COUNT:
+	case KIND_SIZE: return memcmp(left, right, sizeof(uint64_t)) == 0;
+	case KIND_NETWORKS: return are_networks_equal(left, right);
+	case KIND_NAME:
+	case KIND_PATH:
+	case KIND_FILE:
+	case KIND_PEERS:
+	case KIND_ADDRESS:
+	case KIND_DOOR:
+	case KIND_ENDPOINTS:
+	case KIND_USER:
+	case KIND_DIGEST: break;
+	}
+	return strcmp(left, right) == 0;
 }
 
 void

@@ -47,6 +47,10 @@ extern const struct setting settings[SETTING_COUNT];
 int setting_set(struct config *config, const struct setting *setting, const char *value,
                 const char *where, char *why);
 
+/* Return true if SETTING has the same value in A and B. */
+bool setting_is_equal(const struct setting *setting, const struct config *a,
+                      const struct config *b);
+
 /* Give it its default. */
 void setting_reset(struct config *config, const struct setting *setting);
 

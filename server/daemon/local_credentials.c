@@ -58,6 +58,6 @@ local_credentials_write(const struct config *config, const char *address)
 		return;
 	snprintf(draft, sizeof draft, "%s.new", path);
 	if (!write_file(draft, config, address) || rename(draft, path) != 0)
-		log_warning("cannot write %s, which scheduled backups need: %s", path,
+		log_warning("cannot write %s, which backups and local commands need: %s", path,
 		            strerror(errno));
 }

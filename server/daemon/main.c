@@ -1,6 +1,8 @@
 /* synodd: reads the configuration, runs one member, and stops it cleanly. */
 #include <errno.h>
+#include <libgen.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,8 +14,10 @@
 #include "server/base/budget_review.h"
 #include "server/base/failed_sync.h"
 #include "server/base/log.h"
+#include "server/base/log_priority.h"
 #include "server/base/member_hosts.h"
 #include "server/config/config.h"
+#include "server/daemon/changed_settings.h"
 #include "server/daemon/encryption.h"
 #include "server/daemon/first_start.h"
 #include "server/daemon/gateways.h"
@@ -63,6 +67,13 @@ static struct readiness readiness;
 static atomic_bool awaits_access_control;
 static uint8_t rejoin_key[REJOIN_KEY_SIZE];
 
+/* Return the prefix for a line that goes to stderr without passing through the log. */
+static const char *
+priority(enum log_level level)
+{
+	return log_is_journal(STDERR_FILENO) ? log_priority(level) : "";
+}
+
 /* Write TEXT to the log, even if the log thread is blocked, and to stderr if the log is a file. */
 static void
 say_last_words(const char *text)
@@ -73,7 +84,7 @@ say_last_words(const char *text)
 	notify_failure(text);
 	log_last_words(text);
 	if (is_log_in_file) {
-		snprintf(line, sizeof line, "synodd: %s\n", text);
+		snprintf(line, sizeof line, "%ssynodd: %s\n", priority(LOG_LEVEL_ERROR), text);
 		process_say(line);
 	}
 }
@@ -193,6 +204,7 @@ reload(struct encryption *encryption)
 	log_reopen();
 	trail_reopen(trail);
 	encryption_tick(encryption, true);
+	changed_settings_report();
 	notify_ready();
 }
 
@@ -233,7 +245,8 @@ fail_to_start(int error, const char *why, const char *hint)
 	log_error("cannot start: %s (%s)", why, error_name(error));
 	notify_failure(why[0] ? why : error_text(error));
 	log_flush(FLUSH_MS);
-	snprintf(text, sizeof text, "synodd: %s\n  %s\n", why[0] ? why : error_text(error), hint);
+	snprintf(text, sizeof text, "%ssynodd: %s\n%s  %s\n", priority(LOG_LEVEL_ERROR),
+	         why[0] ? why : error_text(error), priority(LOG_LEVEL_ERROR), hint);
 	process_say(text);
 	return 1;
 }
@@ -377,6 +390,7 @@ rejoin(void *context, const uint8_t *disk_id, struct configuration *configuratio
 	int error;
 
 	readiness.state = READINESS_EMPTY;
+	local_credentials_write(invitation->config, invitation->config->clients);
 	error = open_gateways(invitation->config, NULL, options->connections_max,
 	                      invitation->network, &gateways, why);
 	if (error == SYNOD_OK)
@@ -620,14 +634,18 @@ open_trail(const struct config *config)
 }
 
 /* Print a message that may contain untrusted text. */
-static void
-complain(const char *what, const char *why)
+__attribute__((format(printf, 2, 3))) static void
+complain(enum log_level level, const char *format, ...)
 {
 	char text[CONFIG_WHY_SIZE + FOUNDING_TEXT_SIZE + MEMBER_WHY_SIZE];
+	va_list arguments;
 
-	snprintf(text, sizeof text, "%s%s", what, why);
+	va_start(arguments, format);
+	vsnprintf(text, sizeof text, format, arguments);
+	va_end(arguments);
 	log_defuse(text);
-	fprintf(stderr, "synodd: %s\n", text);
+	fprintf(stderr, "%ssynodd: %s%s\n", priority(level),
+	        level == LOG_LEVEL_WARNING ? "warning: " : "", text);
 }
 
 static int
@@ -643,27 +661,26 @@ start(const struct config *config)
 	process_prepare(&signals);
 	sqlite_setup();
 	if (sodium_init() < 0) {
-		fprintf(stderr, "synodd: cannot initialize libsodium\n");
+		complain(LOG_LEVEL_ERROR, "cannot initialize libsodium");
 		return 1;
 	}
 	if (rejoin_has_secret(config) && rejoin_read_key(config, rejoin_key, why) != SYNOD_OK) {
-		complain("", why);
+		complain(LOG_LEVEL_ERROR, "%s", why);
 		return STATUS_BAD_CONFIG;
 	}
 	if ((config->recovers || config->restore || config->prepares) &&
 	    !process_become_owner(config->data)) {
-		fprintf(stderr, "synodd: cannot switch to the user that owns %s: %s\n",
-		        config->data, strerror(errno));
+		complain(LOG_LEVEL_ERROR, "cannot switch to the user that owns %s: %s",
+		         config->data, strerror(errno));
 		return 1;
 	}
 	process_place_temporary_files(config->data);
 	is_log_in_file = config->log_file[0] != 0;
 	if (log_open(is_log_in_file ? config->log_file : NULL, config->name, config->log_level)) {
-		fprintf(stderr,
-		        "synodd: cannot write the log to %s: %s\n"
-		        "  create its directory and make it writable by this user, or unset "
-		        "log_file\n",
-		        config->log_file, strerror(errno));
+		complain(LOG_LEVEL_ERROR,
+		         "cannot write the log to %s: %s; create its directory and make it "
+		         "writable by this user, or unset log_file",
+		         config->log_file, strerror(errno));
 		return 1;
 	}
 	if (!notify_open(&readiness, why, sizeof why))
@@ -682,8 +699,8 @@ start(const struct config *config)
 		                     "(TasksMax=) or of the user (ulimit -u)");
 	}
 	if (log_start_thread()) {
-		fprintf(stderr, "synodd: cannot start the log thread: %s\n",
-		        error_text(SYNOD_NO_MEMORY));
+		complain(LOG_LEVEL_ERROR, "cannot start the log thread: %s",
+		         error_text(SYNOD_NO_MEMORY));
 		return 1;
 	}
 	check_on_failure = say_last_words;
@@ -697,23 +714,28 @@ start(const struct config *config)
 	return status;
 }
 
-/* Warn if the directory of FILE, the value of SETTING, is missing: the member would not start. */
-static void
-check_directory_of(const char *setting, const char *file)
+/* Report whether FILE, the value of SETTING, would prevent a start.  That is certain, and the
+ * result false, only with the member's own user and sandbox: in the unit's ExecReload, which has
+ * MAINPID. */
+static bool
+check_log_file(const char *setting, const char *file)
 {
-	char text[CONFIG_WHY_SIZE];
-	const char *name = strrchr(file, '/');
-	int size = (int)(name != NULL ? name - file : 0);
+	char path[CONFIG_PATH_MAX + 1];
+	const char *directory;
 
-	if (size == 0)
-		return;
-	snprintf(text, sizeof text, "%.*s", size, file);
-	if (access(text, F_OK) == 0 || errno != ENOENT)
-		return;
-	snprintf(text, sizeof text,
-	         "%s needs the directory %.*s, which is missing: create it first", setting, size,
-	         file);
-	complain("warning: ", text);
+	snprintf(path, sizeof path, "%s", file);
+	directory = dirname(path);
+	if (getenv("MAINPID") != NULL && strcmp(directory, "/dev") != 0 &&
+	    access(access(file, F_OK) == 0 ? file : directory, W_OK) != 0) {
+		complain(LOG_LEVEL_ERROR, "%s: the service cannot write to %s: %s", setting, file,
+		         strerror(errno));
+		return false;
+	}
+	if (access(directory, F_OK) != 0 && errno == ENOENT)
+		complain(LOG_LEVEL_WARNING,
+		         "%s needs the directory %s, which is missing: create it first", setting,
+		         directory);
+	return true;
 }
 
 /* -n: the settings are valid, but certificates may be missing, and the data directory may have been
@@ -729,16 +751,19 @@ check(const struct config *config)
 	int error;
 
 	for (unsigned i = 0; i < config->warning_count; i++)
-		complain("warning: ", config->warnings[i]);
+		complain(LOG_LEVEL_WARNING, "%s", config->warnings[i]);
 	if (encryption_check(config, why) != SYNOD_OK ||
 	    (rejoin_has_secret(config) && rejoin_read_key(config, rejoin_key, why) != SYNOD_OK)) {
-		complain("", why);
+		complain(LOG_LEVEL_ERROR, "%s", why);
 		return 1;
 	}
 	if (encryption_is_of_another(config, why, sizeof why))
-		complain("warning: ", why);
-	check_directory_of("log_file", config->log_file);
-	check_directory_of("audit", config->audit);
+		complain(LOG_LEVEL_WARNING, "%s", why);
+	if (config->log_file[0] != '\0' && !check_log_file("log_file", config->log_file))
+		return 1;
+	if (strcmp(config->audit, "off") != 0 && strcmp(config->audit, "syslog") != 0 &&
+	    !check_log_file("audit", config->audit))
+		return 1;
 	fill_options(config, &options);
 	if (config->join != NULL)
 		options.join = join;
@@ -746,13 +771,13 @@ check(const struct config *config)
 	if (error == SYNOD_OK)
 		founding = founding_judge(&identity, &options, text);
 	else if (error != SYNOD_NOT_FOUND)
-		complain("warning: the data directory cannot be checked: ", why);
+		complain(LOG_LEVEL_WARNING, "the data directory cannot be checked: %s", why);
 	else if (options.peer_count == 0 && options.join == NULL && !config->rejoin)
-		complain("warning: the data directory is new and peers is not set: start the "
-		         "member with the command that `synod member add` prints",
-		         "");
+		complain(LOG_LEVEL_WARNING,
+		         "the data directory is new and peers is not set: start the "
+		         "member with the command that `synod member add` prints");
 	if (text[0])
-		complain("warning: ", text);
+		complain(LOG_LEVEL_WARNING, "%s", text);
 	if (founding == FOUNDING_SETTLED || founding == FOUNDING_FOREIGN)
 		puts("configuration is valid, but the data directory was created with a different "
 		     "configuration");
@@ -771,7 +796,7 @@ main(int argc, char **argv)
 	int error = config_parse_arguments(&config, argc, argv, why);
 
 	if (error) {
-		complain("", why);
+		complain(LOG_LEVEL_ERROR, "%s", why);
 		fputs("  see `synodd --help` and synod.conf(5)\n", stderr);
 		return STATUS_BAD_CONFIG;
 	}
@@ -783,6 +808,7 @@ main(int argc, char **argv)
 	case CONFIG_CHECK: return check(&config);
 	case CONFIG_RUN: break;
 	}
+	changed_settings_init(&config, argc, argv);
 	int status = start(&config);
 	notify_close();
 	return status;

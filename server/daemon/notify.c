@@ -47,6 +47,7 @@ static struct {
 	uint64_t progress;        /* as of the last sign of life */
 	char status[STATUS_SIZE]; /* as last delivered while running */
 	char reason[STATUS_SIZE]; /* for READINESS_EMPTY */
+	char remark[STATUS_SIZE / 2];
 } manager = {.socket = -1, .mutex = PTHREAD_MUTEX_INITIALIZER, .closing = PTHREAD_COND_INITIALIZER};
 
 static uint64_t
@@ -94,6 +95,9 @@ describe_member(char status[STATUS_SIZE])
 		snprintf(status, STATUS_SIZE, "Not serving: %.490s", manager.reason);
 	else
 		snprintf(status, STATUS_SIZE, "Not serving: %s", readiness_text(state));
+	if (manager.remark[0] != '\0')
+		snprintf(status + strlen(status), STATUS_SIZE - strlen(status), "; %s",
+		         manager.remark);
 }
 
 /* What a full socket refuses is sent again at the next interval. */
@@ -290,6 +294,14 @@ notify_reloading(void)
 	snprintf(fields, sizeof fields, "RELOADING=1\nMONOTONIC_USEC=%" PRIu64 "\n",
 	         read_clock_us(CLOCK_MONOTONIC));
 	enter(PHASE_STARTING, fields, "Reloading the certificates");
+}
+
+void
+notify_remark(const char *text)
+{
+	pthread_mutex_lock(&manager.mutex);
+	snprintf(manager.remark, sizeof manager.remark, "%s", text);
+	pthread_mutex_unlock(&manager.mutex);
 }
 
 void

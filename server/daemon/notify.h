@@ -34,6 +34,8 @@ void notify_ready(void);
 void notify_waiting(const char *reason);
 void notify_reloading(void);
 void notify_stopping(void);
+/* Append TEXT to the status text from now on; "" removes it. */
+void notify_remark(const char *text);
 
 /* Leave REASON as the final status text.  Never blocks; may be called on any thread. */
 void notify_failure(const char *reason);

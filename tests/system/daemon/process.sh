@@ -69,6 +69,38 @@ synodd --data "$place/a" --log-file "$place/none/log" "${own[@]}" 2>"$place/out"
 [ "$status" = 1 ] || fail "a log that cannot be written gave status $status"
 grep -q "none/log: No such file or directory" "$place/out" || fail "$(cat "$place/out")"
 
+# A reload names the changed settings of every kind, except those that an option overrides.
+printf 'site = frankfurt\ndns_ttl = 1\ncheck_networks = 10.0.0.0/8\n' >"$place/conf"
+JOURNAL_STREAM=1:1 synodd -f "$place/conf" --data "$place/a" "${own[@]}" 2>"$place/reload.log" &
+pid=$!
+address "$place/reload.log" >/dev/null
+reload_logs() {
+	kill -HUP "$pid"
+	for _ in {1..600}; do
+		! grep -q "^[0-9].* $1" "$place/reload.log" || return 0
+		sleep 0.1
+	done
+	fail "the reload did not log '$1': $(cat "$place/reload.log")"
+}
+printf '%s\n' 'dns_ttl = 257' 'check_networks = 10.0.0.0/9' 'tls_passwords = on' 'log_level = debug' \
+	'segment_bytes = 2M' 'heartbeat_ms = 50' >"$place/conf"
+reload_logs 'need a restart: site, log_level, tls_passwords, check_networks, dns_ttl$'
+# Each line causes a warning, for its typographic quote.
+printf 'data = \xe2\x80\x9c%s\n' {1..20} >"$place/conf"
+reload_logs 'a restart would fail: .*data is set twice'
+kill -TERM "$pid"
+wait "$pid" || fail "after reloading an invalid file, the member ended with status $?"
+
+# relative_paths COUNT TEXT [OPTION...]: the check of a file with TEXT warns of COUNT relative paths.
+relative_paths() {
+	printf '%b\n' "$2" >"$place/conf"
+	(synodd -n -f "$place/conf" "${@:3}") >"$place/out" 2>&1
+	[ "$(grep -c 'warning: .* relative to the working' "$place/out")" = "$1" ] || fail "$(cat "$place/out")"
+}
+relative_paths 3 'data = data\nlog_file = log\naudit = false'
+relative_paths 0 "data = \"\${SYNOD_CONFIG_DIR}/new\"\naudit = syslog" --log-file log
+relative_paths 1 'audit = off' --data new --audit false
+
 # More clients than a member may open files: some are refused and told so, the others are served.
 (ulimit -n 80 && exec synodd --data "$place/a" "${own[@]}" 2>"$place/c.log") &
 pid=$!
