@@ -87,14 +87,17 @@ finish() {
 
 cd "$(dirname "$0")/../.."
 
+# No package depends on an exact version of another: apt would remove it when only the other is upgraded.
 pages=()
 [ ! -d "$root/usr/share/man/man3" ] || pages=(usr/share/man/man3)
-package libsynod-dev libdevel "$library (= $version)" "client library of Synod - development files
+package libsynod-dev libdevel "$library (>= $version)" "client library of Synod - development files
 This package contains the C and C++ headers, the static library, the files for pkg-config and CMake, manual pages
 and examples." \
 	usr/include/synod "$libdir/libsynod.a" "$libdir/libsynod.so" "$libdir/pkgconfig" "$libdir/cmake" \
 	usr/share/doc/synod/examples ${pages[@]+"${pages[@]}"}
 sed -i "s/^Depends: .*/&, libcjson-dev, libmsgpack-dev, libxxhash-dev, libssl-dev/" "$work/libsynod-dev/DEBIAN/control"
+mkdir -p "$work/libsynod-dev/usr/share/lintian/overrides"
+echo "libsynod-dev: weak-library-dev-dependency *" >"$work/libsynod-dev/usr/share/lintian/overrides/libsynod-dev"
 
 # Checks of URLs load this one when the first is made, so that the linker does not know of it.
 curl="libcurl4 | libcurl3-gnutls"
@@ -106,10 +109,10 @@ field "$library" "Multi-Arch: same"
 echo "activate-noawait ldconfig" >"$work/$library/DEBIAN/triggers"
 echo "libsynod $soversion $library (>= $version)" >"$work/$library/DEBIAN/shlibs"
 
-# Debian wants relative links within /usr.
-ln -sf "../../../../${libdir##*/}/libsynod.so.$version" "$root/usr/lib/python3/dist-packages/synod/_native/libsynod.so.$soversion"
-# The package calls functions of the library that may change in any release.
-package python3-synod python "python3 (>= 3.9), $library (= $version)" "client library of Synod for Python 3
+# The package calls functions of the library that may change in any release, so it has its own copy, as the wheel does.
+cp --remove-destination "$work/$library/$libdir/libsynod.so.$version" \
+	"$root/usr/lib/python3/dist-packages/synod/_native/libsynod.so.$soversion"
+package python3-synod python "python3 (>= 3.9), $curl" "client library of Synod for Python 3
 This package contains the module synod, with blocking and asyncio clients and helpers for tests." \
 	usr/lib/python3/dist-packages/synod
 # What root's Python has compiled of it is in no list of files.
@@ -122,7 +125,7 @@ chmod 755 "$work/python3-synod/DEBIAN/prerm"
 
 sysusers="systemd | systemd-standalone-sysusers | systemd-sysusers"
 # The backup service runs the synod command, which must understand the server's data.  Reloading needs /bin/kill.
-package synod-server net "$curl, ca-certificates, procps, $sysusers, synod (= $version)" \
+package synod-server net "$curl, ca-certificates, procps, $sysusers, synod (>= $version)" \
 	"coordination and service discovery - server
 This package contains synodd, which runs one member of an ensemble, and the systemd units for the member and for
 scheduled backups. The units are not enabled on installation." \
@@ -137,5 +140,7 @@ while IFS= read -r path; do rest+=("$path"); done < <(cd "$root" && find . \( -t
 package synod net "$curl" "coordination and service discovery - command-line client
 This package contains the synod command, its shell completions and the manual." "${rest[@]}"
 field synod "Suggests: synod-server, sqlite3"
+# The servers of these releases depend on the command's exact version, but work with this one.
+field synod "Provides: synod (= 0.3.0), synod (= 0.4.0)"
 
 for name in libsynod-dev "$library" python3-synod synod-server synod; do finish "$name"; done

@@ -56,7 +56,9 @@ use_packages() {
 	python3 -c 'import synod.aio, synod.testing
 with synod.testing.Ensemble() as ensemble:
     ensemble.client().put("/a")'
-	dpkg-query -W -f '${Depends}' python3-synod | grep 'libsynod1 (= '
+	! dpkg-query -W -f '${Depends}\n' '*synod*' | grep '(= ' || fail "upgrading one package would remove another"
+	[ ! -L /usr/lib/python3/dist-packages/synod/_native/libsynod.so.1 ]
+	! dpkg -L libsynod-dev | grep '\.cmake$' | xargs grep 'libsynod\.so\.[0-9]*\.' || fail "CMake needs one exact version"
 	synod get /quickstart/greeting | grep hello
 	kill -TERM "$pid"
 	wait "$pid"

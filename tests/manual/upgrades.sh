@@ -8,7 +8,6 @@ synod -q put /kept value
 run 'Before you upgrade'
 synod -q backup --verify before-upgrade.db
 run 'Before you upgrade'
-run_on 'a b c' 'Before you upgrade'
 run_on 'a b c' 'Rolling upgrade'
 run 'Rolling upgrade'
 printed '^feature level [0-9]+ is held'

@@ -76,13 +76,13 @@ block() {
 		END { exit !found }' "$MANUAL"/*/"$1.md"
 }
 
-# follow HOST PAGE HEADING [N]: runs that block there.
+# follow HOST PAGE HEADING [N]: runs that block there.  Only the administrator's machine has credentials.
 follow() {
-	local commands
+	local commands variables=(DEBIAN_FRONTEND=noninteractive)
+	[ "$1" != "$ADMIN" ] || variables+=(SYNOD_CREDENTIALS=/root/ensemble/admin/credentials)
 	commands=$(block "${@:2}")
 	COMMAND_COUNT=$((COMMAND_COUNT + $(wc -l <<<"$commands")))
-	on "$1" env SYNOD_CREDENTIALS=/root/ensemble/admin/credentials DEBIAN_FRONTEND=noninteractive \
-		bash -eu -o pipefail -c "$commands"
+	on "$1" env "${variables[@]}" bash -eu -o pipefail -c "$commands"
 }
 
 synod() {
@@ -132,6 +132,8 @@ create_ensemble() {
 	synod stat /synod/access/closed
 	fails on "$ADMIN" synod -e "$A:7400" --timeout 1 get /setting
 	fails on "$A" setpriv --reuid=nobody --regid=nogroup --clear-groups cat /etc/synod/a.key
+	on "$A" sh -c 'synod status --wait 60 && synod backup local.db'
+	fails on "$A" setpriv --reuid=nobody --regid=nogroup --clear-groups synod --timeout 0.5 get /setting
 	prints '^synod$' on "$A" ps -o user= -p "$(property "$A" synodd MainPID)"
 	on "$A" cmp /etc/synod.conf - <"$(host_root "$ADMIN")/root/ensemble/a/synod.conf"
 }
@@ -145,6 +147,7 @@ is_voter() {
 rejoin() {
 	step "a member whose disk is wiped returns by itself"
 	follow "$C" rejoining 'After the loss of a disk'
+	on "$C" synod status --wait 60
 	eventually is_voter c 3
 	prints '^before$' synod -e "$C:7400" get /setting
 
@@ -200,6 +203,45 @@ reload_and_port_53() {
 	on "$A" systemctl reload synodd
 	on "$A" grep '^dns = ' /etc/synod.conf
 	prints "^$process$" property "$A" synodd MainPID
+}
+
+# journal HOST PRIORITY
+journal() {
+	on "$1" journalctl -t synodd -o cat -p "$2..$2"
+}
+
+changed_settings() {
+	step "a reload names the settings that need a restart, and the journal has priorities"
+	on "$B" sh -c 'echo "dns_ttl = 5" >>/etc/synod.conf; systemctl reload synodd'
+	eventually prints 'need a restart: dns_ttl$' property "$B" synodd StatusText
+	eventually prints '^[0-9].* need a restart: dns_ttl$' journal "$B" warning
+	prints ' started: ' journal "$B" info
+	on "$B" sh -c 'sed -i /^dns_ttl/d /etc/synod.conf; systemctl reload synodd'
+	eventually prints '^Serving as [a-z]+$' property "$B" synodd StatusText
+}
+
+upgrade_packages() {
+	local process
+	step "upgrading only the command keeps the server, and an invalid configuration keeps it running"
+	on "$B" systemctl enable --now synod-backup.timer
+	process=$(property "$B" synodd MainPID)
+	# Record both packages with the version and the dependency of 0.4.0.
+	on "$B" sed -i -E '/^Package: synod(-server)?$/,/^$/{ s/^Version: .*/Version: 0.4.0/; /^Provides/d
+		s/synod \(>= [^)]*/synod (= 0.4.0/ }' /var/lib/dpkg/status
+	on "$B" sh -c 'apt-get -y install ./synod_*.deb && echo "unknown = 1" >>/etc/synod.conf'
+	fails follow "$B" upgrades 'Rolling upgrade' <<<y
+	eventually prints '^synodd: .*unknown setting' journal "$B" err
+	on "$B" sed -i 's/^unknown = 1/audit = false/' /etc/synod.conf
+	fails on "$B" dpkg --configure synod-server
+	prints "^$process$" property "$B" synodd MainPID
+	on "$B" sh -c 'sed -i /^audit/d /etc/synod.conf && dpkg --configure synod-server && systemctl is-active synodd'
+	fails prints "^$process$" property "$B" synodd MainPID
+
+	step "removing and installing the server disables nothing"
+	on "$B" sh -c 'dpkg -r synod-server && dpkg -i synod-server_*.deb'
+	on "$B" sh -c 'systemctl is-enabled synodd && systemctl is-active synod-backup.timer'
+	on "$B" systemctl disable --now synod-backup.timer
+	follow "$B" upgrades 'Rolling upgrade' 2
 }
 
 has_other_backup_than() {
@@ -285,7 +327,6 @@ watchdog_and_recovery() {
 
 	step "recover from the loss of the majority"
 	for number in 1 2; do follow "$A" backup 'Recovering from the loss of a majority' "$number"; done
-	cp -a "$(host_root "$ADMIN")/root/ensemble" "$(host_root "$A")/root/"
 	follow "$A" backup 'Recovering from the loss of a majority' 3
 	prints '^restored$' synod -e "$A:7400" get /setting
 	on "$A" systemctl stop synodd
@@ -334,6 +375,7 @@ upgrade_from_dynamic_user() {
 
 	on "$ADMIN" dpkg -r synod-server
 	fails on "$ADMIN" pgrep -x synodd
+	on "$ADMIN" dpkg -P synod-server
 	[ -z "$(on "$ADMIN" find /etc/systemd/system -name 'synod*')" ]
 }
 
@@ -342,6 +384,8 @@ create_ensemble
 rejoin
 grow
 reload_and_port_53
+changed_settings
+upgrade_packages
 scheduled_backups
 restore
 watchdog_and_recovery
