@@ -5,9 +5,11 @@
 #include "server/gateway/rest/rest.h"
 
 #define FOLDER      "server/gateway/rest/console/"
+#define PAGE_TYPE   "text/html; charset=utf-8"
 #define SCRIPT_TYPE "text/javascript; charset=utf-8"
 
 ASSET(page, FOLDER "index.html")
+ASSET(instructions, FOLDER "certificate.html")
 ASSET(style, FOLDER "console.css")
 #define MODULE(folder, name) ASSET(folder##_##name, FOLDER #folder "/" #name ".js")
 #include "server/gateway/rest/console_modules.def"
@@ -25,7 +27,7 @@ static const struct {
 
 /* The policy forbids other origins, inline code, parsing strings as HTML, and framing. */
 static void
-send_asset(struct exchange *exchange, const char *type, struct slice page)
+add_headers(struct exchange *exchange)
 {
 	exchange_field(
 		exchange, "Content-Security-Policy",
@@ -34,13 +36,19 @@ send_asset(struct exchange *exchange, const char *type, struct slice page)
 		"require-trusted-types-for 'script'; trusted-types 'none'");
 	exchange_field(exchange, "Referrer-Policy", "no-referrer");
 	exchange_field(exchange, "Cache-Control", "no-cache");
+}
+
+static void
+send_asset(struct exchange *exchange, const char *type, struct slice page)
+{
+	add_headers(exchange);
 	exchange_answer(exchange, 200, type, page);
 }
 
 void
 page_get(struct exchange *exchange)
 {
-	send_asset(exchange, "text/html; charset=utf-8", ASSET_SLICE(page));
+	send_asset(exchange, PAGE_TYPE, ASSET_SLICE(page));
 }
 
 /* Modules import each other by relative URLs, so all of them are served below /console. */
@@ -68,4 +76,23 @@ void
 style_get(struct exchange *exchange)
 {
 	send_asset(exchange, "text/css; charset=utf-8", ASSET_SLICE(style));
+}
+
+bool
+console_explain_login(struct exchange *exchange)
+{
+	struct slice accept = head_field(&exchange->head, "accept");
+
+	if (exchange->head.method != METHOD_GET)
+		return false;
+	if (strcmp(exchange->path, "/console.css") == 0) {
+		style_get(exchange);
+		return true;
+	}
+	if (strcmp(exchange->path, "/") != 0 || accept.size == 0 ||
+	    memmem(accept.bytes, accept.size, "text/html", strlen("text/html")) == NULL)
+		return false;
+	add_headers(exchange);
+	exchange_answer(exchange, 403, PAGE_TYPE, ASSET_SLICE(instructions));
+	return true;
 }

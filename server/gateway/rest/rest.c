@@ -38,6 +38,7 @@ const struct http_api rest_api = {
 	.counters = HTTP_ROUTES("http", routes, tallies),
 	.allows_trailing_slash = true,
 	.is_probe = is_probe,
+	.serve_without_certificate = console_explain_login,
 	.is_diagnostic = is_diagnostic,
 	.user_state_size = sizeof(struct rest_state),
 	.tick = locks_tick,

@@ -68,4 +68,8 @@ void metrics_add_labelled(struct buffer *text, const char *name, const char *lab
                           const char *label_value, double value);
 void metrics_add_quotas(struct synod *synod, struct buffer *text);
 
+/* Serve the login instructions, or their style sheet, to a browser without a client certificate.
+ * Return false for any other request. */
+bool console_explain_login(struct exchange *exchange);
+
 #endif

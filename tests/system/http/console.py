@@ -59,6 +59,27 @@ def call(module, expression):
     return browser.value(f"import('./console/core/{module}.js').then((m) => {expression})")
 
 
+def a_browser_without_a_certificate_gets_instructions_that_work() -> None:
+    browser.load(f"https://{HTTP_B}/")
+    browser.see("your browser did not send one", "tls_passwords = on")
+    assert browser.value("getComputedStyle(document.querySelector('.card')).borderTopStyle") == "solid"
+    picture("no-certificate")
+    subprocess.run([*browser.text("#pack").split(), "-passout", "pass:secret"], check=True,
+                   cwd=os.path.join(os.environ["ENSEMBLE_PKI"], "admin"))
+    token = synod(*browser.text("#token").split()[1:]).strip()
+    assert web.Client(HTTP_A, None).request("GET", "/v1/users", None, {"Authorization": "Bearer " + token})[0] == 200
+    for path, accept in ("/", "*/*"), ("/v1/tree/", "text/html"), ("/console.css/../v1/status", "text/html"):
+        status, headers, _ = web.Client(HTTP_B, None).request("GET", path, None, {"Accept": accept})
+        assert status == 403 and "json" in headers["Content-Type"], path
+
+
+def an_upgrade_hold_is_shown() -> None:
+    synod("upgrade", "hold")
+    show("#/members", "is held for an upgrade", "A quorum needs 2 of 3 voters")
+    synod("upgrade", "release")
+    browser.see("Leader: ", absent=("is held",))
+
+
 def token_login_keeps_the_requested_page():
     browser.ask("Fetch.enable", handleAuthRequests=True)
     browser.load(f"https://{HTTP_A}/#/members")
@@ -169,9 +190,10 @@ def protection_says_what_lookups_return():
     record = {"address": "10.0.0.1", "port": 80}
     check = {"id": "ping", "kind": "external", "status": "critical", "source": "probe", "protected": True}
     ADMIN.ok("PUT", "/v1/tree/services/cut/silent?parents", {**record, "state": "warning", "checks": [check]})
-    show("#/services/cut", "Lookups still return them")
+    show("#/services?search=cut", "none passing")
+    show("#/services/cut", "Lookups still return them", "may be down")
     ADMIN.ok("PUT", "/v1/tree/services/cut/live", record)
-    browser.see("Lookups return only healthy instances")
+    browser.see("Lookups return only healthy instances", absent=("may be down",))
     picture("protection")
     ADMIN.ok("DELETE", "/v1/tree/services/cut?recurse")
 
@@ -235,6 +257,7 @@ def children_are_paged_created_and_deleted():
 
 
 def ending_a_lease_passes_its_lock_on():
+    show("#/sessions?kind=internal+session", "synodd gateway", absent=("import.py",))
     show("#/nodes/shop/locks/import", "holding", "waiting #2", "import.py on worker-1", "127.0.0.1")
     browser.press(browser.text("td[data-key=Owner]"))
     browser.press("End lease")
@@ -403,7 +426,9 @@ def a_lost_member_is_reported():
 
 # Each test begins where the previous one has left the browser.
 TESTS = (
+    a_browser_without_a_certificate_gets_instructions_that_work,
     token_login_keeps_the_requested_page,
+    an_upgrade_hold_is_shown,
     overview_charts_the_load_and_explains_failures,
     every_page_fits_a_narrow_screen_and_labels_its_controls,
     services_are_searched_and_filtered_by_keyboard,

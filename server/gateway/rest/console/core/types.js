@@ -50,7 +50,7 @@
  *   applied: Id, lag: number, state_hash: string, database_bytes: number, journal_bytes: number, sync_p99_us: number,
  *   clients: number, sessions: number, nodes: number, lock_holders: number, lock_waiters: number, uptime_ms: number,
  *   software: string, problem: string, takes_no_part: ?string, in_other_ensemble: boolean, certificate_ends: number,
- *   clock_ms: number}} Member
+ *   clock_ms: number, level: number, level_held: number}} Member
  */
 /**
  * @typedef {{members: Member[], voters: number, taking_part: number, more_may_fail: number, has_quorum: boolean,

@@ -54,12 +54,12 @@ async function loadEnsemble() {
         `on ${plural(up.length, "member")}`,
       ),
       tile("#/nodes/", "Nodes", leader?.nodes, "in the tree"),
-      tile("#/sessions", "Sessions", leader?.sessions, "without leases"),
+      tile("#/sessions", "Sessions", leader?.sessions, "including internal ones"),
       tile(
         "#/locks",
-        "Lock holders",
+        "Native lock holders",
         leader?.lock_holders,
-        leader ? `${number(leader.lock_waiters)} waiting` : "and waiters",
+        leader ? `${number(leader.lock_waiters)} waiting; excludes Consul locks` : "and waiters",
       ),
     ),
   ];

@@ -13,14 +13,23 @@ import { table } from "../ui/table.js";
 /** @typedef {import("../core/paths.js").Route} Route */
 /** @typedef {import("../core/types.js").Owner} Owner */
 
+const KINDS = ["session", "lease", "internal session"];
+
+/**
+ * Any client can choose this name, so internal sessions are listed last, but never hidden.
+ * @param {Owner} owner
+ */
+const withKind = (owner) =>
+  owner.kind === "session" && owner.client_name === "synodd gateway" ? { ...owner, kind: "internal session" } : owner;
+
 /** @param {Filters} filters */
 async function loadList(filters) {
-  const owners = await loadOwners();
+  const owners = (await loadOwners()).map(withKind);
   const kind = filters.get("kind");
   const ofKind = (/** @type {string} */ name) => owners.filter((owner) => owner.kind === name);
-  const { rows, pager } = filters.select(kind ? ofKind(kind) : owners, ownerText);
+  const { rows, pager } = filters.select(kind ? ofKind(kind) : KINDS.flatMap(ofKind), ownerText);
   return [
-    toolbar(["session", "lease"].map((name) => filters.toggle("kind", name, plural(ofKind(name).length, name)))),
+    toolbar(KINDS.map((name) => filters.toggle("kind", name, plural(ofKind(name).length, name)))),
     table(
       { label: "Sessions and leases", rows, key: (owner) => owner.id, empty: owners.length > 0 && "None matches." },
       ownerColumns("ID", (/** @type {Owner} */ owner) => owner),

@@ -1,7 +1,7 @@
 // The health of the ensemble, from the status of its members.
 import { requestJson } from "../core/api.js";
 import { duration, plural } from "../core/format.js";
-import { make, text } from "./dom.js";
+import { code, make, text } from "./dom.js";
 
 const CERTIFICATE_WARNING_MS = 30 * 86400e3;
 
@@ -67,6 +67,7 @@ export function ensembleSummary(status) {
   );
   const [tone, title] = verdict(status, problems.length > 0);
   const reachable = status.members.filter((member) => member.reachable).length;
+  const held = status.members.find((member) => member.level_held);
   return make(
     "div",
     { class: "notice summary " + tone, role: "status" },
@@ -74,7 +75,8 @@ export function ensembleSummary(status) {
     make(
       "p",
       {},
-      `${reachable} of ${plural(status.members.length, "member")} reachable, ${status.voters} voting. `,
+      `${reachable} of ${plural(status.members.length, "member")} reachable. `,
+      `A quorum needs ${Math.floor(status.voters / 2) + 1} of ${plural(status.voters, "voter")}. `,
       status.leader ? ["Leader: ", text(status.leader), ". "] : "No leader: writes are unavailable. ",
       status.has_quorum &&
         status.leader &&
@@ -83,6 +85,7 @@ export function ensembleSummary(status) {
           : "It cannot tolerate the failure of a voter."),
       status.hashes_agree === false && " State hashes differ at the same slot: see docs/operating/troubleshooting.md.",
     ),
+    held && make("p", {}, `Feature level ${held.level} is held for an upgrade; see `, code("synod upgrade"), "."),
     problems.length > 0 && make("ul", {}, problems),
   );
 }

@@ -139,11 +139,18 @@ export function mainReason(record) {
   return [first, others.length > 0 && dim(` and ${others.length} more`)];
 }
 
+/**
+ * Protection keeps silent instances in the state "warning", even if all of them are dead.
+ * @param {Service} service
+ */
+export const mayBeDown = (service) => service.protected && service.counts.passing === 0;
+
 /** @param {Service} service */
 export const protectionNotice = (service) =>
   service.protected &&
   notice(
-    "warn",
+    mayBeDown(service) ? "bad" : "warn",
+    mayBeDown(service) && "No instance is passing, so the service may be down. ",
     "Mass-expiry protection is active: too many instances fell silent at once, so they are kept. " +
       (service.uses_silent ? "Lookups still return them." : "Lookups return only healthy instances."),
   );

@@ -1,6 +1,6 @@
 // A table of services, each with the reason for its most urgent instance.
 import { badge, chips, dim, make } from "./dom.js";
-import { countBadges, countBar, mainReason, serviceLink } from "./health.js";
+import { countBadges, countBar, mainReason, mayBeDown, serviceLink } from "./health.js";
 import { table } from "./table.js";
 
 const TAGS_SHOWN = 5;
@@ -18,6 +18,7 @@ export const serviceTable = (rows, empty) =>
         make(
           "div",
           { class: "counts" },
+          mayBeDown(service) && [badge("bad", "none passing"), " "],
           countBadges(service.counts),
           service.protected && badge("warn", "mass-expiry protection"),
           countBar(service.counts),
