@@ -1,14 +1,4 @@
-# A verified backup every day.  The volume needs room for one backup more than are kept.
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: synod-backups
-  labels: {app.kubernetes.io/name: synod}
-spec:
-  accessModes: [ReadWriteOnce]
-  resources:
-    requests: {storage: 20Gi}
----
+# A verified backup every day, to the claim in backup-volume.yaml.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

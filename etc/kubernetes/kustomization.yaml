@@ -13,8 +13,9 @@ replicas:
   - name: synod
     count: 3
 
+# namespace.yaml and backup-volume.yaml are created separately, so that `kubectl delete -k` keeps them.  If a tool that
+# prunes (Argo CD, Flux, `kubectl apply --prune`) already manages these objects, list both here, or it DELETES them.
 resources:
-  - namespace.yaml
   - services.yaml
   - statefulset.yaml
   - disruption-budget.yaml

@@ -28,6 +28,13 @@ def test_installation_is_secured_and_spread_over_the_nodes(site):
         assert "requires a client certificate" in site.shell(f"{curl} {url}")
 
 
+def test_manifests_own_neither_the_namespace_nor_a_volume(site: Installation) -> None:
+    kinds = {name.split("/")[0] for name in site.shell("kubectl get -k . -o name").split()}
+    assert "statefulset.apps" in kinds and kinds.isdisjoint({"namespace", "persistentvolumeclaim"})
+    claims = site.cluster.api.items(f"{NAMESPACE}/persistentvolumeclaims")
+    assert len(claims) == 4 and not any(claim["metadata"].get("ownerReferences") for claim in claims)
+
+
 def test_rolling_update_keeps_the_locks(site):
     with site.losing_no_lock():
         site.follow("Installing", 1)
@@ -104,9 +111,18 @@ def test_scaling_to_five_and_back_restarts_no_founder(site):
 
 def test_renewed_certificates_are_loaded_without_a_restart(site):
     file, container = site.directory / "ensemble/synod-2/synod-2.crt", site.pod("synod-2").container
-    old = file.read_text()
+    if not (site.directory / "ensemble/web").exists():
+        site.follow("Connecting clients")
+    old = {}
+    for name in "synod-2", "admin", "web":
+        site.shell(f"synod cert renew --dir ensemble --days 10 {name}")
+        path = site.directory / f"ensemble/{name}/{name}.crt"
+        old[path] = path.read_text()
     site.follow("Renewing certificates")
-    assert file.read_text() != old
+    site.follow("Renewing certificates", 1)
+    assert [path for path, text in old.items() if path.read_text() == text] == []
+    secret = site.cluster.api.request("GET", "/api/v1/namespaces/default/secrets/synod-web")
+    assert base64.b64decode(secret["data"]["web.crt"]) == (site.directory / "ensemble/web/web.crt").read_bytes()
     until(lambda: ssl.get_server_certificate((container.address, 7480)) in file.read_text())
     assert container.status() is None
 
