@@ -38,6 +38,7 @@ struct hold {
 	atomic_int error;
 	char message[512]; /* the ensemble's, of why we do not get it */
 	bool is_problem_told;
+	bool was_held; /* the ensemble has reported another holder */
 	struct child child;
 	uint64_t stopped_ns; /* when our front was seen to be stopped; 0: it runs */
 };
@@ -147,7 +148,7 @@ fail_acquire(const struct hold *hold, int error)
 	struct synod_result more = {.message = hold->message};
 
 	/* Not the ensemble's silence: others kept the lock for all of --wait. */
-	if (error == SYNOD_TIMEOUT && hold->cli->options.given[OPTION_WAIT] &&
+	if (error == SYNOD_TIMEOUT && hold->was_held &&
 	    synod_problem(hold->cli->synod, NULL, 0) == SYNOD_OK)
 		return cli_fail(hold->cli, hold->path, SYNOD_HELD, NULL);
 	if (error == SYNOD_CONFLICT)
@@ -166,8 +167,9 @@ fail_acquire(const struct hold *hold, int error)
 	return cli_fail(hold->cli, hold->path, error, &more);
 }
 
+/* Stores the result in hold->error.  Returns 0, or an exit code if a signal ended the wait. */
 static int
-acquire_once(struct hold *hold)
+contend(struct hold *hold, bool try_only, unsigned wait_ms)
 {
 	const struct options *options = &hold->cli->options;
 	const char *value = options->text[OPTION_VALUE];
@@ -177,8 +179,8 @@ acquire_once(struct hold *hold)
 		.shared = options->given[OPTION_SHARED],
 		.limit = (unsigned)options->number[OPTION_HOLDERS],
 		.delay_ms = (unsigned)options->number[OPTION_DELAY],
-		.try_only = options->given[OPTION_WAIT] && options->number[OPTION_WAIT] == 0,
-		.wait_ms = (unsigned)options->number[OPTION_WAIT],
+		.try_only = try_only,
+		.wait_ms = wait_ms,
 		.on_acquired = on_acquired,
 		.on_lost = on_lost,
 		.context = hold,
@@ -189,15 +191,33 @@ acquire_once(struct hold *hold)
 
 	atomic_store(&hold->is_decided, false);
 	error = synod_lock_acquire(hold->cli->synod, hold->path, &how, &hold->lock);
-	if (error)
-		return fail_acquire(hold, error);
-	code = await(hold);
-	error = atomic_load(&hold->error);
-	if (code || error) {
-		synod_lock_release(hold->lock, RELEASE_MS);
-		return code ? code : fail_acquire(hold, error);
+	if (error) {
+		atomic_store(&hold->error, error);
+		return 0;
 	}
-	return 0;
+	code = await(hold);
+	if (code || atomic_load(&hold->error))
+		synod_lock_release(hold->lock, RELEASE_MS);
+	return code;
+}
+
+/* With --wait, try first: a timeout alone does not distinguish a holder from a silent member. */
+static int
+acquire_once(struct hold *hold)
+{
+	const struct options *options = &hold->cli->options;
+	unsigned wait_ms = (unsigned)options->number[OPTION_WAIT];
+	uint64_t start_ns = monotonic_ns();
+	int code = contend(hold, options->given[OPTION_WAIT], wait_ms), error;
+	uint64_t spent_ms = (monotonic_ns() - start_ns) / NANOSECONDS_PER_MS;
+
+	hold->was_held = atomic_load(&hold->error) == SYNOD_HELD;
+	if (code == 0 && hold->was_held && spent_ms < wait_ms) {
+		hold->message[0] = '\0';
+		code = contend(hold, false, wait_ms - (unsigned)spent_ms);
+	}
+	error = atomic_load(&hold->error);
+	return code == 0 && error != SYNOD_OK ? fail_acquire(hold, error) : code;
 }
 
 /* Who is stopped while it waits (Ctrl-Z) must not keep the others from the lock: its turn passes,

@@ -156,7 +156,7 @@ locks() {
 	spawn lock lock --value me /locks/a -- sleep 100
 	until_true is_held /locks/a
 	refuses 4 HELD lock --wait 0 /locks/a -- true
-	refuses 4 HELD lock --wait 2 /locks/a -- true
+	refuses 4 HELD lock --wait 5 /locks/a -- true
 	refuses 2 'different --holders value' lock --holders 2 /locks/a -- true
 	refuses 4 NO_CHILDREN create "/locks/a/$(synod ls /locks/a)/x"
 	refuses 2 'acquire the lock instead' create /locks/a/x

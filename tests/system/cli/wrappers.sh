@@ -141,4 +141,9 @@ revision=$(synod put /watched 1 | awk '{ print $2 }')
 parts_start compressor_finishes_under_the_lock worker_completes_its_shutdown reload_reaches_only_the_command \
 	killed_descendants_are_reported interrupted_descendants_are_no_success lost_lock_stops_all_descendants \
 	stopped_process_of_the_caller_gets_no_hangup
-parts_wait
+parts_wait || fail "see above"
+
+# A member that does not respond is not a holder.
+kill -STOP "${MEMBER_PID[a]}"
+exits 7 synod lock --wait 0.2 /free -- true
+kill -CONT "${MEMBER_PID[a]}"
