@@ -73,10 +73,11 @@ leadership_on_step(struct member *member)
 	member->leadership.was_serving = member->view.is_serving;
 }
 
-/* Only a sole voter still leads after such a gap. */
 void
 leadership_on_gap(struct member *member, uint64_t gap_ms)
 {
+	starvation_on_gap(member, gap_ms);
+	/* Only a sole voter still leads after such a gap. */
 	if (!member->leadership.has_sessions || gap_ms < paxos_patience_ms(member->paxos))
 		return;
 	log_info("this member's process was paused for %lu ms", (unsigned long)gap_ms);

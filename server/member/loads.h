@@ -1,8 +1,9 @@
 /*
  * Members tell each other how many clients they have, and how many more they would take:
  *
- *   LOAD  [clients, room, is_steady]
+ *   LOAD  [clients, room, is_steady, can_take_over]
  *
+ * The last field is for starvation.h.
  * A member of an earlier release sends none, so no client is ever sent to it.
  */
 #ifndef SERVER_MEMBER_LOADS_H

@@ -17,6 +17,7 @@
 #include "server/member/sites.h"
 #include "server/member/startup/bootstrap.h"
 #include "server/member/startup/restoring.h"
+#include "server/member/starvation.h"
 #include "server/member/watchdog.h"
 #include "server/network/flusher.h"
 #include "server/worker/keeper.h"
@@ -207,6 +208,7 @@ struct member {
 	struct placement *placement;
 	struct catch_up catch_up;
 	struct loads loads;
+	struct starvation starvation;
 	struct bindings bindings;
 	struct marks marks;
 	struct watchdog watchdog;
