@@ -257,7 +257,7 @@ check_references() {
 }
 
 check_legacy_texts() {
-	python3 tests/legacy_texts.py || complain "rewording the error of a write needs a feature level"
+	python3 tests/legacy_texts.py || complain "rewording the error of a write needs a row in legacy_texts.def"
 }
 
 check_cycles

@@ -13,6 +13,7 @@
 #include "server/namespace/safety.h"
 #include "server/namespace/session/answers.h"
 #include "server/namespace/session/client_record.h"
+#include "server/namespace/session/error_messages.h"
 #include "server/namespace/session/lease.h"
 #include "server/namespace/session/lock.h"
 #include "server/namespace/session/resume.h"
@@ -109,7 +110,7 @@ repeat_answer(const struct session *session, const struct command *command, stru
 	answer->error = kept.error;
 	answer->is_repeated = true;
 	applied->revision = kept.revision;
-	pack_raw(answer->result, kept.result);
+	pack_raw(answer->result, error_messages_find(session, command->seq, kept.result));
 }
 
 /* Run it and keep the answer, a definite error too: whoever asks again gets the same. */
@@ -133,7 +134,10 @@ run_and_keep(struct namespace *namespace, struct session *session, const struct 
 	session_begin_change(namespace, session);
 	if (command->acknowledged > session->acknowledged)
 		answers_drop(session, command->acknowledged);
-	answers_append(session, &kept);
+	if (kept.error != SYNOD_OK && namespace->level >= 4 && !PLANTED(ERROR_TEXT_REPLICATED))
+		error_messages_append(session, command->op, &kept);
+	else
+		answers_append(session, &kept);
 	session_end_change(namespace, session);
 	return SYNOD_OK;
 }

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "server/namespace/op/operation.h"
 #include "shared/base/array.h"
 #include "shared/base/error.h"
 #include "shared/protocol/protocol.h"
@@ -32,6 +33,18 @@ group_fini(struct group *group)
 		buffer_fini(&group->log[i].bytes);
 	free(group->log);
 }
+
+static bool is_rewording;
+
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker prescribes these names */
+__typeof__(answer_error) __real_answer_error, __wrap_answer_error;
+
+int
+__wrap_answer_error(struct answer *answer, int error, const char *why)
+{
+	return __real_answer_error(answer, error, is_rewording ? "another wording" : why);
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
 
 static struct outcome
 execute(struct group *group, unsigned index, const struct input *input)
@@ -68,6 +81,24 @@ compare(const struct outcome *expected, const struct outcome *found, unsigned in
 		              found->work, expected->work);
 }
 
+/* From feature level 4 on, a failed command is repeated with another message.  The state hash
+ * covers the rest of its stored response. */
+static void
+repeat(struct group *group, unsigned index, const struct input *input,
+       const struct outcome *expected)
+{
+	struct outcome found;
+
+	is_rewording =
+		expected->level >= 4 && expected->error != SYNOD_OK && input->kind == INPUT_COMMAND;
+	found = execute(group, index, input);
+	if (is_rewording)
+		found.response_digest = expected->response_digest;
+	is_rewording = false;
+	if (!input->is_local)
+		compare(expected, &found, index);
+}
+
 static void
 check_response(const struct outcome *outcome)
 {
@@ -100,13 +131,9 @@ group_execute(struct group *group, const struct input *input)
 	if (input->kind != INPUT_STOP)
 		check_response(&first);
 	for (unsigned i = 1; i < group->count; i++) {
-		struct outcome other;
-
 		if (input->kind == INPUT_READ && group->members[i].ops != group->members[0].ops)
 			continue;
-		other = execute(group, i, input);
-		if (!input->is_local)
-			compare(&first, &other, i);
+		repeat(group, i, input, &first);
 	}
 	if (input->kind != INPUT_READ)
 		append(group, input, &first);
@@ -132,8 +159,7 @@ group_restart(struct group *group, unsigned index)
 		const struct log_entry *entry = &group->log[applied];
 		const struct input input = {.kind = entry->kind,
 		                            .bytes = buffer_slice(&entry->bytes)};
-		struct outcome outcome = execute(group, index, &input);
 
-		compare(&entry->outcome, &outcome, index);
+		repeat(group, index, &input, &entry->outcome);
 	}
 }

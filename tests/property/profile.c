@@ -139,7 +139,9 @@ profile_init(struct profile *profile, struct choice *choice, enum sizes sizes)
 	profile->is_heavy = one_in(choice, HEAVY_ONE_IN);
 	if (sizes != SIZES_MIXED)
 		profile->is_heavy = sizes == SIZES_HEAVY;
-	profile->level = one_in(choice, 6) && !profile->is_heavy ? 2 : LEVEL_NEWEST;
+	profile->level = one_in(choice, 6) && !profile->is_heavy
+	                         ? 2 + choose(choice, LEVEL_NEWEST - 2)
+	                         : LEVEL_NEWEST;
 	profile->has_acls = one_in(choice, 2);
 	profile->has_rules = one_in(choice, 3);
 	profile->edits_metadata = one_in(choice, 8);

@@ -173,6 +173,7 @@ execute(struct replica *replica, const struct input *input, struct outcome *outc
 		.ended = applied.session_ended,
 		.revision = namespace_revision(namespace),
 		.next_due_ms = namespace_next_due_ms(namespace),
+		.level = namespace_level(namespace),
 	};
 #if LEVEL_NEWEST >= 3
 	if (namespace_level(namespace) >= 3 && input->kind != INPUT_STOP &&

@@ -47,6 +47,7 @@ struct outcome {
 	uint64_t work;          /* 0 below feature level 3 */
 	uint64_t opened, ended; /* a session or a lease */
 	uint64_t revision, next_due_ms;
+	unsigned level;
 };
 
 struct holder {

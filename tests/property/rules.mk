@@ -2,7 +2,7 @@
 
 OBJECTS_property := $(call objects,$(filter-out %/main.c %/shrink.c,$(wildcard tests/property/*.c))) \
                     $(call archives,namespace shared)
-WRAPPED_property := $(addprefix -Wl$(comma)--wrap=,malloc calloc realloc free)
+WRAPPED_property := $(addprefix -Wl$(comma)--wrap=,answer_error malloc calloc realloc free)
 
 # The library of a released version calls back into the program, hence -rdynamic.
 $(B)/synod-property: $(call objects,tests/property/main.c tests/property/shrink.c tests/support/planted.c) $(OBJECTS_property)

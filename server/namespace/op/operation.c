@@ -81,19 +81,19 @@ answer_error(struct answer *answer, int error, const char *why)
 	return SYNOD_OK;
 }
 
-/* Return the wording of TEXT that the ensemble's feature level requires. */
-static const char *
-text_for_level(const struct namespace *namespace, const char *text)
+const char *
+answer_wording(const struct namespace *namespace, const char *text)
 {
 	static const struct {
+		unsigned level;
 		const char *text, *old_text;
 	} legacy[] = {
-#define LEGACY_TEXT(text, old_text) {text, old_text},
+#define LEGACY_TEXT(level, text, old_text) {level, text, old_text},
 #include "server/namespace/op/legacy_texts.def"
 	};
 
-	for (size_t i = 0; namespace->level < 2 && i < sizeof legacy / sizeof *legacy; i++)
-		if (strcmp(text, legacy[i].text) == 0)
+	for (size_t i = 0; namespace->level < 4 && i < sizeof legacy / sizeof *legacy; i++)
+		if (namespace->level < legacy[i].level && strcmp(text, legacy[i].text) == 0)
 			return legacy[i].old_text;
 	return text;
 }
@@ -104,7 +104,7 @@ answer_finish(const struct namespace *namespace, struct answer *answer, size_t s
 	if (answer->error != SYNOD_OK && answer->result->size == start) {
 		if (answer->why != NULL)
 			pack_string(answer->result,
-			            slice_of(text_for_level(namespace, answer->why)));
+			            slice_of(answer_wording(namespace, answer->why)));
 		else
 			pack_nil(answer->result);
 	}

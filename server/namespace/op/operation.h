@@ -16,10 +16,12 @@ struct answer {
 };
 
 /*
- * Set the error of ANSWER and return SYNOD_OK.  The response to a write is stored in its session
- * and enters the state hash: see legacy_texts.def before changing a WHY.
+ * Set the error of ANSWER and return SYNOD_OK.  Below feature level 4, the message of a write
+ * enters the state hash: see legacy_texts.def before changing a WHY.
  */
 int answer_error(struct answer *answer, int error, const char *why);
+/* Return the wording of TEXT that the ensemble's feature level requires. */
+const char *answer_wording(const struct namespace *namespace, const char *text);
 /* If ANSWER is an error with no result from START on, append its reason as the result. */
 void answer_finish(const struct namespace *namespace, struct answer *answer, size_t start);
 

@@ -162,7 +162,7 @@ answer_branch(const struct namespace *namespace, struct buffer *out, const struc
 	if (!has_failed)
 		pack_raw(out, buffer_slice(each->result));
 	if (has_text)
-		pack_string(out, slice_of(each->why));
+		pack_string(out, slice_of(answer_wording(namespace, each->why)));
 }
 
 int

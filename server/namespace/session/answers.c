@@ -6,6 +6,7 @@
 
 #include "server/namespace/hash.h"
 #include "server/namespace/session/answers.h"
+#include "server/namespace/session/error_messages.h"
 #include "server/namespace/session/session.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -91,6 +92,7 @@ answers_drop(struct session *session, uint64_t acknowledged)
 		session->acknowledged++;
 	}
 	compact(session);
+	error_messages_trim(session);
 }
 
 void

@@ -21,6 +21,7 @@ static void
 session_free(struct session *session)
 {
 	buffer_fini(&session->answers);
+	buffer_fini(&session->messages);
 	free(session->client);
 	free(session->user);
 	free(session);

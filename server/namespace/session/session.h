@@ -19,6 +19,7 @@ struct session {
 	uint64_t acknowledged; /* responses up to this seq were dropped */
 	struct buffer answers; /* from answers_start on: one for each seq above `acknowledged` */
 	size_t answers_start;
+	struct buffer messages; /* not replicated: see error_messages.h */
 	struct state_hash answers_hash;
 	struct state_hash hash;
 	size_t dirty_index; /* in sessions.dirty; SIZE_MAX: clean */

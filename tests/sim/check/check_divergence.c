@@ -8,9 +8,11 @@
 #include "server/member/state.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
 #include "shared/base/check.h"
 #include "tests/sim/changes.h"
 #include "tests/sim/oracle.h"
+#include "tests/sim/run.h"
 #include "tests/sim/sites.h"
 
 #define STEP_US      (60 * SECOND_US)
@@ -34,6 +36,24 @@ struct check_divergence {
 	unsigned healthy_voters; /* including those that are down */
 	bool lacks_majority;
 };
+
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker prescribes these names */
+__typeof__(answer_error) __real_answer_error, __wrap_answer_error;
+
+/* In every seed, half of the members word their errors differently once the level allows it. */
+int
+__wrap_answer_error(struct answer *answer, int error, const char *why)
+{
+	const struct host *host = run_world() != NULL ? run_world()->running : NULL;
+	const struct namespace *namespace = NULL;
+
+	if (host != NULL && host->member != NULL && host->index % 2 == 1)
+	namespace = executor_namespace(host->member->executor);
+	if (namespace != NULL && namespace_level(namespace) >= 4)
+		why = "another wording";
+	return __real_answer_error(answer, error, why);
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
 
 static void
 enter(struct check_divergence *check, enum step step)

@@ -270,6 +270,19 @@ struct outcome {
 	struct recounted counts;
 };
 
+/* From level 4 on, a restart forgets the messages of errors that a client may still retry. */
+static struct state_hash
+hash_of_result(const struct fixture *fixture)
+{
+	struct cursor cursor;
+
+	cursor_init(&cursor, buffer_slice(&fixture->result));
+	cursor_array(&cursor);
+	if (cursor.failed && namespace_level(fixture->namespace) >= 4)
+		return (struct state_hash){0};
+	return hash_of(buffer_slice(&fixture->result));
+}
+
 static void
 step(struct fixture *fixture, const struct stream *stream, struct outcome *outcome)
 {
@@ -282,7 +295,7 @@ step(struct fixture *fixture, const struct stream *stream, struct outcome *outco
 	outcome->applied.session_opened = fixture->applied.session_opened;
 	outcome->applied.session_ended = fixture->applied.session_ended;
 	outcome->applied.timeout_ms = fixture->applied.timeout_ms;
-	outcome->result = hash_of(buffer_slice(&fixture->result));
+	outcome->result = hash_of_result(fixture);
 	outcome->hash = namespace_hash(fixture->namespace);
 	outcome->changes = hash_of(namespace_last_changes(fixture->namespace, &is_whole));
 	outcome->changes_are_whole = is_whole;
@@ -490,7 +503,7 @@ look(struct fixture *fixture, const struct stream *stream, struct view *view)
 	view->opened = fixture->applied.session_opened;
 	view->ended = fixture->applied.session_ended;
 	view->nodes = namespace_nodes(namespace);
-	view->result = hash_of(buffer_slice(&fixture->result));
+	view->result = hash_of_result(fixture);
 	assert_int_equal(
 		namespace_each_change(namespace, fixture->slot, see_change, &view->changes),
 		SYNOD_OK);
