@@ -45,11 +45,11 @@ int
 __wrap_answer_error(struct answer *answer, int error, const char *why)
 {
 	const struct host *host = run_world() != NULL ? run_world()->running : NULL;
-	const struct namespace *namespace = NULL;
+	const struct namespace *state = NULL;
 
 	if (host != NULL && host->member != NULL && host->index % 2 == 1)
-	namespace = executor_namespace(host->member->executor);
-	if (namespace != NULL && namespace_level(namespace) >= 4)
+		state = executor_namespace(host->member->executor);
+	if (state != NULL && namespace_level(state) >= 4)
 		why = "another wording";
 	return __real_answer_error(answer, error, why);
 }
