@@ -59,7 +59,7 @@ async function loadEnsemble() {
         "#/locks",
         "Native lock holders",
         leader?.lock_holders,
-        leader ? `${number(leader.lock_waiters)} waiting; excludes Consul locks` : "and waiters",
+        leader ? `${number(leader.lock_waiters)} waiting; excludes Consul` : "and waiters",
       ),
     ),
   ];
