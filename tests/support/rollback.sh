@@ -29,6 +29,44 @@ write_heavily() {
 	state delete_bulk
 }
 
+# agent HOST MEMBER PATH [CURL OPTION...]: a request to Consul's agent API from 127.0.0.HOST.
+agent() {
+	member_curl "$2" admin "/v1/agent/$3" -f --retry 20 -X PUT --interface "127.0.0.$1" "${@:4}"
+}
+
+passing_hosts_are() {
+	[ "$(member_curl c admin '/v1/health/service/held?passing' -f | jq -r '.[].Service.Address' | sort | xargs)" = "$1" ]
+}
+
+# Three Consul hosts register.  The first is then in maintenance, and so is the service of the third.
+register_hosts() {
+	local host
+	for host in 21 22 23; do
+		agent $host a service/register \
+			-d '{"Name": "held", "Address": "127.0.0.'$host'", "Port": 80, "Check": {"TTL": "1h", "Status": "passing"}}'
+	done
+	agent 21 a 'maintenance?enable=true'
+	agent 23 a 'service/maintenance/held?enable=true'
+	until_true passing_hosts_are 127.0.0.22
+}
+
+swap_maintenance() {
+	local host
+	until_true passing_hosts_are 127.0.0.22
+	agent 21 b 'maintenance?enable=false'
+	agent 22 b 'maintenance?enable=true'
+	agent 23 b 'service/maintenance/held?enable=false'
+	until_true passing_hosts_are '127.0.0.21 127.0.0.23'
+	agent 22 c 'maintenance?enable=false'
+	agent 23 c check/fail/service:held
+	until_true passing_hosts_are '127.0.0.21 127.0.0.22'
+	for host in 21 22 23; do
+		agent $host c service/deregister/held
+	done
+	until_true passing_hosts_are ''
+	new_synod -q delete -r /services/held
+}
+
 # A rolling downgrade.  The first member is killed, so the release must also recover what the new version left unfinished.
 roll_back() {
 	local name
@@ -80,7 +118,6 @@ rollback_scenario() {
 
 	event "the upgrade of all members under a hold, heavy writes, and the rollback"
 	synod upgrade hold
-	state forget_history # a restarted member takes the hold for a change of permissions
 	SYNOD_BIN=$CURRENT
 	upgrade a b
 	until_true upgrade_is "$OLD_LEVEL" true "$blockers"
@@ -88,11 +125,14 @@ rollback_scenario() {
 	[ "$OLD_LEVEL" = "$CURRENT_LEVEL" ] ||
 		until_true grep "every member supports feature level $CURRENT_LEVEL, but level $OLD_LEVEL is held" "$out"/[abc].log
 	[ "$OLD_LEVEL" -lt 3 ] || build_level_3_state
+	[ "$OLD_LEVEL" -lt 3 ] || register_hosts
 	write_heavily
 	synod -q backup "$out/held.db"
 	"$OLD_BIN/synodd" --data "$out/old" --prepare --restore "$out/held.db" ||
 		fail "$OLD_VERSION cannot restore a backup of level $OLD_LEVEL"
+	state forget_history # after a restart, the release takes the hold for a change of permissions
 	roll_back a b c l
+	[ "$OLD_LEVEL" -lt 3 ] || swap_maintenance
 	check
 
 	event "the second upgrade and its finalization"

@@ -21,6 +21,7 @@
 #include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/revocation.h"
+#include "shared/protocol/upgrade_hold.h"
 
 #define CHANGED_MAX 1000 /* more than so many are not read one by one */
 
@@ -373,20 +374,80 @@ rules_add_node(struct access *access, struct slice path, struct slice data)
 	take(access, &(struct found){.path = path, .exists = true, .data = data});
 }
 
+/* What the nodes say about the time of the last change of permissions. */
+struct loading {
+	struct access *access;
+	uint64_t changed;
+	uint64_t deleted; /* no child of ACCESS_PATH was deleted later */
+	bool has_roles;
+};
+
+static void
+raise_to(uint64_t *highest, uint64_t revision)
+{
+	if (revision > *highest)
+		*highest = revision;
+}
+
+/* The upgrade hold is a child of ACCESS_PATH, but no permission.  The other children show their
+ * own creation. */
+static void
+note_revisions(struct loading *loading, struct slice path, const struct node_stat *stat)
+{
+	if (slice_equal(path, slice_of(UPGRADE_HOLD_PATH)))
+		return;
+	raise_to(&loading->changed, stat->modified);
+	if (path_depth(path) > RULES_DEPTH)
+		raise_to(&loading->changed, stat->children_modified);
+	else if (stat->children_version != stat->children)
+		loading->deleted = stat->children_modified;
+	loading->has_roles |= slice_equal(path, slice_of(ACCESS_ROLES_PATH));
+}
+
+/* Return what the rules above PLACE grant and a rule at PLACE can take away. */
+static unsigned
+rights_above(const struct access_place *place)
+{
+	unsigned rights = 0;
+
+	while ((place = place->parent) != NULL)
+		for (uint32_t i = 0; i < place->count; i++)
+			if ((place->rules[i].rights & ACCESS_ADMIN) == 0)
+				rights |= place->rules[i].rights;
+	return rights;
+}
+
+/* Return true if a user could see more after losing a role. */
+static bool
+has_hiding_rule(const struct access *access)
+{
+	HASH_MAP_EACH (entry, &access->places) {
+		const struct access_place *place = HASH_ITEM(entry, struct access_place, by_path);
+		unsigned sees = rights_above(place) & (ACCESS_READ | ACCESS_WATCH);
+
+		for (uint32_t i = 0; i < place->count; i++)
+			if ((place->rules[i].rights & sees) != sees)
+				return true;
+	}
+	return false;
+}
+
 static bool
 take_item(void *context, const struct state_item *item)
 {
 	const struct found found = {.path = item->path, .exists = true, .data = item->data};
-	struct access *access = context;
+	struct loading *loading = context;
+	struct access *access = loading->access;
 	const struct node_stat *stat = &item->stat;
 	/* Only the node of a role records that a user has lost it. */
 	bool counts = take(access, &found) || path_depth(item->path) <= RULES_DEPTH + 1 ||
 	              path_is_within(item->path, slice_of(ACCESS_ROLES_PATH));
 
-	if (counts && stat->modified > access->since)
-		access->since = stat->modified;
-	if (counts && stat->children_modified > access->since)
-		access->since = stat->children_modified;
+	if (!counts)
+		return true;
+	raise_to(&access->since, stat->modified);
+	raise_to(&access->since, stat->children_modified);
+	note_revisions(loading, item->path, stat);
 	return true;
 }
 
@@ -394,6 +455,7 @@ static int
 read_all(struct namespace *namespace)
 {
 	struct access *access = &namespace->access;
+	struct loading loading = {.access = access};
 	int error;
 
 	clear(access);
@@ -402,9 +464,14 @@ read_all(struct namespace *namespace)
 	buffer_clear(&access->changed);
 	access->changed_count = 0;
 	error = namespace_each_node(namespace, slice_of(ACCESS_PATH), WATCH_SUBTREE, take_item,
-	                            access);
+	                            &loading);
 	access->is_whole = error == SYNOD_OK;
 	rule_changes_forget(access);
+	/* The deleted child may have been that of all roles. */
+	if (loading.deleted > loading.changed && !loading.has_roles && has_hiding_rule(access))
+		loading.changed = loading.deleted;
+	if (error == SYNOD_OK)
+		access->unknown_until = loading.changed;
 	return error;
 }
 

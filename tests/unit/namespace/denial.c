@@ -1,4 +1,5 @@
 /* Refusals, withheld history and permissions on leases and locks. */
+#include "shared/protocol/upgrade_hold.h"
 #include "tests/unit/namespace/batch.h"
 #include "tests/unit/namespace/rules.h"
 
@@ -229,6 +230,46 @@ withheld_history_is_reported(void **state)
 }
 
 static void
+assert_history_after_restart(struct fixture *fixture, bool is_withheld)
+{
+	commit(fixture);
+	crash(fixture);
+	assert_history(fixture, is_withheld);
+}
+
+static void
+an_upgrade_hold_withholds_no_history(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	open_at_level(&fixture, 3);
+	put(&fixture, "/app/colour", "blue");
+	put(&fixture, UPGRADE_HOLD_PATH, "");
+	assert_history_after_restart(&fixture, false);
+	delete_node(&fixture, UPGRADE_HOLD_PATH);
+	assert_history_after_restart(&fixture, false);
+	fixture_close(&fixture);
+}
+
+static void
+deleting_all_roles_reveals_no_history(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	open_at_level(&fixture, LEVEL_NEWEST);
+	put(&fixture, ACCESS_ROLES_PATH "/guest/alice", "");
+	grant(&fixture, "/app/colour", "guest", "lock");
+	put(&fixture, "/app/colour", "blue");
+	delete_node(&fixture, ACCESS_ROLES_PATH "/guest/alice");
+	delete_node(&fixture, ACCESS_ROLES_PATH "/guest");
+	delete_node(&fixture, ACCESS_ROLES_PATH);
+	assert_history_after_restart(&fixture, true);
+	fixture_close(&fixture);
+}
+
+static void
 a_change_that_the_list_has_dropped_still_withholds_history(void **state)
 {
 	struct fixture fixture;
@@ -309,6 +350,8 @@ main(void)
 		cmocka_unit_test(a_contender_may_leave_after_losing_the_lock_permission),
 		cmocka_unit_test(unrelated_changes_of_permissions_keep_history_visible),
 		cmocka_unit_test(withheld_history_is_reported),
+		cmocka_unit_test(an_upgrade_hold_withholds_no_history),
+		cmocka_unit_test(deleting_all_roles_reveals_no_history),
 		cmocka_unit_test(a_change_that_the_list_has_dropped_still_withholds_history),
 		cmocka_unit_test(hidden_nodes_show_in_neither_the_notice_nor_the_count_of_children),
 		cmocka_unit_test(a_listing_counts_the_readable_children_beside_hidden_ones),
