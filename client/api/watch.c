@@ -32,9 +32,9 @@ check_options(struct synod *synod, const char *path, const struct synod_watch_op
 	return check_path(path, options);
 }
 
-int
-watch_open_at(struct synod *synod, const char *path, const struct synod_watch_options *options,
-              uint64_t ordinal, struct synod_watch **result)
+static int
+open_watch(struct synod *synod, const char *path, const struct synod_watch_options *options,
+           uint64_t ordinal, bool may_restart, struct synod_watch **result)
 {
 	static const uint8_t scopes[] = {WATCH_NODE, WATCH_CHILDREN, WATCH_SUBTREE};
 	static const struct synod_watch_options defaults;
@@ -61,6 +61,7 @@ watch_open_at(struct synod *synod, const char *path, const struct synod_watch_op
 		return SYNOD_NO_MEMORY;
 	}
 	watch->synod = synod;
+	watch->may_restart = may_restart;
 	if (ordinal > 0) {
 		watch->position.partial_revision = options->from;
 		watch->position.partial_ordinal = ordinal - 1;
@@ -74,7 +75,14 @@ int
 synod_watch_open(struct synod *synod, const char *path, const struct synod_watch_options *options,
                  struct synod_watch **result)
 {
-	return watch_open_at(synod, path, options, 0, result);
+	return open_watch(synod, path, options, 0, false, result);
+}
+
+int
+watch_open_at(struct synod *synod, const char *path, const struct synod_watch_options *options,
+              uint64_t ordinal, struct synod_watch **result)
+{
+	return open_watch(synod, path, options, ordinal, true, result);
 }
 
 /* The first of the queue becomes the current one; true if the rest can be fetched now. */

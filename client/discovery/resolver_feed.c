@@ -94,7 +94,7 @@ end_state(struct synod_resolver *resolver, uint64_t revision)
 	resolver->is_in_state = false;
 	resolver->has_heard = true;
 	catalog_state_end(&resolver->catalog, picker_now_ms(resolver->picker));
-	resolver->revision = revision;
+	resolver->revision = resolver->state_revision = revision;
 	resolver->error = SYNOD_OK;
 	resolver_renew(resolver);
 	atomic_store(&resolver->is_denied, false);
@@ -284,13 +284,13 @@ on_list(void *context, const struct synod_result *result)
 	resolver_unrefer(resolver);
 }
 
+/* The handle supplies the least revision, because it forgets that after a rollback. */
 static int
-ask_list(struct synod_resolver *resolver, uint64_t at_least)
+ask_list(struct synod_resolver *resolver)
 {
 	const struct synod_read_options options = {
 		.call = {.done = on_list, .context = resolver},
 		.consistency = SYNOD_AT_LEAST,
-		.at_least = at_least,
 		.with_stat = true,
 		.with_data = true,
 	};
@@ -306,16 +306,14 @@ ask_list(struct synod_resolver *resolver, uint64_t at_least)
 int
 resolver_feed_begin(struct synod_resolver *resolver)
 {
-	uint64_t revision;
 	bool is_paged;
 
 	monitor_lock(&resolver->monitor);
 	resolver->is_broken = false;
 	resolver->is_in_state = false;
 	is_paged = resolver->is_paged;
-	revision = resolver->revision;
 	monitor_unlock(&resolver->monitor);
-	return is_paged ? ask_list(resolver, revision) : open_watch(resolver, 0);
+	return is_paged ? ask_list(resolver) : open_watch(resolver, 0);
 }
 
 static void

@@ -84,12 +84,15 @@ func (s *stream) newRequest() *call {
 
 func (s *stream) onResponse(r *response, err error) {
 	c, first := s.client, r.result.Uint()
+	isRefused := s.isStarted && isAny(err, ErrBadArgument)
 	switch {
-	case s.isStarted && isAny(err, ErrBadArgument):
-		// The member is behind, or the ensemble was recreated, which the read would reveal.
-		c.submit(&call{op: opStat, body: statRoot, isLinearizable: true, conn: c.conn})
+	case isRefused && s.pending.a == linearizable && r.revision != 0 && r.revision+1 < s.from:
+		c.disconnect(errorf(ErrWrongCluster, "its revision went back"))
+		c.forgetEnsemble()
+	case isRefused:
+		// The member may only be behind, which a linearizable request rules out.
 		again := s.newRequest()
-		again.notBefore = c.uptime() + s.backoff.next()
+		again.a, again.notBefore = linearizable, c.uptime()+s.backoff.next()
 		c.submit(again)
 	case err != nil:
 		s.end(err)

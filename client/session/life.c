@@ -493,7 +493,9 @@ probe(struct session *session)
 static void
 on_probed(struct session *session, const struct response *response)
 {
-	if (response->error != SYNOD_OK) {
+	/* A user who may not read the root still learns the revision. */
+	if (response->error != SYNOD_OK &&
+	    (response->error != SYNOD_DENIED || response->revision == 0)) {
 		session->probe_us = session->now_us + PROBE_AGAIN_MS * UINT64_C(1000);
 		return;
 	}

@@ -519,7 +519,7 @@ on_answer(struct session *session, struct call *call, const struct response *res
 		return;
 	}
 	if (is_of_watches(call) &&
-	    (requests_is_transient(error) || watches_is_transient(session, call, error))) {
+	    (requests_is_transient(error) || watches_is_transient(session, call, response))) {
 		watches_on_refusal(session, call);
 		requests_on_refusal(session, backlog, error);
 		return;

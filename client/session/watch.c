@@ -42,7 +42,7 @@ watch_new(struct session *session, const char *path, uint8_t scope,
 	watch->on_event = options->on_event;
 	watch->context = options->context;
 	watch->call.op = OP_WATCH;
-	watch->call.consistency = options->allow_stale != 0 ? SYNOD_LOCAL : SYNOD_LINEARIZABLE;
+	watch->allows_stale = options->allow_stale != 0;
 	watch->call.deadline_us = UINT64_MAX;
 	return watch;
 }

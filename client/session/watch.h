@@ -66,7 +66,10 @@ struct synod_watch {
 	bool was_answered; /* at least once */
 	bool is_anew;      /* begins again in another ensemble, with the present state */
 	uint64_t number;   /* of its WATCH on this connection; 0: none */
-	unsigned slot;     /* in the table */
+	bool may_restart;  /* see watch_open_at() */
+	bool must_confirm; /* its next WATCH is linearizable, even if it allows stale data */
+	bool allows_stale;
+	unsigned slot; /* in the table */
 	struct position position;
 	struct synod_change *held; /* see delivery_hold_back(); `position` includes it */
 	/* Its queue. */
@@ -113,8 +116,9 @@ bool watches_hold(const struct session *session);
 /* CALL is about to be sent: with what has been told by now. */
 void watches_prepare(struct session *session, struct call *call);
 
-/* True if ERROR, the answer to the watch of CALL, is no reason to end it. */
-bool watches_is_transient(struct session *session, struct call *call, int error);
+/* True if RESPONSE refuses the watch of CALL only for now, so that it is requested again. */
+bool watches_is_transient(struct session *session, struct call *call,
+                          const struct response *response);
 void watches_on_refusal(struct session *session, struct call *call);
 /* The answer; CALL has left the backlog. */
 void watches_on_answer(struct session *session, struct call *call, const struct response *response);

@@ -137,6 +137,9 @@ prepare(struct session *session, struct call *call)
 	watch->asks_initial = (request.flags & WATCH_INITIAL) != 0;
 	watch->number = ++session->watches.serial * WATCH_SLOTS + watch->slot;
 	request.watch = watch->number;
+	call->consistency =
+		watch->allows_stale && !watch->must_confirm ? SYNOD_LOCAL : SYNOD_LINEARIZABLE;
+	watch->must_confirm = false;
 	buffer_clear(&call->body);
 	watch_request_encode(&call->body, &request);
 }
@@ -235,18 +238,44 @@ may_have_room_soon(struct session *session)
 	return session->now_us - watches->limited_us < LIMITED_MAX_US;
 }
 
-/* A member that lags behind what was told takes the resumption for one from the future. */
-bool
-watches_is_transient(struct session *session, struct call *call, int error)
+/*
+ * Return true if RESPONSE proves that the ensemble has not reached the revision from which WATCH
+ * continues.  A read cannot prove that: it returns the revision of the last change, and a mark may
+ * be higher.
+ */
+static bool
+is_in_future(const struct synod_watch *watch, const struct response *response)
 {
-	const struct synod_watch *watch;
+	uint64_t from = watch->position.is_known ? watch->position.revision + 1 : watch->from;
+
+	return response->error == SYNOD_BAD_ARGUMENT && response->revision != 0 &&
+	       response->revision + 1 < from && watch->call.consistency == SYNOD_LINEARIZABLE;
+}
+
+/* Make the next WATCH start with the present state. */
+static void
+restart(struct synod_watch *watch)
+{
+	watch->position = (struct position){0};
+	watch->is_anew = true;
+	atomic_store(&watch->told_revision, 0);
+}
+
+bool
+watches_is_transient(struct session *session, struct call *call, const struct response *response)
+{
+	int error = response->error;
+	struct synod_watch *watch;
 
 	if (call->op == OP_PATH_WATCH)
 		return error == SYNOD_LIMIT && may_have_room_soon(session);
 	watch = watch_of_call(call);
 	if (error == SYNOD_LIMIT)
 		return watch->was_answered && may_have_room_soon(session);
-	return error == SYNOD_BAD_ARGUMENT && watch->position.is_known;
+	/* A member that lags may refuse a resumption too. */
+	watch->must_confirm = error == SYNOD_BAD_ARGUMENT && watch->position.is_known &&
+	                      !is_in_future(watch, response);
+	return watch->must_confirm;
 }
 
 void
@@ -294,6 +323,18 @@ on_answer(struct session *session, struct call *call, const struct response *res
 
 	watch->is_in_backlog = false;
 	set_holding(session, watch, false);
+	if (is_in_future(watch, response) && watch->position.is_known) {
+		watch->life = WATCH_OPEN; /* so the next connection requests it */
+		life_in_other_ensemble(session);
+		uplink_switch(&session->uplink, SYNOD_RETRY, "the ensemble was rolled back",
+		              session->now_us);
+		return;
+	}
+	if (is_in_future(watch, response) && watch->may_restart && !watch->is_anew) {
+		restart(watch);
+		watches_ask(session, watch, false);
+		return;
+	}
 	if (response->error != SYNOD_OK) {
 		end(session, watch, response->error, text_in(response->result));
 		return;
@@ -470,11 +511,8 @@ watches_in_other_ensemble(struct session *session)
 	one_shots_end_all(session, SYNOD_COMPACTED, "the ensemble was recreated");
 	TAILQ_FOREACH(watch, &session->watches.list, link)
 	{
-		if (!watch->position.is_known && watch->position.state_mark == 0)
-			continue;
-		watch->position = (struct position){0};
-		watch->is_anew = true;
-		atomic_store(&watch->told_revision, 0);
+		if (watch->position.is_known || watch->position.state_mark != 0)
+			restart(watch);
 	}
 }
 

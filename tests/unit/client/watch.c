@@ -328,6 +328,46 @@ begins_again_where_the_history_of_the_ensemble_went_back(void **state)
 }
 
 static void
+refuse_at_revision(uint8_t op, unsigned count, int error, uint64_t revision)
+{
+	fake_member_fault(setting->members[0],
+	                  (struct fake_fault){op, count, FAKE_RESULT, error, NULL, slice_of("\xc0"),
+	                                      revision});
+}
+
+/* Reads return less than the mark all along, and the first refusal may be due to lag. */
+static void
+only_a_linearizable_refusal_of_a_marked_position_is_a_rollback(void **state)
+{
+	(void)state;
+	setting_open(setting, 1, 0);
+	open_watch("/a", (struct synod_watch_options){.allow_stale = true});
+	tell_mark("/a", 150);
+	setting->ensemble->told_revision = 0;
+	for (unsigned refusals = 1; refusals <= 2; refusals++) {
+		refuse_at_revision(OP_WATCH, refusals, SYNOD_BAD_ARGUMENT, 120);
+		lose_connections();
+		fake_world_run_for(setting->world, 1000);
+		assert_int_equal(at_member("/a")->from, refusals == 1 ? 151 : 0);
+	}
+	tell_state("/a", 120, false, 0, 1, false);
+	assert_string_equal(record.text, "S120! /n0;");
+}
+
+static void
+a_user_who_cannot_read_the_root_notices_a_rollback(void **state)
+{
+	(void)state;
+	setting_open(setting, 1, 0);
+	open_watch("/a", (struct synod_watch_options){0});
+	tell_change("/a", 107);
+	refuse_at_revision(OP_STAT, 100, SYNOD_DENIED, 5);
+	lose_connections();
+	fake_world_run_for(setting->world, 100);
+	assert_int_equal(at_member("/a")->flags, WATCH_INITIAL);
+}
+
+static void
 tells_the_rest_of_a_revision_that_was_cut_short(void **state)
 {
 	const struct told first[] = {{102, 0, "/a"}, {103, 0, "/b"}, {103, 1, "/c"}};
@@ -900,6 +940,8 @@ main(void)
 		TEST(asks_again_as_at_first_while_nothing_was_told),
 		TEST(loses_nothing_between_the_answer_and_the_first_event),
 		TEST(begins_again_where_the_history_of_the_ensemble_went_back),
+		TEST(only_a_linearizable_refusal_of_a_marked_position_is_a_rollback),
+		TEST(a_user_who_cannot_read_the_root_notices_a_rollback),
 		TEST(tells_the_rest_of_a_revision_that_was_cut_short),
 		TEST(ends_a_split_revision_with_a_change),
 		TEST(a_state_replaces_the_rest_of_a_split_revision),

@@ -738,6 +738,12 @@ a_state_too_large_for_a_watch_is_listed_in_pages(void **state)
 	assert_string_equal(fake.calls[1].what, "stat " WEB);
 	fake_change(change(51, WEB "/a", SYNOD_DELETED));
 	assert_string_equal(listed(NULL), "b?");
+
+	/* After a rollback the watch needs a state again, and revision 51 may never come. */
+	send_end(SYNOD_TOO_LARGE);
+	fake_time();
+	assert_string_equal(fake.calls[2].what, "list " WEB);
+	assert_int_equal(fake.calls[2].number, 0);
 }
 
 static void
