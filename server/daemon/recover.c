@@ -307,12 +307,9 @@ is_agreed(const struct config *config, const struct member_options *options,
 	for (unsigned i = 0; i < options->skip_count; i++)
 		if (!may_skip(recovery, options->skip_slots[i]))
 			return false;
-	if (is_alone && !recovery->refusal[0] && options->skip_count == 0) {
-		fputs("synodd: this is already an ensemble of one: start it as usual, without "
-		      "--recover\n",
-		      stderr);
-		return false;
-	}
+	if (is_alone && !recovery->refusal[0] && options->skip_count == 0)
+		puts("This is already an ensemble of one.  Recover it only if the directory is an "
+		     "older copy;\notherwise start it as usual, without --recover.");
 	say_losses(options, recovery);
 	if (config->is_dry_run) {
 		*status = 0;

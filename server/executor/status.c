@@ -205,7 +205,7 @@ encode_member(struct buffer *out, const struct status_half *half, struct namespa
 
 	if (member == NULL)
 		member = &nobody;
-	if (!member->client_address[0] && namespace != NULL)
+	if (!member->client_address[0] && !member->has_former_address && namespace != NULL)
 		error = namespace_each_member(namespace, find_recorded, &recorded);
 	pack_array(out, 11);
 	pack_u64(out, configured->id);

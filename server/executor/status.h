@@ -51,6 +51,7 @@ struct status_half {
 		char site[MEMBER_NAME_MAX + 1];
 		uint8_t role;
 		bool is_reachable;
+		bool has_former_address; /* so its recorded client address is not given out */
 		uint64_t matched;
 		uint64_t round_trip_us; /* 0: not known */
 	} members[MEMBERS_MAX];

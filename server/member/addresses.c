@@ -1,6 +1,7 @@
 /* Follows edits of the `peers` setting until the membership has them. */
 #include "server/member/addresses.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -207,6 +208,120 @@ follow_edits(struct member *member)
 	peers_send_facts(member);
 }
 
+/* ---- former addresses ---- */
+
+struct former_key {
+	char text[24];
+};
+
+static struct former_key
+former_key(const struct member_identity *known)
+{
+	struct former_key key;
+
+	snprintf(key.text, sizeof key.text, "#%" PRIu64, (uint64_t)known->id);
+	return key;
+}
+
+/* Return true if `peers` has an entry for KNOWN that is, or is not, an edit. */
+static bool
+has_entry(const struct member *member, const struct member_identity *known, bool is_edit)
+{
+	const struct member_options *options = &member->options;
+
+	for (unsigned i = 0; i < options->peer_count && !options->peers_are_default; i++)
+		if (find_named(member, options->peers[i].name) == known)
+			return (member->addresses->edits[i].entry != NULL) == is_edit;
+	return false;
+}
+
+/* Return true if `peers` has edits, and no entry that leads to an agreed address. */
+static bool
+has_only_new_addresses(const struct member *member)
+{
+	bool has_edit = false;
+
+	for (unsigned i = 0; i < member->identity.member_count; i++) {
+		const struct member_identity *known = &member->identity.members[i];
+
+		if (has_entry(member, known, false))
+			return false;
+		has_edit |= has_entry(member, known, true);
+		for (unsigned k = 0; k < member->options.peer_count; k++)
+			if (known->part != PART_OUTSIDER &&
+			    strcmp(member->options.peers[k].address, known->address) == 0)
+				return false;
+	}
+	return has_edit;
+}
+
+static void
+mark_former(struct member *member)
+{
+	struct addresses *addresses = member->addresses;
+
+	/* A member that ignores the edits and has bound its agreed address is on its old host. */
+	if ((addresses->is_suspended && member->options.listen == NULL) ||
+	    !has_only_new_addresses(member))
+		return;
+	for (unsigned i = 0; i < member->identity.member_count; i++) {
+		const struct member_identity *known = &member->identity.members[i];
+		struct former_key key = former_key(known);
+
+		if (known->id != member->identity.self)
+			used_peers_add(&addresses->used, key.text, known->address);
+	}
+	addresses->needs_write = true;
+}
+
+/* Return true if `peers` or, without an entry there, member INDEX confirms its agreed address. */
+static bool
+is_confirmed(const struct member *member, unsigned index)
+{
+	const struct member_identity *known = &member->identity.members[index];
+
+	return has_entry(member, known, false) ||
+	       (!has_entry(member, known, true) &&
+	        strcmp(member->membership.peer_facts[index].address, known->address) == 0);
+}
+
+/* Remove the marks that have ended, and copy the others to the address book. */
+static void
+follow_former(struct member *member)
+{
+	struct addresses *addresses = member->addresses;
+	struct address_book *book = &addresses->book;
+
+	book->former_count = 0;
+	for (unsigned i = 0; i < member->identity.member_count; i++) {
+		const struct member_identity *known = &member->identity.members[i];
+		struct former_key key = former_key(known);
+
+		if (used_peers_has(&addresses->used, key.text, known->address) &&
+		    !is_confirmed(member, i))
+			book->former[book->former_count++] = known->id;
+		else if (used_peers_remove(&addresses->used, key.text))
+			addresses->needs_write = true;
+	}
+	save(member);
+}
+
+static void
+log_former(const struct member *member)
+{
+	const struct address_book *book = addresses_book(member);
+
+	for (unsigned i = 0; i < book->former_count; i++) {
+		const struct member_identity *known = member_find(member, book->former[i]);
+
+		if (known->part != PART_OUTSIDER)
+			log_warning("member %s is not contacted at %s, because all addresses in "
+			            "peers have changed; if it is still there and this data "
+			            "directory is not a copy, list it in peers with that address",
+			            known->name, known->address);
+	}
+}
+
 /* ---- starting ---- */
 
 static int
@@ -277,8 +392,10 @@ addresses_open_links(struct member *member, struct links_options *options, char 
 		error = listen_without_history(member, options, why);
 	if (error != SYNOD_OK)
 		return error;
+	mark_former(member);
+	follow_former(member);
 	log_edits(member);
-	save(member);
+	log_former(member);
 	return SYNOD_OK;
 }
 
@@ -467,6 +584,8 @@ void
 addresses_tick(struct member *member)
 {
 	follow_edits(member);
+	if (member->addresses->book.former_count > 0)
+		follow_former(member);
 	watch_leader(member);
 	if (may_propose(member) && is_any_moving(member))
 		propose_moves(member);

@@ -10,6 +10,12 @@
  *      changes only at its own request, and only if its certificate is valid for the new one.
  *   3. An edit ends when the agreed address becomes the same, or is changed to another one.
  *
+ * If `peers` keeps no address of the membership, either all members have moved, or this disk is a
+ * copy and the originals still run.  The two cases look the same, so the agreed addresses of all
+ * other members become former ones: they are not dialled, and the client addresses recorded with
+ * them are not given to clients.  The mark is durable.  It ends when the member's agreed address
+ * changes, when `peers` has that address again, or when the member connects and reports it.
+ *
  * Addresses never decide who a peer is; the ensemble, member and disk ids and the certificate do.
  */
 #ifndef SERVER_MEMBER_ADDRESSES_H

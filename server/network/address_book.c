@@ -25,6 +25,15 @@ address_book_expected(const struct address_book *book, const struct member_ident
 
 /* ---- dialling ---- */
 
+bool
+address_book_is_former(const struct address_book *book, member_id id)
+{
+	for (unsigned i = 0; book != NULL && i < book->former_count; i++)
+		if (book->former[i] == id)
+			return true;
+	return false;
+}
+
 static const struct address_report *
 find_report(const struct address_book *book, member_id id)
 {
@@ -69,12 +78,17 @@ address_book_candidates(const struct address_book *book, const struct member_ide
                         const char *candidates[ADDRESS_CANDIDATES_MAX])
 {
 	const struct address_report *report = find_report(book, member->id);
+	const char *expected = address_book_expected(book, member);
+	bool is_former = address_book_is_former(book, member->id);
 	unsigned count = 0;
 
-	if (report != NULL)
+	if (report != NULL && (report->address[0] || !is_former))
 		candidates[count++] = report->address[0] ? report->address : member->address;
-	count = add_candidate(candidates, count, address_book_expected(book, member));
-	return add_candidate(candidates, count, member->address);
+	if (expected != member->address)
+		count = add_candidate(candidates, count, expected);
+	if (!is_former)
+		count = add_candidate(candidates, count, member->address);
+	return count > 0 ? count : add_candidate(candidates, 0, "");
 }
 
 /* ---- certificates ---- */

@@ -5,6 +5,8 @@
  *            membership does not have yet.  They are dialled, and they count for certificates.
  *   reports  what an identified member has said about itself.  They are only dialled.
  *
+ * An agreed address that is marked as former is not dialled: see server/member/addresses.h.
+ *
  * Every function that takes a const book accepts NULL for an empty one.
  */
 #ifndef SERVER_NETWORK_ADDRESS_BOOK_H
@@ -25,7 +27,12 @@ struct address_book {
 		member_id member;                     /* 0: the row is free */
 		char address[MEMBER_ADDRESS_MAX + 1]; /* empty: the agreed one */
 	} reports[MEMBERS_MAX];
+	member_id former[MEMBERS_MAX];
+	unsigned former_count;
 };
+
+/* Return true if the agreed address of member ID is a former one. */
+bool address_book_is_former(const struct address_book *book, member_id id);
 
 /* Return the edited address of MEMBER if there is one, otherwise the agreed one. */
 const char *address_book_expected(const struct address_book *book,
@@ -37,7 +44,7 @@ bool address_book_report(struct address_book *book, const struct identity *ident
                          const char *address);
 
 /* Fill CANDIDATES with the distinct addresses of MEMBER, the most likely one first.  Returns their
- * number, at least 1. */
+ * number, at least 1: without an address to dial, the only one is "". */
 unsigned address_book_candidates(const struct address_book *book,
                                  const struct member_identity *member,
                                  const char *candidates[ADDRESS_CANDIDATES_MAX]);

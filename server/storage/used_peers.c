@@ -103,3 +103,16 @@ used_peers_add(struct used_peers *used, const char *name, const char *address)
 	        index_of(used, hash_of(name)) * sizeof used->entries[0]);
 	used->entries[0] = (struct used_peer){hash_of(name), hash_of(address)};
 }
+
+bool
+used_peers_remove(struct used_peers *used, const char *name)
+{
+	size_t index = index_of(used, hash_of(name));
+
+	if (used->entries[index].name != hash_of(name))
+		return false;
+	memmove(&used->entries[index], &used->entries[index + 1],
+	        (USED_PEERS_MAX - 1 - index) * sizeof used->entries[0]);
+	used->entries[USED_PEERS_MAX - 1] = (struct used_peer){0};
+	return true;
+}

@@ -1,13 +1,14 @@
 /*
  * DATA/peers: for each name, the last entry of the `peers` setting that has had its effect.  It
- * tells an entry that the operator has edited from one that the membership has overtaken.
+ * tells an entry that the operator has edited from one that the membership has overtaken.  The
+ * names "#ID" have the former addresses of members (server/member/addresses.h).
  *
  *   offset size
  *        0    8  magic "SYNODPRS"
  *        8  496  31 pairs: XXH3-64 of the name and of the address; the newest first, then zeroes
  *      504    8  XXH3-64 of bytes 0-503
  *
- * The file is one sector, written in place.  Safety does not depend on it.
+ * The file is one sector, written in place.  Consensus does not depend on it.
  */
 #ifndef SERVER_STORAGE_USED_PEERS_H
 #define SERVER_STORAGE_USED_PEERS_H
@@ -30,5 +31,7 @@ int used_peers_write(struct disk *disk, const char *directory, const struct used
 bool used_peers_has(const struct used_peers *used, const char *name, const char *address);
 /* Replace the entry for NAME or, if there is none, the oldest one. */
 void used_peers_add(struct used_peers *used, const char *name, const char *address);
+/* Remove the entry for NAME.  Returns false if there is none. */
+bool used_peers_remove(struct used_peers *used, const char *name);
 
 #endif

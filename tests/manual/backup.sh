@@ -15,6 +15,15 @@ run 'Inspecting a backup'
 printed '^/app/setting\|0\|before$'
 synod -q put /app/setting after
 
+run 'Making a rehearsal copy'
+copy=$!
+expect '^before$' synod --credentials rehearsal/admin/credentials get /app/setting
+synod -q --credentials rehearsal/admin/credentials put /app/setting rehearsed
+exits 1 prints '10\.0\.0\.[123]' synod --credentials rehearsal/admin/credentials member list
+expect '^after$' synod get /app/setting
+kill "$copy"
+wait "$copy"
+
 run_on 'a b c' 'Restoring a backup'
 run_on 'a b c' 'Restoring a backup'
 on b run 'Restoring a backup'

@@ -8,6 +8,7 @@
 #include "server/auth/access_setup.h"
 #include "server/base/checker_metrics.h"
 #include "server/executor/status.h"
+#include "server/member/addresses.h"
 #include "server/member/changes.h"
 #include "server/member/checkpoints.h"
 #include "server/member/feed.h"
@@ -64,6 +65,7 @@ fill_members(struct member *member, struct status_half *half)
 		else if (known == leader)
 			row->role = ROLE_LEADER;
 		row->is_reachable = is_self || links_is_up(member->links, known->id);
+		row->has_former_address = address_book_is_former(addresses_book(member), known->id);
 		row->round_trip_us = is_self ? 0 : links_round_trip_us(member->links, known->id);
 		for (unsigned k = 0; k < voter_count; k++) {
 			if (voters[k].member == known->id)

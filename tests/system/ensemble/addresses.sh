@@ -54,6 +54,14 @@ until_true is_listed a=127.0.1.2 b=127.0.1.3 c=127.0.1.1 d=127.0.1.4
 synod -q --timeout 60 put /key three
 serves d three
 
+# One member moves and returns while the others keep running.
+for host in 127.0.3.2 127.0.1.3; do
+	member_stop b
+	member_start b --peers a=127.0.1.2:7401,b=$host:7401,c=127.0.1.1:7401
+	until_true is_listed b=$host
+	until_true logs b "now has the new address of member b: address=$host"
+done
+
 # An outdated entry does not undo a move, although its address can still be bound.
 synod -q --timeout 60 member move c 127.0.2.3:7401
 synod -q --timeout 60 put /key four

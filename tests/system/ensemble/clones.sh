@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# Copies of a secured ensemble's disks run with new peers.  Neither they nor their clients contact the original addresses.
+set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+need_namespaces --net --mount
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
+# shellcheck source=tests/support/addresses.sh
+. tests/support/addresses.sh
+
+failure_context() { tail -n 12 "$out"/*.log; }
+
+place a=127.0.0.1 b=127.0.0.2 c=127.0.0.3
+ensemble_certificates a b c
+restart a b c
+ensemble_serves a b c
+ensemble_secured
+for entry in d=127.0.0.4 e=127.0.0.5; do
+	name=${entry%=*}
+	MEMBER_JOIN[$name]=$(setup_synod -q --timeout 60 member add "$name" "${entry#*=}:7401" --learner)
+	MEMBER_CLIENTS[$name]=${entry#*=}:7400
+	member_start "$name"
+	until_true logs "$name" started:
+	MEMBER_JOIN[$name]=''
+done
+for name in b c d e; do
+	until_true logs "$name" 'connected to member a'
+	until_true grep -qa 127.0.0.5:7401 "$out/$name/promise.b"
+done
+synod -q --timeout 60 put /key original
+for name in a b c d e; do serves $name original; done
+restart
+
+# Listeners stand in for the originals.  A member dials those with lower ids as soon as it starts.
+member_spawn originals python3 -uc '
+import select, socket
+ports = [socket.create_server((f"127.0.0.{host}", port)) for host in range(1, 6) for port in (7400, 7401)]
+print("listening")
+print("contacted", select.select(ports, [], [])[0])'
+originals=${MEMBER_PID[originals]}
+until_true logs originals listening
+
+# The voter a and the learner d have no clone, and no peers setting names d.  The second start finds its addresses recorded.
+place a=127.0.1.1 b=127.0.1.2 c=127.0.1.3
+MEMBER_CLIENTS[e]=127.0.1.5:7400 MEMBER_EXTRA[e]="--peers b=127.0.1.2:7401,c=127.0.1.3:7401,e=127.0.1.5:7401"
+for name in b c e; do
+	setup_synod -q cert renew --dir "$ENSEMBLE_PKI" --member "$name=${MEMBER_CLIENTS[$name]}" >/dev/null 2>&1
+done
+for round in first second; do
+	for name in b c e; do member_start $name; done
+	synod -q --timeout 60 put /key $round
+	until_true is_listed b=127.0.1.2 c=127.0.1.3 e=127.0.1.5
+	for name in b c e; do
+		serves $name $round
+		synod -e "${MEMBER_CLIENTS[$name]}" member list >"$out/list"
+		! has "$out/list" '127\.0\.0\..:7400' || fail "$name sends clients to the originals: $(cat "$out/list")"
+	done
+	synod status >/dev/null 2>&1 || true # it asks every member that it learns of
+	for name in b c e; do member_kill $name; done
+	kill -0 "$originals" || fail "an original was contacted in the $round run"
+done
+logs e 'member d is not contacted at 127.0.0.4:7401'
+
+# If it was a move after all, an entry in peers brings back the member that has stayed.
+ENSEMBLE_PEERS+=,d=127.0.0.4:7401
+MEMBER_EXTRA[d]="--peers d=127.0.0.4:7401"
+restart b c d
+serves d second
