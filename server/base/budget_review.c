@@ -46,7 +46,8 @@ static struct {
 	uint64_t tight_ms; /* when memory was last short; 0: the reviews had stopped */
 	uint64_t rounds, reported_ms;
 	uint64_t reported_count;
-	size_t largest; /* of the connections closed since the report */
+	size_t mean_held; /* the total divided by the holders, at the last review */
+	size_t largest;   /* of the connections closed since the report */
 	char largest_peer[ADDRESS_NUMBER_MAX];
 } review;
 
@@ -65,6 +66,9 @@ age(struct budget_account *account, size_t held)
 	unsigned step_ms = awaits_other_clients(account) ? AGE_STEP_MS / 2 : AGE_STEP_MS / 10;
 	bool awaits_peer = epoll_awaits_peer(account->socket);
 
+	/* A healthy connection can hold a little for a long time, as a blocking query does. */
+	if (!awaits_peer && held <= BUDGET_ORDINARY && held < review.mean_held / 2)
+		return false;
 	account->age_ms += awaits_peer ? AGE_STEP_MS : step_ms;
 	return account->age_ms >
 	       (awaits_peer && held > BUDGET_LARGE ? LARGE_AGE_MAX_MS : AGE_MAX_MS);
@@ -164,6 +168,7 @@ review_all(void)
 	budget_each(visit, &round);
 	if (round.count == 0)
 		return round.has_waiters;
+	review.mean_held = round.total / round.count;
 	qsort(round.holders, round.count, sizeof *round.holders, largest_first);
 	if (budget_level() >= BUDGET_TIGHT)
 		close_down_to(&round, budget_bytes() / 4 * 3, true);

@@ -14,9 +14,9 @@ load() {
 }
 
 load 100 shared-user
-load 24 ordinary slow-transfers
-load 40 {native,zookeeper,http,events,state,resolve,catalog}-reading http-uploading native-{unread,partial,watch} zookeeper-{unread,partial} \
-	http-{unread,partial,events} probes
+load 24 ordinary slow-transfers {native,zookeeper,http}-partial
+load 40 {native,zookeeper,http,events,state,resolve,catalog}-reading http-uploading native-{unread,watch} zookeeper-unread \
+	http-{unread,events} probes
 load 120 large-hello held-answers dns-unread tls-handshake
 load 40 tree-reading+subtree-reading+kv-reading
 load 200 filters
