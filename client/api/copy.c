@@ -20,6 +20,7 @@ struct fetch {
 	const struct synod_copy_options *options;
 	struct synod_copy *copy;
 	const char *address;
+	struct question_target target;
 	uint64_t id; /* 0: not begun */
 	uint64_t position;
 	uint64_t heard_ms; /* when the last piece came */
@@ -73,7 +74,7 @@ ask(struct fetch *fetch, struct answer *answer, bool *is_answered)
 	struct buffer body = BUFFER_EMPTY;
 	int error;
 
-	*answer = (struct answer){.address = fetch->address};
+	*answer = (struct answer){.address = fetch->address, .target = fetch->target};
 	request_body_encode(&body, &backup);
 	error = body.failed ? SYNOD_NO_MEMORY
 	                    : query(fetch->synod, answer, 1, OP_BACKUP, buffer_slice(&body),
@@ -204,7 +205,8 @@ try_each(struct synod *synod, const struct synod_copy_options *options, struct s
 		struct fetch fetch = {.synod = synod,
 		                      .options = options,
 		                      .copy = copy,
-		                      .address = answers[i].address};
+		                      .address = answers[i].address,
+		                      .target = answers[i].target};
 		int error;
 		enum weight weight = try_member(&fetch, &answers[i], &error);
 

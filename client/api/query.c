@@ -8,17 +8,21 @@
 #include "shared/base/error.h"
 
 #define TIMEOUT_DEFAULT_MS 2000
+#define HEDGE_MAX_MS       500
 #define EXTENSIONS_MAX     6 /* glibc gives up on a name server after 10 s */
 
 enum ask_item {
 	ASK_ITEM_START = 1,
 	ASK_ITEM_TIMEOUT,
+	ASK_ITEM_HEDGE,
 };
 
 struct round {
 	struct synod *synod;
 	struct actor *actor;
 	struct timer *timer;
+	struct timer *hedge_timer;
+	struct actor_item hedge_item;
 	struct actor_item start_item;
 	struct actor_item timeout_item;
 	struct question *questions;
@@ -77,6 +81,17 @@ on_timeout(struct round *round)
 	}
 }
 
+/* The caller frees the timer once the round is over, so it must not be set after that. */
+static void
+schedule_hedge(struct round *round)
+{
+	unsigned delay_ms = round->timeout_ms / ROUTE_SAMPLES + 1;
+
+	if (round->open_count > 0)
+		transport_timer_set(round->hedge_timer,
+		                    delay_ms < HEDGE_MAX_MS ? delay_ms : HEDGE_MAX_MS);
+}
+
 static void
 on_item(void *owner, struct actor_item *item)
 {
@@ -88,7 +103,12 @@ on_item(void *owner, struct actor_item *item)
 	} else if (item->kind == ASK_ITEM_START) {
 		for (unsigned i = 0; i < round->count; i++)
 			question_ask(&round->questions[i], round->timeout_ms, now_ms);
+		schedule_hedge(round);
 		leave(round);
+	} else if (item->kind == ASK_ITEM_HEDGE) {
+		for (unsigned i = 0; i < round->count; i++)
+			question_hedge(&round->questions[i], now_ms);
+		schedule_hedge(round);
 	} else {
 		on_timeout(round);
 	}
@@ -103,6 +123,14 @@ on_timer(void *context)
 
 	if (!atomic_exchange(&round->is_late, true))
 		actor_post(round->actor, &round->timeout_item);
+}
+
+static void
+on_hedge_timer(void *context)
+{
+	struct round *round = context;
+
+	actor_post(round->actor, &round->hedge_item);
 }
 
 /* As if time had run out. */
@@ -120,6 +148,7 @@ run(struct round *round)
 {
 	round->start_item.kind = ASK_ITEM_START;
 	round->timeout_item.kind = ASK_ITEM_TIMEOUT;
+	round->hedge_item.kind = ASK_ITEM_HEDGE;
 	round->open_count = round->count + 1; /* until all have been asked */
 	waiter_init(&round->waiter, false);
 	round->timer->ops->timer_set(round->timer, round->timeout_ms);
@@ -141,6 +170,18 @@ reason_of(const struct synod *synod)
 	return cancel_was_called(cancel_of_thread()) ? SYNOD_CANCELLED : SYNOD_OK;
 }
 
+/* An address from the user may lead to several members.  A longer list has its own redundancy. */
+static unsigned
+spare_attempts(struct synod *synod, const char *address)
+{
+	unsigned given = synod->endpoints.given_count;
+
+	for (unsigned i = 0; i < given && given < ROUTE_SAMPLES && synod->network == NULL; i++)
+		if (strcmp(endpoints_at(&synod->endpoints, i), address) == 0)
+			return ROUTE_SAMPLES / given - 1;
+	return 0;
+}
+
 static void
 prepare(struct round *round, const struct answer *answers, uint8_t op, struct slice body)
 {
@@ -149,6 +190,8 @@ prepare(struct round *round, const struct answer *answers, uint8_t op, struct sl
 			.transport = round->synod->transport,
 			.actor = round->actor,
 			.address = answers[i].address,
+			.target = answers[i].target,
+			.spare_attempts = spare_attempts(round->synod, answers[i].address),
 			.hello = buffer_slice(&round->hello),
 			.login = buffer_slice(&round->synod->login),
 			.op = op,
@@ -165,6 +208,7 @@ take_answers(const struct round *round, struct answer *answers)
 	for (unsigned i = 0; i < round->count; i++) {
 		const struct question *question = &round->questions[i];
 
+		answers[i].target = question->target;
 		answers[i].error = question->error;
 		memcpy(answers[i].text, question->text, sizeof answers[i].text);
 		answers[i].frame = question->frame;
@@ -190,15 +234,18 @@ query(struct synod *synod, struct answer *answers, unsigned count, uint8_t op, s
 	uplink_write_hello(&round.hello);
 	round.questions = calloc(count, sizeof *round.questions);
 	round.timer = transport->ops->timer_new(transport, on_timer, &round);
+	round.hedge_timer = transport->ops->timer_new(transport, on_hedge_timer, &round);
 	round.actor = actor_new("synod-ask", ACTOR_STRAND, &actor_handler, &round);
-	is_possible = round.questions != NULL && round.timer != NULL && round.actor != NULL &&
-	              !round.hello.failed;
+	is_possible = round.questions != NULL && round.timer != NULL && round.hedge_timer != NULL &&
+	              round.actor != NULL && !round.hello.failed;
 	if (is_possible) {
 		prepare(&round, answers, op, body);
 		run(&round);
 	}
 	if (round.timer != NULL)
 		round.timer->ops->timer_free(round.timer);
+	if (round.hedge_timer != NULL)
+		transport_timer_free(round.hedge_timer);
 	actor_free(round.actor);
 	if (is_possible)
 		take_answers(&round, answers);

@@ -11,8 +11,9 @@
 #include "shared/net/question.h"
 
 struct answer {
-	const char *address; /* in: whom to ask; owned by the caller */
-	int error;           /* SYNOD_OK, why the member could not be asked, or the answer's own */
+	const char *address;           /* in: whom to ask; owned by the caller */
+	struct question_target target; /* in and out: the member behind a shared address */
+	int error; /* SYNOD_OK, why the member could not be asked, or the answer's own */
 	char text[QUESTION_TEXT_MAX]; /* for an error, in words; may be empty */
 	struct buffer frame;          /* the body of the RESPONSE, or empty */
 	struct slice result;          /* in it; for SYNOD_OK one packed element */

@@ -220,7 +220,7 @@ keepalives_on_time(struct session *session)
 			session->keepalive_unanswered_us = session->now_us;
 		if (session->leases.unanswered_us != 0)
 			session->leases.unanswered_us = session->now_us;
-		if (endpoints_count(session->options.endpoints) > 1)
+		if (route_can_fail_over(&session->uplink.route))
 			uplink_switch(&session->uplink, SYNOD_NO_QUORUM,
 			              "the member is not responding to keepalives",
 			              session->now_us);

@@ -157,7 +157,7 @@ on_hello(struct session *session, const struct frame *frame)
 	struct buffer frames = BUFFER_EMPTY;
 	struct hello hello;
 
-	if (frame->type != FRAME_HELLO || hello_decode(frame->body, &hello) != SYNOD_OK ||
+	if (handshake_read_hello(frame, &hello) != SYNOD_OK ||
 	    !uplink_is_same_ensemble(uplink, &hello)) {
 		fail(session, "it is not a member of this ensemble");
 		return;

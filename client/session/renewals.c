@@ -93,7 +93,7 @@ should_switch(struct session *session)
 {
 	return session->now_us >=
 	               session->renewals.first_sent_us + 2 * uplink_silence_us(&session->uplink) &&
-	       endpoints_count(session->options.endpoints) > 1;
+	       route_can_fail_over(&session->uplink.route);
 }
 
 void

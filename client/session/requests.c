@@ -346,7 +346,7 @@ requests_on_refusal(struct session *session, struct backlog *backlog, int error)
 	if (error != SYNOD_BUSY &&
 	    session->now_us - since_us >=
 	            uplink_bounded_us(&session->uplink, SWITCH_AFTER_US, since_us, 2) &&
-	    endpoints_count(session->options.endpoints) > 1)
+	    route_can_fail_over(&session->uplink.route))
 		uplink_switch(&session->uplink, error, error_text(error), session->now_us);
 }
 
@@ -487,7 +487,7 @@ ask_again(struct session *session, struct backlog *backlog, struct call *call, i
 {
 	backlog_remove(backlog, call, true);
 	TAILQ_INSERT_TAIL(&backlog->queue, call, link);
-	if (endpoints_count(session->options.endpoints) > 1)
+	if (route_can_fail_over(&session->uplink.route))
 		uplink_switch(&session->uplink, error, error_text(error), session->now_us);
 }
 
@@ -712,7 +712,7 @@ check_progress(struct session *session)
 	    session->now_us < stalled_us(session))
 		return;
 	session->progress_us = session->now_us;
-	if (endpoints_count(session->options.endpoints) > 1) {
+	if (route_can_fail_over(&session->uplink.route)) {
 		uplink_switch(&session->uplink, SYNOD_TIMEOUT,
 		              "the member is not responding to requests", session->now_us);
 		return;

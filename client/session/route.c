@@ -9,12 +9,6 @@
 /* A connection that has lasted this long shows that earlier failures are over. */
 #define GOOD_STAY_US UINT64_C(10000000)
 
-static uint64_t
-bit_of(unsigned index)
-{
-	return UINT64_C(1) << (index % ENDPOINTS_MAX);
-}
-
 static bool
 is_allowed(const struct route *route, unsigned index)
 {
@@ -23,6 +17,38 @@ is_allowed(const struct route *route, unsigned index)
 }
 
 /* ---- failover ---- */
+
+bool
+route_is_shared(const struct route *route, unsigned index)
+{
+	return !route->is_direct && route->member_count != 1 &&
+	       endpoints_is_given(route->endpoints, index) &&
+	       (route->exclusive & route_bit(index)) == 0;
+}
+
+bool
+route_has_shared(const struct route *route)
+{
+	for (unsigned i = 0; endpoints_is_given(route->endpoints, i); i++)
+		if (route_is_shared(route, i))
+			return true;
+	return false;
+}
+
+unsigned
+route_samples(const struct route *route, unsigned index)
+{
+	unsigned given = route->endpoints->given_count;
+
+	return route_is_shared(route, index) && given < ROUTE_SAMPLES ? ROUTE_SAMPLES / given : 1;
+}
+
+bool
+route_can_fail_over(const struct route *route)
+{
+	return endpoints_count(route->endpoints) > 1 ||
+	       (route->member_count > 1 && route_is_shared(route, 0));
+}
 
 unsigned
 route_start(struct route *route, uint64_t seed)
@@ -44,7 +70,7 @@ static uint64_t
 rank_of(const struct route *route, unsigned index, uint64_t now_us)
 {
 	const struct route_entry *entry = &route->entries[index];
-	bool is_preferred = (route->near & bit_of(index)) != 0 &&
+	bool is_preferred = (route->near & route_bit(index)) != 0 &&
 	                    (entry->passed_us == 0 || now_us >= entry->passed_us + NEAR_AGAIN_US);
 	uint64_t lot = PLANTED(FAILOVER_IN_ONE_ORDER) ? index : hash_integer(route->seed + index);
 
@@ -53,15 +79,17 @@ rank_of(const struct route *route, unsigned index, uint64_t now_us)
 }
 
 unsigned
-route_next(const struct route *route, unsigned except, uint64_t now_us)
+route_next(const struct route *route, uint64_t choices, uint64_t now_us)
 {
-	unsigned count = endpoints_count(route->endpoints), best = except;
+	unsigned count = endpoints_count(route->endpoints), best = (unsigned)(route->seed % count);
 	uint64_t best_rank = UINT64_MAX;
 
+	if (route->turns == 0 && route->member_count == 0 && (choices & route_bit(best)) != 0)
+		return best;
 	for (unsigned i = 0; i < count; i++) {
 		uint64_t rank = rank_of(route, i, now_us);
 
-		if (i != except && rank < best_rank) {
+		if ((choices & route_bit(i)) != 0 && rank < best_rank) {
 			best = i;
 			best_rank = rank;
 		}
@@ -101,6 +129,18 @@ member_at(const struct route *route, unsigned index, const struct route_member *
 }
 
 static bool
+is_exclusive(const struct route *route, unsigned index, const struct route_member *members,
+             unsigned count)
+{
+	struct slice address = slice_of(endpoints_at(route->endpoints, index));
+	unsigned matches = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		matches += slice_equal(members[i].address, address);
+	return matches == 1;
+}
+
+static bool
 is_named(const struct route *route, uint64_t member)
 {
 	for (unsigned i = 0; endpoints_is_given(route->endpoints, i); i++)
@@ -115,16 +155,19 @@ route_on_members(struct route *route, const struct route_member *members, unsign
 {
 	unsigned endpoint_count = endpoints_count(route->endpoints), named = 0;
 
-	route->near = 0;
+	route->near = route->exclusive = 0;
+	route->member_count = count;
 	for (unsigned i = 0; i < endpoint_count; i++) {
 		const struct route_member *member;
 
-		if ((changed & bit_of(i)) != 0)
+		if ((changed & route_bit(i)) != 0)
 			route->entries[i] = (struct route_entry){0};
+		if (is_exclusive(route, i, members, count))
+			route->exclusive |= route_bit(i);
 		member = member_at(route, i, members, count);
 		route->entries[i].member = member != NULL ? member->id : 0;
 		if (member != NULL && member->is_near)
-			route->near |= bit_of(i);
+			route->near |= route_bit(i);
 	}
 	for (unsigned i = 0; i < count; i++)
 		named += is_named(route, members[i].id);

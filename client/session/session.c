@@ -86,15 +86,14 @@ on_down(void *owner)
 
 /* Each reason is told once; its repetitions only to those who want to know everything. */
 static void
-on_failure(void *owner, bool was_up, bool is_news)
+on_failure(void *owner, unsigned index, bool was_up, bool is_news)
 {
 	struct session *session = owner;
 	const struct uplink *uplink = &session->uplink;
 
 	session_log(session, was_up || is_news ? SYNOD_LOG_INFO : SYNOD_LOG_DEBUG, "%s %s: %s",
 	            was_up ? "disconnected from" : "cannot connect to",
-	            endpoints_at(session->options.endpoints, uplink->index),
-	            uplink->problems[uplink->index]);
+	            endpoints_at(session->options.endpoints, index), uplink->problems[index]);
 }
 
 static void
@@ -191,19 +190,19 @@ next_us(struct session *session)
 	return next;
 }
 
-/* When something is lost next, unless a member has answered by then: the session, a lease, a call.
- * What is lost already costs nothing more. */
-static uint64_t
-expiry_us(struct session *session)
+/* Note when the session, a lease or a call expires next, unless a member has responded by then. */
+static void
+set_expiry(struct session *session)
 {
 	uint64_t lost_us = leases_lost_us(&session->leases, session->now_us);
 	uint64_t session_us = atomic_load(&session->public_deadline_us);
 
 	if (session_us > session->now_us)
 		lost_us = earlier(lost_us, session_us);
+	session->uplink.owner_expiry_us = lost_us != UINT64_MAX ? lost_us : 0;
 	if (session->earliest_deadline_us > session->now_us)
 		lost_us = earlier(lost_us, session->earliest_deadline_us);
-	return lost_us != UINT64_MAX ? lost_us : 0;
+	session->uplink.expiry_us = lost_us != UINT64_MAX ? lost_us : 0;
 }
 
 /* The timer is only ever moved forward: firing early costs less than setting it for every call. */
@@ -285,7 +284,7 @@ on_idle(void *owner)
 	if (uplink->state == UPLINK_WAITING)
 		uplink_on_time(uplink, session->now_us);
 	/* Members that will never talk to us: whoever asks is told at once. */
-	if (uplink->mismatches != 0 && uplink_is_rejected(uplink))
+	if (uplink->mismatches != 0 && uplink->state != UPLINK_UP && uplink_is_rejected(uplink))
 		give_up(session);
 	if (session->close_deadline_us != 0 && !session->is_attached) {
 		finish_closing(session); /* there is nobody to say goodbye to */
@@ -297,7 +296,7 @@ on_idle(void *owner)
 	profile_pump(session);
 	uplink->is_listening = atomic_load(&session->watches.count) > 0 ||
 	                       session->watches.one_shots.by_path.count > 0;
-	uplink->expiry_us = expiry_us(session);
+	set_expiry(session);
 	uplink_set_waiting(uplink, session->awaited_count > 0 || keepalives_are_awaited(session),
 	                   session->now_us);
 	uplink_flush(uplink, session->now_us);
@@ -354,6 +353,7 @@ init(struct session *session, const struct session_options *options)
 	session->uplink.is_rejection_final = options->is_rejection_final;
 	session->uplink.meter = &session->meter;
 	session->uplink.silence_ms = silence_ms(options->session_timeout_ms);
+	session->uplink.route.is_direct = options->stays || options->is_shared;
 	session->uplink.route.uses_all = options->may_move_anywhere;
 	snprintf(session->profile.current.site, sizeof session->profile.current.site, "%s",
 	         options->site);

@@ -1,4 +1,4 @@
-/* The uplink: choosing an endpoint, dialling, and reconnecting after a failure. */
+/* The uplink: its current connection, and the record of failures. */
 #include "client/session/uplink.h"
 
 #include <stdio.h>
@@ -17,25 +17,27 @@
 
 /* ---- failures and retries ---- */
 
-static bool
-is_mismatch(int error)
+bool
+uplink_is_mismatch(int error)
 {
 	return (error >= SYNOD_WRONG_PROTOCOL && error <= SYNOD_WRONG_DISK) ||
 	       error == SYNOD_UNTRUSTED || error == SYNOD_WRONG_LOGIN;
 }
 
 static void
-remember_problem(struct uplink *uplink, int error, const char *why)
+remember_problem(struct uplink *uplink, unsigned index, int error, const char *why)
 {
-	uint64_t bit = UINT64_C(1) << (uplink->index % 64);
+	bool is_sampled =
+		uplink->route.entries[index].failures >= route_samples(&uplink->route, index);
 
 	uplink->error = error;
 	uplink->is_revoked = error == SYNOD_UNTRUSTED && strstr(why, TLS_OWN_IS_REVOKED) != NULL;
-	snprintf(uplink->problems[uplink->index], UPLINK_WHY_MAX, "%s", why);
-	if (is_mismatch(error))
-		uplink->mismatches |= bit;
+	snprintf(uplink->problems[index], UPLINK_WHY_MAX, "%s", why);
+	if (error == SYNOD_WRONG_LOGIN || uplink->is_revoked ||
+	    (uplink_is_mismatch(error) && is_sampled))
+		uplink->mismatches |= route_bit(index);
 	else
-		uplink->mismatches &= ~bit;
+		uplink->mismatches &= ~route_bit(index);
 }
 
 /* Return PAUSE after the first failed round, doubling up to MOST, with 25% jitter. */
@@ -49,56 +51,6 @@ backoff_us(struct uplink *uplink, unsigned rounds, uint64_t pause, uint64_t most
 	return pause * 3 / 4 + clock_random(uplink->clock) % (pause / 2);
 }
 
-/* Make the hedged connection the current one. */
-static void
-promote_hedge(struct uplink *uplink)
-{
-	uplink->failures++;
-	uplink->connection = uplink->hedge.connection;
-	uplink->index = uplink->hedge.index;
-	uplink->dialled_us = uplink->hedge.dialled_us;
-	uplink->state = UPLINK_HANDSHAKE;
-	uplink->hedge.connection = NULL;
-}
-
-static void
-try_next(struct uplink *uplink, uint64_t now_us)
-{
-	unsigned count = endpoints_count(uplink->endpoints);
-
-	if (uplink->hedge.connection != NULL) {
-		route_pass(&uplink->route, uplink->index, now_us);
-		promote_hedge(uplink);
-		return;
-	}
-	do {
-		uplink->failures++;
-		route_pass(&uplink->route, uplink->index, now_us);
-		uplink->index = route_next(&uplink->route, uplink->index, now_us);
-	} while (uplink->failures < count &&
-	         endpoints_is_retired(uplink->endpoints, uplink->index));
-	uplink->state = UPLINK_WAITING;
-	uplink->retry_us = now_us;
-	if (uplink->wrong_logins > 0 && uplink->is_rejection_final)
-		uplink->retry_us = UINT64_MAX;
-	else if (uplink->wrong_logins > 0 && uplink_is_rejected(uplink))
-		uplink->retry_us += backoff_us(uplink, uplink->wrong_logins, WRONG_PAUSE_MIN_US,
-		                               WRONG_PAUSE_MAX_US);
-	else if (uplink->failures % count == 0)
-		uplink->retry_us +=
-			backoff_us(uplink, uplink->failures / count, PAUSE_MIN_US, PAUSE_MAX_US);
-}
-
-void
-uplink_drop_hedge(struct uplink *uplink)
-{
-	struct connection *connection = uplink->hedge.connection;
-
-	uplink->hedge.connection = NULL;
-	if (connection != NULL)
-		connection_close(connection);
-}
-
 /* Give up the current connection; on_closed releases it. */
 static void
 abandon(struct uplink *uplink)
@@ -106,7 +58,6 @@ abandon(struct uplink *uplink)
 	struct connection *connection = uplink->connection;
 
 	uplink->connection = NULL;
-	uplink->is_logging_in = false;
 	buffer_clear(&uplink->output);
 	uplink->pinged_us = 0;
 	uplink->waiting_since_us = 0;
@@ -122,34 +73,53 @@ double_timeouts(struct uplink *uplink)
 }
 
 void
+uplink_note_problem(struct uplink *uplink, unsigned index, bool was_up, int error, const char *why)
+{
+	bool is_new = strncmp(uplink->problems[index], why, UPLINK_WHY_MAX - 1) != 0;
+
+	remember_problem(uplink, index, error, why);
+	uplink->failures++;
+	uplink->wrong_logins = error == SYNOD_WRONG_LOGIN ? uplink->wrong_logins + 1 : 0;
+	meter_add(&uplink->meter->failures, 1);
+	uplink->handler->on_failure(uplink->owner, index, was_up, is_new);
+	if (error == SYNOD_TIMEOUT &&
+	    (was_up || uplink->failures % endpoints_count(uplink->endpoints) == 0))
+		double_timeouts(uplink);
+}
+
+void
+uplink_note_failure(struct uplink *uplink, unsigned index, bool was_up, int error, const char *why,
+                    uint64_t now_us)
+{
+	struct route_entry *entry = &uplink->route.entries[index];
+
+	if (entry->failures < UINT16_MAX)
+		entry->failures++;
+	entry->retry_us = now_us + backoff_us(uplink, entry->failures, PAUSE_MIN_US, PAUSE_MAX_US);
+	route_pass(&uplink->route, index, now_us);
+	uplink_note_problem(uplink, index, was_up, error, why);
+}
+
+void
 uplink_fail(struct uplink *uplink, int error, const char *why, uint64_t now_us)
 {
 	bool was_up = uplink->state == UPLINK_UP;
-	const char *doubt = NULL;
-	bool is_new;
 
-	if (!was_up && !uplink->is_logging_in && is_mismatch(error))
-		doubt = uplink_doubt_address(uplink, uplink->connection);
-	if (doubt != NULL) {
-		error = SYNOD_RETRY;
-		why = doubt;
-	}
-	is_new = strncmp(uplink->problems[uplink->index], why, UPLINK_WHY_MAX - 1) != 0;
 	if (was_up) {
 		uplink->down_since_us = now_us;
 		uplink_refresh_names(uplink, now_us);
 		route_on_failure(&uplink->route, uplink->index, now_us - uplink->up_since_us,
 		                 now_us);
 	}
-	remember_problem(uplink, error, why);
-	uplink->wrong_logins = error == SYNOD_WRONG_LOGIN ? uplink->wrong_logins + 1 : 0;
-	meter_add(&uplink->meter->failures, 1);
-	uplink->handler->on_failure(uplink->owner, was_up, is_new);
+	uplink_note_failure(uplink, uplink->index, was_up, error, why, now_us);
 	abandon(uplink);
-	try_next(uplink, now_us);
-	if (error == SYNOD_TIMEOUT &&
-	    (was_up || uplink->failures % endpoints_count(uplink->endpoints) == 0))
-		double_timeouts(uplink);
+	uplink->state = UPLINK_WAITING;
+	uplink->tried |= route_bit(uplink->index);
+	if (uplink->wrong_logins > 0 && uplink->is_rejection_final)
+		uplink->retry_us = UINT64_MAX;
+	else if (uplink->wrong_logins > 0 && uplink_is_rejected(uplink))
+		uplink->retry_us = now_us + backoff_us(uplink, uplink->wrong_logins,
+		                                       WRONG_PAUSE_MIN_US, WRONG_PAUSE_MAX_US);
 	if (was_up)
 		uplink->handler->on_down(uplink->owner);
 }
@@ -177,7 +147,13 @@ uplink_was_useful(struct uplink *uplink)
 {
 	uplink->was_useful = true;
 	uplink->is_bound = true;
+	if (uplink->failures == 0)
+		return;
 	uplink->failures = 0;
+	for (unsigned i = 0; i < ENDPOINTS_MAX; i++) {
+		uplink->route.entries[i].failures = 0;
+		uplink->route.entries[i].retry_us = 0;
+	}
 }
 
 bool
@@ -219,13 +195,9 @@ static void
 on_closed(struct connection *connection, int error)
 {
 	struct uplink *uplink = connection->owner;
-	char why[UPLINK_TEXT_MAX / 2] = "the member closed the connection";
+	char why[UPLINK_TEXT_MAX / 2] = UPLINK_CLOSED_TEXT;
 
-	if (connection == uplink->hedge.connection) {
-		uplink->hedge.connection = NULL;
-		uplink->hedge.next_us =
-			clock_now_us(uplink->clock) + UPLINK_HEDGE_PAUSE_MS * UINT64_C(1000);
-	} else if (connection == uplink->connection) {
+	if (connection == uplink->connection) {
 		if (error != SYNOD_CLOSED)
 			connection_why(connection, error, why, sizeof why);
 		uplink_fail(uplink, error, why, clock_now_us(uplink->clock));
@@ -241,27 +213,38 @@ uplink_dial_at(struct uplink *uplink, unsigned index, const struct connection_ha
 {
 	const char *address = endpoints_at(uplink->endpoints, index);
 	unsigned dial_ms = (unsigned)(uplink_timeout_us(uplink, UPLINK_DIAL_MS * 1000) / 1000);
-	int error = connection_dial(uplink->transport, address, dial_ms, uplink->actor, handler,
-	                            uplink, FRAME_CLIENT_MAX, now_us / 1000, connection);
+	int error = connection_dial_nth(
+		uplink->transport, address, uplink->route.entries[index].dials++, dial_ms,
+		uplink->actor, handler, uplink, FRAME_CLIENT_MAX, now_us / 1000, connection);
 
 	if (error == SYNOD_OK)
 		uplink->open_connections++;
 	return error;
 }
 
-void
-uplink_dial(struct uplink *uplink, uint64_t now_us)
+static void
+set_current(struct uplink *uplink, struct connection *connection, unsigned index, unsigned level,
+            uint64_t now_us)
 {
-	int error = uplink_dial_at(uplink, uplink->index, &connection_handler, now_us,
-	                           &uplink->connection);
+	connection->handler = &connection_handler;
+	uplink->connection = connection;
+	uplink->index = index;
+	uplink->level = level;
+	uplink->heard_us = now_us;
+}
 
-	if (error != SYNOD_OK) {
-		uplink_fail(uplink, error, error_text(error), now_us);
+void
+uplink_use(struct uplink *uplink, const struct uplink_attempt *attempt, uint64_t now_us)
+{
+	uplink_set_cluster(uplink, attempt);
+	set_current(uplink, attempt->connection, attempt->index, attempt->level, now_us);
+	uplink->route.entries[attempt->index].member = attempt->member;
+	if (uplink->login.size == 0) {
+		uplink_go_up(uplink, now_us);
 		return;
 	}
-	uplink->state = UPLINK_HANDSHAKE;
-	uplink->dialled_us = now_us;
-	uplink_write_hello(&uplink->output);
+	uplink->state = UPLINK_LOGGING_IN;
+	buffer_append(&uplink->output, uplink->login.bytes, uplink->login.size);
 	uplink_flush(uplink, now_us);
 }
 
@@ -269,16 +252,12 @@ void
 uplink_adopt(struct uplink *uplink, struct connection *connection, unsigned index, unsigned level,
              uint64_t now_us)
 {
-	uplink_drop_hedge(uplink);
+	uplink_end_attempts(uplink);
 	abandon(uplink);
-	uplink->state = UPLINK_HANDSHAKE;
+	uplink->state = UPLINK_WAITING;
 	uplink->handler->on_down(uplink->owner);
-	connection->handler = &connection_handler;
-	uplink->connection = connection;
-	uplink->index = index;
-	uplink->level = level;
-	uplink->dialled_us = uplink->heard_us = now_us;
-	uplink->away_count = 0;
+	set_current(uplink, connection, index, level, now_us);
+	uplink_note_leader(uplink);
 	uplink_was_useful(uplink);
 	uplink_go_up(uplink, now_us);
 }
@@ -298,7 +277,7 @@ void
 uplink_stop(struct uplink *uplink)
 {
 	uplink->state = UPLINK_STOPPED;
-	uplink_drop_hedge(uplink);
+	uplink_end_attempts(uplink);
 	abandon(uplink);
 	if (uplink->open_connections == 0)
 		uplink->handler->on_stopped(uplink->owner);
@@ -308,35 +287,4 @@ void
 uplink_fini(struct uplink *uplink)
 {
 	buffer_fini(&uplink->output);
-}
-
-static unsigned
-next_hedge_index(struct uplink *uplink, uint64_t now_us)
-{
-	unsigned left = endpoints_count(uplink->endpoints);
-	unsigned index;
-
-	do {
-		index = route_next(&uplink->route, uplink->index, now_us);
-		route_pass(&uplink->route, index, now_us);
-	} while (--left > 0 && endpoints_is_retired(uplink->endpoints, index));
-	return index;
-}
-
-void
-uplink_dial_hedge(struct uplink *uplink, uint64_t now_us)
-{
-	struct buffer hello = BUFFER_EMPTY;
-
-	uplink_drop_hedge(uplink);
-	uplink->hedge.index = next_hedge_index(uplink, now_us);
-	uplink->hedge.dialled_us = now_us;
-	uplink->hedge.next_us = now_us + UPLINK_HEDGE_PAUSE_MS * UINT64_C(1000);
-	if (uplink_dial_at(uplink, uplink->hedge.index, &connection_handler, now_us,
-	                   &uplink->hedge.connection) != SYNOD_OK)
-		return;
-	uplink_write_hello(&hello);
-	connection_write(uplink->hedge.connection, buffer_slice(&hello));
-	connection_flush(uplink->hedge.connection);
-	buffer_fini(&hello);
 }

@@ -1,10 +1,15 @@
 /*
  * The uplink: one connection to some member, kept for as long as that member responds.
  *
- * Reconnecting.  Endpoints are tried in the order of route.h; retired ones only when no
- * other has responded.  After a failed round there is a backoff of 20 ms, doubling to 1 s, with
- * jitter.  The uplink is up after HELLO in both directions.  The dial and the handshake have one
- * second each.  While a response is due, silence triggers a PING, and further silence closes the
+ * Attempts.  An attempt succeeds when HELLO shows a member of the right ensemble and PONG shows
+ * that it has a leader.  Endpoints are tried in the order of route.h, retired ones last, and each
+ * dial of a name begins at its next address.  After a failure the next attempt starts at once, and
+ * that endpoint has a backoff of 20 ms, doubling to 1 s.  A silent attempt stays open, because the
+ * member may only be busy; another one joins it after 1 s, doubling to 8 s.  At a shared endpoint
+ * every attempt may reach the same frozen member, so that delay is 250 ms when a session or lease
+ * is about to expire.  An endpoint that keeps leading to members without a leader is used anyway.
+ *
+ * Silence.  While a response is due, silence triggers a PING, and further silence closes the
  * connection, because TCP alone takes minutes to notice a dead path.
  *
  * Adaptive timeouts.  Overloaded members respond late, and a client that leaves them only adds load
@@ -13,9 +18,8 @@
  * most eight times the base.  One fast response resets them.
  *
  * Hedging.  A slow member looks like a dead one, and waiting for a dead one loses the session.  So
- * after half the silence timeout a second member is dialled, and the first to respond is kept.  The
+ * attempts begin after half the silence timeout, and the first member to respond is kept.  Each
  * delay is at most a quarter of the time until `expiry_us`, however much the timeouts have grown.
- * If the second member is silent too, the next one replaces it.
  *
  * Partitions.  A member may respond while it is cut off from the others, and its watchers would get
  * no events.  PONG reports this, and the uplink moves to the next member.  If all report it, there
@@ -42,25 +46,26 @@
 #include "shared/base/clock.h"
 #include "shared/net/connection.h"
 #include "shared/net/endpoints.h"
+#include "shared/protocol/handshake.h"
 
-#define UPLINK_DIAL_MS        1000
-#define UPLINK_HELLO_MS       1000
-#define UPLINK_LOGIN_MS       3000  /* password hashing is slow, and logins may queue */
-#define UPLINK_IDLE_MS        15000 /* ping interval of an idle connection */
-#define UPLINK_LISTEN_MS      2000  /* ping interval while there are watches */
-#define UPLINK_QUIET_MS       3500  /* the same for a quiet member that reports unasked */
-#define UPLINK_AWAY_MS        2000  /* leave a member that has had no leader for this long */
-#define UPLINK_LEADER_MS      500   /* followers replace a leader that is silent for this long */
-#define UPLINK_STAY_MS        64000 /* at most; see should_switch() */
-#define UPLINK_DOUBLINGS_MAX  3     /* doublings */
-#define UPLINK_LATE_TIMES     32    /* timeouts grow by this many times the timer lateness */
-#define UPLINK_HEDGE_PAUSE_MS 100   /* after a hedged connection has failed */
-#define UPLINK_TEXT_MAX       512
-#define UPLINK_WHY_MAX        128
+#define UPLINK_DIAL_MS       1000
+#define UPLINK_HELLO_MS      1000
+#define UPLINK_LOGIN_MS      3000  /* password hashing is slow, and logins may queue */
+#define UPLINK_IDLE_MS       15000 /* ping interval of an idle connection */
+#define UPLINK_LISTEN_MS     2000  /* ping interval while there are watches */
+#define UPLINK_QUIET_MS      3500  /* the same for a quiet member that reports unasked */
+#define UPLINK_AWAY_MS       HANDSHAKE_AWAY_MS
+#define UPLINK_LEADER_MS     500   /* followers replace a leader that is silent for this long */
+#define UPLINK_STAY_MS       64000 /* at most; see should_switch() */
+#define UPLINK_DOUBLINGS_MAX 3     /* doublings */
+#define UPLINK_LATE_TIMES    32    /* timeouts grow by this many times the timer lateness */
+#define UPLINK_ATTEMPTS_MAX  12
+#define UPLINK_TEXT_MAX      512
+#define UPLINK_WHY_MAX       128
 
 enum uplink_state {
-	UPLINK_WAITING,   /* until retry_us */
-	UPLINK_HANDSHAKE, /* dialled at dialled_us, and HELLO sent */
+	UPLINK_WAITING, /* for an attempt to succeed */
+	UPLINK_LOGGING_IN,
 	UPLINK_UP,
 	UPLINK_STOPPED,
 };
@@ -74,15 +79,28 @@ struct uplink_handler {
 	void (*on_other_ensemble)(void *owner);
 	void (*on_up)(void *owner);
 	void (*on_down)(void *owner); /* it was up */
-	/* Called before on_down, and after a failed attempt at endpoints[index].  IS_NEW: the
+	/* Called before on_down, and after a failed attempt at endpoint INDEX.  IS_NEW: the
 	 * reason differs from its previous one. */
-	void (*on_failure)(void *owner, bool was_up, bool is_new);
+	void (*on_failure)(void *owner, unsigned index, bool was_up, bool is_new);
 	/* The membership has changed. */
 	void (*on_members)(void *owner);
 	/* A frame other than HELLO, REFUSED, PING and PONG.  Not SYNOD_OK: the connection is
 	 * closed. */
 	int (*on_frame)(void *owner, const struct frame *frame);
 	void (*on_stopped)(void *owner); /* after uplink_stop(): no connection is left */
+};
+
+struct uplink_attempt {
+	struct connection *connection;
+	unsigned index; /* of its endpoint */
+	uint64_t dialled_us;
+	bool is_probing; /* a PING follows HELLO, and the PONG decides */
+	bool is_overdue; /* its silence has been reported */
+	/* From the member's HELLO. */
+	bool has_hello, has_cluster;
+	unsigned level;
+	uint64_t member;
+	uint8_t cluster_id[CLUSTER_ID_SIZE];
 };
 
 struct uplink {
@@ -104,12 +122,10 @@ struct uplink {
 	struct connection *connection; /* the present one; older ones may still be closing */
 	unsigned open_connections;
 	struct route route;
-	unsigned index;     /* of the endpoint */
-	unsigned failures;  /* since a member last answered something useful */
-	unsigned doublings; /* of all timeouts */
-	uint64_t retry_us;
-	uint64_t dialled_us;
-	bool is_logging_in;    /* LOGIN is sent and not yet answered */
+	unsigned index;        /* of the endpoint */
+	unsigned failures;     /* since a member last answered something useful */
+	unsigned doublings;    /* of all timeouts */
+	uint64_t retry_us;     /* after a rejected login */
 	unsigned wrong_logins; /* in a row */
 	unsigned level;        /* of features, the highest that the member knows */
 	uint64_t up_since_us;
@@ -119,7 +135,8 @@ struct uplink {
 	uint64_t sent_us;
 	uint64_t waiting_since_us; /* for an answer; 0: for none */
 	bool is_listening;         /* set by the owner: events may arrive */
-	uint64_t expiry_us;        /* set by the owner: when a session or lease expires; 0: never */
+	uint64_t owner_expiry_us;  /* set by the owner: when a session or lease expires; 0: never */
+	uint64_t expiry_us;        /* the same, including calls */
 	uint64_t pinged_us;        /* 0: no PING is unanswered */
 	uint64_t ping_number;
 	uint64_t next_ping_us;    /* see pings_regularly() */
@@ -130,13 +147,9 @@ struct uplink {
 	uint64_t members_version; /* from the last PONG; 0: none yet */
 	bool was_useful;          /* this connection has brought an answer */
 	struct buffer output;     /* frames to be sent by uplink_flush() */
-	/* A second connection, dialled because the current member is silent. */
-	struct {
-		struct connection *connection; /* NULL: none */
-		unsigned index;                /* of its endpoint, or of the last one */
-		uint64_t dialled_us;
-		uint64_t next_us; /* not before then */
-	} hedge;
+	struct uplink_attempt attempts[UPLINK_ATTEMPTS_MAX]; /* pending, the oldest first */
+	unsigned attempt_count;
+	uint64_t tried, failed; /* bit i: endpoint i, since the search for a member began */
 	bool knows_cluster;
 	bool is_bound; /* the owner has results from that ensemble */
 	uint8_t cluster_id[CLUSTER_ID_SIZE];
@@ -201,7 +214,7 @@ int uplink_dial_at(struct uplink *uplink, unsigned index, const struct connectio
                    uint64_t now_us, struct connection **connection);
 void uplink_release(struct uplink *uplink, struct connection *connection);
 
-/* Return true if HELLO is from a member, and of the known ensemble if there is one. */
+/* Return true if HELLO is from the known ensemble, or if none is known. */
 bool uplink_is_same_ensemble(const struct uplink *uplink, const struct hello *hello);
 
 /* Replace the current connection with that second one, which is logged in and whose member

@@ -38,52 +38,55 @@ uplink_write_hello(struct buffer *out)
 }
 
 static bool
-may_follow(const struct uplink *uplink, uint64_t now_us)
+may_follow(const struct uplink *uplink, unsigned index, uint64_t now_us)
 {
-	return uplink->failures >= endpoints_count(uplink->endpoints) &&
+	return uplink->state == UPLINK_WAITING &&
+	       uplink->failures >= endpoints_count(uplink->endpoints) &&
+	       uplink->route.entries[index].failures + 1U >= route_samples(&uplink->route, index) &&
 	       now_us - uplink->down_since_us >= UPLINK_FOLLOW_MS * UINT64_C(1000);
 }
 
-/* Check the cluster id in a HELLO, which may have none. */
-static int
-check_cluster(struct uplink *uplink, struct slice id, uint64_t now_us, const char **why)
+static bool
+is_other_cluster(const struct uplink *uplink, const struct uplink_attempt *attempt)
 {
-	bool is_other =
-		uplink->knows_cluster &&
-		(id.bytes == NULL || memcmp(uplink->cluster_id, id.bytes, CLUSTER_ID_SIZE) != 0);
+	return uplink->knows_cluster &&
+	       (!attempt->has_cluster ||
+	        memcmp(uplink->cluster_id, attempt->cluster_id, CLUSTER_ID_SIZE) != 0);
+}
+
+int
+uplink_check_cluster(const struct uplink *uplink, const struct uplink_attempt *attempt,
+                     uint64_t now_us, const char **why)
+{
+	bool is_other = is_other_cluster(uplink, attempt);
 
 	if (is_other || !uplink->knows_cluster) {
-		*why = uplink_doubt_address(uplink, uplink->connection);
+		*why = uplink_doubt_address(uplink, attempt);
 		if (*why != NULL)
 			return SYNOD_RETRY;
 	}
-	if (is_other && !PLANTED(FOLLOWS_ANY_ENSEMBLE)) {
-		bool is_given = endpoints_is_given(uplink->endpoints, uplink->index);
-
-		if (is_given || id.bytes == NULL)
-			*why = "the member belongs to another ensemble";
-		if (!is_given && id.bytes != NULL)
-			return SYNOD_WRONG_CLUSTER;
-		if (id.bytes == NULL || (uplink->is_bound && !may_follow(uplink, now_us)))
-			return SYNOD_RETRY;
-	}
-	if (id.bytes == NULL)
+	if (!is_other || PLANTED(FOLLOWS_ANY_ENSEMBLE))
 		return SYNOD_OK;
-	memcpy(uplink->cluster_id, id.bytes, CLUSTER_ID_SIZE);
+	if (attempt->has_cluster && !endpoints_is_given(uplink->endpoints, attempt->index))
+		return SYNOD_WRONG_CLUSTER;
+	if (attempt->has_cluster &&
+	    (!uplink->is_bound || may_follow(uplink, attempt->index, now_us)))
+		return SYNOD_OK;
+	*why = "the member belongs to another ensemble";
+	return SYNOD_RETRY;
+}
+
+void
+uplink_set_cluster(struct uplink *uplink, const struct uplink_attempt *attempt)
+{
+	bool is_other = is_other_cluster(uplink, attempt);
+
+	if (!attempt->has_cluster)
+		return;
+	memcpy(uplink->cluster_id, attempt->cluster_id, CLUSTER_ID_SIZE);
 	uplink->knows_cluster = true;
 	if (is_other && uplink->is_bound)
 		uplink->handler->on_other_ensemble(uplink->owner);
-	return SYNOD_OK;
-}
-
-static int
-check_hello(const struct hello *hello)
-{
-	if (hello->version_min > PROTOCOL_VERSION_MAX || hello->version_max < PROTOCOL_VERSION_MIN)
-		return SYNOD_WRONG_PROTOCOL;
-	if (hello->role != HELLO_MEMBER)
-		return SYNOD_BAD_MESSAGE;
-	return SYNOD_OK;
 }
 
 bool
@@ -91,18 +94,7 @@ uplink_is_same_ensemble(const struct uplink *uplink, const struct hello *hello)
 {
 	const struct slice id = {uplink->cluster_id, CLUSTER_ID_SIZE};
 
-	return check_hello(hello) == SYNOD_OK &&
-	       (!uplink->knows_cluster || slice_equal(hello->cluster_id, id));
-}
-
-/* A new client with a choice asks first whether the member has a quorum.  The answer then precedes
- * that to a local read, which a leftover member of an earlier ensemble would serve. */
-static bool
-is_choosing(const struct uplink *uplink)
-{
-	unsigned count = endpoints_count(uplink->endpoints);
-
-	return !uplink->is_bound && count > 1 && uplink->failures < count;
+	return !uplink->knows_cluster || slice_equal(hello->cluster_id, id);
 }
 
 void
@@ -111,7 +103,6 @@ uplink_go_up(struct uplink *uplink, uint64_t now_us)
 	uplink->mismatches &= ~(UINT64_C(1) << (uplink->index % 64));
 	uplink->wrong_logins = 0;
 	uplink->is_revoked = false;
-	uplink->is_logging_in = false;
 	uplink->problems[uplink->index][0] = '\0';
 	uplink->state = UPLINK_UP;
 	uplink->connection->is_up = true;
@@ -123,35 +114,7 @@ uplink_go_up(struct uplink *uplink, uint64_t now_us)
 	uplink->next_ping_us = now_us; /* find out whether it has a leader */
 	uplink->was_useful = false;
 	uplink_note_address(uplink, now_us);
-	if (is_choosing(uplink))
-		uplink_ask(uplink, now_us);
 	uplink->handler->on_up(uplink->owner);
-}
-
-static void
-on_hello(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
-{
-	struct hello hello;
-	const char *why = NULL;
-	int error = hello_decode(frame->body, &hello);
-
-	if (error == SYNOD_OK)
-		error = check_hello(&hello);
-	if (error == SYNOD_OK)
-		error = check_cluster(uplink, hello.cluster_id, now_us, &why);
-	if (error != SYNOD_OK) {
-		uplink_fail(uplink, error, why != NULL ? why : error_text(error), now_us);
-		return;
-	}
-	uplink->level = hello.level;
-	uplink->route.entries[uplink->index].member = hello.member_id;
-	if (uplink->login.size > 0) {
-		uplink->is_logging_in = true;
-		buffer_append(&uplink->output, uplink->login.bytes, uplink->login.size);
-		uplink_flush(uplink, now_us);
-	} else {
-		uplink_go_up(uplink, now_us);
-	}
 }
 
 static void
@@ -169,17 +132,14 @@ on_login_frame(struct uplink *uplink, const struct frame *frame, uint64_t now_us
 		uplink_fail(uplink, error, text[0] != '\0' ? text : error_text(error), now_us);
 }
 
-static void
-on_refused(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
+int
+uplink_read_refusal(const struct frame *frame, char *why, size_t size)
 {
 	char text[UPLINK_TEXT_MAX / 4];
-	char why[UPLINK_TEXT_MAX / 2];
 	int error = connection_refusal(frame, text, sizeof text);
 
-	if (error == SYNOD_OK)
-		error = SYNOD_BAD_MESSAGE;
-	snprintf(why, sizeof why, "the member refused the connection: %s", text);
-	uplink_fail(uplink, error, why, now_us);
+	snprintf(why, size, "the member refused the connection: %s", text);
+	return error != SYNOD_OK ? error : SYNOD_BAD_MESSAGE;
 }
 
 static void
@@ -206,7 +166,7 @@ should_switch(const struct uplink *uplink, uint64_t now_us)
 
 	for (unsigned i = uplink->away_count / count; i > 0 && stay_ms < UPLINK_STAY_MS; i--)
 		stay_ms *= 2;
-	return count > 1 &&
+	return route_can_fail_over(&uplink->route) &&
 	       uplink->away_ms * 1000 >= uplink_bounded_us(uplink, UPLINK_AWAY_MS * 1000,
 	                                                   now_us - uplink->away_ms * 1000, 2) &&
 	       !PLANTED(STAYS_WITH_THE_DEAF) &&
@@ -227,29 +187,41 @@ note_members(struct uplink *uplink, uint64_t number, uint64_t version, uint64_t 
 		uplink->handler->on_members(uplink->owner);
 }
 
+void
+uplink_note_away(struct uplink *uplink, unsigned index)
+{
+	struct route_entry *entry = &uplink->route.entries[index];
+
+	if (entry->away_count < ROUTE_SAMPLES)
+		entry->away_count++;
+	/* The samples of a shared endpoint count as one visit. */
+	if (entry->away_count == 1 || uplink->state == UPLINK_UP)
+		uplink->away_count++;
+}
+
+void
+uplink_note_leader(struct uplink *uplink)
+{
+	for (unsigned i = 0; i < ENDPOINTS_MAX && uplink->away_count > 0; i++)
+		uplink->route.entries[i].away_count = 0;
+	uplink->away_count = 0;
+}
+
 static int
 on_pong(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
 {
-	struct cursor cursor;
-	struct fields fields;
-	uint64_t number, version;
+	struct pong pong;
 
-	cursor_init(&cursor, frame->body);
-	fields = fields_enter(&cursor, 1);
-	number = field_u64(&fields);
-	uplink->away_ms = field_u64(&fields);
-	version = field_u64(&fields);
-	fields_leave(&fields);
-	if (cursor_finish(&cursor) != SYNOD_OK)
+	if (handshake_read_pong(frame, &pong) != SYNOD_OK)
 		return SYNOD_BAD_MESSAGE;
+	uplink->away_ms = pong.away_ms;
 	uplink->pinged_us = 0;
-	note_members(uplink, number, version, now_us);
+	note_members(uplink, pong.number, pong.members_version, now_us);
 	if (uplink->away_ms == 0) {
-		uplink->away_count = 0;
+		uplink_note_leader(uplink);
 	} else if (should_switch(uplink, now_us)) {
-		uplink->away_count++;
-		uplink_switch(uplink, SYNOD_NO_QUORUM,
-		              "the member has lost contact with the other members", now_us);
+		uplink_note_away(uplink, uplink->index);
+		uplink_switch(uplink, SYNOD_NO_QUORUM, UPLINK_AWAY_TEXT, now_us);
 	}
 	return SYNOD_OK;
 }
@@ -271,43 +243,24 @@ on_frame_up(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
 		uplink_switch(uplink, error, error_text(error), now_us);
 }
 
-/* The hedged connection replaces the current one if it sends HELLO while that one is still silent.
- */
-static void
-on_hedge_frame(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
-{
-	if (frame->type == FRAME_HELLO && uplink_heard_us(uplink) <= uplink->hedge.dialled_us) {
-		uplink_fail_timeout(uplink, now_us);
-		return;
-	}
-	uplink_drop_hedge(uplink);
-	uplink->hedge.next_us = now_us + UPLINK_HEDGE_PAUSE_MS * UINT64_C(1000);
-}
-
 int
 uplink_on_frame(struct connection *connection, const struct frame *frame)
 {
 	struct uplink *uplink = connection->owner;
 	uint64_t now_us = clock_now_us(uplink->clock);
+	char why[UPLINK_TEXT_MAX / 2];
 
-	if (connection == uplink->hedge.connection)
-		on_hedge_frame(uplink, frame, now_us);
 	if (connection != uplink->connection)
 		return SYNOD_OK;
-	uplink_drop_hedge(uplink);
+	uplink_end_attempts(uplink);
 	uplink->heard_us = now_us;
 	meter_add(&uplink->meter->received_bytes, FRAME_HEADER_SIZE + frame->body.size);
 	if (frame->type == FRAME_REFUSED)
-		on_refused(uplink, frame, now_us);
+		uplink_fail(uplink, uplink_read_refusal(frame, why, sizeof why), why, now_us);
 	else if (uplink->state == UPLINK_UP)
 		on_frame_up(uplink, frame, now_us);
-	else if (uplink->is_logging_in)
-		on_login_frame(uplink, frame, now_us);
-	else if (frame->type == FRAME_HELLO)
-		on_hello(uplink, frame, now_us);
 	else
-		uplink_fail(uplink, SYNOD_BAD_MESSAGE, "the server did not send a Synod handshake",
-		            now_us);
+		on_login_frame(uplink, frame, now_us);
 	return SYNOD_OK;
 }
 

@@ -45,15 +45,15 @@ uplink_refresh_names(struct uplink *uplink, uint64_t now_us)
 }
 
 const char *
-uplink_doubt_address(const struct uplink *uplink, const struct connection *connection)
+uplink_doubt_address(const struct uplink *uplink, const struct uplink_attempt *attempt)
 {
-	const char *endpoint = endpoints_at(uplink->endpoints, uplink->index);
+	const char *endpoint = endpoints_at(uplink->endpoints, attempt->index);
 	struct socket_addresses unused;
 	struct address_number number;
 	struct lookup_state state;
 	struct address address;
 
-	if (!peer_number(uplink, connection, &number) ||
+	if (!peer_number(uplink, attempt->connection, &number) ||
 	    !lookup_inspect(endpoint, number.text, &state) ||
 	    address_parse(endpoint, &address) != SYNOD_OK || lookup_at_once(&address, &unused))
 		return NULL;

@@ -14,17 +14,24 @@ uplink_timeout_us(const struct uplink *uplink, uint64_t limit_us)
 }
 
 uint64_t
-uplink_bounded_us(const struct uplink *uplink, uint64_t limit_us, uint64_t since_us, unsigned share)
+uplink_limit_us(const struct uplink *uplink, uint64_t wait_us, uint64_t least_us, uint64_t since_us,
+                unsigned share)
 {
-	uint64_t timeout_us = uplink_timeout_us(uplink, limit_us);
 	uint64_t bound_us;
 
 	if (uplink->expiry_us <= since_us || PLANTED(PATIENCE_COSTS_SESSIONS))
-		return timeout_us;
+		return wait_us;
 	bound_us = (uplink->expiry_us - since_us) / share;
-	if (bound_us < limit_us)
-		bound_us = limit_us;
-	return timeout_us < bound_us ? timeout_us : bound_us;
+	if (bound_us < least_us)
+		bound_us = least_us;
+	return wait_us < bound_us ? wait_us : bound_us;
+}
+
+uint64_t
+uplink_bounded_us(const struct uplink *uplink, uint64_t limit_us, uint64_t since_us, unsigned share)
+{
+	return uplink_limit_us(uplink, uplink_timeout_us(uplink, limit_us), limit_us, since_us,
+	                       share);
 }
 
 uint64_t
@@ -53,23 +60,18 @@ uplink_heard_us(const struct uplink *uplink)
 void
 uplink_fail_timeout(struct uplink *uplink, uint64_t now_us)
 {
-	const char *why = "the handshake timed out";
-
-	if (uplink->state == UPLINK_UP)
-		why = "the member stopped responding";
-	else if (uplink->is_logging_in)
-		why = "the login timed out";
-	uplink_fail(uplink, SYNOD_TIMEOUT, why, now_us);
+	uplink_fail(uplink, SYNOD_TIMEOUT,
+	            uplink->state == UPLINK_UP ? "the member stopped responding"
+	                                       : "the login timed out",
+	            now_us);
 }
 
 static uint64_t
-handshake_timeout_us(const struct uplink *uplink)
+login_deadline_us(const struct uplink *uplink)
 {
-	uint64_t limit_ms = UPLINK_DIAL_MS + UPLINK_HELLO_MS;
+	uint64_t limit_ms = UPLINK_DIAL_MS + UPLINK_HELLO_MS + UPLINK_LOGIN_MS;
 
-	if (uplink->is_logging_in)
-		limit_ms += UPLINK_LOGIN_MS;
-	return uplink_timeout_us(uplink, limit_ms * 1000);
+	return uplink->sent_us + uplink_timeout_us(uplink, limit_ms * 1000);
 }
 
 /* The start of the silence: the last input, or the later time at which a response became due. */
@@ -196,38 +198,27 @@ hedge_after_ping_us(const struct uplink *uplink)
 	return at_us > answered_us ? at_us : answered_us;
 }
 
-/* When to dial a hedged connection, or to replace a silent one. */
-static uint64_t
-hedge_due_us(const struct uplink *uplink)
+uint64_t
+uplink_search_us(const struct uplink *uplink)
 {
-	uint64_t dialled_us = uplink->dialled_us;
-	uint64_t at_us;
+	uint64_t heard_us = uplink_heard_us(uplink);
 
-	if (endpoints_count(uplink->endpoints) < 2 || !uplink_is_connected(uplink) ||
-	    (uplink->state == UPLINK_UP && uplink->pinged_us == 0))
-		return UINT64_MAX;
-	if (uplink->hedge.connection != NULL)
-		dialled_us = uplink->hedge.dialled_us;
-	at_us = dialled_us + hedge_delay_us(uplink, UPLINK_DIAL_MS * UINT64_C(1000), dialled_us);
-	if (uplink->hedge.connection == NULL && uplink->state == UPLINK_UP)
-		at_us = hedge_after_ping_us(uplink);
-	else if (uplink->hedge.connection == NULL && uplink->is_logging_in)
-		at_us = uplink_heard_us(uplink) + hedge_delay_us(uplink,
-		                                                 UPLINK_LOGIN_MS * UINT64_C(1000),
-		                                                 uplink_heard_us(uplink));
-	return at_us > uplink->hedge.next_us ? at_us : uplink->hedge.next_us;
+	if (uplink->state == UPLINK_WAITING)
+		return uplink->retry_us;
+	if (uplink->state == UPLINK_UP && uplink->pinged_us != 0)
+		return hedge_after_ping_us(uplink);
+	if (uplink->state == UPLINK_LOGGING_IN && route_can_fail_over(&uplink->route))
+		return heard_us +
+		       hedge_delay_us(uplink, UPLINK_LOGIN_MS * UINT64_C(1000), heard_us);
+	return UINT64_MAX;
 }
 
 void
 uplink_on_time(struct uplink *uplink, uint64_t now_us)
 {
 	switch (uplink->state) {
-	case UPLINK_WAITING:
-		if (now_us >= uplink->retry_us)
-			uplink_dial(uplink, now_us);
-		break;
-	case UPLINK_HANDSHAKE:
-		if (now_us >= uplink->dialled_us + handshake_timeout_us(uplink))
+	case UPLINK_LOGGING_IN:
+		if (now_us >= login_deadline_us(uplink))
 			uplink_fail_timeout(uplink, now_us);
 		break;
 	case UPLINK_UP:
@@ -235,10 +226,10 @@ uplink_on_time(struct uplink *uplink, uint64_t now_us)
 			uplink_refresh_names(uplink, now_us);
 		check_silence(uplink, now_us);
 		break;
+	case UPLINK_WAITING:
 	case UPLINK_STOPPED: break;
 	}
-	if (now_us >= hedge_due_us(uplink))
-		uplink_dial_hedge(uplink, now_us);
+	uplink_attempts_on_time(uplink, now_us);
 }
 
 static uint64_t
@@ -254,19 +245,19 @@ next_silence_check_us(const struct uplink *uplink)
 uint64_t
 uplink_next_us(const struct uplink *uplink)
 {
-	uint64_t next_us = UINT64_MAX;
+	uint64_t next_us = UINT64_MAX, attempts_us = uplink_attempts_next_us(uplink);
 
 	switch (uplink->state) {
-	case UPLINK_WAITING: return uplink->retry_us;
-	case UPLINK_HANDSHAKE: next_us = uplink->dialled_us + handshake_timeout_us(uplink); break;
+	case UPLINK_LOGGING_IN: next_us = login_deadline_us(uplink); break;
 	case UPLINK_UP:
 		next_us = next_silence_check_us(uplink);
 		if (uplink->refresh_us < next_us)
 			next_us = uplink->refresh_us;
 		break;
+	case UPLINK_WAITING:
 	case UPLINK_STOPPED: break;
 	}
-	return hedge_due_us(uplink) < next_us ? hedge_due_us(uplink) : next_us;
+	return attempts_us < next_us ? attempts_us : next_us;
 }
 
 void

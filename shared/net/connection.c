@@ -125,14 +125,24 @@ connection_dial(struct transport *transport, const char *address, unsigned timeo
                 struct actor *actor, const struct connection_handler *handler, void *owner,
                 size_t body_max, uint64_t now_ms, struct connection **out)
 {
+	return connection_dial_nth(transport, address, 0, timeout_ms, actor, handler, owner,
+	                           body_max, now_ms, out);
+}
+
+int
+connection_dial_nth(struct transport *transport, const char *address, unsigned nth,
+                    unsigned timeout_ms, struct actor *actor,
+                    const struct connection_handler *handler, void *owner, size_t body_max,
+                    uint64_t now_ms, struct connection **out)
+{
 	struct connection *connection = connection_new(actor, handler, owner, body_max, now_ms);
 	int error;
 
 	*out = NULL;
 	if (connection == NULL)
 		return SYNOD_NO_MEMORY;
-	error = transport->ops->dial(transport, address, timeout_ms, &stream_handler, connection,
-	                             &connection->stream);
+	error = transport_dial(transport, address, nth, timeout_ms, &stream_handler, connection,
+	                       &connection->stream);
 	if (error != SYNOD_OK) {
 		free(connection);
 		return error;

@@ -76,6 +76,11 @@ struct connection *connection_accept(struct stream *stream, struct actor *actor,
 int connection_dial(struct transport *transport, const char *address, unsigned timeout_ms,
                     struct actor *actor, const struct connection_handler *handler, void *owner,
                     size_t body_max, uint64_t now_ms, struct connection **connection);
+/* Dial, beginning with the NTH address of a name. */
+int connection_dial_nth(struct transport *transport, const char *address, unsigned nth,
+                        unsigned timeout_ms, struct actor *actor,
+                        const struct connection_handler *handler, void *owner, size_t body_max,
+                        uint64_t now_ms, struct connection **connection);
 
 /* (actor) Handle an item that a connection posted: parses frames, calls the handler. */
 void connection_on_item(struct actor_item *item, uint64_t now_ms);

@@ -92,6 +92,10 @@ struct transport_ops {
 	 * the first handler is called.  Error: SYNOD_BAD_ARGUMENT, NO_MEMORY. */
 	int (*dial)(struct transport *transport, const char *address, unsigned timeout_ms,
 	            const struct stream_handler *handler, void *context, struct stream **stream);
+	/* The same, but begin with the NTH address of a name, modulo their number.  May be NULL. */
+	int (*dial_nth)(struct transport *transport, const char *address, unsigned nth,
+	                unsigned timeout_ms, const struct stream_handler *handler, void *context,
+	                struct stream **stream);
 	/* Give an accepted stream its handler and arm the first receive. */
 	void (*start)(struct stream *stream, const struct stream_handler *handler, void *context);
 	void (*receive)(struct stream *stream);
@@ -176,6 +180,26 @@ struct transport *transport_epoll_new(bool has_thread);
 struct poller *transport_poller(struct transport *transport);
 
 /* ---- the table's functions, for readability ---- */
+
+static inline int
+transport_dial(struct transport *transport, const char *address, unsigned nth, unsigned timeout_ms,
+               const struct stream_handler *handler, void *context, struct stream **stream)
+{
+	if (transport->ops->dial_nth == NULL)
+		return transport->ops->dial(transport, address, timeout_ms, handler, context,
+		                            stream);
+	return transport->ops->dial_nth(transport, address, nth, timeout_ms, handler, context,
+	                                stream);
+}
+
+/* The `dial` of an implementation that has `dial_nth`. */
+static inline int
+transport_dial_first(struct transport *transport, const char *address, unsigned timeout_ms,
+                     const struct stream_handler *handler, void *context, struct stream **stream)
+{
+	return transport->ops->dial_nth(transport, address, 0, timeout_ms, handler, context,
+	                                stream);
+}
 
 static inline uint64_t
 transport_late_us(struct transport *transport)

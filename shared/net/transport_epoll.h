@@ -174,7 +174,7 @@ int epoll_listen(struct transport *transport, const char *address,
                  const struct listener_handler *handler, void *context, struct listener **listener);
 const char *epoll_listener_address(struct listener *listener);
 void epoll_listener_close(struct listener *listener);
-int epoll_dial(struct transport *transport, const char *address, unsigned timeout_ms,
+int epoll_dial(struct transport *transport, const char *address, unsigned nth, unsigned timeout_ms,
                const struct stream_handler *handler, void *context, struct stream **stream);
 void epoll_start(struct stream *stream, const struct stream_handler *handler, void *context);
 void epoll_receive(struct stream *stream);

@@ -36,6 +36,7 @@ struct dial {
 	struct epoll_timer pause; /* until the next attempt */
 	uint64_t timeout_us;
 	struct address address;
+	unsigned nth; /* the address to begin with */
 	struct lookup *lookup;
 	struct socket_addresses addresses;
 	struct attempt attempts[LOOKUP_ADDRESSES_MAX]; /* one for each address */
@@ -123,12 +124,23 @@ attempt(struct dial *dial)
 	return false;
 }
 
+static void
+rotate(struct socket_addresses *addresses, unsigned nth)
+{
+	const struct socket_addresses original = *addresses;
+
+	for (unsigned i = 0; i < original.count; i++)
+		addresses->all[i] = original.all[(nth % original.count + i) % original.count];
+}
+
 /* Locked. */
 static void
 try_next(struct dial *dial)
 {
 	uint64_t delay_us = dial->timeout_us / (dial->addresses.count + 1);
 
+	if (dial->tried_count == 0)
+		rotate(&dial->addresses, dial->nth);
 	while (dial->tried_count < dial->addresses.count && !attempt(dial))
 		;
 	if (dial->open_count == 0)
@@ -334,7 +346,7 @@ dial_new(struct epoll_transport *transport, const struct address *address, unsig
 }
 
 int
-epoll_dial(struct transport *base, const char *text, unsigned timeout_ms,
+epoll_dial(struct transport *base, const char *text, unsigned nth, unsigned timeout_ms,
            const struct stream_handler *handler, void *context, struct stream **out)
 {
 	struct epoll_transport *transport = (struct epoll_transport *)base;
@@ -361,6 +373,7 @@ epoll_dial(struct transport *base, const char *text, unsigned timeout_ms,
 	stream->is_started = true;
 	stream->dial = dial;
 	dial->stream = stream;
+	dial->nth = nth;
 	epoll_stream_retain(stream); /* until on_close */
 	epoll_stream_retain(stream); /* the dial's */
 	*out = &stream->base;

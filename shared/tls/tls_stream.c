@@ -603,7 +603,7 @@ static const struct stream_handler inner_handler = {on_open, on_data, on_close};
 /* ---- stream operations ---- */
 
 int
-tls_stream_dial(struct transport *base, const char *address, unsigned timeout_ms,
+tls_stream_dial(struct transport *base, const char *address, unsigned nth, unsigned timeout_ms,
                 const struct stream_handler *handler, void *context, struct stream **result)
 {
 	struct tls_transport *transport = (struct tls_transport *)base;
@@ -624,9 +624,8 @@ tls_stream_dial(struct transport *base, const char *address, unsigned timeout_ms
 	error = address_parse(address, &stream->host);
 	transport_tls_add_stream(stream);
 	if (error == SYNOD_OK)
-		error = transport->options.inner->ops->dial(transport->options.inner, address,
-		                                            timeout_ms, &inner_handler, stream,
-		                                            &stream->inner);
+		error = transport_dial(transport->options.inner, address, nth, timeout_ms,
+		                       &inner_handler, stream, &stream->inner);
 	if (error != SYNOD_OK) {
 		transport_tls_remove_stream(stream);
 		stream->inner = NULL;

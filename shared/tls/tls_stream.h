@@ -82,7 +82,7 @@ struct tls_stream {
 /* Returns NULL when memory runs out.  The caller sets `inner`. */
 struct tls_stream *tls_stream_new(struct tls_transport *transport, unsigned references);
 
-int tls_stream_dial(struct transport *base, const char *address, unsigned timeout_ms,
+int tls_stream_dial(struct transport *base, const char *address, unsigned nth, unsigned timeout_ms,
                     const struct stream_handler *handler, void *context, struct stream **result);
 
 /* Return NULL if BASE belongs to another kind of transport. */

@@ -409,9 +409,10 @@ static void
 tell_members(const struct asked *asked)
 {
 	struct buffer result = BUFFER_EMPTY;
+	unsigned count = asked->member->told_address[0] != '\0' ? 2 : 1;
 
-	pack_array(&result, 2);
-	for (unsigned i = 1; i <= 2; i++) {
+	pack_array(&result, count);
+	for (unsigned i = 1; i <= count; i++) {
 		pack_array(&result, 7);
 		pack_u64(&result, i);
 		pack_string(&result, slice_of(i == 1 ? "a" : "b"));
@@ -639,6 +640,8 @@ on_ping(struct fake_member *member, struct connection *connection, const struct 
 {
 	struct cursor cursor;
 
+	if (member->greeting == FAKE_GREETS_NOT)
+		return;
 	cursor_init(&cursor, frame->body);
 	if (member->level >= 2 && cursor_array(&cursor) > 1)
 		member->has_notice_request = true;

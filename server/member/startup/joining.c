@@ -97,6 +97,7 @@ struct round {
 	struct configuration *configuration;
 	struct endpoint_problem problems[ENDPOINTS_MAX]; /* of those asked in this round */
 	char texts[ENDPOINTS_MAX][128];
+	unsigned dials[ENDPOINTS_MAX]; /* each round begins at the next address of a name */
 	unsigned asked;
 };
 
@@ -156,6 +157,7 @@ ask_one(struct round *round, unsigned index)
 	struct question question = {
 		.transport = round->joining->transport,
 		.address = endpoints_at(&round->endpoints, index),
+		.target.nth = round->dials[index]++,
 		.hello = buffer_slice(&round->hello),
 		.op = OP_JOIN,
 		.body = buffer_slice(&round->body),

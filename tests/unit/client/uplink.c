@@ -707,6 +707,193 @@ stays_with_a_member_that_is_slow_because_everything_is(void **state)
 	assert_int_equal(fake_member_connections(setting->members[first]), 1);
 }
 
+/* ---- several members behind one endpoint ---- */
+
+#define NAME     "name.test:7400"
+#define BALANCER "balancer.test:7400"
+
+static const char *backends; /* the members of the balancer's next connections; the last repeats */
+
+static int
+dial_shared(struct transport *transport, const char *address, unsigned nth, unsigned timeout_ms,
+            const struct stream_handler *handler, void *context, struct stream **stream)
+{
+	if (strcmp(address, NAME) == 0) {
+		address = fake_member_address(setting->members[nth % 3]);
+	} else if (strcmp(address, BALANCER) == 0) {
+		address = fake_member_address(setting->members[backends[0] - '0']);
+		backends += backends[1] != '\0';
+	}
+	return transport->ops->dial(transport, address, timeout_ms, handler, context, stream);
+}
+
+static void
+open_shared(const char *endpoint, const char *order)
+{
+	static struct transport_ops ops;
+	struct transport *transport = fake_world_transport(setting->world);
+
+	ops = *transport->ops;
+	ops.dial_nth = dial_shared;
+	transport->ops = &ops;
+	backends = order;
+	setting_open_at(setting, endpoint, 0);
+}
+
+static unsigned
+connection_count(void)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < 3; i++)
+		count += fake_member_connections(setting->members[i]);
+	return count;
+}
+
+static void
+freeze(struct fake_member *member)
+{
+	fake_member_set_greeting(member, FAKE_GREETS_NOT, 0);
+	fake_member_set_mute(member, true);
+	fake_member_set_keepalive(member, false, 0);
+}
+
+static int
+get_local(unsigned timeout_ms)
+{
+	struct reply reply;
+
+	setting_get(setting, "/a", SYNOD_LOCAL, timeout_ms, &reply);
+	return setting_await(setting, &reply, timeout_ms + 10);
+}
+
+static void
+skips_members_of_a_shared_endpoint_that_cannot_serve(void **state)
+{
+	for (unsigned i = 0; i < 8; i++) {
+		tear_down(state);
+		set_up(state);
+		for (unsigned k = 0; k < 2; k++) {
+			struct fake_member *member = setting->members[k];
+
+			switch (i / 2) {
+			case 0: freeze(member); break;
+			case 1:
+				fake_member_set_greeting(member, FAKE_GREETS_REFUSING, SYNOD_RETRY);
+				break;
+			case 2:
+				fake_member_set_greeting(member, FAKE_GREETS_REFUSING,
+				                         SYNOD_UNTRUSTED);
+				break;
+			default: fake_member_set_away(member, 30000); break;
+			}
+		}
+		open_shared(i % 2 == 0 ? NAME : BALANCER, "012");
+		assert_int_equal(get_local(2000), SYNOD_OK);
+		assert_int_equal(fake_member_requests(setting->members[2], OP_GET), 1);
+		assert_int_equal(connection_count(), 3);
+		assert_int_equal(setting->state_count, 1);
+	}
+}
+
+static void
+reads_locally_if_no_member_has_a_leader(void **state)
+{
+	(void)state;
+	fake_member_set_away(setting->members[0], 30000);
+	open_shared(BALANCER, "0");
+	assert_int_equal(get_local(500), SYNOD_OK);
+	assert_in_range(connection_count(), 1, ROUTE_SAMPLES + 1);
+}
+
+static void
+reads_locally_if_the_other_members_of_a_name_are_frozen(void **state)
+{
+	(void)state;
+	fake_member_set_away(setting->members[0], 30000);
+	freeze(setting->members[1]);
+	freeze(setting->members[2]);
+	open_shared(NAME, "");
+	assert_int_equal(get_local(5000), SYNOD_OK);
+}
+
+static void
+holder_survives_a_balancer_that_repeats_the_frozen_member(void **state)
+{
+	struct reply reply;
+
+	(void)state;
+	fake_member_set_cluster(setting->members[1], 0xee);
+	fake_member_set_members(setting->members[0], "127.0.0.1:9");
+	open_shared(BALANCER, "00010002");
+	setting_put(setting, "/a", 0, &reply);
+	assert_int_equal(setting_await(setting, &reply, 100), SYNOD_OK);
+	freeze(setting->members[0]);
+	assert_in_range(least_remaining_ms(), 3000, SESSION_MS);
+	assert_int_equal(connection_count(), 8);
+	assert_int_equal(fake_member_requests(setting->members[1], 0), 0);
+}
+
+static void
+holder_leaves_a_cut_off_member_that_advertises_no_other(void **state)
+{
+	struct reply reply;
+
+	(void)state;
+	fake_member_set_members(setting->members[0], "0.0.0.0:7400");
+	open_shared(BALANCER, "000001");
+	setting_put(setting, "/a", 0, &reply);
+	assert_int_equal(setting_await(setting, &reply, 100), SYNOD_OK);
+	fake_member_set_away(setting->members[0], 30000);
+	fake_member_set_keepalive(setting->members[0], false, 0);
+	assert_in_range(least_remaining_ms(), 3000, SESSION_MS);
+}
+
+static void
+holder_returns_to_the_balancer_while_an_advertised_address_hangs(void **state)
+{
+	struct reply reply;
+
+	(void)state;
+	fake_member_set_members(setting->members[0], fake_member_address(setting->members[2]));
+	cut(2);
+	open_shared(BALANCER, "0000001");
+	setting_put(setting, "/a", 0, &reply);
+	assert_int_equal(setting_await(setting, &reply, 100), SYNOD_OK);
+	fake_member_set_away(setting->members[0], 30000);
+	fake_member_set_keepalive(setting->members[0], false, 0);
+	assert_in_range(least_remaining_ms(), 3000, SESSION_MS);
+	assert_int_equal(fake_member_requests(setting->members[0], OP_SESSION_ATTACH), 0);
+}
+
+/* Attempts start after 0, 1, 3 and 7 s, and the first is still open when its member responds. */
+static void
+busy_members_get_few_attempts(void **state)
+{
+	static const unsigned busy_ms[] = {900, 2900, 6900};
+
+	for (unsigned i = 0; i < 6; i++) {
+		tear_down(state);
+		set_up(state);
+		for (unsigned k = 0; k < 3; k++)
+			fake_world_remove_actor(setting->world,
+			                        fake_member_actor(setting->members[k]));
+		if (i % 2 == 0)
+			open_shared(BALANCER, "012");
+		else
+			setting_open(setting, 3, 0);
+		fake_world_run_for(setting->world, busy_ms[i / 2]);
+		for (unsigned k = 0; k < 3; k++) {
+			if (i % 2 == 0 && k > 0)
+				freeze(setting->members[k]);
+			fake_world_add_actor(setting->world,
+			                     fake_member_actor(setting->members[k]));
+		}
+		assert_int_equal(get_local(50), SYNOD_OK);
+		assert_int_equal(connection_count(), i / 2 + 1);
+	}
+}
+
 int
 main(void)
 {
@@ -748,6 +935,13 @@ main(void)
 		TEST(finds_another_member_while_there_is_time_for_the_call),
 		TEST(stays_with_a_member_while_its_answer_comes),
 		TEST(stays_with_a_member_that_is_slow_because_everything_is),
+		TEST(skips_members_of_a_shared_endpoint_that_cannot_serve),
+		TEST(reads_locally_if_no_member_has_a_leader),
+		TEST(reads_locally_if_the_other_members_of_a_name_are_frozen),
+		TEST(holder_survives_a_balancer_that_repeats_the_frozen_member),
+		TEST(holder_leaves_a_cut_off_member_that_advertises_no_other),
+		TEST(holder_returns_to_the_balancer_while_an_advertised_address_hangs),
+		TEST(busy_members_get_few_attempts),
 	};
 
 	alarm(120);

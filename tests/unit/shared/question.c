@@ -30,7 +30,7 @@ on_end(struct question *ended)
 {
 	assert_ptr_equal(ended, &question);
 	assert_true(question.is_settled);
-	assert_null(question.connection);
+	assert_int_equal(question.open_count, 0);
 	end_count++;
 	has_ended = true;
 }
