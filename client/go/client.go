@@ -35,6 +35,8 @@ type Client struct {
 	closeOnce sync.Once
 	wake      signal // of runTimers
 
+	dialDeadline time.Duration // when Dial gives up, or 0
+
 	// mu guards the fields below, and all connections, sessions, calls, streams and locks. Unexported
 	// methods expect it to be held, unless they take a context or their names begin with "run".
 	mu         sync.Mutex
@@ -42,12 +44,13 @@ type Client struct {
 	isClosed   bool
 	conn       *conn // nil while disconnected
 	route      route
-	refusal    error    // of the login, while it is refused
-	revision   uint64   // the highest in any response or event
-	answered   uint64   // the highest in a response to a read or write
-	ready      []*call  // to be sent, except writes
-	delayed    []*call  // wait for a retry, or for writes with unknown outcomes
-	session    *session // nil until a write needs one
+	late       time.Duration // the recent lateness of the timers
+	refusal    error         // of the login, while it is refused
+	revision   uint64        // the highest in any response or event
+	answered   uint64        // the highest in a response to a read or write
+	ready      []*call       // to be sent, except writes
+	delayed    []*call       // wait for a retry, or for writes with unknown outcomes
+	session    *session      // nil until a write needs one
 	profile    profile
 	leases     set[*owner]
 	holds      set[*hold]
@@ -86,6 +89,9 @@ func newClient(settings *settings) *Client {
 func (c *Client) start(ctx context.Context) error {
 	ctx, cancel := c.limit(ctx)
 	defer cancel()
+	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
+		c.dialDeadline = c.uptime() + time.Until(deadline)
+	}
 	goIn(&c.workers, c.runConnections)
 	goIn(&c.workers, c.runTimers)
 	goIn(&c.workers, c.runRefresh)
@@ -245,8 +251,9 @@ func (c *Client) spawn(f func()) error {
 // runTimers does all work that is due at some time. It polls, because Go's timers stand still
 // while the machine is suspended.
 func (c *Client) runTimers() {
-	for pause := time.Duration(0); sleep(c.ctx, pause, c.wake); {
+	for pause, slept := time.Duration(0), time.Now(); sleep(c.ctx, pause, c.wake); slept = time.Now() {
 		c.locked(func() {
+			c.late = clamp(time.Since(slept)-pause, c.late*15/16, time.Second)
 			now := c.uptime()
 			pause = c.expireHolds(now, 100*time.Millisecond)
 			pause = c.resumeCalls(now, pause)

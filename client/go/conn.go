@@ -200,7 +200,9 @@ func (c *Client) ping() {
 
 func (c *Client) onPong(f *wire.Fields) {
 	number, away, membership := f.Uint(), f.Uint(), f.Uint()
-	c.conn.away = fromMillis(away)
+	if c.conn.away = fromMillis(away); away == 0 {
+		c.route.onLeader()
+	}
 	if number != 1 && membership == c.conn.membership {
 		return
 	}
@@ -227,8 +229,8 @@ func (c *Client) checkConnection(now time.Duration) {
 		c.leave(errors.New("the member does not respond"))
 	case conn.unrenewed.exceeds(c.renewalTimeout(now, timeout)):
 		c.leave(errors.New("the member does not renew the session or a lease"))
-	case conn.away >= 2*time.Second && conn.age.exceeds(timeout):
-		c.leave(errors.New("the member has no leader"))
+	case conn.away >= awayLimit && conn.age.exceeds(timeout):
+		c.leave(errNoLeader)
 	case now-conn.pinged >= pingInterval:
 		c.ping()
 		c.route.speedUp()

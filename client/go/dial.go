@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	dialStagger      = 200 * time.Millisecond // until the next address is tried as well
+	briefStay        = 200 * time.Millisecond // a connection that ends sooner is followed by a pause
+	awayLimit        = 2 * time.Second        // a member that has had no leader for this long is avoided
 	connectTimeout   = 3 * time.Second
 	handshakeTimeout = 15 * time.Second
 	refusedPause     = 5 * time.Second // after an error that only an operator can cure
@@ -45,7 +46,7 @@ func (c *Client) runConnections() {
 		for conn != nil {
 			conn = c.runConnection(conn)
 		}
-		if time.Since(began) > dialStagger {
+		if time.Since(began) > briefStay {
 			pauses, pause = backoff{}, 0
 		}
 	}
@@ -99,61 +100,93 @@ func (c *Client) reportFailure(ctx context.Context, address string, err error) {
 	}
 }
 
-// reachAny returns the first member that answers HELLO, or nil when ctx ends. The attempts overlap,
-// so a silent address hardly delays the others.
-func (c *Client) reachAny(ctx context.Context) (first *conn) {
+// reachAny returns the first member that responds and can serve, or nil when ctx ends.
+func (c *Client) reachAny(ctx context.Context) *conn {
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var addresses []string
-	c.locked(func() { addresses = append(addresses, c.route.order...) })
-	var attempts sync.WaitGroup
-	reached := make(chan *conn, len(addresses))
-	for _, address := range addresses {
-		address, failed := address, newSignal()
-		goIn(&attempts, func() {
-			if conn := c.reach(ctx, address, failed); conn != nil {
-				reached <- conn
-				cancel()
-			}
-		})
-		if !sleep(ctx, dialStagger, failed) {
-			break
+	var s *search
+	c.locked(func() { s = newSearch(&c.route) })
+	began, ended := time.Now(), make(chan *attempt)
+	for ctx.Err() == nil {
+		now := c.uptime()
+		c.locked(func() { c.updateSearch(s, now) })
+		target, at := s.next()
+		if at <= now {
+			ctx, cancel := context.WithCancel(ctx)
+			a := &attempt{target: target, began: now, cancel: cancel}
+			s.begin(a)
+			goIn(&attempts, func() { c.runAttempt(ctx, a, began, ended) })
+		} else if a := awaitAttempt(ctx, ended, at-now); a != nil && a.conn != nil {
+			return a.conn
+		} else if a != nil {
+			s.fail(a, c.uptime())
 		}
 	}
-	attempts.Wait()
-	close(reached)
-	first = <-reached
-	for other := range reached {
-		other.socket.Close()
-	}
-	return first
+	return nil
 }
 
-// reach tries one address until it succeeds or ctx ends.
-func (c *Client) reach(ctx context.Context, address string, failed signal) *conn {
-	for pauses, began := (backoff{}), time.Now(); ; {
-		conn, err := c.greet(ctx, address)
-		if err == nil {
-			if c.locked(func() { err = c.route.admit(conn, c.names.confirms(conn, began)) }); err == nil {
-				return conn
-			}
-			conn.socket.Close()
+func awaitAttempt(ctx context.Context, ended <-chan *attempt, limit time.Duration) (a *attempt) {
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
+	select {
+	case a = <-ended:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return a
+}
+
+// updateSearch tells s how busy this process is, and which deadlines are next.
+func (c *Client) updateSearch(s *search, now time.Duration) {
+	s.late, s.expiry = c.late, 0
+	consider := func(deadline time.Duration) {
+		if deadline > now && (s.expiry == 0 || deadline < s.expiry) {
+			s.expiry = deadline
 		}
-		c.reportFailure(ctx, address, err)
-		failed.notify()
-		if !sleep(ctx, pauses.next(), nil) {
-			return nil
-		}
+	}
+	if c.session != nil {
+		consider(now + c.session.remaining(now))
+	}
+	for lease := range c.leases {
+		consider(now + lease.remaining(now))
+	}
+	s.ownerExpiry = s.expiry
+	consider(c.dialDeadline)
+}
+
+// runAttempt makes one attempt of a search that began at since, and sends it to ended.
+func (c *Client) runAttempt(ctx context.Context, a *attempt, since time.Time, ended chan<- *attempt) {
+	defer a.cancel()
+	conn, err := c.greet(ctx, a.target.address)
+	if err == nil {
+		c.locked(func() { err = c.route.admit(conn, c.names.confirms(conn, since), a) })
+	}
+	if err == nil {
+		a.conn = conn
+	} else {
+		c.reportFailure(ctx, a.target.address, err)
+	}
+	select {
+	case ended <- a:
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if conn != nil && err != nil {
+		conn.socket.Close()
 	}
 }
 
-// greet connects, and exchanges HELLO.
+// greet connects, exchanges HELLO, and asks whether the member has a leader.
 func (c *Client) greet(ctx context.Context, address string) (*conn, error) {
 	config, err := c.settings.loadTLS()
 	if err != nil {
 		c.settings.Logf("synod: keeping the previous certificates: %v", err)
 	}
-	socket, err := c.names.dial(ctx, "tcp", address, connectTimeout)
+	var nth uint
+	c.locked(func() { nth = c.route.countDial(address) })
+	socket, err := c.names.dialNth(ctx, "tcp", address, nth, connectTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -163,9 +196,18 @@ func (c *Client) greet(ctx context.Context, address string) (*conn, error) {
 		conn.output = tls.Client(socket, config)
 	}
 	conn.input = bufio.NewReaderSize(conn.output, 32<<10)
-	f, err := conn.exchange(ctx, wire.AppendFrame(nil, wire.Hello, hello), wire.Hello)
+	frames := wire.AppendFrame(wire.AppendFrame(nil, wire.Hello, hello), wire.Ping, wire.Array(1).Uint(1))
+	f, err := conn.exchange(ctx, frames, wire.Hello)
 	if err == nil {
 		err = conn.decodeHello(&f)
+	}
+	if err == nil {
+		f, err = conn.exchange(ctx, nil, wire.Pong)
+	}
+	if err == nil {
+		f.Skip(1)
+		conn.away = fromMillis(f.Uint())
+		err = f.Err()
 	}
 	if err != nil {
 		socket.Close()
@@ -228,14 +270,16 @@ func (conn *conn) ask(ctx context.Context, op uint64, body []byte) error {
 	return f.Err()
 }
 
-// exchange sends a frame during the handshake, and waits for one of the wanted type.
+// exchange sends a frame, if any, during the handshake, and waits for one of the wanted type.
 func (conn *conn) exchange(ctx context.Context, frame []byte, want byte) (f wire.Fields, err error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_, err = conn.output.Write(frame)
+		if frame != nil {
+			_, err = conn.output.Write(frame)
+		}
 		for kind, body := byte(0), []byte(nil); err == nil && kind != want; {
 			kind, body, err = wire.ReadFrame(conn.input)
 			if f = wire.Decode(body); kind == wire.Refused {

@@ -12,6 +12,7 @@ import (
 
 const (
 	lookupWait    = 100 * time.Millisecond // until a member is dialed at its remembered addresses
+	dialStagger   = 200 * time.Millisecond // until the next address is tried as well, if TCP has not connected
 	lookupTimeout = time.Minute
 	lookupRefresh = 5 * time.Minute
 	maxNames      = 512
@@ -151,6 +152,11 @@ func alternateFamilies(ips []string) (ordered []string) {
 
 // dial connects to address. The lookup and the connection each get timeout.
 func (t *nameTable) dial(ctx context.Context, network, address string, timeout time.Duration) (net.Conn, error) {
+	return t.dialNth(ctx, network, address, 0, timeout)
+}
+
+// dialNth begins with the nth address of a name, modulo their number.
+func (t *nameTable) dialNth(ctx context.Context, network, address string, nth uint, timeout time.Duration) (net.Conn, error) {
 	dialer := &net.Dialer{Timeout: timeout}
 	name := t.query(address)
 	if name == nil {
@@ -167,7 +173,8 @@ func (t *nameTable) dial(ctx context.Context, network, address string, timeout t
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
-	return dialAny(ctx, dialer, network, ips, port)
+	nth %= uint(len(ips))
+	return dialAny(ctx, dialer, network, append(ips[nth:], ips[:nth]...), port)
 }
 
 // dialAny returns the first connection, or the first address's error. The attempts overlap.

@@ -35,6 +35,11 @@ type relay struct {
 }
 
 func dialRelay(t *testing.T, target string, sessionTimeout time.Duration) (*synod.Client, *relay) {
+	address, r := newRelay(t, target)
+	return dial(t, synod.Config{Endpoints: []string{address}, SessionTimeout: sessionTimeout}), r
+}
+
+func newRelay(t *testing.T, target string) (string, *relay) {
 	r, listener := &relay{target: target}, must(net.Listen("tcp", "127.0.0.1:0"))
 	t.Cleanup(func() { listener.Close() })
 	go func() {
@@ -42,7 +47,7 @@ func dialRelay(t *testing.T, target string, sessionTimeout time.Duration) (*syno
 			r.connect(client)
 		}
 	}()
-	return dial(t, synod.Config{Endpoints: []string{listener.Addr().String()}, SessionTimeout: sessionTimeout}), r
+	return listener.Addr().String(), r
 }
 
 func (r *relay) connect(client net.Conn) {

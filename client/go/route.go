@@ -1,13 +1,26 @@
 package synod
 
 import (
+	"errors"
 	"strings"
 	"time"
 
 	"example.org/synod.git/client/go/internal/wire"
 )
 
-const maxMembers = 64
+const (
+	maxMembers    = 64
+	sharedSamples = 4
+)
+
+var errNoLeader = errors.New("the member has no leader")
+
+// A history counts the attempts at one address.
+type history struct {
+	dials      uint // selects the address of a name
+	failures   int  // since the last connection
+	leaderless int  // members without a leader, since any member had one
+}
 
 // A route knows the members' addresses, and how the latest attempts to reach them went.
 type route struct {
@@ -15,6 +28,8 @@ type route struct {
 	order    []string          // all addresses, the most promising first
 	members  map[uint64]string // the advertised addresses
 	problems map[string]error  // since the last connection
+	history  map[string]*history
+	size     int // of the ensemble; 0 if unknown
 	cluster  string
 	level    uint64 // the feature level that the latest member supports
 	down     stopwatch
@@ -23,7 +38,7 @@ type route struct {
 }
 
 func newRoute(given []string) route {
-	r := route{given: given, problems: map[string]error{}}
+	r := route{given: given, problems: map[string]error{}, history: map[string]*history{}}
 	r.learn(nil)
 	return r
 }
@@ -45,7 +60,7 @@ func decodeMembers(result *wire.Fields) (members []member) {
 // learn replaces the advertised addresses. New ones get a random place in the order.
 func (r *route) learn(members []member) {
 	addresses := append([]string{}, r.given...)
-	r.members = map[uint64]string{}
+	r.members, r.size = map[uint64]string{}, len(members)
 	for _, m := range members {
 		if m.address != "" {
 			r.members[m.id] = m.address
@@ -61,7 +76,51 @@ func (r *route) learn(members []member) {
 	}
 }
 
+func (r *route) historyOf(address string) *history {
+	if r.history[address] == nil {
+		r.history[address] = &history{}
+	}
+	return r.history[address]
+}
+
+// countDial returns the number of earlier dials of address.
+func (r *route) countDial(address string) uint {
+	h := r.historyOf(address)
+	h.dials++
+	return h.dials - 1
+}
+
+// isShared reports whether address may lead to several members, like a load balancer.
+func (r *route) isShared(address string) bool {
+	advertisers := 0
+	for _, advertised := range r.members {
+		if advertised == address {
+			advertisers++
+		}
+	}
+	return contains(r.given, address) && advertisers != 1 && r.size != 1
+}
+
+// samples returns how many attempts at address must fail before that counts for all its members.
+func (r *route) samples(address string) int {
+	if r.isShared(address) && len(r.given) < sharedSamples {
+		return sharedSamples / len(r.given)
+	}
+	return 1
+}
+
+func (r *route) onLeader() {
+	for _, h := range r.history {
+		h.leaderless = 0
+	}
+}
+
 func (r *route) onDisconnect(address string, reason error) {
+	for known, h := range r.history {
+		if h.failures = 0; !contains(r.order, known) {
+			delete(r.history, known)
+		}
+	}
 	r.problems, r.down = map[string]error{}, stopwatch{}
 	r.onFailure(address, reason)
 }
@@ -70,6 +129,10 @@ func (r *route) onFailure(address string, reason error) {
 	r.order = append(filter(r.order, func(other string) bool { return other != address }), address)
 	r.problems[address] = reason
 	r.down.start()
+	h := r.historyOf(address)
+	if h.failures++; reason == errNoLeader {
+		h.leaderless++
+	}
 }
 
 func (r *route) haveAllFailed() bool { return len(r.problems) >= len(r.order) }
@@ -77,22 +140,28 @@ func (r *route) haveAllFailed() bool { return len(r.problems) >= len(r.order) }
 func (r *route) isForeign(conn *conn) bool { return r.cluster != "" && conn.cluster != r.cluster }
 
 // admit refuses a member of another ensemble while the known one may still answer, or unless DNS
-// has confirmed its address: a remembered one may have passed to another host.
-func (r *route) admit(conn *conn, isConfirmed bool) error {
-	mayFollow := isConfirmed && contains(r.given, conn.address) && r.haveAllFailed() && r.down.exceeds(3*time.Second)
+// has confirmed its address: a remembered one may have passed to another host. It refuses a member
+// without a leader until its address has shown no better one.
+func (r *route) admit(conn *conn, isConfirmed bool, a *attempt) error {
+	h, samples := r.historyOf(conn.address), r.samples(conn.address)
+	mayFollow := isConfirmed && h.failures+1 >= samples &&
+		contains(r.given, conn.address) && r.haveAllFailed() && r.down.exceeds(3*time.Second)
 	switch {
 	case conn.cluster == "":
 		return errorf(ErrNoQuorum, "the ensemble has not formed yet")
 	case r.isForeign(conn) && !mayFollow:
 		return ErrWrongCluster
+	case conn.away >= awayLimit && (h.leaderless == 0 || h.leaderless < samples && !a.isRepeat || samples > 1 && a.isUrgent):
+		return errNoLeader
 	}
 	return nil
 }
 
 // misconfiguration returns an error that waiting will not cure, once every address has failed.
 func (r *route) misconfiguration() error {
-	for _, err := range r.problems {
-		if r.haveAllFailed() && isAny(err, ErrUntrusted, ErrWrongProtocol) {
+	for address, err := range r.problems {
+		isSampled := r.historyOf(address).failures >= r.samples(address)
+		if r.haveAllFailed() && isSampled && isAny(err, ErrUntrusted, ErrWrongProtocol) {
 			return errorf(toError(err).Code, "%s", r.describe())
 		}
 	}

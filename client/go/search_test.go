@@ -1,0 +1,66 @@
+package synod
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+func TestScheduleOfSilentAttempts(t *testing.T) {
+	list, balancer := []string{"a:1", "b:1", "c:1"}, []string{"balancer:1"}
+	members := []member{{id: 1, address: "a:1"}, {id: 2, address: "b:1"}, {id: 3, address: "c:1"}}
+	for name, test := range map[string]struct {
+		given                  []string
+		members                []member // those that are not given refuse connections
+		late, session, timeout time.Duration
+		want                   string
+	}{
+		"list":               {given: list, want: "[0s 1s 3s]"},
+		"balancer":           {given: balancer, members: members, want: "[0s 1s 3s]"},
+		"busy process":       {given: list, late: 100 * time.Millisecond, want: "[0s]"},
+		"short timeout":      {given: list, late: time.Second, timeout: time.Second, want: "[0s 250ms 750ms]"},
+		"holder with a list": {given: list, members: members, session: 4 * time.Second, want: "[0s 1s 1.75s 2.75s]"},
+		"holder at a balancer": {given: balancer, members: members, session: 4 * time.Second,
+			want: "[0s 250ms 500ms 750ms 1s 1.25s 1.5s 1.75s 2.75s]"},
+	} {
+		c := &Client{route: newRoute(test.given), late: test.late, dialDeadline: test.timeout, session: &session{}}
+		c.session.deadline.Store(int64(test.session))
+		c.route.learn(test.members)
+		c.route.onFailure(test.given[0], ErrClosed)
+		s := newSearch(&c.route)
+		var starts []time.Duration
+		for now := time.Duration(0); now < 3500*time.Millisecond; {
+			c.updateSearch(s, now)
+			target, at := s.next()
+			if at > now {
+				now = at
+				continue
+			}
+			a := &attempt{target: target, began: now}
+			if s.begin(a); contains(test.given, target.address) {
+				starts = append(starts, now)
+			} else {
+				s.fail(a, now)
+			}
+		}
+		if fmt.Sprint(starts) != test.want {
+			t.Errorf("%s: attempts at %v, want %s", name, starts, test.want)
+		}
+	}
+}
+
+func TestOneMemberDoesNotDecideForASharedEndpoint(t *testing.T) {
+	const address = "balancer:1"
+	leaderless, untrusted := newRoute([]string{address}), newRoute([]string{address})
+	for i := 0; i <= sharedSamples; i++ {
+		err := leaderless.admit(&conn{address: address, cluster: "id", away: time.Minute}, true, &attempt{})
+		if isLast := i == sharedSamples; (err == nil) != isLast || (untrusted.misconfiguration() != nil) != isLast {
+			t.Errorf("after %d failures: %v and %v", i, err, untrusted.misconfiguration())
+		}
+		leaderless.onFailure(address, err)
+		untrusted.onFailure(address, ErrUntrusted)
+	}
+	if leaderless.admit(&conn{address: address, cluster: "id", away: time.Minute}, true, &attempt{isUrgent: true}) == nil {
+		t.Error("a client whose session is about to expire accepts a member without a leader")
+	}
+}
