@@ -96,6 +96,9 @@ check_layer() {
 	server/storage/backup/backup.h | server/storage/backup/restore.h)
 		[ "$file" != client/cli/transfer/backup.c ] || return # it makes and checks files only
 		;;
+	server/storage/backup/reader.h)
+		[[ $file != client/cli/transfer/restore*.c ]] || return # it only reads a backup
+		;;
 	server/namespace/rule_set.h)
 		[[ $file != server/gateway/catalog/* ]] || return # it only evaluates access rules
 		;;

@@ -242,6 +242,24 @@ instance_record_make_dormant(struct instance_record *record, const char *id, cha
 	return error;
 }
 
+bool
+instance_record_reset_checks(struct instance_record *record)
+{
+	bool has_any = false;
+
+	for (size_t i = 0; i < record->check_count; i++) {
+		struct synod_check_result *check = &record->checks[i];
+
+		if (!check_kind_is_probe(check->kind) && check->kind != SYNOD_CHECK_TTL)
+			continue;
+		set_status(record, i, SYNOD_CRITICAL, SYNOD_SOURCE_INITIAL, NULL);
+		check->since_ms = record->now_ms;
+		check->lease = 0;
+		has_any = true;
+	}
+	return has_any;
+}
+
 /* ---- adding and removing checks ---- */
 
 static void

@@ -133,6 +133,10 @@ int instance_record_protect(struct instance_record *record, const char *id, bool
 /* Make a silent check dormant, unless it is protected. */
 int instance_record_make_dormant(struct instance_record *record, const char *id, char *why);
 
+/* Discard the results and leases of all but EXTERNAL checks, as if they had just been added.
+ * Return false if there is no such check. */
+bool instance_record_reset_checks(struct instance_record *record);
+
 /* A NULL REASON keeps an earlier one. */
 int instance_record_drain(struct instance_record *record, const char *reason, char *why);
 int instance_record_undrain(struct instance_record *record, char *why);

@@ -13,6 +13,12 @@ printed '^verified: '
 run 'Verifying a backup'
 run 'Inspecting a backup'
 printed '^/app/setting\|0\|before$'
+synod -q delete -r /app
+run 'Undoing a mistaken delete'
+printed '^create +/app/setting$'
+exits 3 synod get /app/setting
+run 'Undoing a mistaken delete'
+expect '^before$' synod get /app/setting
 synod -q put /app/setting after
 
 run 'Making a rehearsal copy'

@@ -26,6 +26,8 @@ run 'Values that expire'
 expect '^ttl_ms: *3600000' synod stat /app/banner
 exits 3 synod get /app/debug
 run 'Values that expire'
+expect '^kind: *persistent' synod stat /app/banner
+run 'Values that expire'
 expect 'container_linger_ms .*60000' synod settings
 run 'Read consistency'
 printed '^db2.example.org'

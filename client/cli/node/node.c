@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/node/expiry.h"
 #include "client/cli/util/acl_list.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
@@ -171,6 +172,9 @@ read_kind(struct write *write, const struct cli *cli)
 
 	if (count > 1)
 		return cli_usage(cli, "--lease, --ttl and --container cannot be used together");
+	if (count > 0 && options->given[OPTION_PERSISTENT])
+		return cli_usage(cli,
+		                 "--persistent cannot be used with --lease, --ttl or --container");
 	if (count > 0 && options->given[OPTION_EXISTING])
 		return cli_usage(cli,
 		                 "--existing cannot be used with --lease, --ttl or --container");
@@ -317,7 +321,12 @@ command_set(struct cli *cli)
 		                                            value.size, &write.options, &result);
 		if (error)
 			code = cli_fail(cli, path, error, result);
-		else
+		else if (cli->options.given[OPTION_PERSISTENT] &&
+		         expiry_applies(&result->node.stat))
+			code = expiry_remove(cli, path, result);
+		else if (write.options.kind == SYNOD_PERSISTENT)
+			expiry_warn(path, &result->node.stat);
+		if (code == 0)
 			print_written(cli, path, result);
 	}
 	synod_result_free(result);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/node/expiry.h"
 #include "client/cli/node/txn_script.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
@@ -98,6 +99,14 @@ print_done(const struct cli *cli, const struct branch *branch, const struct syno
 	json_end(&json, '}');
 }
 
+static void
+warn_of_expiry(const struct branch *branch, const struct synod_result *result)
+{
+	for (size_t i = 0; i < branch->count && i < result->result_count; i++)
+		if (op_row(branch->operations[i].op)->result == RESULT_WRITTEN)
+			expiry_warn(branch->operations[i].path, &result->results[i].node.stat);
+}
+
 /* Name the operation that failed, and where it stands. */
 static int
 report_failure(const struct cli *cli, const char *source, const struct txn_script *script,
@@ -136,6 +145,7 @@ execute(struct cli *cli, const char *source, const struct txn_script *script)
 		struct branch branch = branch_of(script, result);
 
 		print_done(cli, &branch, result);
+		warn_of_expiry(&branch, result);
 		if (!result->then_taken && !script->has_else)
 			code = cli_fail(cli, source, SYNOD_CONFLICT, NULL);
 	}
@@ -192,6 +202,23 @@ read_text(const struct cli *cli, const char **source, struct buffer *text)
 	return error ? cli_fail(cli, *source, error, NULL) : 0;
 }
 
+/* Scripts may rely on these characters, so they are not refused. */
+static void
+warn_of_punctuation(const char *source, const struct txn_script *script)
+{
+	if (script->quote_line != 0)
+		cli_warn(source,
+		         "line %zu: the quotes are part of the value\n"
+		         "  only plain double quotes enclose text: \"it's \\\"quoted\\\"\"",
+		         script->quote_line);
+	if (script->punctuation_line != 0)
+		cli_warn(source,
+		         "line %zu: a trailing ';', ',' or '\\' is part of the path or value\n"
+		         "  end a statement with a newline or ' ;', or put the word in double "
+		         "quotes",
+		         script->punctuation_line);
+}
+
 int
 command_txn(struct cli *cli)
 {
@@ -207,6 +234,8 @@ command_txn(struct cli *cli)
 	if (txn_script_parse(&script, (const char *)text.bytes, text.size) != 0) {
 		cli_warn(source, "line %zu: %s (BAD_ARGUMENT)\n  see `synod txn --help`",
 		         script.line, script.problem);
+		if (script.quote_line == script.line)
+			fputs("  only plain double quotes enclose text\n", stderr);
 		code = EXIT_USAGE;
 	} else {
 		if (script.comment_line != 0)
@@ -215,6 +244,7 @@ command_txn(struct cli *cli)
 			         "  quote a value that begins with '#', or end the statement with "
 			         "' ;'",
 			         script.comment_line);
+		warn_of_punctuation(source, &script);
 		code = cli_open(cli);
 		if (code == 0)
 			code = execute(cli, source, &script);

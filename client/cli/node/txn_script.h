@@ -39,8 +39,10 @@ struct txn_script {
 	void **memory; /* everything the above points to */
 	size_t memory_count;
 	size_t memory_capacity;
-	size_t comment_line; /* the first with a comment in place of a value; 0: none */
-	size_t line;         /* of the first mistake, when parsing failed */
+	size_t comment_line;     /* the first with a comment in place of a value; 0: none */
+	size_t quote_line;       /* the same for a word in quotes that this language lacks */
+	size_t punctuation_line; /* and for a word that ends like a statement of other languages */
+	size_t line;             /* of the first mistake, when parsing failed */
 	char problem[256];
 };
 

@@ -125,6 +125,21 @@ read_quoted(struct words *words, size_t *size)
 	return 0;
 }
 
+static void
+note_punctuation(const struct words *words, const struct word *word)
+{
+	static const char *const quotes[] = {"'",      "`",      "$'",     "\\\"",   "\u2018",
+	                                     "\u2019", "\u201c", "\u201d", "\u201e", "\u00ab"};
+	struct txn_script *script = words->script;
+	char last = word->text[word->size - 1];
+
+	for (size_t i = 0; i < sizeof quotes / sizeof *quotes && script->quote_line == 0; i++)
+		if (strncmp(word->text, quotes[i], strlen(quotes[i])) == 0)
+			script->quote_line = words->line;
+	if ((last == ';' || last == ',' || last == '\\') && script->punctuation_line == 0)
+		script->punctuation_line = words->line;
+}
+
 static int
 read_word(struct words *words, struct word *word)
 {
@@ -141,6 +156,8 @@ read_word(struct words *words, struct word *word)
 	word->text = txn_script_keep(words->script, size + 1);
 	memcpy(word->text, words->scratch, size);
 	word->size = size;
+	if (!word->is_quoted && size > 0)
+		note_punctuation(words, word);
 	return 0;
 }
 

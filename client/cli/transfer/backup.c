@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/cli/cli.h"
+#include "client/cli/transfer/backup.h"
 #include "client/cli/transfer/backup_series.h"
 #include "client/cli/transfer/backup_stream.h"
 #include "client/cli/util/files.h"
@@ -57,7 +57,7 @@ on_signal(int number)
 static void
 set_signals(const struct writing *writing)
 {
-	static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
+	static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE};
 
 	unfinished = writing->part;
 	for (unsigned i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
@@ -314,16 +314,19 @@ verify_file(struct cli *cli, const char *path)
 	return 0;
 }
 
-static int
-verify_standard_input(struct cli *cli)
+int
+backup_with_file(struct cli *cli, const char *name, int (*use)(struct cli *, const char *file))
 {
-	struct writing writing = {.cli = cli, .name = "-"};
+	struct writing writing = {.cli = cli, .name = name};
+
+	if (strcmp(name, "-") != 0)
+		return use(cli, name);
 	int code = open_temporary(&writing);
 
 	if (code)
 		return code;
 	int error = backup_stream_copy(STDIN_FILENO, writing.file);
-	code = error ? fail_to_write(writing.part, error) : verify_file(cli, writing.part);
+	code = error ? fail_to_write(writing.part, error) : use(cli, writing.part);
 	unlink(writing.part);
 	close(writing.file);
 	return code;
@@ -384,8 +387,7 @@ command_backup(struct cli *cli)
 	bool is_series = cli->options.given[OPTION_KEEP];
 
 	if (cli->options.given[OPTION_VERIFY] && !is_series)
-		return strcmp(writing.name, "-") == 0 ? verify_standard_input(cli)
-		                                      : verify_file(cli, writing.name);
+		return backup_with_file(cli, writing.name, verify_file);
 	int code = is_series ? open_series(&writing)
 	                     : backup_target_open(cli, writing.name, &writing.target);
 	if (code == 0)

@@ -218,8 +218,13 @@ open_top(const struct cli *cli, const char *name, int *directory)
 	*directory = open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (*directory < 0)
 		return cli_fail_system(name, errno);
-	if (is_empty(*directory) || cli->options.given[OPTION_FORCE])
+	if (is_empty(*directory))
 		return 0;
+	if (cli->options.given[OPTION_FORCE]) {
+		cli_warn(name, "existing files are not removed, so importing this directory can "
+		               "bring back deleted nodes");
+		return 0;
+	}
 	code = cli_fail_system(name, ENOTEMPTY);
 	fputs("  choose another directory, or write into this one with --force\n", stderr);
 	close(*directory);

@@ -17,10 +17,6 @@
 #include "client/cli/util/units.h"
 #include "shared/base/error.h"
 
-#define CALLS_MAX       256
-#define CALLS_BYTES_MAX (16u << 20)
-#define PROBLEMS_NAMED  20
-
 static void
 import_entry_take(struct import *import, struct import_entry *entry)
 {
@@ -36,7 +32,7 @@ static void
 stays_out(struct import *import, const char *file, const char *reason, uint64_t *counter)
 {
 	++*counter;
-	if (++import->named <= PROBLEMS_NAMED)
+	if (++import->named <= IMPORT_PROBLEMS_NAMED)
 		cli_warn(file, "not imported: %s", reason);
 }
 
@@ -115,6 +111,15 @@ read_directory_node(struct import *import, const char *directory, struct import_
 	return !lacks_acl;
 }
 
+static bool
+has_children(FTS *fts)
+{
+	for (FTSENT *child = fts_children(fts, 0); child; child = child->fts_link)
+		if (!files_is_metadata(child->fts_name))
+			return true;
+	return false;
+}
+
 /* Every child that is stored counts as one more: have the node begin so much lower. */
 static void
 count_from(FTS *fts, struct import_entry *entry)
@@ -128,7 +133,7 @@ count_from(FTS *fts, struct import_entry *entry)
 /* The ACL of a node may forbid creating its children, and its data must not be readable without the
  * ACL.  So both are stored when the walk leaves the directory, and ENTRY becomes a placeholder. */
 static void
-defer(struct import *import, struct import_entry *entry, const char *path, bool is_always_there)
+defer(struct import *import, struct import_entry *entry, const char *path)
 {
 	struct import_entry *later;
 
@@ -136,7 +141,6 @@ defer(struct import *import, struct import_entry *entry, const char *path, bool 
 	later = &import->deferred[import->deferred_count++];
 	*later = *entry;
 	later->path = must_copy(path);
-	later->keeps_data = is_always_there && !entry->bytes;
 	entry->bytes = NULL;
 	entry->size = 0;
 	entry->acl = (struct synod_acl){0};
@@ -171,12 +175,14 @@ import_directory(struct import *import, FTS *fts, FTSENT *found, const char *pat
 		count_from(fts, &entry);
 	}
 	if (entry.acl.count > 0 && !import->compares)
-		defer(import, &entry, path, is_always_there);
+		defer(import, &entry, path);
 	if (is_always_there && !entry.bytes && !import->compares)
 		return; /* the root's data is left as it is */
 	entry.path = must_copy(path);
 	if (import->compares)
 		read_names(fts, &entry);
+	else if (!entry.bytes)
+		entry.has_children = has_children(fts);
 	import_entry_take(import, &entry);
 }
 
@@ -217,6 +223,11 @@ visit_named(struct import *import, FTS *fts, FTSENT *found, const char *top)
 	const char *problem = NULL;
 	char *path = NULL;
 
+	if (found->fts_level > FTS_ROOTLEVEL && files_is_version_control(found->fts_name)) {
+		import->repositories++;
+		fts_set(fts, found, FTS_SKIP);
+		return;
+	}
 	if (found->fts_level > FTS_ROOTLEVEL)
 		problem = files_name_problem(found->fts_name);
 	if (!problem && (path = node_path(import, found, top)) == NULL)
@@ -331,6 +342,11 @@ report_json(const struct import *import, double seconds)
 	json_number(&json, "invalid_names", invalid_names(import));
 	json_number(&json, "unreadable", import->unreadable);
 	json_number(&json, "refused", import->refused);
+	json_number(&json, "version_control", import->repositories);
+	if (!import->compares) {
+		json_number(&json, "unchanged", import->unchanged);
+		json_number(&json, "expiring", import->expiring);
+	}
 	json_end(&json, '}');
 }
 
@@ -364,12 +380,17 @@ report_text(const struct import *import, double seconds)
 		       import->differences ? format_count(differences, import->differences) : "no",
 		       plural_of_report(import->differences));
 	putchar('\n');
+	if (import->unchanged > 0)
+		printf("unchanged: %s\n", format_count(count, import->unchanged));
+	if (import->expiring > 0)
+		printf("will expire: %s\n", format_count(count, import->expiring));
 	report_left_out(import->links, "symbolic link", "s", &separator);
 	report_left_out(import->specials, "special file", "s", &separator);
 	report_left_out(import->large, "too large", "", &separator);
 	report_left_out(invalid_names(import), "invalid name", "s", &separator);
 	report_left_out(import->unreadable, "unreadable", "", &separator);
 	report_left_out(import->refused, "refused", "", &separator);
+	report_left_out(import->repositories, "named .git, .hg or .svn", "", &separator);
 	if (strcmp(separator, ", ") == 0)
 		putchar('\n');
 }
@@ -409,10 +430,10 @@ import_directory_tree(struct cli *cli)
 		code = cli_open(cli);
 	if (code)
 		return code;
-	pipeline_init(&import.pipeline, CALLS_MAX, CALLS_BYTES_MAX);
+	pipeline_init(&import.pipeline, IMPORT_CALLS_MAX, IMPORT_BYTES_MAX);
 	progress_start(&import.progress, cli);
 	code = walk(&import, cli->words[0], cli->words[1]);
-	pipeline_drain(&import.pipeline);
+	import_flush(&import);
 	import_restore_counters(&import);
 	pipeline_fini(&import.pipeline);
 	progress_end(&import.progress);
@@ -426,6 +447,10 @@ command_import(struct cli *cli)
 		OPTION_SOURCE_AUTH, OPTION_SOURCE_TLS, OPTION_SOURCE_CA, OPTION_SOURCE_CERT,
 		OPTION_SOURCE_KEY,  OPTION_OVERWRITE,  OPTION_STATE};
 
+	if (cli->options.given[OPTION_PERSISTENT] &&
+	    (cli->options.given[OPTION_FROM_ZOOKEEPER] || cli->options.given[OPTION_COMPARE]))
+		return cli_usage(cli,
+		                 "--persistent cannot be used with --from-zookeeper or --compare");
 	if (cli->options.given[OPTION_FROM_ZOOKEEPER])
 		return import_from_zookeeper(cli);
 	for (size_t i = 0; i < sizeof of_zookeeper / sizeof *of_zookeeper; i++)

@@ -8,6 +8,10 @@
 #include "client/cli/util/pipeline.h"
 #include "client/cli/util/progress.h"
 
+#define IMPORT_CALLS_MAX      256
+#define IMPORT_BYTES_MAX      (16u << 20)
+#define IMPORT_PROBLEMS_NAMED 20 /* of each kind; the rest are only counted */
+
 /* A node whose sequential children must go on where they were. */
 struct import_counter {
 	char *path;
@@ -33,6 +37,9 @@ struct import {
 	atomic_int stop_error;                    /* no further call would end better */
 
 	/* Counted by the walk. */
+	uint64_t unchanged;
+	uint64_t expiring;
+	uint64_t repositories; /* .git and the like */
 	uint64_t links;
 	uint64_t specials;
 	uint64_t large;
@@ -43,6 +50,9 @@ struct import {
 	size_t counter_count;
 	struct import_entry *deferred; /* a stack of the open directories that have an ACL */
 	size_t deferred_count;
+	struct import_write *batch;
+	size_t batch_count;
+	size_t batch_bytes;
 };
 
 /* A directory entry on its way; the functions below take it over. */
@@ -55,15 +65,22 @@ struct import_entry {
 	char **names; /* of a directory: the nodes for everything in it, sorted; to compare */
 	size_t name_count;
 	bool is_directory;
+	bool has_children;
 	bool is_top;         /* its parents may be missing */
 	bool is_placeholder; /* only create the node if it is missing; its data and ACL follow */
-	bool keeps_data;     /* only set the ACL */
 };
 
 /* The order of `names`. */
 int import_compare_names(const void *a, const void *b);
 
+void import_entry_fini(struct import_entry *entry);
+void import_note_revision(struct import *import, uint64_t revision);
+void import_note_error(struct import *import, const struct import_entry *entry,
+                       const struct synod_result *result);
+
+/* Entries are stored in order, at the latest by import_flush(), which waits for all calls. */
 void import_store(struct import *import, struct import_entry *entry);
+void import_flush(struct import *import);
 void import_compare(struct import *import, struct import_entry *entry);
 
 /* Have the counter of PATH at SEQUENCE at least, when all is stored. */

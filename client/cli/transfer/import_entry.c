@@ -1,4 +1,4 @@
-/* Stores or compares the entries of a directory tree, many calls at a time. */
+/* Compares the entries of a directory tree, many calls at a time, and counts errors. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,11 +7,7 @@
 #include "client/cli/util/acl_list.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
-#include "client/record/instance_record.h"
 #include "shared/base/error.h"
-#include "shared/protocol/check_nodes.h"
-
-#define PROBLEMS_NAMED 20 /* of each kind; the rest are only counted */
 
 struct import_call {
 	struct import *import;
@@ -29,25 +25,31 @@ call_start(struct import *import, const struct import_entry *entry)
 	return call;
 }
 
+void
+import_entry_fini(struct import_entry *entry)
+{
+	free(entry->path);
+	free(entry->bytes);
+	for (size_t i = 0; i < entry->name_count; i++)
+		free(entry->names[i]);
+	free(entry->names);
+	acl_list_fini(&entry->acl);
+}
+
 static void
 call_end(struct import_call *call)
 {
 	struct import *import = call->import;
 	size_t size = call->entry.size;
 
-	free(call->entry.path);
-	free(call->entry.bytes);
-	for (size_t i = 0; i < call->entry.name_count; i++)
-		free(call->entry.names[i]);
-	free(call->entry.names);
-	acl_list_fini(&call->entry.acl);
+	import_entry_fini(&call->entry);
 	free(call);
 	pipeline_leave(&import->pipeline, size);
 }
 
 /* Remember the newest revision, for a reader who must see all of it. */
-static void
-note_revision(struct import *import, uint64_t revision)
+void
+import_note_revision(struct import *import, uint64_t revision)
 {
 	uint64_t seen = import->revision;
 
@@ -61,12 +63,12 @@ concerns_one_node(int error)
 {
 	return error == SYNOD_BAD_PATH || error == SYNOD_RESERVED || error == SYNOD_TOO_LARGE ||
 	       error == SYNOD_NO_PARENT || error == SYNOD_NO_CHILDREN ||
-	       error == SYNOD_BAD_ARGUMENT || error == SYNOD_QUOTA;
+	       error == SYNOD_BAD_ARGUMENT || error == SYNOD_QUOTA || error == SYNOD_CONFLICT;
 }
 
-static void
-note_error(struct import *import, const struct import_entry *entry,
-           const struct synod_result *result)
+void
+import_note_error(struct import *import, const struct import_entry *entry,
+                  const struct synod_result *result)
 {
 	bool has_reason = result->message && result->message[0];
 	int none = SYNOD_OK, error = result->error;
@@ -81,7 +83,7 @@ note_error(struct import *import, const struct import_entry *entry,
 		import->bad_paths++;
 	else
 		import->refused++;
-	if (import->bad_paths + import->refused <= PROBLEMS_NAMED)
+	if (import->bad_paths + import->refused <= IMPORT_PROBLEMS_NAMED)
 		cli_warn(entry->path, "%s%s%s (%s)", error_text(error), has_reason ? ": " : "",
 		         has_reason ? result->message : "", error_name(error));
 }
@@ -89,92 +91,8 @@ note_error(struct import *import, const struct import_entry *entry,
 static void
 note_difference(struct import *import, const char *path, const char *text)
 {
-	if (++import->differences <= PROBLEMS_NAMED)
+	if (++import->differences <= IMPORT_PROBLEMS_NAMED)
 		cli_warn(path, "%s", text);
-}
-
-/* ---- storing ---- */
-
-/* Definitions can hold credentials, so `synod export` cannot read them. */
-static void
-warn_of_missing_definitions(struct import *import, const struct import_entry *entry)
-{
-	struct instance_record *record;
-	bool has_probes = false;
-
-	if (!check_is_record_path(slice_of(entry->path)))
-		return;
-	record = must(instance_record_new(0));
-	instance_record_decode(record, (struct slice){entry->bytes, entry->size}, NULL);
-	for (size_t i = 0; i < record->check_count; i++)
-		has_probes |= check_kind_is_probe(record->checks[i].kind);
-	instance_record_free(record);
-	if (has_probes && ++import->without_definitions <= PROBLEMS_NAMED)
-		cli_warn(entry->path, "an export has no definitions of HTTP, TCP and gRPC checks: "
-		                      "register the instance again");
-}
-
-static void
-store_done(void *context, const struct synod_result *result)
-{
-	struct import_call *call = context;
-	struct import *import = call->import;
-
-	if (call->entry.is_placeholder) {
-		if (result->error && result->error != SYNOD_CONFLICT)
-			note_error(import, &call->entry, result);
-	} else if (result->error) {
-		note_error(import, &call->entry, result);
-	} else {
-		warn_of_missing_definitions(import, &call->entry);
-		import->nodes++;
-		import->bytes += call->entry.size;
-		note_revision(import, result->revision);
-	}
-	call_end(call);
-}
-
-static int
-put_with_acl(struct synod *synod, const struct import_entry *entry,
-             const struct synod_write_options *put)
-{
-	const struct synod_write_options set_acl = {.acl = &entry->acl};
-	const struct synod_operation operations[] = {
-		{.op = SYNOD_OP_PUT,
-	         .path = entry->path,
-	         .data = entry->bytes,
-	         .size = entry->size,
-	         .write = put},
-		{.op = SYNOD_OP_SET_ACL, .path = entry->path, .write = &set_acl},
-	};
-	size_t first = entry->keeps_data ? 1 : 0;
-	const struct synod_transaction both = {.then_operations = operations + first,
-	                                       .then_count = 2 - first};
-
-	return synod_txn(synod, &both, put, NULL);
-}
-
-void
-import_store(struct import *import, struct import_entry *entry)
-{
-	static const struct synod_condition is_missing = {.kind = SYNOD_IF_EXISTS};
-	struct import_call *call = call_start(import, entry);
-	struct synod_write_options options = {
-		.call = {.done = store_done, .context = call},
-		.conditions = &is_missing,
-		.condition_count = entry->is_placeholder ? 1 : 0,
-		.make_parents = entry->is_top,
-		.kind = entry->about.kind,
-		.ttl_ms = entry->about.ttl_ms,
-		.brake_percent = (unsigned)entry->about.mode,
-		.sequence_min = entry->about.sequence,
-	};
-	int error = entry->acl.count > 0 ? put_with_acl(import->cli->synod, entry, &options)
-	                                 : synod_put(import->cli->synod, entry->path, entry->bytes,
-	                                             entry->size, &options, NULL);
-
-	if (error)
-		store_done(call, &(struct synod_result){.error = error});
 }
 
 /* ---- comparing ---- */
@@ -216,7 +134,7 @@ list_done(void *context, const struct synod_result *result)
 
 	/* What concerns this node is reported by the comparison of its data. */
 	if (result->error && result->error != SYNOD_NOT_FOUND && !concerns_one_node(result->error))
-		note_error(call->import, entry, result);
+		import_note_error(call->import, entry, result);
 	for (size_t i = 0; !result->error && i < result->child_count; i++) {
 		const char *name = result->children[i].path;
 
@@ -267,7 +185,7 @@ acl_done(void *context, const struct synod_result *result)
 		free(stored);
 		free(saved);
 	} else if (result->error != SYNOD_NOT_FOUND && !concerns_one_node(result->error)) {
-		note_error(call->import, &call->entry, result);
+		import_note_error(call->import, &call->entry, result);
 	}
 	call_end(call);
 }
@@ -311,11 +229,11 @@ compare_done(void *context, const struct synod_result *result)
 	if (result->error == SYNOD_NOT_FOUND) {
 		note_difference(import, call->entry.path, "this file has no node");
 	} else if (result->error) {
-		note_error(import, &call->entry, result);
+		import_note_error(import, &call->entry, result);
 	} else {
 		import->nodes++;
 		import->bytes += result->node.size;
-		note_revision(import, result->revision);
+		import_note_revision(import, result->revision);
 		compare_data(import, &call->entry, &result->node);
 	}
 	call_end(call);

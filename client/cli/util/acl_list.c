@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "client/cli/util/memory.h"
 #include "shared/protocol/acl.h"
@@ -42,15 +43,46 @@ acl_list_parse(struct synod_acl *acl, const char *text)
 {
 	struct buffer packed = BUFFER_EMPTY;
 	const char *problem = acl_parse(&packed, slice_of(text));
-	struct acl_reader reader;
-	struct acl_entry entry;
 
 	must(packed.failed ? NULL : &packed);
 	if (problem == NULL)
-		for (acl_begin(&reader, buffer_slice(&packed)); acl_next(&reader, &entry);)
-			append(acl, &entry);
+		acl_list_unpack(acl, buffer_slice(&packed));
 	buffer_fini(&packed);
 	return problem;
+}
+
+void
+acl_list_unpack(struct synod_acl *acl, struct slice packed)
+{
+	struct acl_reader reader;
+	struct acl_entry entry;
+
+	for (acl_begin(&reader, packed); acl_next(&reader, &entry);)
+		append(acl, &entry);
+}
+
+void
+acl_list_copy(struct synod_acl *acl, const struct synod_acl *source)
+{
+	for (size_t i = 0; i < source->count; i++) {
+		const struct synod_acl_entry *entry = &source->entries[i];
+
+		append(acl, &(struct acl_entry){entry->permissions, slice_of(entry->scheme),
+		                                slice_of(entry->id)});
+	}
+}
+
+bool
+acl_list_equal(const struct synod_acl *a, const struct synod_acl *b)
+{
+	if (a->count != b->count)
+		return false;
+	for (size_t i = 0; i < a->count; i++)
+		if (a->entries[i].permissions != b->entries[i].permissions ||
+		    strcmp(a->entries[i].scheme, b->entries[i].scheme) != 0 ||
+		    strcmp(a->entries[i].id, b->entries[i].id) != 0)
+			return false;
+	return true;
 }
 
 void

@@ -12,6 +12,12 @@ const char *acl_list_add(struct synod_acl *acl, struct slice text);
 /* The same for entries that are separated by commas. */
 const char *acl_list_parse(struct synod_acl *acl, const char *text);
 
+/* Append the entries of a stored list (shared/protocol/acl.h), or those of SOURCE. */
+void acl_list_unpack(struct synod_acl *acl, struct slice packed);
+void acl_list_copy(struct synod_acl *acl, const struct synod_acl *source);
+
+bool acl_list_equal(const struct synod_acl *a, const struct synod_acl *b);
+
 void acl_list_fini(struct synod_acl *acl);
 
 /* Return the entries of ACL as text, with SEPARATOR between them.  The caller frees it. */

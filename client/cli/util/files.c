@@ -49,10 +49,17 @@ hashed_name(const char *name)
 	                   sodium_bin2hex(hex, sizeof hex, hash, sizeof hash));
 }
 
+bool
+files_is_version_control(const char *file)
+{
+	return strcmp(file, ".git") == 0 || strcmp(file, ".hg") == 0 || strcmp(file, ".svn") == 0;
+}
+
 char *
 files_name_of_node(const char *name)
 {
 	bool is_taken = strcmp(name, FILES_DATA_NAME) == 0 || strcmp(name, FILES_NODE_NAME) == 0 ||
+	                files_is_version_control(name) ||
 	                strncmp(name, FILES_ESCAPE, strlen(FILES_ESCAPE)) == 0;
 
 	if (strlen(name) + (is_taken ? strlen(FILES_ESCAPE) : 0) > NAME_SIZE_MAX)

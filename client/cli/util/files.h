@@ -34,6 +34,8 @@ bool files_has_long_name(const char *file);
 char *files_read_long_name(const char *directory, int follow);
 /* Return true if FILE describes the node of its directory, and is no child of it. */
 bool files_is_metadata(const char *file);
+/* Return true for .git and the like, which import skips.  Export escapes such names. */
+bool files_is_version_control(const char *file);
 
 /* PARENT/NAME, to be freed. */
 char *files_join(const char *parent, const char *name);

@@ -55,6 +55,7 @@ value_read(const struct cli *cli, const char *word, enum value_default none, str
 {
 	const char *file = cli->options.text[OPTION_FILE];
 	bool is_absent = cli->options.given[OPTION_NO_DATA];
+	int code;
 
 	*value = (struct value){0};
 	if ((word != NULL) + (file != NULL) + is_absent > 1)
@@ -69,5 +70,10 @@ value_read(const struct cli *cli, const char *word, enum value_default none, str
 		return 0;
 	if (!word && !file && isatty(STDIN_FILENO))
 		return cli_usage(cli, "VALUE is missing; '-' reads standard input");
-	return value_read_stream(cli, stdin, "standard input", value);
+	code = value_read_stream(cli, stdin, "standard input", value);
+	/* This is what an unset shell variable looks like in a cron job. */
+	if (code == 0 && !word && !file && value->size == 0)
+		cli_warn(cli->command->name,
+		         "VALUE is missing and standard input is empty, so the value is empty");
+	return code;
 }

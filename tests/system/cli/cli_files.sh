@@ -139,6 +139,70 @@ reports() {
 	has "$out/report" '^1 node, 1 B in '
 }
 
+import_writes_only_differences() {
+	mkdir -p "$out/repository/"{.git,db}
+	printf 1 | tee "$out/repository/"{.git/config,db/.git,db/port,level} >/dev/null
+	synod -q put -p /deploy/db 'its own value'
+	synod import "$out/repository" /deploy >"$out/report"
+	has "$out/report" '^skipped: 2 named .git'
+	[ "$(synod ls /deploy | xargs) $(synod ls /deploy/db)" = 'db level port' ]
+	printf 2 >"$out/repository/level"
+	synod import "$out/repository" /deploy >"$out/report"
+	has "$out/report" '^unchanged: 3$'
+	[ "$(field version /deploy) $(field version /deploy/db/port) $(synod get /deploy/level)" = '0 0 2' ]
+	ensemble_user writer write /deploy
+	as_user writer synod -q import "$out/repository" /deploy
+	printf 'kind: container\nacl: world:anyone:r\n' >"$out/repository/db/.synod-node"
+	for _ in 1 2; do synod -q import "$out/repository" /deploy; done
+	[ "$(field kind /deploy/db) $(field access_version /deploy/db) $(synod get /deploy/db)" = 'container 1 its own value' ]
+
+	synod -q put /deploy/.git 'a node'
+	synod -q export /deploy "$out/deploy"
+	synod -q import "$out/deploy" /deployed
+	[ "$(synod get /deployed/.git)" = 'a node' ]
+	warns 'bring back deleted nodes' export --force /deploy "$out/deploy"
+}
+
+# warns PATTERN ARGUMENT...: `synod ARGUMENT...` succeeds with that warning, or with none if PATTERN is empty.
+warns() {
+	synod -q "${@:2}" >/dev/null 2>"$out/warning"
+	if [ -n "$1" ]; then has "$out/warning" "$1"; else [ ! -s "$out/warning" ]; fi || fail "$*: $(<"$out/warning")"
+}
+
+writes_to_expiring_nodes_warn() {
+	local lease
+	lease=$(synod lease grant 600)
+	warns '' put --ttl 600 /deploy/level debug
+	synod -q acl set /deploy/level world:anyone:rw
+	warns 'expires 600 s after' put /deploy/level info
+	warns '/deploy/level: .*expires' txn <<<'put /other 1 ; set /deploy/level info'
+	warns '/deploy/level: .*expires' import "$out/repository" /deploy
+	warns '' put --persistent /deploy/level info
+	[ "$(field kind /deploy/level) $(synod get /deploy/level) $(synod acl get /deploy/level)" = 'persistent info world:anyone:rw' ]
+
+	synod -q put --lease "$lease" /deploy/db/port 1 # the value of its file
+	warns "expires with lease $lease" import "$out/repository" /deploy
+	warns '' import --persistent "$out/repository" /deploy
+	synod -q service add web --id a --address 127.0.0.1 --port 1 --lease "$lease" --check "tcp:$ENDPOINTS"
+	synod get /services/web/a | warns '' put --persistent /services/web/a
+	synod -q lease revoke "$lease"
+	[ "$(synod get /deploy/db/port) $(field children /synod/checks/web/a)" = '1 1' ]
+	exits 1 synod put --persistent /deploy/db x 2>"$out/warning"
+	has "$out/warning" 'it has children'
+	refuses 2 'cannot be used with' put --persistent --ttl 5 /other x
+}
+
+shell_habits_are_reported() {
+	warns 'line 2: the quotes are part' txn <<<$'get /other\nput /other \'{"a":1}\''
+	warns 'the quotes are part' txn <<<$'put /other \xe2\x80\x9ca\xe2\x80\x9d'
+	warns 'line 1: a trailing' txn <<<'put /other 6432;'
+	warns 'a trailing' txn <<<'create /other,'
+	warns '' txn <<<"put /other \"'a';\" ; put /other it's"
+	refuses 2 'only plain double quotes' txn <<<"put /other 'two words'"
+	warns 'VALUE is missing' put /other </dev/null
+	warns '' put /other - </dev/null
+}
+
 ensemble_start one
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
@@ -149,3 +213,6 @@ one_revision 0 0
 one_revision 20 0
 transactions
 reports
+import_writes_only_differences
+writes_to_expiring_nodes_warn
+shell_habits_are_reported

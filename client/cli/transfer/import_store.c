@@ -1,0 +1,265 @@
+/* Stores the entries of a directory tree in batches: reads their nodes, and writes what differs. */
+#include <stdlib.h>
+
+#include "client/cli/node/expiry.h"
+#include "client/cli/node/node_state.h"
+#include "client/cli/transfer/import.h"
+#include "client/cli/util/acl_list.h"
+#include "client/cli/util/memory.h"
+#include "client/record/instance_record.h"
+#include "shared/protocol/check_nodes.h"
+
+struct import_write {
+	struct import *import;
+	struct import_entry entry;
+	bool is_known;          /* the node exists and could be read */
+	struct synod_stat stat; /* of the node, if it is known or was written */
+	bool has_same_node, has_same_acl;
+	struct node_state kept; /* the node's data, if it must be written back */
+	bool is_unreadable;
+	bool has_failed;
+};
+
+/* ---- reading ---- */
+
+/* A write renews a TTL, so it is never redundant.  An entry without a kind keeps that of its node.
+ */
+static bool
+has_same_metadata(const struct synod_stat *node, const struct synod_stat *about)
+{
+	struct synod_stat wanted = *about;
+
+	if (wanted.kind == SYNOD_SERVICE)
+		wanted.ttl_ms = wanted.mode != 0; /* the threshold is explicit */
+	return node->kind != SYNOD_TTL && node->sequence >= wanted.sequence &&
+	       (wanted.kind == SYNOD_PERSISTENT || node_kinds_equal(node, &wanted));
+}
+
+static void
+on_node(void *context, const struct synod_result *result)
+{
+	struct import_write *write = context;
+	const struct import_entry *entry = &write->entry;
+	const struct node_state node = {.data = {result->node.data, result->node.size}};
+
+	if (result->error == SYNOD_OK) {
+		write->is_known = true;
+		write->stat = result->node.stat;
+		write->has_same_node =
+			has_same_metadata(&write->stat, &entry->about) &&
+			(entry->bytes == NULL ||
+		         node_state_has_data(&node, (struct slice){entry->bytes, entry->size}));
+		if (entry->bytes == NULL && !write->has_same_node)
+			node_state_set_data(&write->kept, node.data);
+		import_note_revision(write->import, result->revision);
+	} else if (result->error == SYNOD_DENIED) {
+		write->is_unreadable = true;
+	} else if (result->error != SYNOD_NOT_FOUND) {
+		write->has_failed = true;
+		import_note_error(write->import, entry, result);
+	}
+	pipeline_leave(&write->import->pipeline, 0);
+}
+
+static void
+on_acl(void *context, const struct synod_result *result)
+{
+	struct import_write *write = context;
+
+	write->has_same_acl =
+		result->error == SYNOD_OK && acl_list_equal(result->acl, &write->entry.acl);
+	pipeline_leave(&write->import->pipeline, 0);
+}
+
+static void
+start_read(struct import_write *write, bool of_acl)
+{
+	const struct synod_read_options options = {
+		.call = {.done = of_acl ? on_acl : on_node, .context = write}};
+	int error;
+
+	pipeline_enter(&write->import->pipeline, 0);
+	error = (of_acl ? synod_get_acl : synod_get)(write->import->cli->synod, write->entry.path,
+	                                             &options, NULL);
+	if (error != SYNOD_OK)
+		options.call.done(write, &(struct synod_result){.error = error});
+}
+
+static bool
+is_unchanged(const struct import_write *write)
+{
+	return write->has_same_node && (write->entry.acl.count == 0 || write->has_same_acl);
+}
+
+/* ---- writing ---- */
+
+/* A user with only the write permission cannot find out.  If it is missing, its children fail. */
+static bool
+directory_may_exist(const struct import_write *write, int error)
+{
+	return error == SYNOD_EXISTS ||
+	       (error == SYNOD_DENIED && write->is_unreadable && write->entry.has_children);
+}
+
+static void
+on_written(void *context, const struct synod_result *result)
+{
+	struct import_write *write = context;
+
+	if (result->error == SYNOD_OK) {
+		write->stat = (result->result_count > 0 ? result->results : result)->node.stat;
+		import_note_revision(write->import, result->revision);
+	} else if (!directory_may_exist(write, result->error)) {
+		write->has_failed = true;
+		import_note_error(write->import, &write->entry, result);
+	}
+	pipeline_leave(&write->import->pipeline, 0);
+}
+
+/* The entry's placeholder has created the node. */
+static int
+put_with_acl(struct synod *synod, const struct import_entry *entry,
+             const struct synod_write_options *put)
+{
+	const struct synod_write_options set_acl = {.acl = &entry->acl};
+	const struct synod_operation operations[] = {
+		{.op = SYNOD_OP_PUT,
+	         .path = entry->path,
+	         .data = entry->bytes,
+	         .size = entry->size,
+	         .write = put},
+		{.op = SYNOD_OP_SET_ACL, .path = entry->path, .write = &set_acl},
+	};
+	size_t first = entry->bytes == NULL ? 1 : 0;
+	const struct synod_transaction both = {.then_operations = operations + first,
+	                                       .then_count = 2 - first};
+
+	return synod_txn(synod, &both, put, NULL);
+}
+
+static int
+send_write(struct import_write *write)
+{
+	const struct import_entry *entry = &write->entry;
+	struct synod *synod = write->import->cli->synod;
+	const struct synod_condition unchanged = {.kind = SYNOD_IF_MODIFIED,
+	                                          .number = write->stat.modified};
+	struct synod_write_options options = {
+		.call = {.done = on_written, .context = write},
+		.make_parents = entry->is_top,
+		.want_stat = true,
+		.kind = entry->about.kind,
+		.ttl_ms = entry->about.ttl_ms,
+		.brake_percent = (unsigned)entry->about.mode,
+		.sequence_min = entry->about.sequence,
+	};
+
+	if (entry->acl.count > 0)
+		return put_with_acl(synod, entry, &options);
+	if (entry->bytes != NULL)
+		return synod_put(synod, entry->path, entry->bytes, entry->size, &options, NULL);
+	/* A directory without a data file leaves the value of its node alone. */
+	if (!write->is_known)
+		return synod_create(synod, entry->path, NULL, 0, &options, NULL);
+	options.conditions = &unchanged;
+	options.condition_count = 1;
+	return synod_put(synod, entry->path, write->kept.data.bytes, write->kept.data.size,
+	                 &options, NULL);
+}
+
+static void
+start_write(struct import_write *write)
+{
+	int error;
+
+	write->has_failed |= write->import->stop_error != SYNOD_OK;
+	if (write->has_failed || is_unchanged(write))
+		return;
+	pipeline_enter(&write->import->pipeline, 0);
+	error = send_write(write);
+	if (error != SYNOD_OK)
+		on_written(write, &(struct synod_result){.error = error});
+}
+
+/* ---- results ---- */
+
+/* Definitions can hold credentials, so `synod export` cannot read them. */
+static void
+warn_of_missing_definitions(struct import *import, const struct import_entry *entry)
+{
+	struct instance_record *record;
+	bool has_probes = false;
+
+	if (!check_is_record_path(slice_of(entry->path)))
+		return;
+	record = must(instance_record_new(0));
+	instance_record_decode(record, (struct slice){entry->bytes, entry->size}, NULL);
+	for (size_t i = 0; i < record->check_count; i++)
+		has_probes |= check_kind_is_probe(record->checks[i].kind);
+	instance_record_free(record);
+	if (has_probes && ++import->without_definitions <= IMPORT_PROBLEMS_NAMED)
+		cli_warn(entry->path, "an export has no definitions of HTTP, TCP and gRPC checks: "
+		                      "register the instance again");
+}
+
+static void
+handle_expiry(struct import *import, const struct import_write *write)
+{
+	struct synod_result written = {0};
+
+	if (write->entry.about.kind != SYNOD_PERSISTENT || !expiry_applies(&write->stat))
+		return;
+	if (import->cli->options.given[OPTION_PERSISTENT] && import->stop_error == SYNOD_OK) {
+		import->refused += expiry_remove(import->cli, write->entry.path, &written) != 0;
+		import_note_revision(import, written.revision);
+	} else if (++import->expiring <= IMPORT_PROBLEMS_NAMED) {
+		expiry_warn(write->entry.path, &write->stat);
+	}
+}
+
+static void
+finish(struct import *import, struct import_write *write)
+{
+	if (!write->has_failed && !write->entry.is_placeholder) {
+		import->nodes++;
+		import->bytes += write->entry.size;
+		if (is_unchanged(write))
+			import->unchanged++;
+		else
+			warn_of_missing_definitions(import, &write->entry);
+		handle_expiry(import, write);
+	}
+	node_state_fini(&write->kept);
+	import_entry_fini(&write->entry);
+}
+
+void
+import_flush(struct import *import)
+{
+	pipeline_drain(&import->pipeline);
+	for (size_t i = 0; i < import->batch_count; i++)
+		start_write(&import->batch[i]);
+	pipeline_drain(&import->pipeline);
+	for (size_t i = 0; i < import->batch_count; i++)
+		finish(import, &import->batch[i]);
+	free(import->batch);
+	import->batch = NULL;
+	import->batch_count = import->batch_bytes = 0;
+}
+
+void
+import_store(struct import *import, struct import_entry *entry)
+{
+	struct import_write *write;
+
+	if (import->batch == NULL)
+		import->batch = must_calloc(IMPORT_CALLS_MAX, sizeof *import->batch);
+	write = &import->batch[import->batch_count++];
+	*write = (struct import_write){.import = import, .entry = *entry};
+	start_read(write, false);
+	if (entry->acl.count > 0)
+		start_read(write, true);
+	import->batch_bytes += entry->size;
+	if (import->batch_count == IMPORT_CALLS_MAX || import->batch_bytes >= IMPORT_BYTES_MAX)
+		import_flush(import);
+}
