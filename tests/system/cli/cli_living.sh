@@ -345,7 +345,7 @@ lost_majority() {
 	until_true test -s "$out/processes"
 	until_true test -s "$out/beats"
 	# The leader says how long the session has; it was just kept, so that this is so for a while.
-	for _ in {1..100}; do
+	while :; do
 		at=$(milliseconds)
 		remaining_ms=$(field owner_remaining_ms synod stat "/lock/$(synod ls /lock)")
 		[ "$remaining_ms" -gt 5500 ] || continue
