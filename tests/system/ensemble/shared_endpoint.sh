@@ -52,6 +52,11 @@ for endpoint in "$NAME" "$BALANCER"; do
 	until_true shows "$endpoint" '^[bc] +(leader|follower)'
 	synod -q -e "$endpoint" --timeout 60 backup "$out/backup-${endpoint#*:}"
 done
+join=$(synod -q -e "$NAME" --timeout 60 member add d 127.0.0.4:7401 --learner | sed -E "s/--join [^ ]+/--join $NAME/")
+[[ $join == *"--join $NAME"* ]] || fail "no address to join in: $join"
+member_join d "$join"
+until_true synod -e "${MEMBER_CLIENTS[d]}" --timeout 5 get /key
+member_kill d
 
 # Local reads and the status need no quorum.
 serves c value
