@@ -35,7 +35,7 @@ GATE_OF_asan    = $(filter-out $(RELEASE_TESTS) $(LONG_SEARCHES),$(TESTS_OF_asan
 GATE_OF_tsan    = $(filter-out $(call system_tests,storm crowd),$(TESTS_OF_tsan))
 
 # These start first, so that no processor is idle at the end.
-SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECYCLE_TESTS) $(call system_tests,manual.sh \
+SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECYCLE_TESTS) $(call system_tests,partial_faults.sh manual.sh \
              daemon/memory.sh name_server.sh fleet.sh discovery/partition.sh consul_proxy.sh go/module.sh \
              write_buffer.sh python_stress.sh cli_words.sh console.sh snapshots.sh trimming.sh http.sh damage.sh crowd backup.sh \
              rejoin.sh consul_differential.sh zookeeper_differential.sh upgrade.sh)

@@ -15,6 +15,7 @@ bench-zookeeper: ## compare the ZooKeeper port with ZooKeeper (BENCH_SECONDS, BE
 bench-zookeeper-failover: ## count disconnections and lost latches over leader kills, beside ZooKeeper (BENCH_KILLS)
 bench-python: deps-all shared-library ## compare the Python package with kazoo (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 bench-slow-disk: ## compare failover on slow disks with etcd (BENCH_CASES, BENCH_RUNS, BENCH_SECONDS)
+bench-partial-faults: deps-all shared-library ## measure the longest wait of other clients beside a slow client or a faulty member (FAULTS)
 bench-wide-area: ## measure writes between distant members (BENCH_ROUND_TRIP_MS, BENCH_SECONDS)
 bench-sessions: shared-library ## measure idle sessions, and their survival of a failover (BENCH_SESSIONS)
 bench-memory: ## measure resident memory with 10,000 connections of each kind (BENCH_KINDS, BENCH_TLS, BENCH_FILL)

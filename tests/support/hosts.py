@@ -43,6 +43,13 @@ def _ip(*commands: str) -> None:
     subprocess.run(["ip", "-batch", "-"], input="\n".join(commands) + "\n", text=True, check=True)
 
 
+def enter_new_network() -> None:
+    """Give the calling thread a network like that of hosts.sh, for tests that run several at once."""
+    _check(_LIBC.unshare(CLONE_NEWNET))
+    _ip("link set lo up", f"link add {BRIDGE} address 02:00:00:00:00:01 up type bridge",
+        f"address add {ENSEMBLE_HOST}/24 dev {BRIDGE}")
+
+
 class Host:
     """NUMBER, from 2 to 254, ends the address.  Create, cut, restore and close a host outside entered()."""
 
