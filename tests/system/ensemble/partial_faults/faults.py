@@ -74,12 +74,13 @@ def flooding_client(testbed: Testbed) -> Iterator[None]:
     for member in [] if IS_BENCHMARK else testbed.members:
         member.run(*"tc qdisc add dev eth0 root handle 1: htb".split())
         for number, peer in enumerate(testbed.members, 1):
-            member.run(*f"tc class add dev eth0 parent 1: classid 1:{number} htb rate 12mbit burst 64k".split())
+            member.run(*f"tc class add dev eth0 parent 1: classid 1:{number} htb rate 30mbit burst 64k".split())
             member.run(*f"tc filter add dev eth0 parent 1: u32 match ip dst {peer.address} flowid 1:{number}".split())
     testbed.faulty_client.set_firewall(f"ip saddr != {testbed.target.address} drop")  # it must not move
+    size, count = ("256", "2000") if IS_BENCHMARK else ("16000", "600")
     flood = testbed.faulty_client.spawn(*testbed.command(
         "faulty", testbed.target, "--timeout", "600", "bench", "write", "--prefix", "/load/flood",
-        "--nodes", "10", "--size", "256" if IS_BENCHMARK else "4000", "--outstanding", "2000", "--seconds", "600"))
+        "--nodes", "10", "--size", size, "--outstanding", count, "--seconds", "600"))
 
     def is_backlogged() -> bool:
         assert flood.poll() is None, "the flood has ended"
