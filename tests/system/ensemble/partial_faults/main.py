@@ -108,6 +108,8 @@ def table_line(*cells: object) -> str:
 def run_row(index: int) -> tuple[str, str]:
     """Return the row's line of the table, and the details of a failure."""
     row = TABLE[index]
+    # Linux can share the CPUs equally between sessions.  In one session, the rows would starve each other's members.
+    os.setsid()
     with contextlib.ExitStack() as stack:
         os.chdir(stack.enter_context(tempfile.TemporaryDirectory(dir=WORK)))
         logging.basicConfig(filename="clients.log", level=logging.INFO, format="%(asctime)s %(name)s %(message)s")
@@ -124,7 +126,7 @@ def run_row(index: int) -> tuple[str, str]:
 def main() -> None:
     selected = [index for index, row in enumerate(TABLE) if re.search(os.environ.get("FAULTS", ""), str(row))]
     assert selected, "FAULTS matches no row"
-    with multiprocessing.get_context("fork").Pool(int(os.environ.get("FAULTS_JOBS", 8)), maxtasksperchild=1) as pool:
+    with multiprocessing.get_context("fork").Pool(int(os.environ.get("FAULTS_JOBS", 5)), maxtasksperchild=1) as pool:
         results = []
         for line, details in pool.imap(run_row, selected):
             print(details or f"passed: {TABLE[selected[len(results)]]}", file=sys.stderr)
