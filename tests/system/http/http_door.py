@@ -305,8 +305,11 @@ def check_locks():
                   "wait=1e3&lease=%d" % third, "holders=0&lease=%d" % third, "holders=4294967297&lease=%d" % third,
                   "shared&holders=2&lease=%d" % third, "delay=601&lease=%d" % third):
         assert ask("PUT", "/v1/locks/turns/two?" + wrong)[0] == 400, wrong
+    assert ask("PUT", at % third)[0] == 200
     assert ask("PUT", "/v1/locks/turns?lease=%d" % third)[0] == 409 and ask("GET", "/v1/locks/turns")[0] == 409
     assert ask("GET", "/v1/locks/turns/two")[0] == 404
+    assert ask("DELETE", at % third)[0] == 200
+    assert ask("PUT", "/v1/locks/turns?lease=%d" % third)[0] == 200
     ask("DELETE", "/v1/leases/%d" % third)
 
 
