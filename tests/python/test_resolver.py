@@ -217,10 +217,10 @@ def test_permission_is_lost_and_regained(ensemble, service):
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(resolver.wait, 9, None)
         ensemble.run("user", "remove", "reader")
-        assert isinstance(waiting.exception(WAIT), (synod.Denied, synod.WrongLogin))
+        assert isinstance(waiting.exception(WAIT), (synod.Denied, synod.WrongLogin, synod.Untrusted))
     until(lambda: resolver.problem() is not None)
     for call in (resolver.instances, resolver.wait, lambda: until(lambda: not resolver.pick())):
-        pytest.raises((synod.Denied, synod.WrongLogin), call)
+        pytest.raises((synod.Denied, synod.WrongLogin, synod.Untrusted), call)
     ensemble.add_user("reader", {"/services": "read,watch"})
     until(lambda: resolver.problem() is None)
     assert resolver.pick().instance.id in "abc"

@@ -169,6 +169,8 @@ class Ensemble:
         credentials = self._pki(name, "credentials")
         if not os.path.exists(credentials):
             self.run("cert", "issue", name, "--dir", self._pki())
+        elif self._has_majority():
+            self.run("cert", "renew", name, "--dir", self._pki())  # `user remove` may have revoked it
         if password is not None:
             exists = any(user["user"] == name for user in json.loads(self.run("--json", "user", "ls")))
             self.run("user", "passwd" if exists else "add", name, input=password + "\n")
