@@ -96,10 +96,12 @@ async def test_tasks_share_a_semaphore_with_other_clients(ensemble, aio_client, 
     async def work():
         async with aio_client.lock(path, holders=5) as lock:
             inside.add(lock)
-            assert len(inside) <= 4
-            await proceed.wait()
-            await aio_client.put(path + "-data", guard=lock)
-            inside.remove(lock)
+            try:
+                assert len(inside) <= 4
+                await proceed.wait()
+                await aio_client.put(path + "-data", guard=lock)
+            finally:  # the cancelled task may already hold the lock
+                inside.remove(lock)
 
     def leases():
         return {owner.id for owner in other.owners() if owner.is_lease}
