@@ -137,7 +137,7 @@ def diverged(testbed: Testbed) -> Iterator[None]:
     # Busy members compare their hashes every few thousand writes.
     writer = testbed.faulty_client.spawn(*testbed.command(
         "faulty", testbed.others[0], "bench", "write", "--prefix", "/load/more", "--nodes", "10", "--seconds", "120"))
-    testbed.wait(lambda: "state hash mismatch" in testbed.target.log.read_text(), "the member has diverged")
+    testbed.wait(lambda: "mismatch with a majority" in testbed.target.log.read_text(), "the member has diverged")
     writer.kill()
     yield
     assert testbed.target.process.poll() is not None, "the diverged member still runs"
