@@ -33,8 +33,8 @@ int backup_reader_close(struct backup_reader *reader, char *why);
 void backup_reader_visit(struct backup_reader *reader, struct slice path, bool is_recursive,
                          backup_visitor *visit, void *context);
 
-/* From a visitor, read the data of another node, which is absent if that is missing.  It is valid
- * until the visitor returns.  Returns false after an error. */
+/* In a callback, read the data of another node, which is absent if that is missing.  It is valid
+ * until the callback returns.  Returns false after an error. */
 bool backup_reader_get(struct backup_reader *reader, struct slice path, struct slice *data);
 
 #endif
