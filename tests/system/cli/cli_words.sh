@@ -186,7 +186,7 @@ whole_manual() {
 
 # Every example of the help is a command line that is understood, whatever there is to be found.
 help_examples() {
-	local command line code
+	local command line refused=()
 	local -A running=()
 	for command in $(synod --help | sed -n '/^commands:/,/^$/s/^  \([a-z]*\) .*/\1/p'); do
 		synod "$command" --help | sed '1,/^examples:/d'
@@ -196,14 +196,27 @@ help_examples() {
 	echo 'get /hello' >"$out/place/transaction.txt"
 	echo '{}' >"$out/place/config.json"
 	while IFS= read -r line; do
-		(cd "$out/place" && exec timeout 5 bash -c "$line") >/dev/null 2>"$out/example-${#running[@]}" </dev/null &
+		is_understood "$line" &
 		running[$!]=$line
 	done <"$out/examples"
 	for pid in "${!running[@]}"; do
-		code=0
-		wait "$pid" || code=$?
-		[ "$code" != 2 ] || fail "not understood: ${running[$pid]}: $(grep -h BAD_ "$out"/example-*)"
+		wait "$pid" || refused+=("${running[$pid]}")
 	done
+	# One example can make another invalid: a member that was just added cannot be promoted.  Those get a new ensemble.
+	for line in "${refused[@]}"; do
+		member_kill b
+		rm -r "${out:?}/b"
+		member_start b
+		ensemble_serves b
+		ensemble_secured
+		is_understood "$line" || fail "not understood: $line: $(cat "$out/example-$BASHPID")"
+	done
+}
+
+is_understood() {
+	local code=0 errors=$out/example-$BASHPID
+	(cd "$out/place" && exec timeout 5 bash -c "$1") >/dev/null 2>"$errors" </dev/null || code=$?
+	[ "$code" != 2 ]
 }
 
 export SYNOD_ENDPOINTS=$ENDPOINTS PATH=$SYNOD_BIN:$PATH
