@@ -33,6 +33,7 @@
 #include "server/member/startup/joining.h"
 #include "server/member/startup/recovery.h"
 #include "server/network/link_transport.h"
+#include "server/network/listening.h"
 #include "server/storage/sqlite_setup.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -155,6 +156,7 @@ fill_options(const struct config *config, struct member_options *options)
 	                              ? 0
 	                              : config->member_count,
 		.peers_are_default = !config->peers[0],
+		.is_local = listening_is_local,
 		.listen = config->listen[0] ? config->listen : NULL,
 		.clients = config->clients,
 		.advertise = config->advertise[0] ? config->advertise : NULL,

@@ -36,6 +36,7 @@ struct addresses {
 	struct used_peers used;
 	bool needs_write;  /* USED differs from the file */
 	bool is_suspended; /* the edits have no effect in this run */
+	bool is_displaced; /* without `peers`, on a machine that lacks its agreed address */
 	bool is_caught_up;
 	uint64_t leader_since_ms; /* 0: no leader is known */
 	uint64_t propose_ms, warn_ms;
@@ -210,6 +211,8 @@ follow_edits(struct member *member)
 
 /* ---- former addresses ---- */
 
+#define LOCAL_KEY "#local"
+
 struct former_key {
 	char text[24];
 };
@@ -274,6 +277,24 @@ mark_former(struct member *member)
 	addresses->needs_write = true;
 }
 
+/* Record that the agreed address is on this machine, or find that it no longer is.  One that never
+ * was, as behind NAT, says nothing. */
+static void
+follow_own_address(struct member *member)
+{
+	const struct member_options *options = &member->options;
+	struct addresses *addresses = member->addresses;
+	const char *agreed = self_of(member)->address;
+	bool was_local = used_peers_has(&addresses->used, LOCAL_KEY, agreed);
+	bool is_local = options->is_local != NULL && options->is_local(agreed);
+
+	if (is_local && !was_local) {
+		used_peers_add(&addresses->used, LOCAL_KEY, agreed);
+		addresses->needs_write = true;
+	}
+	addresses->is_displaced = options->peers_are_default && was_local && !is_local;
+}
+
 /* Return true if `peers` or, without an entry there, member INDEX confirms its agreed address. */
 static bool
 is_confirmed(const struct member *member, unsigned index)
@@ -292,13 +313,15 @@ follow_former(struct member *member)
 	struct addresses *addresses = member->addresses;
 	struct address_book *book = &addresses->book;
 
+	follow_own_address(member);
 	book->former_count = 0;
 	for (unsigned i = 0; i < member->identity.member_count; i++) {
 		const struct member_identity *known = &member->identity.members[i];
 		struct former_key key = former_key(known);
+		bool is_former = used_peers_has(&addresses->used, key.text, known->address) ||
+		                 (addresses->is_displaced && known->id != member->identity.self);
 
-		if (used_peers_has(&addresses->used, key.text, known->address) &&
-		    !is_confirmed(member, i))
+		if (is_former && !is_confirmed(member, i))
 			book->former[book->former_count++] = known->id;
 		else if (used_peers_remove(&addresses->used, key.text))
 			addresses->needs_write = true;
@@ -315,10 +338,13 @@ log_former(const struct member *member)
 		const struct member_identity *known = member_find(member, book->former[i]);
 
 		if (known->part != PART_OUTSIDER)
-			log_warning("member %s is not contacted at %s, because all addresses in "
-			            "peers have changed; if it is still there and this data "
-			            "directory is not a copy, list it in peers with that address",
-			            known->name, known->address);
+			log_warning("member %s is not contacted at %s, because %s; if it is "
+			            "still there and this data directory is not a copy, list it in "
+			            "peers with that address",
+			            known->name, known->address,
+			            member->addresses->is_displaced
+			                    ? "this machine no longer has this member's address"
+			                    : "all addresses in peers have changed");
 	}
 }
 

@@ -16,6 +16,10 @@
  * them are not given to clients.  The mark is durable.  It ends when the member's agreed address
  * changes, when `peers` has that address again, or when the member connects and reports it.
  *
+ * Without `peers`, the sign of a copy is that the machine no longer has the member's agreed
+ * address. The other addresses then count as former ones for as long as that lasts.  After `synod
+ * member move`, the others connect to this member, and it learns its new address.
+ *
  * Addresses never decide who a peer is; the ensemble, member and disk ids and the certificate do.
  */
 #ifndef SERVER_MEMBER_ADDRESSES_H

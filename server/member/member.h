@@ -118,6 +118,9 @@ struct member_options {
 	unsigned peer_count;
 	bool peers_are_default; /* not configured, so they never correct the membership */
 
+	/* Returns true if ADDRESS belongs to this machine.  May be NULL. */
+	bool (*is_local)(const char *address);
+
 	const char *listen;    /* NULL: this member's address among the peers */
 	const char *clients;   /* listen for applications */
 	const char *advertise; /* the address given to clients; NULL: the listening address */

@@ -1,7 +1,8 @@
 /*
  * DATA/peers: for each name, the last entry of the `peers` setting that has had its effect.  It
  * tells an entry that the operator has edited from one that the membership has overtaken.  The
- * names "#ID" have the former addresses of members (server/member/addresses.h).
+ * names "#ID" have the former addresses of members (server/member/addresses.h), and "#local" has
+ * this member's agreed address if the machine had it.
  *
  *   offset size
  *        0    8  magic "SYNODPRS"

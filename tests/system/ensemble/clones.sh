@@ -69,3 +69,16 @@ ENSEMBLE_PEERS+=,d=127.0.0.4:7401
 MEMBER_EXTRA[d]="--peers d=127.0.0.4:7401"
 restart b c d
 serves d second
+
+# A member without peers is on a machine that lacks its address.  It is a copy, unless the others find it at a new address.
+member_kill d
+ip route add unreachable 127.0.0.4 table local
+MEMBER_CLIENTS[d]=127.0.1.4:7400 MEMBER_JOIN[d]="synodd --name d" MEMBER_EXTRA[d]="--listen 127.0.1.4:7401"
+setup_synod -q cert renew --dir "$ENSEMBLE_PKI" --member "d=${MEMBER_CLIENTS[d]}" >/dev/null 2>&1
+: >"$out/d.log"
+member_start d
+until_true logs d "member b is not contacted at 127.0.1.2:7401, because this machine no longer has"
+exits 7 synod -e "${MEMBER_CLIENTS[d]}" --timeout 2 get /key
+exits 1 logs d 'connected to member'
+synod -q --timeout 60 member move d 127.0.1.4:7401
+serves d second
