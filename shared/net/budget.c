@@ -168,13 +168,14 @@ has_room_for_requests(void)
 bool
 budget_admits(const struct stream *stream, size_t size)
 {
-	if (budget_level() == BUDGET_AMPLE || is_ordinary(size))
+	if (budget_bytes() == 0 || is_ordinary(size))
 		return true;
-	/* A gateway always reads, and serves many clients: it waits only for other gateways. */
+	/* A gateway always reads, and serves many clients: it waits only for other gateways.  It
+	 * copies what it reads, so that needs a bound before memory is short. */
 	if (stream->account == NULL)
 		return !stream_is_in_process(stream) ||
 		       budget.used[BUDGET_IN_PROCESS] < budget_bytes() / 4;
-	return fits(size, 0, budget_has_waited(stream)) ||
+	return budget_level() == BUDGET_AMPLE || fits(size, 0, budget_has_waited(stream)) ||
 	       (stream->account->is_preferred && has_room_for_requests());
 }
 

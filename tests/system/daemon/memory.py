@@ -211,6 +211,17 @@ class Client:
     connection: socket.socket
     unsent: memoryview
     received: int = 0
+    used: float = dataclasses.field(default_factory=time.monotonic)
+
+    def keep_alive(self) -> None:
+        """The member closes an HTTP connection after 90 idle seconds, and opening all the others can take longer."""
+        if self.kind.port != "http" or len(self.unsent) != len(self.kind.request) or time.monotonic() < self.used + 45:
+            return
+        self.connection.settimeout(120)
+        self.connection.sendall(format_request("HEAD", "/livez"))
+        receive_until(self.connection, b"\r\n\r\n")
+        self.connection.setblocking(False)
+        self.used = time.monotonic()
 
     def send(self) -> bool:
         """Return true when it has finished."""
@@ -259,8 +270,12 @@ def open_clients(kinds: list[Kind]) -> list[Client]:
             client.send()
         return client
 
+    clients: list[Client] = []
     with ThreadPoolExecutor(32) as pool:
-        return list(pool.map(open_one, range(options.count)))
+        for first in range(0, options.count, 500):
+            clients += pool.map(open_one, range(first, min(first + 500, options.count)))
+            list(pool.map(Client.keep_alive, clients))
+    return clients
 
 
 @contextlib.contextmanager

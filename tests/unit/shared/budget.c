@@ -72,6 +72,25 @@ messages_of_one_size_leave_memory_for_smaller_ones(void **state)
 }
 
 static void
+gateways_get_a_quarter_of_the_budget_even_if_it_is_unused(void **state)
+{
+	static const struct transport_ops in_process = {.is_in_process = true};
+	const struct stream gateway = {.ops = &in_process};
+	size_t charged = 0;
+
+	(void)state;
+	assert_true(budget_admits(&gateway, MIB));
+	budget_start(64 * MIB, NULL, NULL);
+	budget_set(NULL, BUDGET_IN_PROCESS, &charged, 15 * MIB);
+	assert_true(budget_admits(&gateway, 16 * MIB));
+	budget_set(NULL, BUDGET_IN_PROCESS, &charged, 16 * MIB);
+	assert_false(budget_admits(&gateway, MIB));
+	assert_true(budget_admits(&gateway, BUDGET_ORDINARY));
+	budget_set(NULL, BUDGET_IN_PROCESS, &charged, 0);
+	budget_stop();
+}
+
+static void
 each_transfer_has_its_own_age(void **state)
 {
 	struct budget_account account = {.age_ms = 800};
@@ -92,6 +111,7 @@ main(void)
 		cmocka_unit_test(tls_connections_take_at_most_half_of_the_budget),
 		cmocka_unit_test(a_budget_that_falls_below_its_use_starts_the_review),
 		cmocka_unit_test(messages_of_one_size_leave_memory_for_smaller_ones),
+		cmocka_unit_test(gateways_get_a_quarter_of_the_budget_even_if_it_is_unused),
 		cmocka_unit_test(each_transfer_has_its_own_age),
 	};
 
