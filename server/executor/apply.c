@@ -119,10 +119,19 @@ apply_update_lease_guard(struct executor *executor, uint64_t opened, uint64_t en
 		lease_guard_update(executor->lease_guard, executor->namespace, opened, ended);
 }
 
+static uint64_t
+checkpoint_period(const struct executor *executor)
+{
+	return PLANTED(HASHES_COMPARED_RARELY)
+	               ? 0
+	               : namespace_uptime_ms(executor->namespace) / CHECKPOINT_MS;
+}
+
 static void
 apply_row(struct executor *executor, uint64_t slot, struct apply_row *row)
 {
 	bool is_command = row->entry->kind == ENTRY_COMMAND;
+	uint64_t period = checkpoint_period(executor);
 	struct applied applied = {0};
 	int error;
 
@@ -144,7 +153,7 @@ apply_row(struct executor *executor, uint64_t slot, struct apply_row *row)
 	if (applied.session_ended)
 		record_session_event(executor, applied.session_ended, 0);
 	apply_update_lease_guard(executor, applied.session_opened, applied.session_ended);
-	if (slot % CHECKPOINT_SLOTS == 0) {
+	if (slot % CHECKPOINT_SLOTS == 0 || checkpoint_period(executor) != period) {
 		executor->checkpoint_slot = slot;
 		executor->checkpoint = namespace_hash(executor->namespace);
 	}

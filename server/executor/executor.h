@@ -66,7 +66,7 @@ struct progress_item {
 	struct configuration
 		*configuration;   /* if it has changed since the last report, else NULL */
 	struct pending *done;     /* answered, or (SESSION_*) to be answered by the member */
-	uint64_t checkpoint_slot; /* newest multiple of CHECKPOINT_SLOTS applied; 0: none yet */
+	uint64_t checkpoint_slot; /* the newest checkpoint; 0: none yet */
 	struct state_hash checkpoint;
 	bool lacks_room;             /* the disk is too full to commit: refuse growth */
 	bool has_ended_logins;       /* see clients_end_logins() */
@@ -88,7 +88,9 @@ struct installed_item {
 	int error;
 };
 
-/* Hashes are compared between members at these slots. */
+/* Members compare their hashes at checkpoints: the first slot in each CHECKPOINT_MS of the
+ * replicated clock, and the multiples of CHECKPOINT_SLOTS, which earlier releases also report. */
+#define CHECKPOINT_MS    1000
 #define CHECKPOINT_SLOTS 4096
 
 /*

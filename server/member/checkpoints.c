@@ -17,11 +17,6 @@
 /* A member that does not support this level stops on any mismatch with its leader. */
 #define MAJORITY_RULE_LEVEL 4
 
-/* A round collects the hashes of one slot.  The ring of checkpoints is followed by one round for
- * the applied slot. */
-#define APPLIED_ROUND CHECKPOINTS_KEPT
-#define ROUNDS        (CHECKPOINTS_KEPT + 1)
-
 struct checkpoint {
 	uint64_t slot; /* 0: none */
 	struct state_hash hash;
@@ -30,17 +25,17 @@ struct checkpoint {
 /* What one member has reported, and how that compares with this member's state. */
 struct reporter {
 	uint64_t id;
-	struct checkpoint hashes[ROUNDS];
+	struct checkpoint hashes[CHECKPOINTS_KEPT];
 	uint64_t compared_slot; /* the highest */
 	uint64_t mismatch_slot; /* the first of the current mismatch; 0: the states agree */
 };
 
 struct checkpoints {
-	uint64_t slots[ROUNDS];
+	uint64_t slots[CHECKPOINTS_KEPT];       /* a round collects the hashes of one slot */
 	struct reporter reporters[MEMBERS_MAX]; /* including this member */
 	struct checkpoint applied;
-	struct checkpoint newest;           /* at a multiple of CHECKPOINT_SLOTS */
-	struct checkpoint newest_confirmed; /* the same, and shared by a majority */
+	struct checkpoint newest;           /* that the executor has taken */
+	struct checkpoint newest_confirmed; /* by a majority, at a multiple of CHECKPOINT_SLOTS */
 	uint64_t confirmed_slot;            /* the highest at which a majority had this state */
 	uint64_t sent_ms;
 	bool has_diverged;
@@ -182,7 +177,7 @@ compare(struct member *member, unsigned round)
 		return;
 	if (own->slot > checkpoints->confirmed_slot)
 		checkpoints->confirmed_slot = own->slot;
-	if (round != APPLIED_ROUND && own->slot > checkpoints->newest_confirmed.slot)
+	if (own->slot % CHECKPOINT_SLOTS == 0 && own->slot > checkpoints->newest_confirmed.slot)
 		checkpoints->newest_confirmed = *own;
 }
 
@@ -190,10 +185,11 @@ compare(struct member *member, unsigned round)
 static void
 add_checkpoint(struct member *member, uint64_t from, const struct checkpoint *reported)
 {
-	unsigned round = reported->slot / CHECKPOINT_SLOTS % CHECKPOINTS_KEPT;
+	unsigned round = reported->slot % CHECKPOINTS_KEPT;
 	uint64_t *slot = &member->checkpoints->slots[round];
 
-	if (PLANTED(EARLY_HASH_DROPPED) && reported->slot > member->checkpoints->newest.slot)
+	if (PLANTED(EARLY_HASH_DROPPED) && reported->slot > member->checkpoints->applied.slot &&
+	    from != member->identity.self)
 		return;
 	if (reported->slot > *slot && *slot <= member->applied)
 		*slot = reported->slot;
@@ -201,17 +197,6 @@ add_checkpoint(struct member *member, uint64_t from, const struct checkpoint *re
 		return;
 	reporter_of(member, from)->hashes[round] = *reported;
 	compare(member, round);
-}
-
-static void
-add_applied(struct member *member, uint64_t from, const struct checkpoint *reported)
-{
-	struct checkpoints *checkpoints = member->checkpoints;
-
-	checkpoints->slots[APPLIED_ROUND] = reported->slot;
-	reporter_of(member, member->identity.self)->hashes[APPLIED_ROUND] = checkpoints->applied;
-	reporter_of(member, from)->hashes[APPLIED_ROUND] = *reported;
-	compare(member, APPLIED_ROUND);
 }
 
 void
@@ -226,7 +211,7 @@ checkpoints_on_progress(struct member *member, const struct progress_item *item)
 	struct checkpoint *newest = &member->checkpoints->newest;
 
 	checkpoints_set_applied(member, item->applied, item->hash);
-	if (item->checkpoint_slot == 0 || item->checkpoint_slot == newest->slot)
+	if (item->checkpoint_slot <= newest->slot)
 		return;
 	*newest = (struct checkpoint){item->checkpoint_slot, item->checkpoint};
 	send_hash(member, newest, false);
@@ -250,10 +235,9 @@ checkpoints_on_frame(struct member *member, uint64_t from, struct slice body)
 	/* The end of a restore changes the state without applying a slot. */
 	if (reported.slot == 0 || restoring_is_pending(member))
 		return SYNOD_OK;
-	if (reported.slot % CHECKPOINT_SLOTS == 0)
-		add_checkpoint(member, from, &reported);
 	if (reported.slot == member->checkpoints->applied.slot)
-		add_applied(member, from, &reported);
+		add_checkpoint(member, member->identity.self, &member->checkpoints->applied);
+	add_checkpoint(member, from, &reported);
 	return SYNOD_OK;
 }
 

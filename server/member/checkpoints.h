@@ -1,9 +1,9 @@
 /*
  * Compares state hashes with the other members.
  *
- * A member reports its hash at every multiple of CHECKPOINT_SLOTS, where even busy and lagging
- * members can compare it.  Once a second it repeats the newest of those, and reports the hash at
- * its applied slot, which the others can compare whenever writes pause.
+ * A member reports its hash at the checkpoints (server/executor/executor.h), where even busy and
+ * lagging members can compare it.  Once a second it repeats the newest of those, and reports the
+ * hash at its applied slot, which the others can compare whenever writes pause.
  *
  * If a majority of the voters report one hash for a slot, a member with another hash has diverged.
  * It moves its database aside and stops, so its next start rebuilds the state.  Any other mismatch
@@ -16,7 +16,7 @@
 
 struct member;
 
-#define CHECKPOINTS_KEPT 64
+#define CHECKPOINTS_KEPT 127 /* a prime, so that regularly spaced slots use all rounds */
 
 struct checkpoints *checkpoints_new(void);
 

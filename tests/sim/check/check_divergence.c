@@ -18,6 +18,9 @@
 #define STEP_US      (60 * SECOND_US)
 #define UNDECIDED_US (3 * SECOND_US)
 #define ASK_EVERY_US SECOND_US
+/* Writes continue while the victim is outvoted: too often for a pause, too seldom for many slots.
+ */
+#define WRITE_EVERY_US (SECOND_US / 20)
 
 enum step {
 	STEP_DEMOTE,
@@ -176,7 +179,8 @@ send_write(struct check_divergence *check)
 	const struct synod_member_options demotion = {.call.done = on_write,
 	                                              .standing = SYNOD_LEARNER};
 
-	check->ask_us = check->world->now_us + ASK_EVERY_US;
+	check->ask_us =
+		check->world->now_us + (check->step == STEP_DEMOTE ? ASK_EVERY_US : WRITE_EVERY_US);
 	if (check->step == STEP_DEMOTE)
 		synod_member_change(client->handle, check->victim->name, &demotion, NULL);
 	else
@@ -209,7 +213,8 @@ check_divergence_advance(struct check_divergence *check)
 		world_fail(world, "divergence", "step %d does not end", check->step);
 	if (check->step == STEP_DEMOTE && check->victim->member->view.is_learner)
 		enter(check, STEP_CORRUPT);
-	if (check->step <= STEP_CORRUPT && world->now_us >= check->ask_us)
+	if ((check->step <= STEP_CORRUPT || check->step == STEP_OUTVOTED) &&
+	    world->now_us >= check->ask_us)
 		send_write(check);
 	if (check->step == STEP_UNDECIDED && passed_us > UNDECIDED_US &&
 	    are_all_alerts(world, true)) {

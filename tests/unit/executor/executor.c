@@ -1488,6 +1488,26 @@ there_is_no_scan_of_what_is_not_applied_yet(void **state)
 }
 
 static void
+the_first_slot_of_each_second_is_a_checkpoint(void **state)
+{
+	static const struct {
+		uint64_t uptime_ms, checkpoint_slot;
+	} slots[] = {{999, 0}, {1000, 2}, {1999, 2}, {7500, 4}, {7600, 4}};
+	struct fixture *fixture = fixture_new();
+
+	(void)state;
+	for (size_t i = 0; i < sizeof slots / sizeof *slots; i++) {
+		const struct command command = {.type = COMMAND_COLLECT,
+		                                .uptime_ms = slots[i].uptime_ms};
+
+		feed_entry(fixture, entry_of(&command), NULL);
+		run(fixture);
+		assert_int_equal(fixture->checkpoint_slot, slots[i].checkpoint_slot);
+	}
+	fixture_free(fixture);
+}
+
+static void
 a_checkpoint_carries_the_hash_of_its_own_slot(void **state)
 {
 	struct fixture *fixture = fixture_new();
@@ -1981,6 +2001,7 @@ main(void)
 		cmocka_unit_test(a_live_watch_survives_a_full_disk_without_gap_or_repetition),
 		cmocka_unit_test(a_scan_lists_sessions_and_members_as_of_what_was_fed_before),
 		cmocka_unit_test(there_is_no_scan_of_what_is_not_applied_yet),
+		cmocka_unit_test(the_first_slot_of_each_second_is_a_checkpoint),
 		cmocka_unit_test(a_checkpoint_carries_the_hash_of_its_own_slot),
 		cmocka_unit_test(status_tells_the_hash_at_what_is_applied),
 		cmocka_unit_test(deferred_rows_reach_their_table_some_seconds_after_the_last_write),

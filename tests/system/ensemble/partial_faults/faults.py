@@ -134,11 +134,7 @@ def diverged(testbed: Testbed) -> Iterator[None]:
     corrupt_memory(testbed.target, value.encode())
     testbed.admin.ok("POST", "/v1/txn", {"if": [{"path": "/load/value", "data": value}],
                                          "then": [{"op": "put", "path": "/load/value", "data": "right"}]})
-    # Busy members compare their hashes every few thousand writes.
-    writer = testbed.faulty_client.spawn(*testbed.command(
-        "faulty", testbed.others[0], "bench", "write", "--prefix", "/load/more", "--nodes", "10", "--seconds", "120"))
     testbed.wait(lambda: "mismatch with a majority" in testbed.target.log.read_text(), "the member has diverged")
-    writer.kill()
     yield
     assert testbed.target.process.poll() is not None, "the diverged member still runs"
     for member in testbed.others:
