@@ -1,4 +1,17 @@
-# A verified backup every day, to the claim in backup-volume.yaml.
+# A verified backup every day.  The volume needs room for one backup more than are kept.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: synod-backups
+  labels: {app.kubernetes.io/name: synod, app.kubernetes.io/component: backup-volume}
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: {storage: 20Gi}
+---
 apiVersion: batch/v1
 kind: CronJob
 metadata:

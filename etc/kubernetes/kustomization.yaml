@@ -13,9 +13,12 @@ replicas:
   - name: synod
     count: 3
 
-# namespace.yaml and backup-volume.yaml are created separately, so that `kubectl delete -k` keeps them.  If a tool that
-# prunes (Argo CD, Flux, `kubectl apply --prune`) already manages these objects, list both here, or it DELETES them.
+# A new installation enables this line, so that `kubectl delete -k` keeps the namespace and the backups.  Do not
+# enable it later if a tool that prunes (Argo CD, Flux, `kubectl apply --prune`) manages them.
+#components: [optional/keep-data]
+
 resources:
+  - namespace.yaml
   - services.yaml
   - statefulset.yaml
   - disruption-budget.yaml

@@ -1,7 +1,8 @@
+# This sets no label, because other applications may share the namespace.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: synod
-  labels:
-    pod-security.kubernetes.io/enforce: restricted
-    pod-security.kubernetes.io/warn: restricted
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
