@@ -50,9 +50,12 @@ lifetime_can_become_lock(const struct namespace *namespace, const struct node *n
 	const struct node_stat *stat = &node->stat;
 	struct slice path = node_path(node);
 
-	/* Success would reveal that there is no hidden child. */
-	if (namespace->level < 3 || stat->kind != NODE_PERSISTENT || stat->children > 0 ||
-	    !access_sees_children(namespace, path))
+	if (namespace->level < 3 || stat->kind != NODE_PERSISTENT || stat->children > 0)
+		return false;
+	/* Success would reveal that there is no hidden child.  A disposable node reveals that
+	 * anyway, by disappearing. */
+	if (!access_sees_children(namespace, path) &&
+	    !(namespace->level >= 4 && lifetime_is_disposable(namespace, stat)))
 		return false;
 	/* The record of an instance has another use for stat.token: see check_tree.h. */
 	if (stat->mode == NODE_IMPLICIT)

@@ -196,8 +196,8 @@ add_if_disposable(void *context, const struct state_item *item)
 {
 	struct paths *paths = context;
 
-	if ((paths->count == 0 || lifetime_is_disposable(paths->namespace, &item->stat)) &&
-	    access_sees_children(paths->namespace, item->path))
+	if (paths->count == 0 || (lifetime_is_disposable(paths->namespace, &item->stat) &&
+	                          access_permits(paths->namespace, ACCESS_LOCK, item->path)))
 		return add_path(paths, item);
 	paths->count = 0;
 	return false;

@@ -49,7 +49,9 @@ op_release(struct namespace *namespace, const struct operation *operation, struc
 		return error;
 	CHECK(node != NULL);
 	CHECK(parent != NULL);
-	namespace->locks.is_releasing = true;
+	/* An administrator may also release the lock of another user's lease. */
+	namespace->locks.is_releasing = slice_equal(
+		namespace_owner(namespace, lock_owner(namespace, operation)), namespace->user);
 	error = node_delete(namespace, parent, node);
 	namespace->locks.is_releasing = false;
 	pack_array(answer->result, 1);

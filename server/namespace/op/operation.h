@@ -89,7 +89,8 @@ void answer_written(const struct namespace *namespace, struct buffer *out,
                     const struct operation *operation, const struct node *node,
                     struct slice previous);
 
-/* Delete the descendants of PATH if all of them are unused locks or their implicit parents. */
+/* Delete the descendants of PATH if all of them are unused locks or their implicit parents, and the
+ * caller may lock each of them. */
 int delete_unused_locks(struct namespace *namespace, struct slice path);
 
 #endif

@@ -35,7 +35,7 @@ struct lock_table {
 	size_t size_max;        /* locks and contenders that stay indexed between commands */
 	struct lock **touched;
 	size_t touched_count, touched_capacity;
-	bool is_releasing; /* RELEASE is deleting a contender, possibly that of a lease */
+	bool is_releasing; /* RELEASE is deleting a contender of the caller's user */
 };
 
 void locks_fini(struct lock_table *locks);

@@ -86,6 +86,27 @@ rm "$out/held"
 ends 0 "$pid"
 [ -e "$out/ran" ]
 
+# A released lock gives way to a user who may lock it, and whose other rules do not matter.
+synod lock /job/part -- true
+synod access grant locker none /job/secret
+as_user locker synod lock /job -- true
+synod lock /job/secret -- true
+as_user locker refuses 2 NOT_A_LOCK lock /job -- true
+
+# Only a release by the lease's own user skips the lock delay.
+lease=$(as_user ann synod lease grant 3600)
+for user in ann admin; do
+	responds 200 "$follower" ann PUT "/v1/locks/delayed?lease=$lease&delay=600&wait=0"
+	responds 404 "$follower" bob DELETE "/v1/locks/delayed?lease=$lease"
+	responds 200 "$follower" "$user" DELETE "/v1/locks/delayed?lease=$lease"
+done
+responds 423 "$follower" ann PUT "/v1/locks/delayed?lease=$lease&wait=0"
+# The delay outlasts the lock's node, where other users can neither remove nor see it.
+as_user bob synod delete /delayed
+as_user bob refuses 1 DENIED delete '/consul/keys/delayed/!delay'
+as_user web refuses 1 DENIED stat '/consul/keys/delayed/!delay'
+responds 423 "$follower" ann PUT "/v1/locks/delayed?lease=$lease&wait=0"
+
 # A user's leases count as sessions, and a refusal does not block later writes.
 ensemble_user few create,write /few
 synod put -p /synod/access/limits/one watches=1 # for below: in force once the next one is

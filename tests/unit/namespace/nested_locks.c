@@ -96,6 +96,43 @@ a_lock_is_in_use_until_its_delay_ends(void **state)
 	assert_int_equal(stat_of(fixture, "/db/users").delay_ms, 0);
 }
 
+/* Release /db/users.  Continue as a user who may lock /db, and has only RIGHTS at PATH. */
+static struct fixture *
+as_user_with(struct fixture *fixture, const char *rights, const char *path)
+{
+	struct person admin = {.name = "admin"}, user = {.name = "ann"};
+
+	close_ensemble(fixture, &admin);
+	grant(fixture, "/db", "ann", "lock");
+	grant(fixture, path, "ann", rights);
+	lock_and_release(fixture, "/db/users");
+	user.session = open_session_of(fixture, "ann", 3);
+	become(fixture, &admin, &user);
+	return fixture;
+}
+
+static void
+removing_a_released_lock_needs_the_lock_permission_there(void **state)
+{
+	struct fixture *fixture = as_user_with(*state, "read", "/db/users");
+
+	assert_int_equal(try_lock(fixture, "/db"), SYNOD_NOT_A_LOCK);
+	assert_true(exists(fixture, "/db/users"));
+}
+
+static void
+rules_on_other_paths_do_not_keep_a_released_lock(void **state)
+{
+	assert_int_equal(try_lock(as_user_with(*state, "none", "/db/secret"), "/db"), SYNOD_OK);
+}
+
+static void
+a_hidden_released_lock_looks_like_a_held_one(void **state)
+{
+	assert_int_equal(try_lock(as_user_with(*state, "none", "/db/users"), "/db"),
+	                 SYNOD_NOT_A_LOCK);
+}
+
 int
 main(void)
 {
@@ -106,6 +143,10 @@ main(void)
 		TEST_AT_LEVEL(a_lock_deletes_no_value_and_no_created_node, LEVEL_NEWEST),
 		TEST_AT_LEVEL(a_refused_request_deletes_nothing, LEVEL_NEWEST),
 		TEST_AT_LEVEL(a_lock_is_in_use_until_its_delay_ends, LEVEL_NEWEST),
+		TEST_AT_LEVEL(removing_a_released_lock_needs_the_lock_permission_there,
+	                      LEVEL_NEWEST),
+		TEST_AT_LEVEL(rules_on_other_paths_do_not_keep_a_released_lock, LEVEL_NEWEST),
+		TEST_AT_LEVEL(a_hidden_released_lock_looks_like_a_held_one, LEVEL_NEWEST),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
