@@ -1,6 +1,7 @@
 /* The command restore: selects the nodes of the backup that can be copied. */
 #include "client/cli/transfer/restore.h"
 
+#include <search.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -99,6 +100,60 @@ add_entry(struct restore *restore, const struct backup_node *node, struct slice 
 	return restore->stop_code == 0;
 }
 
+/* An implicit parent would return as a persistent node, and block locks above it for ever.  So it
+ * waits until a node below it is restored. */
+struct deferred {
+	struct slice path;
+	struct node_stat stat;
+	uint8_t bytes[];
+};
+
+static int
+compare_deferred(const void *a, const void *b)
+{
+	return slice_compare(((const struct deferred *)a)->path,
+	                     ((const struct deferred *)b)->path);
+}
+
+static void
+defer(struct restore *restore, const struct state_item *item)
+{
+	struct deferred *parent = must_calloc(1, sizeof *parent + item->path.size);
+
+	memcpy(parent->bytes, item->path.bytes, item->path.size);
+	parent->path = (struct slice){parent->bytes, item->path.size};
+	parent->stat = item->stat;
+	must(tsearch(parent, &restore->deferred, compare_deferred));
+}
+
+static void
+add_deferred_ancestors(struct restore *restore, struct slice path)
+{
+	for (size_t size = 1; size < path.size && restore->deferred != NULL; size++) {
+		const struct deferred key = {.path = {path.bytes, size}};
+		struct deferred **found, *parent;
+
+		if (path.bytes[size] != '/' ||
+		    (found = (struct deferred **)tfind(&key, &restore->deferred,
+		                                       compare_deferred)) == NULL)
+			continue;
+		parent = *found;
+		tdelete(&key, &restore->deferred, compare_deferred);
+		add_entry(restore, &(struct backup_node){.item.stat = parent->stat}, parent->path,
+		          NULL);
+		free(parent);
+	}
+}
+
+static bool
+add_with_ancestors(struct restore *restore, const struct backup_node *node, struct slice path,
+                   const char *reason)
+{
+	if (reason == NULL)
+		add_deferred_ancestors(restore, path);
+	return restore->stop_code == 0 && add_entry(restore, node, path, reason);
+}
+
 /* Of an excluded subtree, only the top is reported. */
 static bool
 add_node(void *context, const struct backup_node *node)
@@ -108,7 +163,12 @@ add_node(void *context, const struct backup_node *node)
 
 	if (reason != NULL && excluded_because(path_parent(path)) != NULL)
 		return true;
-	return add_entry(context, node, path, reason != NULL ? reason : skipped_because(node));
+	if (reason == NULL && node->is_implicit_parent) {
+		defer(context, &node->item);
+		return true;
+	}
+	return add_with_ancestors(context, node, path,
+	                          reason != NULL ? reason : skipped_because(node));
 }
 
 /* Release 0.2.0 stored the key "a/" among the metadata.  A node there hides the key at today's
@@ -125,7 +185,7 @@ add_old_folder(void *context, const struct backup_node *node)
 	if (kv_key_to_node(kv_slice(&key), &today) &&
 	    synod_stat(restore->cli->synod, today.bytes, NULL, NULL) != SYNOD_NOT_FOUND)
 		path = kv_slice(&today);
-	return add_entry(restore, node, path, skipped_because(node));
+	return add_with_ancestors(restore, node, path, skipped_because(node));
 }
 
 static void
@@ -189,6 +249,7 @@ copy_subtree(struct restore *restore, const char *top)
 		                    restore);
 	restore_flush(restore);
 	pipeline_fini(&restore->pipeline);
+	tdestroy(restore->deferred, free);
 	return restore_report(restore);
 }
 

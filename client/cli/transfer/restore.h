@@ -62,6 +62,7 @@ struct restore {
 	bool overwrites;
 	uint64_t revision; /* of the backup */
 	uint64_t counter_gap;
+	void *deferred; /* implicit parents that no restored node needs yet; a tsearch() tree */
 	struct pipeline pipeline;
 	struct restore_entry batch[RESTORE_BATCH_NODES];
 	size_t batch_count;

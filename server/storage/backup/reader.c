@@ -7,6 +7,7 @@
 #include "server/namespace/acl/table.h"
 #include "server/namespace/kv/key.h"
 #include "server/namespace/kv/lifecycle.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/node.h"
 #include "server/namespace/state.h"
 #include "server/storage/backup/backup_open.h"
@@ -83,6 +84,8 @@ visit_item(void *context, const struct state_item *item)
 	struct backup_reader *reader = context;
 	struct backup_node node = {.item = *item};
 
+	node.is_implicit_parent = item->stat.kind == NODE_PERSISTENT &&
+	                          lifetime_is_disposable(reader->namespace, &item->stat);
 	namespace_mask(reader->namespace, slice_of(ACCESS_ENSEMBLE), item->path, &node.item.stat);
 	if (item->stat.acl != 0)
 		node.acl = acls_list(reader->namespace->acls, item->stat.acl);

@@ -12,7 +12,8 @@ struct backup_reader;
 
 struct backup_node {
 	struct state_item item;
-	struct slice acl; /* packed; absent: the open ACL */
+	struct slice acl;        /* packed; absent: the open ACL */
+	bool is_implicit_parent; /* a lock made it, and it exists only for its children */
 	/* As a key of Consul's KV store: */
 	uint64_t flags;
 	bool is_held;           /* by a session */

@@ -91,6 +91,17 @@ only_overwrite_replaces_nodes() {
 	same "$(synod get /top/app/empty) $(synod get /top/app/held) $(synod get /top)" 'owned successor changed'
 }
 
+parents_of_locks_return_only_for_other_nodes() {
+	for name in unused/deep used/deep; do http "locks/nested/$name/lock?lease=$lease" -X PUT; done
+	synod -q put /nested/used/deep/value x
+	take_backup
+	synod -q delete -r /nested
+	restore 0 /nested
+	reported ': 4 created, 4 skipped$'
+	same "$(synod ls /nested) $(synod get /nested/used/deep/value)" 'used x'
+	synod lock /nested/unused -- true
+}
+
 permissions_apply_and_do_not_return() {
 	ensemble_user ann read,write,create /top/app
 	take_backup
@@ -228,6 +239,7 @@ nodes_return_with_their_metadata
 only_overwrite_replaces_nodes
 permissions_apply_and_do_not_return
 bad_input_changes_nothing
+parents_of_locks_return_only_for_other_nodes
 checks_run_again
 old_folder_key_returns
 backups_of_every_release
