@@ -11,7 +11,7 @@ const (
 	urgentPeriod   = 5 * time.Second // before a session or lease expires
 	attemptOverdue = 2 * time.Second
 	maxUrgent      = 8 // pending attempts
-	maxAttempts    = 12
+	maxAttempts    = 16
 	lateFactor     = 32 // the delay grows by this many times the lateness of the timers
 )
 
@@ -20,6 +20,7 @@ const (
 type search struct {
 	targets []*target  // the next one first
 	pending []*attempt // the oldest first
+	first   *attempt
 	// When a session or lease expires, and when that happens or Dial gives up; 0 means never.
 	ownerExpiry, expiry time.Duration
 	late                time.Duration
@@ -65,6 +66,8 @@ func (s *search) staggered(count int, since time.Duration) time.Duration {
 }
 
 // due returns when t may be dialed. A target that has failed neither waits for silent ones, nor delays them.
+// Shared targets and the others are two groups, because a firewall may hide either. The group that
+// begins later counts the other one as a single attempt, made when the search began.
 func (s *search) due(t *target) time.Duration {
 	at := t.retry
 	notBefore := func(other time.Duration) {
@@ -72,25 +75,34 @@ func (s *search) due(t *target) time.Duration {
 			at = other
 		}
 	}
-	ahead := filter(s.pending, func(a *attempt) bool { return a.target == t || !t.hasFailed && !a.target.hasFailed })
-	for _, a := range ahead {
+	count, latest := 0, s.first
+	for _, a := range s.pending {
+		switch {
+		case a.target != t && (t.hasFailed || a.target.hasFailed):
+		case a.target.isShared == t.isShared:
+			count, latest = count+1, a
+		case count == 0:
+			count = 1
+		}
 		if a.target == t && !t.isShared {
 			notBefore(a.began + attemptOverdue)
 		}
 	}
-	if count := len(ahead); count > 0 {
-		notBefore(s.staggered(count, ahead[count-1].began))
+	if count > 0 {
+		notBefore(s.staggered(count, latest.began))
 	}
 	return at
 }
 
-// next returns the target to dial next, and when. None is repeated before all were tried.
+// next returns the target to dial next, and when. None is repeated before all were tried, except that
+// shared ones do not wait for the other group while an attempt is silent.
 func (s *search) next() (next *target, at time.Duration) {
-	candidates := filter(s.targets, func(t *target) bool { return !t.isTried })
-	if candidates == nil {
-		candidates = s.targets
-	}
-	for _, t := range candidates {
+	untried := filter(s.targets, func(t *target) bool { return !t.isTried })
+	repeatsShared := len(s.pending) > 0 && filter(untried, func(t *target) bool { return t.isShared }) == nil
+	for _, t := range s.targets {
+		if t.isTried && untried != nil && !(t.isShared && repeatsShared) {
+			continue
+		}
 		if due := s.due(t); next == nil || due < at {
 			next, at = t, due
 		}
@@ -102,7 +114,7 @@ func (s *search) begin(a *attempt) {
 	if len(s.pending) == maxAttempts {
 		pop(&s.pending).cancel()
 	}
-	a.target.isTried = true
+	s.first, a.target.isTried = orDefault(s.first, a), true
 	a.isUrgent = s.ownerExpiry > a.began && s.ownerExpiry-a.began <= urgentPeriod
 	a.isRepeat = filter(s.pending, func(other *attempt) bool { return other.target == a.target }) != nil
 	s.targets = append(filter(s.targets, func(t *target) bool { return t != a.target }), a.target)

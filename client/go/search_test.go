@@ -6,6 +6,23 @@ import (
 	"time"
 )
 
+// runSearch follows the schedule for 3.4 s of virtual time. Each attempt stays silent, or fails at once.
+func runSearch(c *Client, isSilent func(*attempt) bool) {
+	s := newSearch(&c.route)
+	for now := time.Duration(0); now < 3400*time.Millisecond; {
+		c.updateSearch(s, now)
+		target, at := s.next()
+		if at > now {
+			now = at
+			continue
+		}
+		a := &attempt{target: target, began: now, cancel: func() {}}
+		if s.begin(a); !isSilent(a) {
+			s.fail(a, now)
+		}
+	}
+}
+
 func TestScheduleOfSilentAttempts(t *testing.T) {
 	list, balancer := []string{"a:1", "b:1", "c:1"}, []string{"balancer:1"}
 	members := []member{{id: 1, address: "a:1"}, {id: 2, address: "b:1"}, {id: 3, address: "c:1"}}
@@ -27,24 +44,41 @@ func TestScheduleOfSilentAttempts(t *testing.T) {
 		c.session.deadline.Store(int64(test.session))
 		c.route.learn(test.members)
 		c.route.onFailure(test.given[0], ErrClosed)
-		s := newSearch(&c.route)
 		var starts []time.Duration
-		for now := time.Duration(0); now < 3500*time.Millisecond; {
-			c.updateSearch(s, now)
-			target, at := s.next()
-			if at > now {
-				now = at
-				continue
+		runSearch(c, func(a *attempt) bool {
+			isGiven := contains(test.given, a.target.address)
+			if isGiven {
+				starts = append(starts, a.began)
 			}
-			a := &attempt{target: target, began: now}
-			if s.begin(a); contains(test.given, target.address) {
-				starts = append(starts, now)
-			} else {
-				s.fail(a, now)
-			}
-		}
+			return isGiven
+		})
 		if fmt.Sprint(starts) != test.want {
 			t.Errorf("%s: attempts at %v, want %s", name, starts, test.want)
+		}
+	}
+}
+
+func TestSilentAdvertisedAddressesDoNotDelayABalancer(t *testing.T) {
+	const balancer = "balancer:1"
+	var members []member
+	for id := uint64(1); id <= 5; id++ {
+		members = append(members, member{id: id, address: fmt.Sprint("member:", id)})
+	}
+	for remaining, want := range map[time.Duration]string{
+		0:               "[1s 3s] [0s 1s 3s]",
+		4 * time.Second: "[250ms 500ms 750ms 1s 1.25s 1.5s 1.75s 2.75s] [0s 250ms 500ms 750ms 1s 2s 2.25s 2.5s]",
+	} {
+		c := &Client{route: newRoute([]string{balancer}), session: &session{}}
+		c.session.deadline.Store(int64(remaining))
+		c.route.learn(members)
+		c.route.onFailure(balancer, ErrClosed)
+		starts := map[bool][]time.Duration{}
+		runSearch(c, func(a *attempt) bool {
+			starts[a.target.isShared] = append(starts[a.target.isShared], a.began)
+			return true
+		})
+		if got := fmt.Sprint(starts[true], starts[false]); got != want {
+			t.Errorf("with a session of %v: attempts at %s, want %s", remaining, got, want)
 		}
 	}
 }

@@ -269,7 +269,7 @@ uplink_start(struct uplink *uplink, uint64_t now_us)
 	uplink->index = route_start(&uplink->route, clock_random(uplink->clock));
 	uplink->state = UPLINK_WAITING;
 	uplink->retry_us = uplink->down_since_us = now_us;
-	uplink->refresh_us = UINT64_MAX;
+	uplink->refresh_us = uplink->first_dial_us = UINT64_MAX;
 	uplink_on_time(uplink, now_us);
 }
 

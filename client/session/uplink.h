@@ -7,7 +7,9 @@
  * that endpoint has a backoff of 20 ms, doubling to 1 s.  A silent attempt stays open, because the
  * member may only be busy; another one joins it after 1 s, doubling to 8 s.  At a shared endpoint
  * every attempt may reach the same frozen member, so that delay is 250 ms when a session or lease
- * is about to expire.  An endpoint that keeps leading to members without a leader is used anyway.
+ * is about to expire.  Shared endpoints have a schedule of their own, because a balancer may be the
+ * only way to the members.  An endpoint that keeps leading to members without a leader is used
+ * anyway.
  *
  * Silence.  While a response is due, silence triggers a PING, and further silence closes the
  * connection, because TCP alone takes minutes to notice a dead path.
@@ -59,7 +61,7 @@
 #define UPLINK_STAY_MS       64000 /* at most; see should_switch() */
 #define UPLINK_DOUBLINGS_MAX 3     /* doublings */
 #define UPLINK_LATE_TIMES    32    /* timeouts grow by this many times the timer lateness */
-#define UPLINK_ATTEMPTS_MAX  12
+#define UPLINK_ATTEMPTS_MAX  16
 #define UPLINK_TEXT_MAX      512
 #define UPLINK_WHY_MAX       128
 
@@ -150,6 +152,7 @@ struct uplink {
 	struct uplink_attempt attempts[UPLINK_ATTEMPTS_MAX]; /* pending, the oldest first */
 	unsigned attempt_count;
 	uint64_t tried, failed; /* bit i: endpoint i, since the search for a member began */
+	uint64_t first_dial_us; /* of that search; UINT64_MAX: none yet */
 	bool knows_cluster;
 	bool is_bound; /* the owner has results from that ensemble */
 	uint8_t cluster_id[CLUSTER_ID_SIZE];

@@ -61,6 +61,7 @@ uplink_end_attempts(struct uplink *uplink)
 	while (uplink->attempt_count > 0)
 		drop(uplink, uplink->attempts);
 	uplink->tried = uplink->failed = 0;
+	uplink->first_dial_us = UINT64_MAX;
 }
 
 static void
@@ -195,6 +196,8 @@ start(struct uplink *uplink, unsigned index, uint64_t now_us)
 
 	if (uplink->attempt_count == UPLINK_ATTEMPTS_MAX)
 		drop(uplink, uplink->attempts);
+	if (uplink->first_dial_us == UINT64_MAX)
+		uplink->first_dial_us = now_us;
 	if (uplink->attempt_count > 0 || uplink_is_connected(uplink))
 		route_pass(&uplink->route, index, now_us);
 	uplink->tried |= route_bit(index);
@@ -234,13 +237,17 @@ staggered_us(const struct uplink *uplink, unsigned pending, uint64_t since_us)
 	return earlier(at_us, later(urgent_us, since_us + URGENT_STAGGER_US));
 }
 
-/* When endpoint INDEX may be dialled.  An endpoint that has failed follows its own schedule: it
- * neither waits for silent ones, nor delays them. */
+/*
+ * When endpoint INDEX may be dialled.  An endpoint that has failed follows its own schedule: it
+ * neither waits for silent ones, nor delays them.  Shared endpoints and the others are two groups,
+ * because a firewall may hide either.  The group that begins later counts the other one as a single
+ * attempt, made when the search began.
+ */
 static uint64_t
 due_us(const struct uplink *uplink, unsigned index)
 {
 	bool is_shared = route_is_shared(&uplink->route, index);
-	uint64_t latest_us = 0;
+	uint64_t latest_us = uplink->first_dial_us;
 	unsigned pending = 0;
 
 	if (!is_shared && uplink_is_connected(uplink) && index == uplink->index)
@@ -250,31 +257,40 @@ due_us(const struct uplink *uplink, unsigned index)
 
 		if (attempt->index == index && !is_shared && !attempt->is_overdue)
 			return UINT64_MAX;
-		if (attempt->index == index ||
-		    (uplink->failed & (route_bit(index) | route_bit(attempt->index))) == 0) {
+		if (attempt->index != index &&
+		    (uplink->failed & (route_bit(index) | route_bit(attempt->index))) != 0)
+			continue;
+		if (route_is_shared(&uplink->route, attempt->index) == is_shared) {
 			latest_us = attempt->dialled_us;
 			pending++;
+		} else if (pending == 0) {
+			pending = 1;
 		}
 	}
 	return later(uplink->route.entries[index].retry_us,
 	             pending > 0 ? staggered_us(uplink, pending, latest_us) : 0);
 }
 
-/* Return the endpoints to choose from: none is repeated before all current ones were tried. */
+/* Return the endpoints to choose from: none is repeated before all current ones were tried, except
+ * that shared ones do not wait for the other group while an attempt is silent. */
 static uint64_t
 candidates(const struct uplink *uplink)
 {
 	unsigned count = endpoints_count(uplink->endpoints);
-	uint64_t all = 0, untried = 0;
+	uint64_t all = 0, shared = 0, untried = 0;
 
 	for (unsigned i = 0; i < count; i++) {
 		all |= route_bit(i);
+		if (route_is_shared(&uplink->route, i))
+			shared |= route_bit(i);
 		if (!endpoints_is_retired(uplink->endpoints, i))
 			untried |= route_bit(i) & ~uplink->tried;
 	}
 	if (uplink_is_connected(uplink))
 		untried &= ~route_bit(uplink->index);
-	return untried != 0 ? untried : all;
+	if (untried == 0)
+		return all;
+	return uplink->attempt_count > 0 && (untried & shared) == 0 ? untried | shared : untried;
 }
 
 /* Return the time of the next attempt.  *DUE receives the endpoints that are due at NOW_US. */

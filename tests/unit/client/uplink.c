@@ -866,6 +866,66 @@ holder_returns_to_the_balancer_while_an_advertised_address_hangs(void **state)
 	assert_int_equal(fake_member_requests(setting->members[0], OP_SESSION_ATTACH), 0);
 }
 
+/* The client learns COUNT addresses whose packets a firewall drops. */
+static void
+learn_silent_addresses(unsigned count)
+{
+	for (unsigned i = 0; i < count; i++) {
+		char address[32];
+
+		snprintf(address, sizeof address, "127.0.0.1:%u", 11 + i);
+		fake_world_cut(setting->world, address, true);
+		assert_true(endpoints_learn(&setting->synod->endpoints, slice_of(address)));
+	}
+}
+
+/* On a busy machine, dials of those addresses outlast the session. */
+static void
+holder_loses_no_time_at_silent_learnt_addresses(void **state)
+{
+	struct reply reply;
+
+	for (unsigned late_us = 0; late_us <= 500000; late_us += 500000) {
+		tear_down(state);
+		set_up(state);
+		fake_world_set_late(setting->world, late_us);
+		fake_member_set_members(setting->members[0], "0.0.0.0:7400");
+		open_shared(BALANCER, "00000002");
+		setting_put(setting, "/a", 0, &reply);
+		assert_int_equal(setting_await(setting, &reply, 100), SYNOD_OK);
+		learn_silent_addresses(5);
+		freeze(setting->members[0]);
+		assert_in_range(least_remaining_ms(), 2500, SESSION_MS);
+	}
+}
+
+static void
+returns_to_the_balancer_after_one_silent_learnt_address(void **state)
+{
+	(void)state;
+	fake_member_set_members(setting->members[0], "0.0.0.0:7400");
+	open_shared(BALANCER, "01");
+	assert_int_equal(get_local(100), SYNOD_OK);
+	learn_silent_addresses(5);
+	fake_member_stop(setting->members[0]);
+	fake_world_run_for(setting->world, 1100);
+	assert_int_equal(fake_member_connections(setting->members[1]), 1);
+}
+
+static void
+failover_to_a_learnt_address_needs_one_connection(void **state)
+{
+	(void)state;
+	fake_member_set_members(setting->members[0], fake_member_address(setting->members[2]));
+	open_shared(BALANCER, "01");
+	assert_int_equal(get_local(100), SYNOD_OK);
+	fake_world_set_delay(setting->world, 100000);
+	fake_member_stop(setting->members[0]);
+	fake_world_run_for(setting->world, 5000);
+	assert_int_equal(fake_member_connections(setting->members[2]), 1);
+	assert_int_equal(fake_member_connections(setting->members[1]), 0);
+}
+
 /* Attempts start after 0, 1, 3 and 7 s, and the first is still open when its member responds. */
 static void
 busy_members_get_few_attempts(void **state)
@@ -941,6 +1001,9 @@ main(void)
 		TEST(holder_survives_a_balancer_that_repeats_the_frozen_member),
 		TEST(holder_leaves_a_cut_off_member_that_advertises_no_other),
 		TEST(holder_returns_to_the_balancer_while_an_advertised_address_hangs),
+		TEST(holder_loses_no_time_at_silent_learnt_addresses),
+		TEST(returns_to_the_balancer_after_one_silent_learnt_address),
+		TEST(failover_to_a_learnt_address_needs_one_connection),
 		TEST(busy_members_get_few_attempts),
 	};
 

@@ -91,9 +91,6 @@ class Testbed:
                        "balancer": Route(indirect, ["balancer.internal"])}
         # Native clients learn the members' addresses, and must not bypass the balancer.
         indirect.set_firewall(f"ip saddr != {self.balancer.address} drop")
-        # Trying silent addresses leaves a session too little time for a busy machine, so in the test they fail at once.
-        for member in [] if IS_BENCHMARK else self.members:
-            indirect.run("ip", "route", "add", "unreachable", member.address)
 
     def prepare(self) -> None:
         Path("balancer.cfg").write_text(BALANCER + "".join(f"    server {m.name} {m.address}\n" for m in self.members))
