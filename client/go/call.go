@@ -49,6 +49,7 @@ type call struct {
 	conn           *conn    // if set, the call is dropped with this connection
 	session        *session // if set, the write fails instead of moving to a later session
 	barrier        barrier
+	deadline       time.Time              // of the caller's context, if known
 	onFinish       func(*response, error) // runs with mu held
 
 	xid       uint64 // of the latest copy
@@ -119,6 +120,7 @@ func (c *Client) do(ctx context.Context, call *call) (*response, error) {
 	}
 	ctx, cancel := c.limit(ctx)
 	defer cancel()
+	call.deadline, _ = ctx.Deadline()
 	c.locked(func() { c.submit(call) })
 	return c.wait(ctx, call)
 }

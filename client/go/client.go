@@ -173,7 +173,7 @@ func (c *Client) problem() error {
 		return ErrClosed
 	case c.refusal != nil:
 		return c.refusal
-	case c.conn == nil:
+	case c.conn == nil, c.conn.stall != nil:
 		return errorf(ErrNoQuorum, "%s", c.route.describe())
 	case c.conn.away > 0:
 		return errorf(ErrNoQuorum, "%s has no leader", c.conn.address)
@@ -191,7 +191,7 @@ func (c *Client) limit(ctx context.Context) (context.Context, context.CancelFunc
 
 // unlock sends the requests that have become possible, and releases mu.
 func (c *Client) unlock() {
-	if c.conn != nil {
+	if c.conn != nil && c.conn.stall == nil {
 		c.sendReady()
 		c.sendWrites()
 	}

@@ -51,6 +51,11 @@ func (s *stopwatch) exceeds(d time.Duration) bool {
 	return !s.since.IsZero() && time.Since(s.since) > d
 }
 
+// precedes reports whether s is running, and was started no later than other.
+func (s *stopwatch) precedes(other stopwatch) bool {
+	return !s.since.IsZero() && !s.since.After(other.since)
+}
+
 // A backoff yields pauses that double from 20 ms to 1 s, with jitter.
 type backoff struct{ limit time.Duration }
 

@@ -11,7 +11,10 @@ import (
 	"example.org/synod.git/client/go/internal/wire"
 )
 
-const pingInterval = 2 * time.Second
+const (
+	pingInterval  = 2 * time.Second
+	responseLimit = 2 * time.Second
+)
 
 // A conn is a connection to one member. After the handshake it has a reading and a writing goroutine.
 type conn struct {
@@ -39,6 +42,11 @@ type conn struct {
 	pinged     time.Duration
 
 	age, silent, unanswered, unrenewed stopwatch
+
+	// A stalled connection gets no requests, and stays open while the client looks for another member.
+	stall     error
+	stalled   stopwatch
+	interrupt context.CancelFunc // of awaitSuccessor's current step
 }
 
 func (conn *conn) send(kind byte, body []byte) {
@@ -71,7 +79,7 @@ func (c *Client) adopt(conn *conn) {
 		c.forgetEnsemble()
 	}
 	conn.ctx, conn.cancel = context.WithCancel(c.ctx)
-	conn.hasUnsent, conn.moves = newSignal(), make(chan uint64, 1)
+	conn.hasUnsent, conn.moves, conn.interrupt = newSignal(), make(chan uint64, 1), func() {}
 	conn.inFlight, conn.renewals, conn.streams = map[uint64]*call{}, map[uint64]renewal{}, map[uint64]*stream{}
 	conn.age.start()
 	c.conn, c.refusal, c.route.cluster, c.route.level = conn, nil, conn.cluster, conn.level
@@ -95,13 +103,37 @@ func (c *Client) disconnect(reason error) {
 			c.ready = append(c.ready, call)
 		}
 	}
-	c.route.onDisconnect(conn.address, reason)
+	if conn.stall == nil { // otherwise the search has begun, and goes on
+		c.route.onDisconnect(conn.address, reason)
+		conn.interrupt()
+	}
 }
 
 // leave disconnects from a slow member. The next gets more time, in case all are overloaded.
 func (c *Client) leave(reason error) {
 	c.route.slowDown()
 	c.disconnect(reason)
+}
+
+// stall starts a search for another member. The current one may only be busy, so it can still win.
+func (c *Client) stall(reason error) {
+	c.conn.stall = reason
+	c.conn.stalled.start()
+	c.conn.interrupt()
+	c.route.slowDown()
+	c.route.onDisconnect(c.conn.address, reason)
+}
+
+// checkStall ends the search once the member has responded to everything that was overdue.
+func (c *Client) checkStall() {
+	switch conn := c.conn; {
+	case !conn.silent.precedes(conn.stalled) && !conn.unanswered.precedes(conn.stalled) && !conn.unrenewed.precedes(conn.stalled):
+		conn.stall = nil
+		conn.stalled.stop()
+		conn.interrupt()
+	case conn.stalled.exceeds(handshakeTimeout):
+		c.disconnect(conn.stall)
+	}
 }
 
 func (c *Client) runWriter(conn *conn) {
@@ -216,25 +248,50 @@ func (c *Client) onPong(f *wire.Fields) {
 	}})
 }
 
-// checkConnection leaves a member that is silent, stalled or without a leader.
+// checkConnection looks for another member if this one is silent, slow or without a leader.
 func (c *Client) checkConnection(now time.Duration) {
-	conn, timeout := c.conn, c.route.scale(2*time.Second)
+	conn, timeout := c.conn, c.responseTimeout(now)
 	if len(conn.inFlight) > 0 {
 		conn.unanswered.start()
 	} else {
 		conn.unanswered.stop()
 	}
 	switch {
+	case conn.stall != nil:
+		c.checkStall()
 	case conn.silent.exceeds(timeout), conn.unanswered.exceeds(timeout * 3 / 2):
-		c.leave(errors.New("the member does not respond"))
+		c.stall(errors.New("the member does not respond"))
 	case conn.unrenewed.exceeds(c.renewalTimeout(now, timeout)):
-		c.leave(errors.New("the member does not renew the session or a lease"))
-	case conn.away >= awayLimit && conn.age.exceeds(timeout):
+		c.stall(errors.New("the member does not renew the session or a lease"))
+	case conn.away >= awayLimit && conn.age.exceeds(c.route.scale(responseLimit)):
 		c.leave(errNoLeader)
 	case now-conn.pinged >= pingInterval:
 		c.ping()
 		c.route.speedUp()
 	}
+}
+
+// responseTimeout returns how long the member may be silent. A process whose timers are late also
+// reads responses late, so it waits longer, but for at most a quarter of the time to any deadline.
+func (c *Client) responseTimeout(now time.Duration) time.Duration {
+	least := c.route.scale(responseLimit)
+	timeout := clamp(least+lateFactor*c.late, least, 8*responseLimit)
+	consider := func(remaining time.Duration) {
+		if remaining > 0 {
+			timeout = clamp(remaining/3, least, timeout) // the elapsed time is the fourth part
+		}
+	}
+	consider(c.ownerExpiry(now) - now)
+	wall := time.Now()
+	for _, call := range c.conn.inFlight {
+		consider(call.deadline.Sub(wall))
+	}
+	if c.session != nil {
+		for _, call := range c.session.waiting {
+			consider(call.deadline.Sub(wall))
+		}
+	}
+	return timeout
 }
 
 // renewalTimeout shortens timeout, so that another member can be tried before any deadline.

@@ -52,9 +52,8 @@ func (c *Client) runConnections() {
 	}
 }
 
-// runConnection uses a connection until it ends. After a planned move it returns the next one.
+// runConnection uses a connection until it ends. It returns the next one, if it has found one by then.
 func (c *Client) runConnection(conn *conn) (next *conn) {
-	defer conn.socket.Close()
 	c.names.noteWorking(conn)
 	c.locked(func() {
 		c.adopt(conn)
@@ -62,11 +61,39 @@ func (c *Client) runConnection(conn *conn) (next *conn) {
 	})
 	goIn(&c.workers, func() { c.runReader(conn) })
 	goIn(&c.workers, func() { c.runWriter(conn) })
+	goIn(&c.workers, func() { <-conn.ctx.Done(); conn.socket.Close() })
 	c.settings.Logf("synod: connected to %s", conn.address)
-	next = c.followMoves(conn.ctx, conn)
+	for next == nil && conn.ctx.Err() == nil {
+		next = c.awaitSuccessor(c.ctx, conn)
+	}
 	c.locked(func() { c.disconnect(errors.New("moving to another member")) })
 	if c.ctx.Err() == nil {
 		c.settings.Logf("synod: left %s: %v", conn.address, conn.err)
+	}
+	return next
+}
+
+// awaitSuccessor returns a logged-in connection that replaces from, or nil when from stalls, recovers or ends.
+func (c *Client) awaitSuccessor(ctx context.Context, from *conn) *conn {
+	step, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var stall error
+	c.locked(func() {
+		if stall, from.interrupt = from.stall, cancel; c.conn != from {
+			cancel()
+		}
+	})
+	if stall == nil {
+		return c.followMoves(step, from)
+	}
+	next := c.reachAny(step)
+	if next == nil {
+		return nil
+	}
+	c.locked(func() { c.disconnect(stall) })
+	if err := c.authenticate(ctx, next); err != nil {
+		c.reportFailure(ctx, next.address, err)
+		return nil
 	}
 	return next
 }
@@ -140,20 +167,27 @@ func awaitAttempt(ctx context.Context, ended <-chan *attempt, limit time.Duratio
 
 // updateSearch tells s how busy this process is, and which deadlines are next.
 func (c *Client) updateSearch(s *search, now time.Duration) {
-	s.late, s.expiry = c.late, 0
-	consider := func(deadline time.Duration) {
-		if deadline > now && (s.expiry == 0 || deadline < s.expiry) {
-			s.expiry = deadline
-		}
-	}
+	s.late, s.ownerExpiry = c.late, c.ownerExpiry(now)
+	s.expiry = nextDeadline(now, s.ownerExpiry, c.dialDeadline)
+}
+
+// ownerExpiry returns when the session or a lease expires next, or 0.
+func (c *Client) ownerExpiry(now time.Duration) (expiry time.Duration) {
 	if c.session != nil {
-		consider(now + c.session.remaining(now))
+		expiry = nextDeadline(now, expiry, now+c.session.remaining(now))
 	}
 	for lease := range c.leases {
-		consider(now + lease.remaining(now))
+		expiry = nextDeadline(now, expiry, now+lease.remaining(now))
 	}
-	s.ownerExpiry = s.expiry
-	consider(c.dialDeadline)
+	return expiry
+}
+
+// nextDeadline returns other if that is in the future and before known, where 0 means never.
+func nextDeadline(now, known, other time.Duration) time.Duration {
+	if other > now && (known == 0 || other < known) {
+		return other
+	}
+	return known
 }
 
 // runAttempt makes one attempt of a search that began at since, and sends it to ended.

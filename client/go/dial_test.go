@@ -61,16 +61,54 @@ func TestBalancerWithBusyAndFrozenMembers(t *testing.T) {
 			t.Error("three attempts in less than 3 s")
 		}
 		splice(attempts[responsive], s.endpoints[0])
-		for {
-			select {
-			case c := <-client:
-				must(c.Put(ctx, newPath(), nil))
-				return
-			case later := <-accepted:
-				splice(later, s.endpoints[0])
-			}
-		}
+		must(awaitResult(t, client, accepted, s.endpoints[0]).Put(ctx, newPath(), nil))
 	})
+}
+
+// awaitResult connects further attempts to address until there is a result.
+func awaitResult[T any](t *testing.T, result <-chan T, accepted <-chan net.Conn, address string) T {
+	for timeout := time.After(waitLimit); ; {
+		select {
+		case value := <-result:
+			return value
+		case attempt := <-accepted:
+			splice(attempt, address)
+		case <-timeout:
+			t.Fatal("nothing arrived")
+		}
+	}
+}
+
+// The member's responses are held back until the client has dialed again.
+func TestBusyMemberKeepsItsConnectionUntilAnotherResponds(t *testing.T) {
+	t.Parallel()
+	for _, isFrozen := range []bool{false, true} {
+		address, accepted := listenSilently(t, "127.0.0.1:0")
+		behind, relay := newRelay(t, member.Endpoint())
+		client := async(func() *synod.Client { return dial(t, synod.Config{Endpoints: []string{address}}) })
+		c, path := awaitResult(t, client, accepted, behind), newPath()
+		var held []*frame
+		relay.filter(func(f *frame) bool {
+			if f.kind == wire.Response {
+				held = append(held, f)
+			}
+			return f.kind != wire.Response
+		})
+		result := async(func() error { return errOf(c.Put(ctx, path, nil)) })
+		eventually(t, func() bool { return c.Status().Err != nil && len(accepted) > 0 })
+		relay.filter(nil)
+		if !isFrozen {
+			for _, f := range held {
+				f.client.Write(wire.AppendFrame(nil, f.kind, f.body))
+			}
+			eventually(t, func() bool { return c.Status().Err == nil })
+			spare := receive(t, accepted)
+			spare.SetDeadline(time.Now().Add(waitLimit))
+			must(io.ReadAll(spare)) // the client closes it
+		}
+		is(t, awaitResult(t, result, accepted, behind), nil)
+		equal(t, must(c.Get(ctx, path)).Version, 0)
+	}
 }
 
 func TestMembersWithoutALeaderAreUsedLast(t *testing.T) {

@@ -83,6 +83,28 @@ func TestSilentAdvertisedAddressesDoNotDelayABalancer(t *testing.T) {
 	}
 }
 
+func TestBusyProcessWaitsLongerUnlessADeadlineIsNear(t *testing.T) {
+	const far, near = time.Hour, 15 * time.Second
+	for name, test := range map[string]struct {
+		late, session, call time.Duration
+		searches            bool
+	}{
+		"idle process":  {0, far, far, true},
+		"busy process":  {time.Second, far, far, false},
+		"short session": {time.Second, near, far, true},
+		"short call":    {time.Second, far, near, true},
+	} {
+		c, now := busyClient(), uptime()
+		c.late = test.late
+		c.session.deadline.Store(int64(now + test.session))
+		c.conn.sendCall(&call{deadline: time.Now().Add(test.call)})
+		c.conn.silent.since = time.Now().Add(-6 * time.Second)
+		if c.checkConnection(now); c.conn == nil || (c.problem() != nil) != test.searches {
+			t.Errorf("%s: connected: %v, problem: %v", name, c.conn != nil, c.problem())
+		}
+	}
+}
+
 func TestOneMemberDoesNotDecideForASharedEndpoint(t *testing.T) {
 	const address = "balancer:1"
 	leaderless, untrusted := newRoute([]string{address}), newRoute([]string{address})
