@@ -102,7 +102,7 @@ check_layer() {
 	server/namespace/rule_set.h)
 		[[ $file != server/gateway/catalog/* ]] || return # it only evaluates access rules
 		;;
-	server/network/link_transport.h | server/storage/sqlite_setup.h)
+	server/network/link_transport.h | server/network/listening.h | server/storage/sqlite_setup.h)
 		[ "$file" != server/daemon/main.c ] || return # set-up of the whole process
 		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too
