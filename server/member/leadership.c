@@ -69,6 +69,11 @@ leadership_on_step(struct member *member)
 		member->leadership.leader_changes++;
 		forward_on_new_leader(member);
 	}
+	/* Also for a new term of the same leader, which dropped them while it did not lead. */
+	if (member->view.leader != 0 && member->view.leader != member->leadership.known_leader &&
+	    !PLANTED(KEEPALIVES_NOT_RESENT))
+		keepalives_resend(member);
+	member->leadership.known_leader = member->view.leader;
 	member->leadership.was_leader = is_leader;
 	member->leadership.was_serving = member->view.is_serving;
 }

@@ -53,6 +53,7 @@ struct member_ticks {
 
 struct member_leadership {
 	bool was_leader, was_serving; /* before the current Paxos step */
+	uint64_t known_leader;        /* at the last step; 0: none */
 	uint64_t last_leader;         /* 0: no leader has been known yet */
 	uint64_t leader_changes;
 	uint64_t

@@ -74,7 +74,7 @@ struct keepalive_batch {
 	uint64_t id;
 	uint64_t origin;
 	uint64_t origin_batch;
-	uint64_t sent_ms; /* sent to the leader */
+	uint64_t sent_ms; /* sent to the leader; 0: to be sent again at once */
 	uint64_t slot;    /* on the leader: it waits until this one is chosen */
 	size_t answered;  /* rows */
 	size_t count, capacity;
@@ -710,6 +710,13 @@ keepalives_on_leader_change(struct member *member)
 }
 
 void
+keepalives_resend(struct member *member)
+{
+	for (struct keepalive_batch *batch = member->keepalives->sent; batch; batch = batch->next)
+		batch->sent_ms = 0;
+}
+
+void
 keepalives_tick(struct member *member)
 {
 	struct keepalive_batch **link = &member->keepalives->sent;
@@ -727,7 +734,7 @@ keepalives_tick(struct member *member)
 	while (*link) {
 		struct keepalive_batch *batch = *link;
 
-		if (member->now_ms < batch->sent_ms + wait_ms) {
+		if (batch->sent_ms != 0 && member->now_ms < batch->sent_ms + wait_ms) {
 			link = &batch->next;
 			continue;
 		}

@@ -18,6 +18,8 @@ void keepalives_on_confirmed(struct member *member, struct keepalive_batch *batc
 void keepalives_tick(struct member *member);
 
 void keepalives_on_leader_change(struct member *member);
+/* Send all unanswered keepalives to the leader again at the next tick. */
+void keepalives_resend(struct member *member);
 struct keepalives *keepalives_new(void);
 void keepalives_free(struct member *member);
 
