@@ -1,0 +1,159 @@
+// Health checks that the instance's own process runs.
+
+import http from 'node:http';
+import { splitAddress, unbracket } from './address';
+import { badArgument, checkKeys } from './arguments';
+import { now } from './clock';
+import { toError } from './errors';
+import { type Health, takesTraffic } from './instance';
+import { serviceNames, startTls } from './names';
+import { Notifier, Scope } from './scope';
+
+/** A check passes unless it throws or returns `false` or a warning. Every reader of the service can see the message. */
+export type CheckOutcome = void | boolean | { warning: string };
+
+/** The first result counts at once, but a warning leaves the instance `starting` until the check has passed. */
+export type Check = {
+  /** Between runs; 10 s by default. */
+  intervalMs?: number;
+  /** Of a run; 2 s by default. */
+  timeoutMs?: number;
+  /** The consecutive successes that end `critical`; 1 by default. */
+  rise?: number;
+  /** The consecutive failures that cause `critical`; 3 by default. */
+  fall?: number;
+} & (
+  | /** Passes if a GET request gets the status 2xx, and warns for 429. */ { http: string }
+  | /** Passes if HOST:PORT accepts a connection. */ { tcp: string }
+  | { run: (signal: AbortSignal) => CheckOutcome | Promise<CheckOutcome> }
+);
+
+/** An element of a record's `failed_checks`. @internal */
+export interface CheckResult {
+  id: string;
+  kind: string;
+  status: Health;
+  output: string;
+  since_ms: number;
+}
+
+type Probe = (scope: Scope, signal: AbortSignal) => CheckOutcome | Promise<CheckOutcome>;
+
+const REASON_INTERVAL_MS = 10_000; // between writes that change only a check's message
+
+function httpProbe(target: string): Probe {
+  const url = URL.canParse(target) ? new URL(target) : undefined;
+  if (!url || !/^https?:$/.test(url.protocol))
+    throw badArgument('an HTTP check needs a URL such as http://127.0.0.1:8080/health');
+  const isSecure = url.protocol === 'https:';
+  return async (scope, signal) => {
+    const socket = await serviceNames.dial(scope, `${url.hostname}:${url.port || (isSecure ? 443 : 80)}`, Infinity);
+    try {
+      const createConnection = () => (isSecure ? startTls(socket, unbracket(url.hostname)) : socket);
+      const options = { protocol: 'http:', signal, createConnection, headers: { host: url.host } };
+      const { statusCode = 0 } = await new Promise<http.IncomingMessage>((resolve, reject) => {
+        http.get(url, options, resolve).on('error', reject);
+      });
+      if (statusCode === 429) return { warning: 'HTTP 429' };
+      if (statusCode < 200 || statusCode > 299) throw new Error(`HTTP ${statusCode}`);
+      return true;
+    } finally {
+      socket.destroy();
+    }
+  };
+}
+
+function chooseProbe(check: Check): [key: string, Probe] {
+  if ('http' in check) return ['http', httpProbe(check.http)];
+  if ('run' in check && typeof check.run === 'function') return ['run', (_, signal) => check.run(signal)];
+  if (!('tcp' in check)) throw badArgument('a check needs http, tcp or a function in run');
+  try {
+    splitAddress(check.tcp);
+  } catch (error) {
+    throw badArgument(toError(error).message);
+  }
+  return ['tcp', async (scope) => void (await serviceNames.dial(scope, check.tcp, Infinity)).destroy()];
+}
+
+/** @internal */
+export class Checker {
+  result: CheckResult;
+  readonly #probe: Probe;
+  readonly #settings;
+  /** The consecutive results that contradict the status. */
+  #streak = 0;
+  #publishedAt = 0;
+  #hasPassed = false;
+
+  constructor(check: Check, index: number) {
+    const [key, probe] = chooseProbe(check);
+    const { intervalMs = 10_000, timeoutMs = 2000, rise = 1, fall = 3 } = check;
+    this.#settings = { intervalMs, timeoutMs, rise, fall };
+    checkKeys(check, [key], Object.keys(this.#settings));
+    if (!Object.values(this.#settings).every((value) => typeof value === 'number' && value > 0)) {
+      throw badArgument('the numbers of a check must be positive');
+    }
+    this.#probe = probe;
+    this.result = {
+      id: `check-${index + 1}`,
+      kind: key === 'run' ? 'function' : key,
+      status: 'starting',
+      output: '',
+      since_ms: 0,
+    };
+  }
+
+  /** What the check's status means for the instance. */
+  get health(): Health {
+    return this.result.status === 'warning' && !this.#hasPassed ? 'starting' : this.result.status;
+  }
+
+  /** Calls `onChange` whenever the record must be written. A run that overstays keeps failing, and is not repeated. */
+  async run(life: Scope, onChange: () => void): Promise<void> {
+    const { intervalMs, timeoutMs } = this.#settings;
+    const report = (status: Health, output: string) => !life.error && this.#take(status, output) && onChange();
+    for (let pause = 0; await life.sleep(pause); pause = intervalMs) {
+      const [scope, finished] = [new Scope(life, timeoutMs), new Notifier()];
+      let outcome: [Health, string] | undefined;
+      void this.#runOnce(scope).then((result) => {
+        outcome = result;
+        finished.notify();
+      });
+      if ((await scope.sleep(Infinity, finished)) && outcome) report(...outcome);
+      scope.detach();
+      if (!scope.error) continue;
+      do report('critical', `no result within ${timeoutMs} ms`);
+      while (!outcome && (await life.sleep(intervalMs, finished)) && !outcome);
+    }
+  }
+
+  async #runOnce(scope: Scope): Promise<[Health, string]> {
+    const controller = new AbortController();
+    scope.add(() => controller.abort(scope.error));
+    try {
+      const outcome = await this.#probe(scope, controller.signal);
+      if (outcome === false) return ['critical', 'the check returned false'];
+      return typeof outcome === 'object' && outcome?.warning !== undefined
+        ? ['warning', `${outcome.warning}`]
+        : ['passing', ''];
+    } catch (error) {
+      return ['critical', toError(error).message];
+    }
+  }
+
+  /** Counts a result, and reports whether the record must be written. */
+  #take(status: Health, message: string): boolean {
+    const old = this.result;
+    const output = message.slice(0, 127).replaceAll('\0', ' ').toWellFormed();
+    const threshold = status === 'critical' ? this.#settings.fall : this.#settings.rise;
+    if (old.status !== 'starting' && takesTraffic(old.status) !== takesTraffic(status) && ++this.#streak < threshold)
+      return false;
+    this.#streak = 0;
+    this.#hasPassed ||= status === 'passing';
+    if (status === old.status && (output === old.output || now() - this.#publishedAt < REASON_INTERVAL_MS))
+      return false;
+    this.result = { ...old, status, output, since_ms: status === old.status ? old.since_ms : Date.now() };
+    this.#publishedAt = now();
+    return true;
+  }
+}

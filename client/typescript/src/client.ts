@@ -1,0 +1,248 @@
+// The public calls.
+
+import { type CallOptions, checkInteger, type Data } from './arguments';
+import { Contender } from './contender';
+import { Core } from './core';
+import { type CampaignOptions, Candidates, lead, type Leader, type LeadOptions, Term, watchLeader } from './election';
+import { ignoring, SynodError } from './errors';
+import type { InstanceFields } from './instance';
+import { currentSession, grant, Lease, type Session } from './lease';
+import { Lock, type LockOptions } from './lock';
+import { get, list, type Listing, type Node, type ReadOptions } from './node';
+import { Owner } from './owner';
+import { type RegisterOptions, Registration } from './registration';
+import { type ResolveOptions, Resolver } from './resolver';
+import { type ClientOptions, readSettings } from './settings';
+import { openBacklog, Watch, type WatchOptions } from './watch';
+import type {
+  CreateOptions,
+  DeleteOptions,
+  PutOptions,
+  Result,
+  SetOptions,
+  Transaction,
+  TransactionResult,
+} from './write';
+import { encodeBody, OPERATIONS, transact, write, type WriteOptions } from './write';
+
+const READ_KEYS = ['local', 'atLeast', 'withData'];
+const LOCK_KEYS = ['shared', 'holders', 'delayMs', 'value'];
+const WATCH_KEYS = ['scope', 'initial', 'after', 'withData', 'background'];
+
+export interface Status {
+  /** The address of the current member; missing while disconnected. */
+  endpoint?: string;
+  /** The current session's ID, or 0. */
+  session: bigint;
+  /** Why requests wait, and why watches and resolvers may be out of date. */
+  error?: SynodError;
+}
+
+/**
+ * A connection to an ensemble that survives the loss of members. It resends lost requests, and the ensemble executes
+ * each write once. One client is enough for a process, which it keeps alive until it is closed.
+ */
+export class Client implements AsyncDisposable {
+  readonly #core: Core;
+  #closed?: Promise<void>;
+
+  /** Connects in the background for as long as that takes. It throws only `BAD_CONFIG`. */
+  constructor(options: ClientOptions = {}) {
+    try {
+      this.#core = new Core(readSettings(options));
+    } catch (error) {
+      throw new SynodError('BAD_CONFIG', '', error);
+    }
+  }
+
+  /** Returns a client that is connected and logged in. It keeps trying, unless its settings or login are refused. */
+  static async connect({ signal, timeoutMs, ...options }: ClientOptions & CallOptions = {}): Promise<Client> {
+    const client = new Client(options);
+    const core = client.#core;
+    try {
+      await core.run({ name: 'connect' }, '', { signal, timeoutMs }, (scope) => {
+        core.dialer.deadline = scope.deadline;
+        return core.until(scope, core.changed, () => {
+          const error = !core.connection && (core.refusal ?? core.route.misconfiguration());
+          if (error) throw error;
+          return core.connection;
+        });
+      });
+    } catch (error) {
+      await client.close();
+      throw error;
+    }
+    return client;
+  }
+
+  /** The state of the connection. */
+  get status(): Status {
+    const core = this.#core;
+    return { endpoint: core.connection?.address, session: core.session?.id ?? 0n, error: core.problem() };
+  }
+
+  /**
+   * Ends the session, which releases the client's locks and deletes its instances and ephemeral nodes. If the ensemble
+   * does not confirm that within two seconds, it fails, and they expire later. It does not revoke leases.
+   */
+  close(): Promise<void> {
+    if (this.#closed) return this.#closed.catch(() => {});
+    return (this.#closed = this.#core.cleanUp('close', '', {}, () => this.#core.close()));
+  }
+
+  /** Closes the client, and ignores a failure. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close().catch(() => {});
+  }
+
+  /** Reads a node, or fails with `NOT_FOUND`. */
+  get(path: string, options: ReadOptions = {}): Promise<Node> {
+    return this.#core.run({ name: 'get', keys: READ_KEYS }, path, options, (scope) =>
+      get(this.#core, scope, path, options),
+    );
+  }
+
+  /** Reads all children of a node at one revision. */
+  list(path: string, options: ReadOptions = {}): Promise<Listing> {
+    return this.#core.run({ name: 'list', keys: READ_KEYS }, path, options, (scope) =>
+      list(this.#core, scope, path, options),
+    );
+  }
+
+  /** Creates a node, or fails with `EXISTS`. */
+  create(path: string, data: Data, options: CreateOptions & CallOptions = {}): Promise<Result> {
+    return this.#write('create', path, data, options);
+  }
+
+  /** Replaces the data of a node, or fails with `NOT_FOUND`. */
+  set(path: string, data: Data, options: SetOptions & CallOptions = {}): Promise<Result> {
+    return this.#write('set', path, data, options);
+  }
+
+  /** Creates a node or replaces its data. */
+  put(path: string, data: Data, options: PutOptions & CallOptions = {}): Promise<Result> {
+    return this.#write('put', path, data, options);
+  }
+
+  /** Deletes a node, or fails with `NOT_FOUND` or `NOT_EMPTY`. */
+  delete(path: string, options: DeleteOptions & CallOptions = {}): Promise<Result> {
+    return this.#write('delete', path, null, options);
+  }
+
+  #write(name: keyof typeof OPERATIONS, path: string, data: Data, options: WriteOptions): Promise<Result> {
+    const [core, operation] = [this.#core, OPERATIONS[name]];
+    return core.run(operation, path, options, (scope) =>
+      write(core, scope, operation.op, encodeBody(path, data, options)),
+    );
+  }
+
+  /** Executes a transaction. If an operation fails, nothing changes, and the error has `failedOperation`. */
+  transact(transaction: Transaction, options: CallOptions = {}): Promise<TransactionResult> {
+    return this.#core.run({ name: 'transact' }, '', options, (scope) => transact(this.#core, scope, transaction));
+  }
+
+  /** Starts to watch a node, which need not exist. It reports all changes that are made after this call resolves. */
+  watch(path: string, options: WatchOptions = {}): Promise<Watch> {
+    return this.#core.run({ name: 'watch', keys: WATCH_KEYS }, path, options, async (scope) => {
+      const backlog = await openBacklog(this.#core, scope, path, options);
+      return new Watch(backlog, (reading) => backlog.take(reading, 1, ([event]) => event));
+    });
+  }
+
+  /** Returns the current session, and opens one if there is none. */
+  session(options: CallOptions = {}): Promise<Session> {
+    return this.#core.run({ name: 'session' }, '', options, (scope) => currentSession(this.#core, scope));
+  }
+
+  /** Creates and renews a lease, which ends when it was not renewed for its TTL: from 1 s to 7 days. */
+  grantLease(ttlMs: number, options: CallOptions = {}): Promise<Lease> {
+    return this.#core.run({ name: 'grant lease' }, '', options, async (scope) => {
+      return Lease.keep(this.#core, scope, await grant(this.#core, scope, checkInteger('ttlMs', ttlMs)));
+    });
+  }
+
+  /** Starts to renew an existing lease, or fails with `NO_LEASE`. */
+  keepLease(id: bigint, options: CallOptions = {}): Promise<Lease> {
+    return this.#core.run({ name: 'keep lease' }, '', options, (scope) => {
+      return Lease.keep(this.#core, scope, new Owner(BigInt(checkInteger('the ID', id))));
+    });
+  }
+
+  /**
+   * Waits for a lock, also through outages and lost sessions. Calls on one client exclude each other too, so a lock is
+   * not reentrant. After an error it is neither held nor awaited. At the limit of watches it fails with `LIMIT`.
+   */
+  lock(path: string, options: LockOptions = {}): Promise<Lock> {
+    return this.#core.run({ name: 'lock', keys: LOCK_KEYS, waits: true }, path, options, async (scope) => {
+      return new Lock(await Contender.acquire(this.#core, scope, path, options));
+    });
+  }
+
+  /** Like `lock`, but fails with `HELD` instead of waiting for another holder. */
+  tryLock(path: string, options: LockOptions = {}): Promise<Lock> {
+    return this.#core.run({ name: 'lock', keys: LOCK_KEYS }, path, options, async (scope) => {
+      return new Lock(await Contender.acquire(this.#core, scope, path, { ...options, isTry: true }));
+    });
+  }
+
+  /** Waits for a single term as the leader of an election, as `lock` waits for a lock. */
+  campaign(path: string, value: Data, options: CampaignOptions = {}): Promise<Term> {
+    return this.#core.run({ name: 'campaign', keys: ['delayMs'], waits: true }, path, options, async (scope) => {
+      return new Term(await Contender.acquire(this.#core, scope, path, { ...options, value }));
+    });
+  }
+
+  /**
+   * Campaigns, and calls `work` for each term. If the term is lost when that ends, it ignores the outcome and campaigns
+   * again. Otherwise it resigns, and returns or throws what `work` did.
+   *
+   * It retries a refused campaign. So that a mistake shows at once, it throws the refusal if it has never been a
+   * candidate, except for `QUOTA`, `LIMIT` and `NO_SPACE`.
+   */
+  lead<T>(path: string, value: Data, work: (term: Term) => T | Promise<T>, options: LeadOptions = {}): Promise<T> {
+    return lead(this.#core, path, value, work, options);
+  }
+
+  /** Returns the leader of an election, or fails with `NO_LEADER`. */
+  leader(path: string, options: ReadOptions = {}): Promise<Leader> {
+    return this.#core.run({ name: 'leader', keys: READ_KEYS }, path, options, async (scope) => {
+      const listing = await list(this.#core, scope, path, options).catch(ignoring('NOT_FOUND'));
+      const leader = new Candidates().load(listing?.children ?? []).leader();
+      if (!leader.token) throw new SynodError('NO_LEADER');
+      return leader;
+    });
+  }
+
+  /** Yields the current leader of an election, and then the latest one whenever it or its value has changed. */
+  watchLeader(path: string, options: CallOptions = {}): Promise<Watch<Leader>> {
+    return this.#core.run({ name: 'watch leader' }, path, options, async (scope) => {
+      return watchLeader(await openBacklog(this.#core, scope, path, { ...options, scope: 'children', initial: true }));
+    });
+  }
+
+  /**
+   * Adds an instance to a service, and replaces one with the same ID. If another process then registers the same ID,
+   * address and port, this one stands by until the other has gone. Any other successor ends the registration.
+   */
+  register(
+    service: string,
+    instance: InstanceFields & { port: number },
+    options: RegisterOptions = {},
+  ): Promise<Registration> {
+    return this.#core.run(
+      { name: 'register', keys: ['checks', 'standby', 'background'] },
+      service,
+      options,
+      (scope) => {
+        return Registration.start(this.#core, scope, service, instance, options);
+      },
+    );
+  }
+
+  /** Loads a service, which need not exist yet, and follows it. Without a quorum it starts from a member's own data. */
+  resolve(service: string, options: ResolveOptions = {}): Promise<Resolver> {
+    return this.#core.run({ name: 'resolve', keys: ['tag', 'filter', 'background'] }, service, options, (scope) => {
+      return Resolver.start(this.#core, scope, service, options);
+    });
+  }
+}

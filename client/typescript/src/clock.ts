@@ -1,0 +1,56 @@
+// Time in milliseconds, on a monotonic clock that also runs while the machine is suspended.
+
+import os from 'node:os';
+import { performance } from 'node:perf_hooks';
+
+const NOISE_MS = 10; // two clocks are not read at the same instant
+const bootLead = os.uptime() * 1000 - performance.now();
+let wallLead = Date.now() - performance.now();
+let suspended = 0;
+
+/**
+ * Node's monotonic clock stands still during a suspension, which therefore shows as a jump of the wall clock.
+ * Linux then reports the suspended time, too slowly to ask at each call. Elsewhere every forward jump counts.
+ */
+export function now(): number {
+  const monotonic = performance.now();
+  const jump = Date.now() - monotonic - wallLead;
+  wallLead += jump;
+  if (Math.abs(jump) > NOISE_MS) {
+    const total = process.platform === 'linux' ? os.uptime() * 1000 - monotonic - bootLead : suspended + jump;
+    suspended = Math.max(suspended, total);
+  }
+  return monotonic + suspended;
+}
+
+export function clamp(value: number, low: number, high: number): number {
+  return value < low ? low : Math.min(value, high);
+}
+
+/** Measures how long something has been outstanding. */
+export class Stopwatch {
+  since = Infinity;
+
+  /** Has no effect while it runs. */
+  start(): void {
+    if (this.since === Infinity) this.since = now();
+  }
+
+  stop(): void {
+    this.since = Infinity;
+  }
+
+  exceeds(ms: number): boolean {
+    return now() - this.since > ms;
+  }
+}
+
+/** Yields pauses that double from 20 ms to 1 s, with jitter. */
+export class Backoff {
+  #limit = 0;
+
+  next(): number {
+    this.#limit = clamp(2 * this.#limit, 20, 1000);
+    return this.#limit * (1 - Math.random() / 2);
+  }
+}

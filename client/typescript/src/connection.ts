@@ -1,0 +1,174 @@
+// A connection to one member, and its handshake.
+
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { splitAddress } from './address';
+import { Call, decodeRefusal, decodeResponse, Op } from './call';
+import { now, Stopwatch } from './clock';
+import { ignoring, is, SynodError, toError } from './errors';
+import { encodeFrame, Frame, FrameReader, type Message } from './frame';
+import type { Identity } from './identity';
+import type { Renewal } from './keepalive';
+import { startTls } from './names';
+import { type Fields, pack, type Value } from './pack';
+import { Notifier, type Scope } from './scope';
+import type { Stream } from './stream';
+
+export const HANDSHAKE_TIMEOUT_MS = 15_000;
+const HELLO = [1, 1, 1, null, 0, null, 0, '', 'synod-typescript'];
+
+export class Connection {
+  readonly host: string;
+  readonly ip: string;
+  cluster = '';
+  member = 0n;
+  level = 0;
+  /** Why it was closed. */
+  error?: Error;
+
+  readonly inFlight = new Map<number, Call>();
+  readonly renewals = new Map<number, Renewal>();
+  /** Those whose WATCH has its response. */
+  readonly streams = new Map<number, Stream>();
+  lastXid = 0;
+  lastPing = 0;
+  lastRenewal = 0;
+  lastWatch = 0;
+  membership = 0n;
+  /** How long the member has had no leader. */
+  awayMs = 0;
+  pingedAt = 0;
+  readonly age = new Stopwatch();
+  readonly silent = new Stopwatch();
+  readonly unanswered = new Stopwatch();
+  readonly unrenewed = new Stopwatch();
+
+  /** A stalled connection gets no requests, and stays open while the client looks for another member. */
+  stall?: { reason: Error; since: number };
+  /** The search for a successor, which ends when the connection stalls, recovers or closes. */
+  step?: Scope;
+  /** The member that this one suggests. */
+  suggestion?: bigint;
+  readonly suggested = new Notifier();
+
+  readonly #socket: Socket;
+  readonly #reader = new FrameReader();
+  readonly #input = new Notifier();
+  #output: Buffer[] = [];
+
+  constructor(
+    readonly address: string,
+    readonly identity: Identity,
+    socket: Socket,
+  ) {
+    [this.host] = splitAddress(address);
+    this.ip = socket.remoteAddress ?? '';
+    this.#socket = identity.tls ? startTls(socket, this.host, identity.tls) : socket;
+    this.#socket.on('error', (error) => this.close(error));
+    this.#socket.on('close', () => this.close(new Error('the member has closed the connection')));
+    this.#socket.on('data', (chunk: Buffer) => {
+      this.#reader.push(chunk);
+      this.#input.notify();
+    });
+  }
+
+  close(reason: Error = new SynodError('CLOSED')): void {
+    if (this.error) return;
+    this.error = reason;
+    this.#socket.destroy();
+    this.#input.notify();
+  }
+
+  send(type: number, fields: Value[]): void {
+    this.#output.push(encodeFrame(type, pack(fields)));
+  }
+
+  sendCall(call: Call): void {
+    call.xid = ++this.lastXid;
+    call.copies++;
+    this.inFlight.set(call.xid, call);
+    this.#output.push(call.encode());
+  }
+
+  /** Ignores the responses to these calls. */
+  forget(calls: Call[]): void {
+    for (const call of calls) if (this.inFlight.get(call.xid) === call) this.inFlight.delete(call.xid);
+  }
+
+  /** Writes all frames with one system call. */
+  flush(): void {
+    if (this.#output.length > 0 && !this.error) this.#socket.write(Buffer.concat(this.#output));
+    this.#output = [];
+    if (this.#socket.writableLength > 64 << 20) this.close(new Error('the member does not read its input'));
+  }
+
+  /** Passes each message on. An exception closes the connection. */
+  listen(onMessage: (message: Message) => void, onClose: (reason: Error) => void): void {
+    const drain = () => {
+      try {
+        for (let message; !this.error && (message = this.#reader.next());) onMessage(message);
+      } catch (error) {
+        this.close(toError(error));
+      }
+      if (this.error) onClose(this.error);
+    };
+    this.#input.add(drain);
+    drain();
+  }
+
+  /** Exchanges HELLO, and asks whether the member has a leader. */
+  async greet(scope: Scope): Promise<void> {
+    try {
+      this.send(Frame.HELLO, HELLO);
+      this.send(Frame.PING, [1]);
+      const hello = await this.#expect(scope, Frame.HELLO);
+      const [oldest, newest, role] = [hello.number(), hello.number(), hello.number()];
+      if (oldest > 1 || newest < 1 || role !== 2) throw new SynodError('WRONG_PROTOCOL');
+      this.cluster = hello.bytes()?.toString('hex') ?? '';
+      this.member = hello.bigint();
+      this.level = hello.skip(4).number();
+      this.awayMs = (await this.#expect(scope, Frame.PONG)).skip(1).number();
+    } catch (error) {
+      throw this.#classify(toError(error));
+    }
+  }
+
+  #classify(error: NodeJS.ErrnoException): Error {
+    if ((this.#socket as Partial<TLSSocket>).authorizationError || /^ERR_SSL_.*ALERT/.test(error.code ?? '')) {
+      return new SynodError('UNTRUSTED', '', error);
+    }
+    if (is(error, 'BAD_MESSAGE') || error.code?.startsWith('ERR_SSL_') || error.code === 'EPROTO') {
+      return new SynodError('WRONG_PROTOCOL', 'check the port, and whether the member uses TLS', error);
+    }
+    return error;
+  }
+
+  /** Logs in and proves the digest identity. */
+  async authenticate(scope: Scope): Promise<void> {
+    const { login, digest } = this.identity;
+    if (login) await this.ask(scope, Op.LOGIN, login).catch(ignoring('UNSUPPORTED')); // 0.1.0 has no access control
+    if (digest) await this.ask(scope, Op.AUTH_ADD, ['digest', Buffer.from(digest)]);
+  }
+
+  /** Makes a request during the handshake. */
+  async ask(scope: Scope, op: number, body: Value[]): Promise<void> {
+    this.sendCall(new Call(op, body));
+    this.inFlight.clear();
+    const { error } = decodeResponse((await this.#expect(scope, Frame.RESPONSE)).skip(1));
+    if (error) throw error;
+  }
+
+  async #expect(scope: Scope, type: number): Promise<Fields> {
+    this.flush();
+    for (const deadline = now() + HANDSHAKE_TIMEOUT_MS; ;) {
+      scope.check();
+      const message = this.#reader.next();
+      if (message?.type === type) return message.fields;
+      if (message?.type === Frame.REFUSED) throw decodeRefusal(message.fields);
+      if (message) continue;
+      if (this.error) throw this.error;
+      if (now() >= deadline) throw new Error('the member does not respond');
+      await scope.sleep(deadline - now(), this.#input);
+    }
+  }
+}

@@ -1,0 +1,196 @@
+// One attempt to get a lock, from the local queue to the release.
+
+import { checkInteger, checkPath, type CleanupOptions, toBytes } from './arguments';
+import { Call, Consistency, Flag, Op } from './call';
+import { Backoff } from './clock';
+import type { Core } from './core';
+import { about, is, isOutage, SynodError } from './errors';
+import { grant, revoke } from './lease';
+import type { LockOptions } from './lock';
+import type { Hold, Owner } from './owner';
+import { malformed, type Value } from './pack';
+import { Notifier, type Scope } from './scope';
+import type { SessionState } from './session';
+import { Stream, type StreamListener } from './stream';
+import type { WatchEvent } from './watch';
+
+export const RELEASED = new SynodError('NOT_HELD', 'it was released');
+
+interface Request extends LockOptions {
+  isTry?: boolean;
+  onQueued?: () => void;
+}
+
+export class Contender implements StreamListener {
+  token = 0n;
+  /** The path of its node. */
+  node = '';
+  /** Exists once the lock is held. */
+  hold!: Hold;
+  /** The session if that owns the node, and otherwise a lease of its own. */
+  #owner?: Owner;
+  #session?: SessionState;
+  #stream?: Stream;
+  /** The stream has started, so a loss would be noticed. */
+  #isWatched = false;
+  #lost?: SynodError;
+  readonly #changed = new Notifier();
+
+  private constructor(
+    readonly core: Core,
+    readonly path: string,
+  ) {}
+
+  /** Waits for the lock, also through outages and lost sessions. After an error it is neither held nor awaited. */
+  static async acquire(core: Core, scope: Scope, path: string, request: Request): Promise<Contender> {
+    const { value = null, shared, holders = 0, delayMs = 0, isTry } = request;
+    const flags = (shared ? Flag.SHARED : 0) | (isTry ? Flag.TRY : 0);
+    const data = toBytes(value);
+    const body = [
+      checkPath(path),
+      flags,
+      data && Buffer.from(data),
+      [],
+      checkInteger('holders', holders),
+      checkInteger('delayMs', delayMs),
+    ];
+    for (const pauses = new Backoff(); ; await core.pause(scope, pauses.next())) {
+      const contender = new Contender(core, path);
+      try {
+        await contender.#findOwner(scope, request);
+        await contender.#enqueue(scope, body);
+        request.onQueued?.();
+        await contender.#awaitGrant(scope);
+        return contender;
+      } catch (error) {
+        contender.release();
+        // EXISTS means that an earlier release has failed, which the one above has made up for.
+        if (!isOutage(error) && !is(error, 'NOT_HELD', 'NO_LEASE', 'NOT_RENEWED', 'EXISTS')) throw error;
+      }
+    }
+  }
+
+  /** Waits for the session's place in the lock's queue. A lock for several holders takes a lease instead. */
+  async #findOwner(scope: Scope, { shared, holders = 0, isTry }: Request): Promise<void> {
+    const { core, path } = this;
+    const turns = core.turns.get(path) ?? new Set();
+    // Version 0.1.0 would ignore the lease.
+    if (turns.size > 0 && (shared || holders > 1) && core.route.level > 0) {
+      this.#owner = await grant(core, scope, core.settings.sessionTimeoutMs);
+      core.keepalive.leases.add(this.#owner);
+    } else {
+      if (turns.size > 0 && isTry) throw new SynodError('HELD');
+      core.turns.set(path, turns.add(this));
+      if (turns.size > 1) await core.until(scope, this.#changed, () => turns.values().next().value === this);
+      this.#owner = this.#session = await core.safeSession(scope);
+    }
+    this.#owner.dependents.add(this.onEnd);
+    core.contenders.add(this);
+  }
+
+  get #lease(): bigint {
+    return this.#session ? 0n : (this.#owner?.id ?? 0n);
+  }
+
+  async #enqueue(scope: Scope, body: Value[]): Promise<void> {
+    const { core } = this;
+    const { error, revision, result } = await core.exchange(
+      scope,
+      Call.write(Op.ACQUIRE, [...body, this.#lease], this.#session),
+    );
+    if (error?.code === 'HELD' && this.#session) core.contenders.delete(this); // there is nothing to release
+    if (error) throw error;
+    [this.token, this.node] = [result.bigint(), result.text()];
+    if (!this.node) throw malformed('the result names no contender');
+    // The watch continues from a known revision, and so needs no quorum round.
+    const options = { path: this.node, withData: false, from: revision + 1n, consistency: Consistency.AT_LEAST };
+    this.#stream = new Stream(core, { ...options, scope: 'node' }, this);
+    this.#stream.isStarted = true;
+    this.#stream.open();
+    await this.#until(scope, this.#changed, () => this.#isWatched);
+  }
+
+  async #awaitGrant(scope: Scope): Promise<void> {
+    const owner = this.#owner!;
+    await this.#until(scope, this.#changed, () => this.token > 0n);
+    // A grant that arrives after the deadline counts only after the next renewal.
+    await this.#until(scope, this.core.changed, () => {
+      if (owner.isSafe()) this.hold = this.core.keepalive.hold(owner, () => this.release(), this.#describe);
+      return this.hold;
+    });
+  }
+
+  #until(scope: Scope, changed: Notifier, poll: () => unknown): Promise<unknown> {
+    return this.core.until(scope, changed, () => {
+      if (this.#lost) throw this.#lost;
+      return poll();
+    });
+  }
+
+  readonly #describe = (reason: SynodError) => about('lock', this.path, notHeld(reason));
+
+  onStart(): void {
+    this.#isWatched = true;
+    this.#changed.notify();
+  }
+
+  onEvent({ isState, nodes: [node], changes }: WatchEvent): void {
+    if (isState && node?.owner !== this.#owner?.id) this.onEnd(new SynodError('NOT_HELD', 'its contender was deleted'));
+    this.token ||= node?.token ?? 0n;
+    for (const { kind, revision, cause } of changes) {
+      if (kind === 'granted') this.token ||= revision;
+      if (kind === 'deleted') this.onEnd(new SynodError('NOT_HELD', `its contender was deleted (${cause})`));
+    }
+    this.#changed.notify();
+  }
+
+  readonly onEnd = (reason: SynodError): void => {
+    // The permission to lock covers only an existing contender.
+    this.#lost ??= reason.code === 'DENIED' ? notHeld(reason) : reason;
+    this.hold?.end(this.#lost);
+    this.#changed.notify();
+  };
+
+  /**
+   * Gives up whatever it has obtained, and returns the RELEASE if one is needed. The next local contender need not
+   * wait for that, because a session's writes keep their order.
+   */
+  release(): Call | undefined {
+    const { core, path } = this;
+    const [owner, lease] = [this.#owner, this.#lease];
+    let call;
+    this.onEnd(RELEASED);
+    core.keepalive.holds.delete(this.hold);
+    owner?.dependents.delete(this.onEnd);
+    if (core.contenders.delete(this) && owner && !owner.error) {
+      if (!lease || this.node)
+        call = core.submit(Call.cleanup(Op.RELEASE, [path, 0, null, [], 0, lease], this.#session));
+      if (core.keepalive.leases.delete(owner)) revoke(core, lease);
+    }
+    this.#stream?.end(RELEASED);
+    const turns = core.turns.get(path);
+    if (turns?.delete(this)) {
+      const [next] = turns;
+      if (next) next.#changed.notify();
+      else core.turns.delete(path);
+    }
+    return call;
+  }
+
+  /** Releases a lock that was held, and waits for the confirmation until its owner's deadline. */
+  unlock(name: string, options: CleanupOptions): Promise<void> {
+    return this.core.cleanUp(name, this.path, options, async () => {
+      const [lost, call] = [this.hold.reason, this.release()];
+      if (lost || !call) throw notHeld(lost ?? RELEASED);
+      try {
+        await this.core.confirm(call, options, this.hold.owner.deadline);
+      } catch (error) {
+        throw is(error, 'SESSION_ENDED', 'NO_LEASE') ? notHeld(error as SynodError) : error;
+      }
+    });
+  }
+}
+
+function notHeld(reason: SynodError): SynodError {
+  return reason.code === 'NOT_HELD' ? reason : new SynodError('NOT_HELD', '', reason);
+}

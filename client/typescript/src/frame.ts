@@ -1,0 +1,83 @@
+// The frames of docs/reference/protocol.md: a header of 16 bytes with a checksum, and a body.
+
+import { type Fields, malformed, unpack } from './pack';
+import { xxh3 } from './xxh3';
+
+export const Frame = {
+  HELLO: 1,
+  REFUSED: 2,
+  PING: 3,
+  PONG: 4,
+  REQUEST: 10,
+  RESPONSE: 11,
+  KEEPALIVE: 12,
+  ALIVE: 13,
+  EVENT: 14,
+  ENDED: 15,
+  MOVE: 16,
+} as const;
+
+export const MAX_BODY_BYTES = 2 << 20;
+const HEADER_BYTES = 16;
+const MAGIC = 0x535901; // with the version of the framing
+const KNOWN_TYPES = new Set<number>(Object.values(Frame));
+
+export interface Message {
+  type: number;
+  fields: Fields;
+  size: number;
+}
+
+function checksum({ buffer, byteOffset, length }: Buffer): number {
+  const seed = xxh3(new DataView(buffer, byteOffset, 12));
+  return xxh3(new DataView(buffer, byteOffset + HEADER_BYTES, length - HEADER_BYTES), seed).low;
+}
+
+/** Returns a frame whose body is `head` followed by `rest`. */
+export function encodeFrame(type: number, head: Uint8Array, rest?: Uint8Array): Buffer {
+  const size = head.length + (rest?.length ?? 0);
+  const frame = Buffer.allocUnsafe(HEADER_BYTES + size);
+  frame.writeUInt32BE(size, 0);
+  frame.writeUInt32BE((MAGIC << 8) | type, 4);
+  frame.writeUInt32BE(0, 8);
+  frame.set(head, HEADER_BYTES);
+  if (rest) frame.set(rest, HEADER_BYTES + head.length);
+  frame.writeInt32BE(checksum(frame), 12);
+  return frame;
+}
+
+/** Splits a byte stream into verified messages, and skips those of unknown types. */
+export class FrameReader {
+  #joined: Buffer = Buffer.alloc(0);
+  #chunks: Buffer[] = [];
+  #size = 0;
+
+  push(chunk: Buffer): void {
+    this.#chunks.push(chunk);
+    this.#size += chunk.length;
+  }
+
+  next(): Message | undefined {
+    while (this.#join(HEADER_BYTES)) {
+      const size = this.#joined.readUInt32BE(0);
+      if (this.#joined.readUIntBE(4, 3) !== MAGIC || size > MAX_BODY_BYTES) {
+        throw malformed("a header is not one of Synod's client protocol");
+      }
+      if (!this.#join(HEADER_BYTES + size)) break;
+      const frame = this.#joined.subarray(0, HEADER_BYTES + size);
+      if (frame.readInt32BE(12) !== checksum(frame)) throw malformed('wrong checksum');
+      this.#joined = this.#joined.subarray(frame.length);
+      this.#size -= frame.length;
+      const type = frame.readUInt8(7);
+      if (KNOWN_TYPES.has(type)) return { type, fields: unpack(frame.subarray(HEADER_BYTES)), size };
+    }
+    return undefined;
+  }
+
+  /** Makes the first `size` bytes contiguous. It copies nothing until all of them have arrived. */
+  #join(size: number): boolean {
+    if (this.#size < size) return false;
+    if (this.#joined.length < size) this.#joined = Buffer.concat([this.#joined, ...this.#chunks.splice(0)]);
+    return true;
+  }
+}

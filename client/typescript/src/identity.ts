@@ -1,0 +1,117 @@
+// What a client presents to a member. The files are read again for each connection.
+
+import { X509Certificate } from 'node:crypto';
+import fs from 'node:fs';
+import path from 'node:path';
+import tls from 'node:tls';
+import { type Credentials, isFile, merge, readCredentials, readText } from './credentials';
+import { toError } from './errors';
+import type { Value } from './pack';
+
+export interface Identity {
+  /** Missing for plain TCP. */
+  tls?: tls.ConnectionOptions;
+  /** The body of LOGIN. */
+  login?: Value[];
+  digest?: string;
+  hasAccessKey: boolean;
+  /** Which kinds of credentials it has. */
+  parts: boolean[];
+}
+
+function encodeLogin({ user, password, token, access_key: keyFile }: Credentials): Value[] | undefined {
+  const secret = password ?? token?.trim();
+  if (!user && !secret && !keyFile) return undefined;
+  if (token && (password || (user && !keyFile))) {
+    throw new Error('a token is set together with a user or password: remove one of them');
+  }
+  if (password && !user) throw new Error('a password is set without a user');
+  if (!secret && !keyFile) throw new Error('a user is set without a password');
+  const key = keyFile ? Buffer.from(readText(keyFile).replace(/\r?(\n.*)?$/s, '')) : null;
+  return [user?.toWellFormed() ?? null, secret ? Buffer.from(secret) : null, key, null];
+}
+
+function readTls({ authority, certificate, key = certificate }: Credentials): tls.ConnectionOptions | undefined {
+  if (!authority && !certificate) return undefined;
+  const [ca, cert, privateKey] = [authority, certificate, certificate && key].map((name) => {
+    const text = name && fs.readFileSync(name, 'utf8');
+    if (name && !text?.includes('-----BEGIN')) throw new Error(`${name} is not in PEM format`);
+    return text;
+  });
+  try {
+    if (ca) new X509Certificate(ca); // createSecureContext ignores a CA that it cannot parse
+    return { secureContext: tls.createSecureContext({ ca, cert, key: privateKey, minVersion: 'TLSv1.2' }) };
+  } catch (cause) {
+    const names = [...new Set([authority, certificate, key])].filter(Boolean).join(', ');
+    throw new Error(`cannot load ${names}: ${toError(cause).message}`, { cause });
+  }
+}
+
+export class IdentitySource {
+  /** Missing if there is none, or if it is a pipe and can be read only once. */
+  readonly #file?: string;
+  readonly #overrides: Credentials[];
+  readonly #tls?: tls.ConnectionOptions;
+  #fromFile: Credentials = {};
+  #latest: Identity;
+
+  constructor(file: string | undefined, overrides: Credentials[], tlsOptions?: tls.ConnectionOptions) {
+    this.#overrides = overrides;
+    this.#tls = tlsOptions && { secureContext: tls.createSecureContext(tlsOptions), ...tlsOptions };
+    if (file && !path.isAbsolute(file)) file = process.cwd() + path.sep + file; // it must survive a chdir
+    if (file) this.#fromFile = readCredentials(file);
+    if (file && isFile(file)) this.#file = file;
+    if (this.#file && Object.keys(this.#fromFile).length === 0 && !this.values().endpoints) {
+      throw new Error(`the credentials file ${file} has no settings`);
+    }
+    this.#latest = this.#read(this.values());
+  }
+
+  values(): Credentials {
+    return merge(this.#fromFile, ...this.#overrides);
+  }
+
+  /** Returns the identity for a new connection: the last valid one while the files are missing or partly replaced. */
+  load(log: (line: string) => void): Identity {
+    const attempt = (step: () => void) => {
+      try {
+        step();
+      } catch (error) {
+        log(`keeping the previous credentials: ${toError(error).message}`);
+      }
+    };
+    attempt(() => this.#reloadFile());
+    attempt(() => this.#reloadIdentity());
+    return this.#latest;
+  }
+
+  #reloadFile(): void {
+    if (!this.#file) return;
+    const values = readCredentials(this.#file);
+    if (Object.keys(values).length === 0 && Object.keys(this.#fromFile).length > 0) {
+      throw new Error(`the credentials file ${this.#file} has no settings`);
+    }
+    this.#fromFile = values;
+  }
+
+  #reloadIdentity(): void {
+    const values = this.values();
+    for (const name of [values.access_key, values.authority, values.certificate, values.key]) {
+      if (name && !isFile(name)) throw new Error(`${name} cannot be read again`); // a pipe could block
+    }
+    const next = this.#read(values);
+    // A file that is being written may be valid but incomplete, and would make the client anonymous.
+    if (this.#latest.parts.some((isPresent, index) => isPresent && !next.parts[index])) {
+      throw new Error('the CA, the certificate or the login is missing; restart the program if that is intended');
+    }
+    this.#latest = next;
+  }
+
+  #read(values: Credentials): Identity {
+    const { digest, authority, certificate } = values;
+    if (digest && !digest.includes(':')) throw new Error('the digest must have the form USER:PASSWORD');
+    const login = encodeLogin(values);
+    const parts = [login, authority, certificate].map(Boolean);
+    return { tls: this.#tls ?? readTls(values), login, digest, hasAccessKey: Boolean(values.access_key), parts };
+  }
+}

@@ -1,0 +1,70 @@
+// Locks as programs see them.
+
+import type { CallOptions, CleanupOptions, Data } from './arguments';
+import type { Guard } from './condition';
+import type { Contender } from './contender';
+import type { SynodError } from './errors';
+
+export interface LockOptions extends CallOptions {
+  /** Holds the lock together with other shared holders, but never with an exclusive one. */
+  shared?: boolean;
+  /** Makes the lock a semaphore. All contenders must give the same number. */
+  holders?: number;
+  /** Keeps the lock unavailable for this long if this holder loses it instead of releasing it. */
+  delayMs?: number;
+  /** Describes the holder, for `synod locks` and `Client.leader`. */
+  value?: Data;
+}
+
+/** What a lock and a term of leadership have in common. */
+export abstract class Grant implements AsyncDisposable {
+  /** The fencing token, which is higher than those of earlier grants. */
+  readonly token: bigint;
+  /** The condition that this grant still lasts. It also stops a process that is paused between a check and a write. */
+  readonly guard: Guard;
+  readonly #contender: Contender;
+
+  /** @internal */
+  constructor(contender: Contender) {
+    this.#contender = contender;
+    this.token = contender.token;
+    this.guard = { path: contender.path, token: contender.token };
+  }
+
+  /**
+   * Aborts when the grant is given up or lost. If the client is cut off, that happens before the ensemble can grant
+   * the lock to another. `aborted`, `reason` and `throwIfAborted` read the clock, so they need no timer to have run.
+   */
+  get signal(): AbortSignal {
+    return this.#contender.hold.signal;
+  }
+
+  /** Missing while the grant lasts, and then `NOT_HELD` with the reason. It reads the clock too. */
+  get error(): SynodError | undefined {
+    return this.#contender.hold.error;
+  }
+
+  /** Gives the grant up, and ignores a failure. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#contender.unlock('release', {}).catch(() => {});
+  }
+}
+
+/** One grant of a distributed lock. */
+export class Lock extends Grant {
+  readonly #contender: Contender;
+
+  /** @internal */
+  constructor(contender: Contender) {
+    super(contender);
+    this.#contender = contender;
+  }
+
+  /**
+   * Aborts the signal and releases the lock. It waits for the confirmation at most until the session's deadline, and
+   * fails with `NOT_HELD` if the lock was lost or released before.
+   */
+  release(options: CleanupOptions = {}): Promise<void> {
+    return this.#contender.unlock('release', options);
+  }
+}

@@ -1,0 +1,123 @@
+// Watches the current member: whether it responds, whether it has a leader, and who its peers are.
+
+import { Call, Op } from './call';
+import { clamp, now } from './clock';
+import { type Connection, HANDSHAKE_TIMEOUT_MS } from './connection';
+import type { Core } from './core';
+import { Frame } from './frame';
+import type { Fields } from './pack';
+import { AWAY_LIMIT_MS, decodeMembers, NO_LEADER } from './route';
+import { LATE_FACTOR } from './search';
+
+const PING_INTERVAL_MS = 2000;
+const RESPONSE_LIMIT_MS = 2000;
+const NAME_REFRESH_MS = 300_000;
+
+export class Monitor {
+  /** The recent lateness of the timers. */
+  lateMs = 0;
+  /** Says whether the client mostly writes, which is fastest at the leader. */
+  readonly profile = { writes: 0, others: 0, since: 0, writerUntil: 0, isWriter: false };
+  #refreshedAt = 0;
+
+  constructor(readonly core: Core) {}
+
+  ping(connection: Connection): void {
+    connection.pingedAt = now();
+    connection.silent.start();
+    connection.send(Frame.PING, [++connection.lastPing, true]);
+  }
+
+  onPong(connection: Connection, fields: Fields): void {
+    const [number, awayMs, membership] = [fields.number(), fields.number(), fields.bigint()];
+    connection.awayMs = awayMs;
+    if (awayMs === 0) this.core.route.onLeader();
+    if (number !== 1 && membership === connection.membership) return;
+    connection.membership = membership;
+    const call = Object.assign(new Call(Op.MEMBERS, []), { connection });
+    call.onFinish = ({ error, result }) => {
+      if (error) return;
+      this.core.route.learn(decodeMembers(result));
+      this.#refreshNames();
+      this.#reportProfile(connection);
+    };
+    this.core.submit(call);
+  }
+
+  /** Resolves all members' names in the background, so that a failover does not depend on DNS. */
+  #refreshNames(): void {
+    this.#refreshedAt = now();
+    for (const address of this.core.route.order) {
+      if (!address.startsWith('[')) this.core.names.query(address.replace(/:\d+$/, ''));
+    }
+  }
+
+  /** Asks the member to suggest better ones, if the client may follow. */
+  #reportProfile(connection: Connection): void {
+    const { moves, endpoints, site } = this.core.settings;
+    if (moves === 'any' || (moves === 'named' && endpoints.length > 1)) {
+      connection.send(Frame.PING, [++connection.lastPing, true, [site, this.profile.isWriter]]);
+    }
+  }
+
+  #updateProfile(connection: Connection, time: number): void {
+    const { writes, others, since, isWriter } = this.profile;
+    if (time - since < 200) return;
+    if (writes >= 2 * others && writes >= (40 * (time - since)) / 1000) this.profile.writerUntil = time + 60_000;
+    Object.assign(this.profile, { writes: 0, others: 0, since: time, isWriter: time < this.profile.writerUntil });
+    if (this.profile.isWriter !== isWriter) this.#reportProfile(connection);
+  }
+
+  /** Looks for another member if this one is silent, slow or without a leader. */
+  check(connection: Connection, time: number): void {
+    const { route, keepalive } = this.core;
+    const timeout = this.#responseTimeout(connection, time);
+    this.#updateProfile(connection, time);
+    if (time - this.#refreshedAt > NAME_REFRESH_MS) this.#refreshNames();
+    if (connection.inFlight.size > 0) connection.unanswered.start();
+    else connection.unanswered.stop();
+    if (connection.stall) {
+      this.#checkStall(connection, connection.stall, time);
+    } else if (connection.silent.exceeds(timeout) || connection.unanswered.exceeds(1.5 * timeout)) {
+      this.#stall(connection, new Error('the member does not respond'));
+    } else if (connection.unrenewed.exceeds(keepalive.renewalTimeout(time, timeout))) {
+      this.#stall(connection, new Error('the member does not renew the session or a lease'));
+    } else if (connection.awayMs >= AWAY_LIMIT_MS && connection.age.exceeds(route.scale(RESPONSE_LIMIT_MS))) {
+      this.core.leave(NO_LEADER);
+    } else if (time - connection.pingedAt >= PING_INTERVAL_MS) {
+      this.ping(connection);
+      route.speedUp();
+    }
+  }
+
+  /** Starts a search for another member. The current one may only be busy, so it can still win. */
+  #stall(connection: Connection, reason: Error): void {
+    connection.stall = { reason, since: now() };
+    connection.step?.cancel();
+    this.core.route.slowDown();
+    this.core.route.onDisconnect(connection.address, reason);
+  }
+
+  /** Ends the search once the member has responded to everything that was overdue. */
+  #checkStall(connection: Connection, stall: NonNullable<Connection['stall']>, time: number): void {
+    if ([connection.silent, connection.unanswered, connection.unrenewed].every(({ since }) => since > stall.since)) {
+      connection.stall = undefined;
+      connection.step?.cancel();
+    } else if (time - stall.since > HANDSHAKE_TIMEOUT_MS) {
+      this.core.disconnect(stall.reason);
+    }
+  }
+
+  /**
+   * Returns how long the member may be silent. A process whose timers are late also reads responses late, so it
+   * waits longer, but for at most a quarter of the time to any deadline.
+   */
+  #responseTimeout(connection: Connection, time: number): number {
+    const least = this.core.route.scale(RESPONSE_LIMIT_MS);
+    let deadline = this.core.keepalive.nextExpiry(time);
+    for (const call of connection.inFlight.values())
+      if (call.deadline > time) deadline = Math.min(deadline, call.deadline);
+    const timeout = Math.min(least + LATE_FACTOR * this.lateMs, (deadline - time) / 3); // the elapsed time is the fourth part
+    return clamp(timeout, least, 8 * RESPONSE_LIMIT_MS);
+  }
+}

@@ -1,0 +1,121 @@
+// Sessions and leases as the client relies on them: until a deadline that it reads from the clock at each use.
+
+import { clamp, now } from './clock';
+import type { Connection } from './connection';
+import { SynodError } from './errors';
+
+/** A session or a lease that the client renews. */
+export class Owner {
+  timeoutMs = 0;
+  /** When the latest confirmed renewal was sent. */
+  renewedAt = 0;
+  /** Until when the client may rely on it. */
+  deadline = 0;
+  /** Why it has ended. */
+  error?: SynodError;
+  onEnd?: () => void;
+  /** Called when nothing may rely on it any longer. */
+  readonly dependents = new Set<(reason: SynodError) => void>();
+  #askedAt = 0;
+  #askedOn?: Connection;
+
+  constructor(public id = 0n) {}
+
+  /** Allows for clock drift and for stopping work. */
+  get marginMs(): number {
+    return clamp(this.timeoutMs / 10, 100, 5000);
+  }
+
+  isSafe(time = now()): boolean {
+    return !this.error && time < this.deadline;
+  }
+
+  extend(sentAt: number, timeoutMs: number): void {
+    this.renewedAt = sentAt;
+    this.timeoutMs = timeoutMs;
+    this.deadline = Math.max(this.deadline, sentAt + timeoutMs - this.marginMs);
+  }
+
+  /** Reports whether a renewal is due, and counts it as sent. */
+  claimRenewal(connection: Connection, time: number): boolean {
+    const repeatMs = (this.timeoutMs || 1000) / (connection.level < 2 ? 12 : 3); // such a member may drop it
+    const dueAt = Math.max(this.renewedAt + this.timeoutMs / 3, this.#askedAt + repeatMs);
+    if (this.#askedOn === connection && time < dueAt) return false;
+    this.#askedAt = time;
+    this.#askedOn = connection;
+    return true;
+  }
+
+  endDependents(reason: SynodError): void {
+    for (const dependent of this.dependents) dependent(reason);
+  }
+}
+
+/** An AbortSignal that polls at each read, so that it is right even before any timer has run. */
+export class CheckedSignal {
+  readonly #controller = new AbortController();
+  readonly #poll: () => SynodError | undefined;
+  #isAborted = false;
+  readonly signal: AbortSignal = this.#controller.signal;
+
+  constructor(poll: () => SynodError | undefined) {
+    this.#poll = poll;
+    const inherited = (key: string) => () => {
+      this.update();
+      return Reflect.get(AbortSignal.prototype, key, this.signal) as unknown;
+    };
+    const throwIfAborted = () => {
+      if (this.signal.aborted) throw this.signal.reason;
+    };
+    Object.defineProperties(this.signal, {
+      aborted: { get: inherited('aborted') },
+      reason: { get: inherited('reason') },
+      throwIfAborted: { value: throwIfAborted },
+    });
+  }
+
+  /** Aborts the signal if there is a reason, which runs the user's listeners. */
+  update(): void {
+    const reason = !this.#isAborted && this.#poll();
+    if (!reason) return;
+    this.#isAborted = true;
+    this.#controller.abort(reason);
+  }
+}
+
+/** A reliance on an owner, which ends at its deadline at the latest, and never resumes. */
+export class Hold {
+  cleanupAt?: number;
+  #reason?: SynodError;
+  #checked?: CheckedSignal;
+
+  constructor(
+    readonly owner: Owner,
+    /** Runs after the user has had the margin to stop. */
+    readonly cleanup?: () => void,
+    readonly describe = (reason: SynodError) => reason,
+  ) {}
+
+  /** Why it has ended. */
+  get reason(): SynodError | undefined {
+    if (!this.#reason && !this.owner.isSafe()) this.end(this.owner.error ?? new SynodError('NOT_RENEWED'));
+    return this.#reason;
+  }
+
+  get error(): SynodError | undefined {
+    const { reason } = this;
+    return reason && this.describe(reason);
+  }
+
+  get signal(): AbortSignal {
+    if (!this.#checked) (this.#checked = new CheckedSignal(() => this.error)).update();
+    return this.#checked.signal;
+  }
+
+  readonly end = (reason: SynodError): void => {
+    this.#reason ??= reason;
+    this.owner.dependents.delete(this.end);
+    // Listeners may call the client, so they must not run in the middle of its work.
+    if (this.#checked) queueMicrotask(() => this.#checked?.update());
+  };
+}

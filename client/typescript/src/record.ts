@@ -1,0 +1,157 @@
+// The JSON data of an instance's node, as "Registration and discovery" in docs/reference/protocol.md describes it.
+
+import { isUtf8 } from 'node:buffer';
+import { isPrintable } from './arguments';
+import type { CheckResult } from './check';
+import {
+  completeInstance,
+  findFault,
+  type Health,
+  type Instance,
+  isSmallNumber,
+  MAX_LIST,
+  takesTraffic,
+} from './instance';
+
+export const MAX_RECORD_BYTES = 64 << 10;
+const MAX_DEPTH = 32;
+const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]]|[^\s{}[\],:]+/gs;
+const DUPLICATE = Symbol('the value of a key that occurs twice');
+
+/** The field through which processes with the same ID, address and port cooperate. */
+export type Sharing = Partial<Record<'expected' | 'standby' | 'leaving' | 'own_drain', boolean>>;
+
+export interface ServiceRecord {
+  instance: Instance;
+  maintenance: string;
+  sharing: Sharing;
+  /** Only written: what the end of an operator's drain restores, and the checks that do not pass. */
+  undrained?: Health;
+  failures?: CheckResult[];
+  /** A check gets no answer, and mass-expiry protection keeps the instance. */
+  isProtected?: boolean;
+  /** The leader has merged its host's health into the state. */
+  hasHostCheck?: boolean;
+  /** It is deregistered until its check passes again. */
+  isDormant?: boolean;
+}
+
+type Members = Map<string, unknown>;
+
+const members = (value: unknown) => (value instanceof Map ? (value as Members) : undefined);
+const trueOnly = (sharing: Sharing) => Object.fromEntries(Object.entries(sharing).filter(([, value]) => value));
+
+export function encodeRecord({ instance, maintenance, undrained, failures = [], sharing }: ServiceRecord): string {
+  const { address, port, health: state, weight, zone, version, tags, metadata } = instance;
+  const optional = {
+    zone,
+    version,
+    tags,
+    metadata,
+    maintenance,
+    undrained_state: undrained ?? '',
+    failed_checks: failures,
+    sharing: trueOnly(sharing),
+  };
+  const present = Object.entries(optional).filter(([, value]) =>
+    typeof value === 'string' ? value : Object.keys(value).length,
+  );
+  return JSON.stringify({ address, port, state, weight, ...Object.fromEntries(present) });
+}
+
+/** Replaces the field `sharing` of a valid record. The others keep their text, so that no number is rounded. */
+export function withSharing(data: Buffer, sharing: Sharing): string {
+  const text = data.toString();
+  const kept = [];
+  let [depth, start, isSharing] = [0, -1, false];
+  for (const { 0: token, index } of text.matchAll(TOKENS)) {
+    if (depth === 1 && start < 0 && token !== '}') {
+      [start, isSharing] = [index, JSON.parse(token) === 'sharing'];
+      continue;
+    }
+    depth += '{['.includes(token) ? 1 : '}]'.includes(token) ? -1 : 0;
+    if (depth !== 1 || start < 0) continue;
+    if (!isSharing) kept.push(text.slice(start, index + token.length));
+    start = -1;
+  }
+  return `{${[...kept, `"sharing":${JSON.stringify(trueOnly(sharing))}`].join()}}`;
+}
+
+/** Unlike JSON.parse, which checks the syntax, it marks duplicate keys and limits the depth. Objects become maps. */
+function parse(text: string): unknown {
+  JSON.parse(text);
+  const tokens = text.match(TOKENS) ?? [];
+  let at = 0;
+  const next = (depth: number): unknown => {
+    const token = tokens[at++]!;
+    if (token !== '[' && token !== '{') {
+      const value: unknown = JSON.parse(token);
+      if (typeof value === 'string' && value.includes('\0')) throw new SyntaxError('a string contains U+0000');
+      return typeof value === 'string' ? value.toWellFormed() : value;
+    }
+    if (depth === MAX_DEPTH) throw new SyntaxError('it is nested too deeply');
+    const items = [];
+    while (tokens[at] !== ']' && tokens[at] !== '}') items.push(next(depth + 1));
+    if (tokens[at++] === ']') return items;
+    const object = new Map();
+    for (let i = 0; i < items.length; i += 2) object.set(items[i], object.has(items[i]) ? DUPLICATE : items[i + 1]);
+    return object;
+  };
+  return next(0);
+}
+
+/** Translates the fields of Apache Curator's ServiceInstance. */
+function readCurator(fields: Members): void {
+  if (typeof fields.get('serviceType') !== 'string' || typeof fields.get('registrationTimeUTC') !== 'number') return;
+  const [payload, sslPort] = [fields.get('payload'), fields.get('sslPort')];
+  const spring = members(members(payload)?.get('metadata'));
+  const isDisabled = fields.get('enabled') === false || spring?.get('instance_status') === 'OUT_OF_SERVICE';
+  fields.set('port', fields.get('port') ?? sslPort);
+  if (isDisabled) fields.set('state', fields.get('state') ?? 'draining');
+  const metadata = members(fields.get('metadata') ?? new Map());
+  if (metadata?.size !== 0) return;
+  fields.set('metadata', metadata);
+  if (isSmallNumber(sslPort)) metadata.set('ssl_port', `${sslPort}`);
+  const entries = [...(spring ?? members(payload) ?? new Map([['payload', payload]]))];
+  for (const [key, value] of entries.sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)))) {
+    const isUsable = typeof value === 'string' && key !== '' && key !== '@class' && isPrintable(key);
+    if (isUsable && metadata.size < MAX_LIST && !metadata.has(key)) metadata.set(key, value);
+  }
+}
+
+/** Returns nothing for a malformed record. */
+export function decodeRecord(id: string, data: Buffer | null): ServiceRecord | undefined {
+  let fields;
+  try {
+    fields = data && data.length <= MAX_RECORD_BYTES && isUtf8(data) && members(parse(data.toString()));
+  } catch {
+    return undefined;
+  }
+  if (!fields) return undefined;
+  readCurator(fields);
+  const field = (key: string) => fields.get(key) ?? undefined;
+  const metadata = members(field('metadata'));
+  const instance = completeInstance({
+    ...Object.fromEntries(['address', 'port', 'weight', 'zone', 'version', 'tags'].map((key) => [key, field(key)])),
+    ...({
+      id,
+      health: field('state'),
+      metadata: metadata ? Object.fromEntries(metadata) : field('metadata'),
+    } as object),
+  });
+  if (findFault(instance)) return undefined;
+  const [maintenance, sharing, checks] = [field('maintenance'), members(field('sharing')), field('checks')];
+  const results = Array.isArray(checks) ? checks.flatMap((check) => members(check) ?? []) : [];
+  const hasCritical = (flag: string) =>
+    results.some((check) => check.get('status') === 'critical' && check.get(flag) === true);
+  return {
+    instance,
+    maintenance: typeof maintenance === 'string' ? maintenance : '',
+    sharing: Object.fromEntries(
+      ['expected', 'standby', 'leaving', 'own_drain'].map((key) => [key, sharing?.get(key) === true]),
+    ),
+    isProtected: hasCritical('protected'),
+    hasHostCheck: results.some((check) => check.get('id') === '_host'),
+    isDormant: hasCritical('dormant') && !takesTraffic(instance.health),
+  };
+}

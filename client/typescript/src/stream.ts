@@ -1,0 +1,179 @@
+// A watch as the protocol has it: it resumes on every connection, and joins the frames of one event.
+
+import { Call, Consistency, decodeRefusal, Op, type Response } from './call';
+import { Backoff, now } from './clock';
+import type { Connection } from './connection';
+import type { Core } from './core';
+import { SynodError } from './errors';
+import { decodeNode } from './node';
+import { type Fields, malformed, wide } from './pack';
+import type { Change, WatchEvent } from './watch';
+
+const SCOPES = { node: 1, children: 2, subtree: 3 };
+const [INITIAL, WITH_DATA] = [1, 2];
+const [CHANGES, STATE, MARK, END] = [1, 2, 3, 4];
+const CHANGE_KINDS = ['other', 'created', 'modified', 'deleted', 'granted'] as const;
+const CAUSES = ['request', 'closed', 'expired', 'revoked', 'superseded'] as const;
+const MAX_EVENT_BYTES = 256 << 20;
+
+export interface StreamOptions {
+  path: string;
+  scope: keyof typeof SCOPES;
+  withData: boolean;
+  /** The first revision. Without it, `initial` says whether the stream begins with the state. */
+  from?: bigint;
+  initial?: boolean;
+  consistency?: number;
+  isBlocked?: () => boolean;
+}
+
+export interface StreamListener {
+  onStart?(): void;
+  onEvent(event: WatchEvent, size: number): void;
+  onEnd(error: SynodError): void;
+}
+
+function decodeChange(fields: Fields): Change {
+  return {
+    revision: fields.bigint(),
+    path: fields.skip(1).text(),
+    kind: CHANGE_KINDS[fields.number()] ?? 'other',
+    version: fields.number(),
+    owner: fields.bigint(),
+    cause: CAUSES[fields.number()] ?? 'other',
+    data: fields.bytes(),
+  };
+}
+
+export class Stream {
+  /** The member has accepted its position once. */
+  isStarted = false;
+  /** The next revision; 0 until that is known. */
+  #from: bigint;
+  #wantsState: boolean;
+  /** The latest WATCH. */
+  #pending?: Call;
+  #id = 0;
+  #isPaused = false;
+  #hasGap = false;
+  #partial?: { event: WatchEvent; size: number };
+  readonly #backoff = new Backoff();
+
+  constructor(
+    readonly core: Core,
+    readonly options: StreamOptions,
+    readonly listener: StreamListener,
+  ) {
+    this.#from = options.from ?? 0n;
+    this.#wantsState = options.initial ?? false;
+  }
+
+  get isOpen(): boolean {
+    return this.core.streams.has(this);
+  }
+
+  open(): void {
+    const refusal = this.core.isClosed ? new SynodError('CLOSED') : this.core.refusal;
+    if (refusal) return this.listener.onEnd(refusal);
+    this.#isPaused = false;
+    this.core.streams.add(this);
+    this.request();
+  }
+
+  /** Sends WATCH on the current connection. */
+  request(consistency = this.options.consistency ?? Consistency.LINEARIZABLE, notBefore = 0): void {
+    const { connection, revision } = this.core;
+    if (!connection || this.#isPaused) return;
+    const { path, scope, withData, isBlocked } = this.options;
+    const id = (this.#id = ++connection.lastWatch);
+    const flags = (withData ? WITH_DATA : 0) | (this.#wantsState && !this.#from ? INITIAL : 0);
+    const call = new Call(Op.WATCH, [wide(id), path, SCOPES[scope], flags, this.#from]);
+    Object.assign(call, { a: consistency, b: revision, connection, isBlocked, notBefore });
+    call.onFinish = (response) => {
+      if (this.#pending === call) this.#onResponse(connection, consistency, response);
+      else if (!response.error) this.#unwatch(connection, id);
+    };
+    this.#pending = call;
+    this.#partial = undefined;
+    this.core.submit(call);
+  }
+
+  #onResponse(connection: Connection, consistency: number, { error, revision, result }: Response): void {
+    if (this.isStarted && error?.code === 'BAD_ARGUMENT') {
+      if (consistency === Consistency.LINEARIZABLE && revision && revision + 1n < this.#from)
+        return this.core.onRollback();
+      // The member may only be behind, which a linearizable request rules out.
+      return this.request(Consistency.LINEARIZABLE, now() + this.#backoff.next());
+    }
+    if (error) return this.end(error);
+    const first = result.bigint();
+    if (!first) throw malformed('a watch has no first revision');
+    if (!this.#wantsState) this.#from ||= first;
+    connection.streams.set(this.#id, this);
+    this.isStarted = true;
+    this.listener.onStart?.();
+  }
+
+  #unwatch(connection: Connection, id: number): void {
+    connection.streams.delete(id);
+    this.core.submit(Object.assign(new Call(Op.UNWATCH, [wide(id)]), { connection }));
+  }
+
+  pause(): void {
+    const { connection } = this.core;
+    if (connection?.streams.get(this.#id) === this) this.#unwatch(connection, this.#id);
+    this.#pending = this.#partial = undefined;
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    if (this.#isPaused && this.isOpen) this.open();
+  }
+
+  /** Makes the next WATCH start with the state. */
+  reset(): void {
+    this.#from = 0n;
+    this.#wantsState = this.#hasGap = true;
+  }
+
+  end(error: SynodError): void {
+    if (!this.core.streams.delete(this)) return;
+    this.pause();
+    this.listener.onEnd(error);
+  }
+
+  onMark(revision: bigint): void {
+    if (this.#from && !this.#partial && revision >= this.#from) this.#from = revision + 1n;
+  }
+
+  /** Adds a frame's items to those of the unfinished event, unless a new state supersedes them. */
+  onPart(part: WatchEvent, items: Fields, size: number, hasMore: boolean): void {
+    const old = this.#partial?.event;
+    const continues = old?.isState === part.isState && (!old.isState || old.revision === part.revision);
+    const partial = (continues && this.#partial) || { event: part, size: 0 };
+    const { event } = partial;
+    event.revision = part.revision;
+    event.compacted ||= part.compacted || this.#hasGap;
+    if (event.isState) items.map((item) => event.nodes.push(decodeNode(item.text(), event.revision, item)));
+    else items.map((item) => event.changes.push(decodeChange(item)));
+    if ((partial.size += size) > MAX_EVENT_BYTES) {
+      return this.end(new SynodError('TOO_LARGE', `revision ${event.revision} has more than 256 MiB of changes`));
+    }
+    this.#partial = hasMore ? partial : undefined;
+    if (hasMore) return;
+    this.#from = event.revision + 1n;
+    this.#hasGap = false;
+    this.listener.onEvent(event, partial.size);
+  }
+}
+
+export function onEvent(core: Core, connection: Connection, fields: Fields, size: number): void {
+  const [stream, kind, revision] = [connection.streams.get(fields.number()), fields.number(), fields.bigint()];
+  if (kind < CHANGES || kind > END) return;
+  const [hasMore, items, compacted] = [fields.boolean(), fields.array(), fields.boolean()];
+  if (revision > core.revision) core.revision = revision;
+  core.monitor.profile.others++;
+  if (kind === MARK) for (const each of connection.streams.values()) each.onMark(revision);
+  else if (kind === END) stream?.end(decodeRefusal(items));
+  else stream?.onPart({ revision, isState: kind === STATE, compacted, changes: [], nodes: [] }, items, size, hasMore);
+}

@@ -1,0 +1,196 @@
+// The conformance suite's adapter for synod-client. tests/conformance/README.md describes its protocol.
+
+import { once } from 'node:events';
+import fs from 'node:fs';
+import readline from 'node:readline';
+import { Client, type Health, type Lock, SynodError, type Term, type Watch } from 'synod-client';
+
+type Texts = 'op' | 'endpoints' | 'credentials' | 'path' | 'data' | 'lease' | 'value' | 'guard_path' | 'service';
+type MoreTexts = 'instance' | 'address' | 'tag' | 'zone' | 'check' | 'url' | 'ca';
+type Numbers = 'id' | 'on' | 'port' | 'weight' | 'holders' | 'after' | 'guard_token' | 'ttl_ms';
+type Flags = 'background' | 'ephemeral' | 'initial' | 'try' | 'shared' | 'detach';
+
+/** An absent field means false, 0 or "". */
+interface Request extends Record<Texts | MoreTexts, string>, Record<Numbers, number>, Record<Flags, boolean> {
+  timeout_ms: number;
+  session_timeout_ms: number;
+  scope?: 'node' | 'children' | 'subtree';
+  health: Health;
+}
+
+type Fields = object | void;
+type Handlers = Record<string, (request: Request, limit: { timeoutMs: number }) => Fields | Promise<Fields>>;
+
+/** The handlers of each object, by the ID of the request that created it. */
+const objects = new Map<number, Handlers>();
+
+const text = (data: Buffer | null) => data?.toString() ?? '';
+const hex = (id: bigint) => (id ? id.toString(16).padStart(16, '0') : '');
+
+function errorNumber(error: unknown): number {
+  if (!(error instanceof SynodError)) return error ? -1 : 0;
+  return error.code === 'NO_INSTANCE' ? 1 : error.errno < 1000 ? error.errno : -1;
+}
+
+function state(active: boolean, ended: boolean, problem: unknown) {
+  return { active, ended, problem: errorNumber(problem) };
+}
+
+function watchHandlers<T>(watch: Watch<T>, describe: (event: T) => Fields): Handlers {
+  return {
+    close: () => watch.close(),
+    async next(_, limit) {
+      const { done, value } = await watch.next(limit);
+      if (done) throw new SynodError('CLOSED');
+      return describe(value);
+    },
+  };
+}
+
+function lockHandlers(lock: Lock): Handlers {
+  return {
+    state: () => state(!lock.signal.aborted, lock.signal.aborted, lock.error),
+    close: (_, limit) => lock.release(limit),
+    async wait(_, { timeoutMs }) {
+      if (lock.signal.aborted) return;
+      await once(lock.signal, 'abort', { signal: AbortSignal.timeout(timeoutMs) }).catch(() => {
+        throw new SynodError('TIMEOUT');
+      });
+    },
+  };
+}
+
+function candidateHandlers(client: Client, { path, value = '' }: Request): Handlers {
+  const stop = new AbortController();
+  let [terms, ended] = [0, false];
+  let term: Term | undefined;
+  let problem: unknown;
+  const work = async (next: Term) => {
+    [term, terms] = [next, terms + 1];
+    if (!next.signal.aborted) await once(next.signal, 'abort');
+  };
+  const leading = client
+    .lead(path, value, work, { signal: stop.signal, onRefusal: (error) => (problem = error) })
+    .catch((error: unknown) => (problem = error))
+    .finally(() => (ended = true));
+  return {
+    state: () => ({ ...state(term?.signal.aborted === false, ended, problem), terms, token: term?.token ?? 0 }),
+    update: (request, limit) => term?.proclaim(request.value ?? '', limit),
+    async close() {
+      stop.abort();
+      await leading;
+    },
+  };
+}
+
+function clientHandlers(client: Client): Handlers {
+  return {
+    state: () => state(!client.status.error, client.status.error?.code === 'CLOSED', client.status.error),
+    close: () => client.close(),
+    async get({ path }, limit) {
+      const { data, version, owner } = await client.get(path, limit);
+      return { data: text(data), version, owner: hex(owner) };
+    },
+    async put({ path, data = '', ephemeral, lease, guard_path, guard_token }, limit) {
+      const guard = guard_path ? { path: guard_path, token: BigInt(guard_token) } : undefined;
+      const options = {
+        ...limit,
+        parents: true,
+        ephemeral,
+        lease: lease ? BigInt(`0x${lease}`) : undefined,
+        if: guard,
+      };
+      const { revision, version } = await client.put(path, data, options);
+      return { revision, version };
+    },
+    async watch({ id, path, scope, initial, after }, limit) {
+      const watch = await client.watch(path, { ...limit, scope, initial, after: after ? BigInt(after) : undefined });
+      const handlers = watchHandlers(watch, ({ revision, isState, compacted, changes, nodes }) => ({
+        revision,
+        compacted,
+        is_state: isState,
+        changes: changes.map(({ revision, kind, path, data }) => ({ revision, kind, path, data: text(data) })),
+        nodes: nodes.map(({ path, data }) => ({ path, data: text(data) })),
+      }));
+      objects.set(id, handlers);
+    },
+    async observe({ id, path }, limit) {
+      const watch = await client.watchLeader(path, limit);
+      objects.set(
+        id,
+        watchHandlers(watch, ({ value, token }) => ({ value: text(value), token })),
+      );
+    },
+    async lease({ id, ttl_ms, lease: old }, limit) {
+      const lease = await (old ? client.keepLease(BigInt(`0x${old}`), limit) : client.grantLease(ttl_ms, limit));
+      let ended = false;
+      void lease.done.then(() => (ended = true));
+      objects.set(id, {
+        state: () => state(!lease.signal.aborted, ended, lease.error),
+        close: ({ detach }, closing) => (detach ? lease.detach() : lease.revoke(closing)),
+      });
+      return { lease: hex(lease.id) };
+    },
+    async lock({ id, path, value = '', try: isTry, shared, holders }, limit) {
+      const lock = await client[isTry ? 'tryLock' : 'lock'](path, { ...limit, value, shared, holders });
+      objects.set(id, lockHandlers(lock));
+      return { token: lock.token };
+    },
+    campaign: (request) => void objects.set(request.id, candidateHandlers(client, request)),
+    async register({ id, service, instance, address, port, weight, tag, check, background }, limit) {
+      const fields = { id: instance, address, port, weight: weight || undefined, tags: tag ? [tag] : [] };
+      const checks = check ? [{ tcp: check, intervalMs: 200 }] : [];
+      const registration = await client.register(service, fields, { ...limit, checks, background });
+      objects.set(id, {
+        state() {
+          const { state: current, error, isDrained } = registration;
+          return {
+            ...state(current === 'registered', current === 'ended', error),
+            drained: isDrained && current !== 'ended',
+          };
+        },
+        update: ({ health }, updating) => registration.update({ health }, updating),
+        close: (_, closing) => registration.deregister(closing),
+      });
+    },
+    async resolve({ id, service, tag, zone, background }, limit) {
+      const filter = (instance: { zone: string }) => !zone || instance.zone === zone;
+      const resolver = await client.resolve(service, { ...limit, tag: tag || undefined, filter, background });
+      let balanced: typeof fetch | undefined;
+      objects.set(id, {
+        state() {
+          const { error, instances } = resolver;
+          return { ...state(!error, error?.code === 'CLOSED', error), instances: instances.map((each) => each.id) };
+        },
+        pick: () => ({ instance: resolver.pick().id }),
+        close: () => resolver.close(),
+        async fetch({ url, ca }, { timeoutMs }) {
+          balanced ??= ca ? resolver.createFetch({ ca: fs.readFileSync(ca) }) : resolver.fetch;
+          const response = await balanced(url, { signal: AbortSignal.timeout(timeoutMs) });
+          return { status: response.status, body: await response.text() };
+        },
+      });
+    },
+  };
+}
+
+async function handle(request: Request): Promise<Fields> {
+  const limit = { timeoutMs: request.timeout_ms };
+  if (request.op !== 'connect') return objects.get(request.on)![request.op]!(request, limit);
+  const { endpoints, credentials: credentialsFile, session_timeout_ms: sessionTimeoutMs } = request;
+  const options = { endpoints, credentialsFile, sessionTimeoutMs: sessionTimeoutMs || undefined, log: console.error };
+  const client = request.background ? new Client(options) : await Client.connect({ ...options, ...limit });
+  objects.set(request.id, clientHandlers(client));
+}
+
+async function respond(line: string): Promise<void> {
+  const request = JSON.parse(line) as Request;
+  const fields = await handle(request).catch((error: Error) => ({ error: errorNumber(error), message: error.message }));
+  const plain = (_: string, value: unknown) => (typeof value === 'bigint' ? Number(value) : value);
+  process.stdout.write(JSON.stringify({ ...fields, id: request.id }, plain) + '\n');
+}
+
+readline
+  .createInterface({ input: process.stdin })
+  .on('line', (line) => void respond(line))
+  .on('close', () => process.exit(0));

@@ -1,0 +1,9 @@
+# Support for scripts that use the TypeScript client: sourced after skip.sh.  It needs no network.
+# shellcheck shell=bash
+
+# All build flavours share what tests/typescript/rules.mk builds.
+TYPESCRIPT_BUILD=$(realpath -m "${TYPESCRIPT_BUILD:-$SYNOD_BIN/../typescript}")
+TYPESCRIPT_PACKAGE=$TYPESCRIPT_BUILD/package
+export PATH=$TYPESCRIPT_BUILD/node/bin:$PATH
+[ -e "$TYPESCRIPT_PACKAGE/built" ] || skip_without "the TypeScript client" "make typescript-client builds it"
+need_tool node nodejs

@@ -1,0 +1,43 @@
+# The TypeScript client.  It is built in a copy below build/, so that no node_modules appears among the sources.
+
+TS_BUILD   := $(abspath $(BUILD))/typescript
+TS_PACKAGE := $(TS_BUILD)/package
+TS_ADAPTER := tests/conformance/adapters/typescript/adapter.ts
+TS_SOURCES := $(addprefix client/typescript/,src test tsconfig.json eslint.config.mjs .prettierrc.json)
+TS_PINS    := $(addprefix client/typescript/,package.json package-lock.json .npmrc)
+TS_ENV     := export PATH="$(TS_BUILD)/node/bin:$(TS_PACKAGE)/node_modules/.bin:$$PATH" npm_config_cache=$(TS_BUILD)/cache \
+              npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false npm_config_loglevel=error;
+TS_FORMAT   = $(TS_ENV) prettier --config client/typescript/.prettierrc.json --log-level warn $(1) $(TS_SOURCES) $(TS_ADAPTER)
+
+# The linter needs Node 20.19.  Debian 12 has 18, and no npm beside it.
+$(TS_BUILD)/node/complete:
+	$(call conda_install,nodejs=20)
+	$(Q)touch $@
+
+$(TS_PACKAGE)/installed: $(TS_PINS)
+	+$(Q)$(TS_ENV) { command -v npm && node --version | { echo v20.19; cat; } | sort -CV; } >/dev/null 2>&1 || \
+		$(MAKE) $(TS_BUILD)/node/complete
+	@echo "  NPM  client/typescript"
+	$(Q)mkdir -p $(@D) && cp $(TS_PINS) $(@D)
+	$(Q)$(TS_ENV) cd $(@D) && npm ci --ignore-scripts >/dev/null
+	$(Q)touch $@
+
+$(TS_PACKAGE)/built: $(TS_PACKAGE)/installed $(TS_SOURCES) $(wildcard client/typescript/src/* client/typescript/test/*) $(TS_ADAPTER)
+	@echo "  TSC  client/typescript"
+	$(Q)cd $(@D) && rm -rf built src test dist dist-test
+	$(Q)cp -r $(TS_SOURCES) LICENSE $(@D) && cp $(TS_ADAPTER) $(@D)/test
+	$(Q)$(TS_ENV) cd $(@D) && tsc && tsc -p test && npm pack --ignore-scripts --pack-destination .. >/dev/null
+	$(Q)touch $@
+
+.PHONY: typescript-client typescript-package lint-typescript format-typescript
+typescript-client: $(TS_PACKAGE)/built
+
+typescript-package: typescript-client ## build the npm package of the TypeScript client
+	@echo $(TS_BUILD)/synod-client-$(VERSION).tgz
+
+lint-typescript: typescript-client ## check the TypeScript client with Prettier and ESLint; building it checks the types
+	$(Q)$(call TS_FORMAT,--check)
+	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && eslint --max-warnings 0 src test
+
+format-typescript: $(TS_PACKAGE)/installed ## format the TypeScript client
+	$(Q)$(call TS_FORMAT,--write)
