@@ -1,0 +1,34 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>org.example.synod</groupId>
+    <artifactId>synod-parent</artifactId>
+    <version>0.5.0</version>
+  </parent>
+  <artifactId>synod-client</artifactId>
+  <description>The Java client of Synod</description>
+
+  <properties>
+    <checkout>${project.basedir}/../../..</checkout>
+    <module.name>synod</module.name>
+  </properties>
+
+  <dependencies>
+    <dependency>
+      <groupId>org.msgpack</groupId>
+      <artifactId>msgpack-core</artifactId>
+      <version>0.9.12</version>
+    </dependency>
+    <dependency>
+      <groupId>com.dynatrace.hash4j</groupId>
+      <artifactId>hash4j</artifactId>
+      <version>0.31.0</version>
+    </dependency>
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-core</artifactId>
+      <version>2.21.9</version>
+    </dependency>
+  </dependencies>
+</project>

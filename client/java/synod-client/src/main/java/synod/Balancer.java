@@ -1,0 +1,91 @@
+package synod;
+
+import static synod.Clock.SECOND;
+
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Predicate;
+
+/**
+ * Picks by weight, and avoids the addresses that have recently failed. Afterwards it lets one trial through at a time, so
+ * that an instance that still hangs delays few requests. It has its own lock.
+ */
+final class Balancer {
+    static final long CONNECT_TIMEOUT = 2 * SECOND;
+
+    private static final long AVOID_FOR = 10 * SECOND;
+    private static final long FORGET_AFTER = 60 * SECOND; // a failure that no trial has followed
+    private static final int MAX_SKIPS = 16;
+
+    /** Instances, with the running totals of their weights. */
+    record Targets(List<Instance> instances, long[] totals) {
+        static Targets of(List<Instance> instances) {
+            long[] totals = new long[instances.size()];
+            Arrays.setAll(totals, i -> instances.get(i).weight() + (i == 0 ? 0 : totals[i - 1]));
+            return new Targets(instances, totals);
+        }
+
+        Targets only(Predicate<Instance> keep) {
+            return of(instances.stream().filter(keep).toList());
+        }
+
+        Targets without(Instance tried) {
+            return only(instance -> instance != tried);
+        }
+
+        boolean isEmpty() {
+            return instances.isEmpty();
+        }
+    }
+
+    /** When the latest failure ended or the latest trial began. */
+    private final Map<Endpoint, Long> failed = new HashMap<>();
+
+    private long position = ThreadLocalRandom.current().nextLong();
+
+    /** Advances by the golden ratio of the total weight, which spreads any run of picks evenly. */
+    private Instance next(Targets targets) {
+        position += 0x9e3779b97f4a7c15L;
+        long point = Math.multiplyHigh(position >>> 1, 2 * targets.totals[targets.totals.length - 1]);
+        int index = Arrays.binarySearch(targets.totals, point);
+        return targets.instances.get(index >= 0 ? index + 1 : -index - 1);
+    }
+
+    /** Returns an avoided instance only if there is no other. */
+    synchronized Instance pick(Targets targets) {
+        // Skipping picks keeps the others' shares. The search is for when most are avoided.
+        for (int i = 0; i <= MAX_SKIPS; i++) {
+            Instance instance = next(targets);
+            if (isAvailable(instance)) {
+                return instance;
+            }
+        }
+        Targets others = targets.only(this::isAvailable);
+        return next(others.isEmpty() ? targets : others);
+    }
+
+    /** Picks an instance for an attempt whose result will be reported. */
+    synchronized Instance begin(Targets targets) {
+        Instance instance = pick(targets);
+        failed.replace(instance.endpoint(), Clock.monotonic());
+        return instance;
+    }
+
+    private boolean isAvailable(Instance instance) {
+        Long at = failed.get(instance.endpoint());
+        return at == null || Clock.monotonic() - at > AVOID_FOR;
+    }
+
+    synchronized void report(Instance instance, boolean hasSucceeded) {
+        if (hasSucceeded) {
+            failed.remove(instance.endpoint());
+        } else {
+            long now = Clock.monotonic();
+            failed.values().removeIf(at -> now - at > FORGET_AFTER);
+            failed.put(instance.endpoint(), now);
+        }
+    }
+}

@@ -1,0 +1,115 @@
+package synod;
+
+import static synod.Clock.SECOND;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.TimeoutException;
+
+/** Runs one check of a registration. A run that overstays its timeout keeps failing, and is not started a second time. */
+final class Checker {
+    private static final long REASON_INTERVAL = 10 * SECOND; // between writes that change only the output
+
+    private final Core core;
+    private final Check check;
+    private final String id;
+    private final Publisher publisher;
+    private Job<Void> job;
+    private Timers.Timer timer;
+    private boolean isOverdue;
+    private boolean isStopped;
+
+    private Health status = Health.STARTING;
+    private String output = "";
+    private long sinceMillis;
+    private long publishedAt;
+    /** Consecutive results that contradict the status. */
+    private int streak;
+
+    private boolean hasPassed;
+
+    Checker(Core core, Check check, String id, Publisher publisher) {
+        this.core = core;
+        this.check = check;
+        this.id = id;
+        this.publisher = publisher;
+    }
+
+    /** Returns what the status means for the instance. */
+    Health health() {
+        return status == Health.WARNING && !hasPassed ? Health.STARTING : status;
+    }
+
+    void addFailure(List<Map<String, Object>> failures) {
+        if (status == Health.WARNING || status == Health.CRITICAL) {
+            failures.add(new TreeMap<>(Map.of(
+                    "id", id, "kind", check.kind, "status", status.text, "output", output, "since_ms", sinceMillis)));
+        }
+    }
+
+    void start() {
+        isOverdue = false;
+        schedule(check.timeout, this::onOverdue);
+        job = new Job<>(
+                core,
+                () -> {
+                    check.action.run(core.serviceNames, check.timeout);
+                    return null;
+                },
+                (done, failure) -> {
+                    if (!isStopped && !isOverdue) {
+                        take(failure);
+                    }
+                    schedule(check.interval, this::start);
+                });
+    }
+
+    void stop() {
+        isStopped = true;
+        core.timers.cancel(timer);
+        if (job != null) {
+            job.interrupt();
+        }
+    }
+
+    private void schedule(long delay, Runnable action) {
+        core.timers.cancel(timer);
+        timer = isStopped ? null : core.timers.at(Clock.now() + delay, action);
+    }
+
+    private void onOverdue() {
+        isOverdue = true;
+        job.interrupt();
+        take(new TimeoutException("no result within " + Clock.toMillis(check.timeout) + " ms"));
+        schedule(check.interval, this::onOverdue);
+    }
+
+    private void take(Throwable failure) {
+        Health result =
+                failure == null ? Health.PASSING : failure instanceof Check.Warning ? Health.WARNING : Health.CRITICAL;
+        String text = failure == null
+                ? ""
+                : Text.cut(Objects.toString(failure.getMessage(), failure.toString()), 127)
+                        .replace('\0', ' ');
+        boolean contradicts = status != Health.STARTING && status.takesTraffic() != result.takesTraffic();
+        if (contradicts && ++streak < (result == Health.CRITICAL ? check.fall : check.rise)) {
+            return;
+        }
+        streak = 0;
+        hasPassed |= result == Health.PASSING;
+        if (result != status) {
+            status = result;
+            sinceMillis = System.currentTimeMillis();
+            if (failure != null) {
+                core.threads.warn(publisher.name() + ": " + id + " is " + status.text + ": " + text);
+            }
+        } else if (text.equals(output) || Clock.now() - publishedAt < REASON_INTERVAL) {
+            return;
+        }
+        output = text;
+        publishedAt = Clock.now();
+        publisher.wake();
+    }
+}

@@ -1,0 +1,105 @@
+package synod;
+
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A monotonic clock that counts suspended time, in nanoseconds. System.nanoTime() stands still during a suspension, so
+ * each jump of the wall clock ahead of it is added. Setting the time forward can therefore end a lock early. Setting it
+ * back prolongs nothing.
+ */
+final class Clock {
+    static final long MILLISECOND = 1_000_000;
+    static final long SECOND = 1000 * MILLISECOND;
+    /** Later than any time, but small enough for sums. */
+    static final long NEVER = Long.MAX_VALUE / 4;
+
+    private static final long NOISE = 10 * MILLISECOND;
+    private static final long START = System.nanoTime() - 1;
+    private static final Clock SYSTEM = new Clock(Clock::monotonic, () -> System.currentTimeMillis() * MILLISECOND);
+
+    private final java.util.function.LongSupplier monotonic;
+    private final java.util.function.LongSupplier wall;
+    private volatile long lead;
+    private volatile long slept;
+
+    Clock(java.util.function.LongSupplier monotonic, java.util.function.LongSupplier wall) {
+        this.monotonic = monotonic;
+        this.wall = wall;
+        lead = measureLead();
+    }
+
+    /** Returns the time, which is always positive. */
+    static long now() {
+        return SYSTEM.read();
+    }
+
+    /** Returns a positive time that leaves out suspensions. */
+    static long monotonic() {
+        return System.nanoTime() - START;
+    }
+
+    long read() {
+        if (Math.abs(wall.getAsLong() - monotonic.getAsLong() - lead) > NOISE) {
+            adjust();
+        }
+        return monotonic.getAsLong() + slept;
+    }
+
+    private synchronized void adjust() {
+        long latest = measureLead();
+        slept += Math.max(latest - lead, 0);
+        lead = latest;
+    }
+
+    /** Measures again if the thread was paused between the two clocks, which would look like a jump. */
+    private long measureLead() {
+        while (true) {
+            long before = monotonic.getAsLong();
+            long measured = wall.getAsLong() - before;
+            if (monotonic.getAsLong() - before < NOISE / 2) {
+                return measured;
+            }
+        }
+    }
+
+    static long clamp(long value, long low, long high) {
+        return value < low ? low : Math.min(value, high);
+    }
+
+    static long nanos(Duration duration) {
+        return clamp(TimeUnit.NANOSECONDS.convert(duration), -NEVER, NEVER);
+    }
+
+    static long fromMillis(long millis) {
+        return Math.min(millis, NEVER / MILLISECOND) * MILLISECOND;
+    }
+
+    /** Rounds up, so that no duration becomes "none". A negative one is out of every range of the protocol. */
+    static long toMillis(long nanos) {
+        return nanos < 0 ? -1 : (nanos + MILLISECOND - 1) / MILLISECOND;
+    }
+
+    /** Measures how long something has been outstanding. */
+    static final class Stopwatch {
+        private long since;
+
+        /** Has no effect on a running stopwatch. */
+        void start() {
+            since = since == 0 ? monotonic() : since;
+        }
+
+        void stop() {
+            since = 0;
+        }
+
+        boolean exceeds(long duration) {
+            return since != 0 && monotonic() - since > duration;
+        }
+
+        /** Reports whether this one is running, and was started no later than the other. */
+        boolean precedes(Stopwatch other) {
+            return since != 0 && since <= other.since;
+        }
+    }
+}

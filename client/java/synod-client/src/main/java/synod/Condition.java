@@ -1,0 +1,75 @@
+package synod;
+
+import java.util.List;
+
+/**
+ * Must hold for a write, which otherwise fails with CONFLICT, or selects the branch of a {@link Txn}. In a write, the
+ * empty path means the node that is written. Of a missing node, only {@link #missing} holds.
+ */
+public final class Condition extends WriteOption {
+    /** A number in {@link Stat}. */
+    public enum Field {
+        VERSION(2),
+        CREATED(3),
+        MODIFIED(4),
+        OWNER(5),
+        CHILDREN_VERSION(7),
+        CHILDREN(8);
+
+        private final int number;
+
+        Field(int number) {
+            this.number = number;
+        }
+    }
+
+    /** Compares a field with a value, as unsigned numbers. */
+    public enum Relation {
+        EQUAL,
+        NOT_EQUAL,
+        LESS,
+        GREATER
+    }
+
+    private static final int EXISTS = 1, DATA = 6, TOKEN = 9;
+
+    private final String path;
+    private final Wire.Packed encoded;
+
+    private Condition(int kind, Relation relation, String path, Object value) {
+        super(0, List.of());
+        this.path = path;
+        encoded = new Wire.Packed(Wire.encode(kind, relation.ordinal() + 1, path.isEmpty() ? null : path, value));
+    }
+
+    public static Condition compare(String path, Field field, Relation relation, long value) {
+        return new Condition(field.number, relation, path, value);
+    }
+
+    public static Condition exists(String path) {
+        return new Condition(EXISTS, Relation.EQUAL, path, 1);
+    }
+
+    public static Condition missing(String path) {
+        return new Condition(EXISTS, Relation.EQUAL, path, 0);
+    }
+
+    /** Holds if the node has not been written or deleted since it was read. */
+    public static Condition unchanged(Node node) {
+        return compare(node.path(), Field.MODIFIED, Relation.EQUAL, node.stat().modified());
+    }
+
+    public static Condition hasData(String path, byte[] data) {
+        return new Condition(DATA, Relation.EQUAL, path, data);
+    }
+
+    /** Holds while this grant of a lock lasts. Otherwise the write or the whole transaction fails with FENCED. */
+    public static Condition guard(String lockPath, long token) {
+        return new Condition(TOKEN, Relation.EQUAL, lockPath, token);
+    }
+
+    Wire.Packed encode() {
+        Text.checkPath(Text.orElse(path, "/"));
+        return encoded;
+    }
+}

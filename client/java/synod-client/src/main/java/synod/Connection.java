@@ -1,0 +1,241 @@
+package synod;
+
+import static synod.Clock.SECOND;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/** A connection to one member. After the handshake it has a reading and a writing thread. */
+final class Connection implements AutoCloseable {
+    private static final long PING_INTERVAL = 2 * SECOND;
+    private static final long RESPONSE_LIMIT = 2 * SECOND;
+    private static final int BATCH_BYTES = 64 << 10;
+
+    final Endpoint endpoint;
+    final Handshake handshake;
+    String cluster;
+    long member;
+    long level;
+    /** How long the member has had no leader. */
+    long away;
+
+    final Map<Long, Call> inFlight = new HashMap<>();
+    final Map<Long, Keepalives.Renewal> renewals = new HashMap<>();
+    /** Those whose WATCH has its response. */
+    final Map<Long, Subscription> subscriptions = new HashMap<>();
+
+    long lastXid;
+    long lastPing;
+    long lastRenewal;
+    long lastWatch;
+
+    final Clock.Stopwatch age = new Clock.Stopwatch();
+    final Clock.Stopwatch unanswered = new Clock.Stopwatch();
+    final Clock.Stopwatch unrenewed = new Clock.Stopwatch();
+    /** Why it has stalled, or null. It then gets no requests, but stays open while the client looks for another member. */
+    SynodException stall;
+
+    private final Clock.Stopwatch silent = new Clock.Stopwatch();
+    private final Clock.Stopwatch stalled = new Clock.Stopwatch();
+    private final Core core;
+    private final Queue<byte[]> unsent = new java.util.concurrent.ConcurrentLinkedQueue<>();
+    private volatile Thread writer;
+    private volatile boolean isClosed;
+    private long membership;
+    private long pingedAt;
+
+    Connection(Core core, Endpoint endpoint) {
+        this.core = core;
+        this.endpoint = endpoint;
+        handshake = new Handshake(core, this);
+    }
+
+    void send(int type, Object... fields) {
+        unsent.add(Wire.frame(type, Wire.encode(fields)));
+    }
+
+    void send(Call call) {
+        call.xid = ++lastXid;
+        call.copies++;
+        inFlight.put(call.xid, call);
+        unsent.add(call.frame());
+    }
+
+    /** Wakes the writer. It needs no lock. */
+    void flush() {
+        if (!unsent.isEmpty()) {
+            LockSupport.unpark(writer);
+        }
+    }
+
+    /** Ignores the responses to these calls. */
+    void forget(List<Call> calls) {
+        calls.forEach(call -> inFlight.remove(call.xid, call));
+    }
+
+    /** Needs no lock. */
+    @Override
+    public void close() {
+        isClosed = true;
+        handshake.close();
+        LockSupport.unpark(writer);
+    }
+
+    /** Reads frames, without the lock, until the connection ends. */
+    void run() {
+        try {
+            core.threads.start(this::runWriter);
+            while (!isClosed) {
+                Wire.Frame frame = Wire.read(handshake.input);
+                Consumer<Fields> handler = handler(frame);
+                Fields fields = handler == null ? null : Fields.decode(frame.body());
+                core.locked(() -> {
+                    if (core.connection == this && handler != null) {
+                        silent.stop();
+                        handler.accept(fields);
+                    }
+                });
+            }
+        } catch (IOException | RuntimeException | Error e) {
+            core.locked(() -> {
+                if (core.connection == this) {
+                    core.connector.disconnect(SynodException.of(e));
+                }
+            });
+        }
+    }
+
+    private void runWriter() {
+        writer = Thread.currentThread();
+        OutputStream batch = new java.io.BufferedOutputStream(handshake.output, BATCH_BYTES);
+        try {
+            while (!isClosed) {
+                for (byte[] frame = unsent.poll(); frame != null; frame = unsent.poll()) {
+                    batch.write(frame);
+                }
+                batch.flush();
+                if (unsent.isEmpty() && !isClosed) { // a write may have used up the permit
+                    LockSupport.park(this);
+                }
+            }
+        } catch (IOException e) {
+            unsent.clear(); // the reader fails too, and may first get the member's reason
+        } finally {
+            writer = null;
+        }
+    }
+
+    /** Returns null for an unknown type. An exception of a handler ends the connection. */
+    private Consumer<Fields> handler(Wire.Frame frame) {
+        return switch (frame.type()) {
+            case Wire.RESPONSE -> fields -> core.requests.onResponse(Response.decode(fields));
+            case Wire.EVENT -> fields -> Subscription.onEvent(core, fields, frame.body().length);
+            case Wire.ALIVE -> core.keepalives::onAlive;
+            case Wire.ENDED -> core.keepalives::onEnded;
+            case Wire.PING -> fields -> send(Wire.PONG, fields.id(0));
+            case Wire.PONG -> this::onPong;
+            case Wire.MOVE -> fields -> core.mover.onMove(fields.id(0));
+            case Wire.REFUSED -> this::onRefused;
+            default -> null;
+        };
+    }
+
+    private void onRefused(Fields fields) {
+        SynodException refusal = fields.refusal();
+        if (refusal.code() == ErrorCode.SESSION_MOVED && core.sessions.current != null) {
+            core.sessions.end(refusal);
+        }
+        core.connector.disconnect(refusal);
+    }
+
+    void ping() {
+        pingedAt = Clock.now();
+        silent.start();
+        send(Wire.PING, ++lastPing, true);
+    }
+
+    private void onPong(Fields fields) {
+        away = fields.duration(1);
+        if (away == 0) {
+            core.route.onLeader();
+        }
+        if (fields.id(0) == 1 || fields.id(2) != membership) {
+            membership = fields.id(2);
+            core.requests.submit(new Call(Wire.MEMBERS, Wire.encode()).on(this).onFinish((response, error) -> {
+                if (error == null) {
+                    core.route.learn(Route.Member.decodeAll(response.result()));
+                    core.connector.refreshNames();
+                    core.mover.reportProfile();
+                }
+            }));
+        }
+    }
+
+    /** Disconnects from a slow member. The next gets more time, in case all are overloaded. */
+    void leave(SynodException reason) {
+        core.route.slowDown();
+        core.connector.disconnect(reason);
+    }
+
+    /** Looks for another member if this one is silent, slow or without a leader. */
+    void check(long now) {
+        long timeout = responseTimeout(now);
+        if (inFlight.isEmpty()) {
+            unanswered.stop();
+        } else {
+            unanswered.start();
+        }
+        if (stall != null) {
+            checkStall();
+        } else if (silent.exceeds(timeout) || unanswered.exceeds(timeout * 3 / 2)) {
+            stall("the member does not respond");
+        } else if (unrenewed.exceeds(Math.min(timeout, core.keepalives.least(owner -> owner.timeout) / 4))) {
+            stall("the member does not renew the session or a lease");
+        } else if (away >= Route.AWAY_LIMIT && age.exceeds(core.route.scale(RESPONSE_LIMIT))) {
+            core.route.onLeaderless(endpoint);
+            leave(Route.noLeader());
+        } else if (now - pingedAt >= PING_INTERVAL) {
+            ping();
+            core.route.speedUp();
+        }
+    }
+
+    /** Starts a search for another member. This one may only be busy, so it can still win. */
+    private void stall(String reason) {
+        stall = ErrorCode.NO_QUORUM.error(reason);
+        stalled.start();
+        core.mover.cancel();
+        core.route.slowDown();
+        core.route.onDisconnect(endpoint, stall);
+    }
+
+    /** Ends the search once the member has responded to everything that was overdue. */
+    private void checkStall() {
+        if (!silent.precedes(stalled) && !unanswered.precedes(stalled) && !unrenewed.precedes(stalled)) {
+            stall = null;
+            stalled.stop();
+        } else if (stalled.exceeds(Handshake.TIMEOUT)) {
+            core.connector.disconnect(stall);
+        }
+    }
+
+    /** Waits longer if the timers are late, but for at most a quarter of the time to any deadline. */
+    private long responseTimeout(long now) {
+        long least = core.route.scale(RESPONSE_LIMIT);
+        long deadline = core.keepalives.least(owner -> owner.deadline);
+        Stream<Call> waiting = core.sessions.current == null ? Stream.empty() : core.sessions.current.waiting.stream();
+        deadline = Stream.concat(inFlight.values().stream(), waiting)
+                .mapToLong(call -> call.scope == null ? 0 : call.scope.deadline())
+                .filter(at -> at > now)
+                .reduce(deadline, Math::min);
+        long timeout = Math.min(least + Timers.LATE_FACTOR * core.timers.late, 8 * RESPONSE_LIMIT);
+        return Clock.clamp((deadline - now) / 3, least, timeout); // the elapsed time is the fourth part
+    }
+}

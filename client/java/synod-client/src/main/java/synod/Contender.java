@@ -1,0 +1,233 @@
+package synod;
+
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+
+/** One attempt to get a lock, and then its grant. */
+final class Contender {
+    static final SynodException RELEASED = ErrorCode.NOT_HELD.error("it was released");
+
+    final Core core;
+    final String path;
+    /** Null until it has one. */
+    Owner owner;
+    /** The path of its node, or empty. */
+    String node = "";
+
+    long token;
+    /** Null until the lock is held. */
+    Hold hold;
+
+    private final LockOption.Values options;
+    private final Signal changed;
+    /** Null if a lease owns the node. */
+    private SessionState session;
+
+    private Subscription subscription;
+    /** The subscription has started, so a loss would be noticed. */
+    private boolean isWatched;
+
+    private SynodException lost;
+
+    private Contender(Core core, String path, LockOption.Values options) {
+        this.core = core;
+        this.path = path;
+        this.options = options;
+        changed = new Signal(core);
+    }
+
+    /** Waits for a lock, also through outages and lost sessions. After a failure, it is neither held nor awaited. */
+    static Step<Contender> lock(Core core, Scope scope, String path, LockOption.Values options, Runnable onQueued) {
+        Text.checkPath(path);
+        scope.limit(options.timeout);
+        Backoff pauses = new Backoff();
+        return Step.repeat(() -> {
+            core.checkOpen();
+            Contender contender = new Contender(core, path, options);
+            return contender.acquire(scope, onQueued).handle((done, error) -> {
+                if (error == null) {
+                    return Step.of(contender);
+                }
+                contender.release();
+                // EXISTS means that an earlier release has failed, which the one above has made up for.
+                boolean isTemporary = SynodException.isOutage(error)
+                        || SynodException.has(
+                                error, ErrorCode.NOT_HELD, ErrorCode.NO_LEASE, ErrorCode.NOT_RENEWED, ErrorCode.EXISTS);
+                return isTemporary ? scope.sleep(pauses.next()).map(slept -> null) : Step.failed(error);
+            });
+        });
+    }
+
+    private Step<Void> acquire(Scope scope, Runnable onQueued) {
+        return findOwner(scope)
+                .then(found -> enqueue(scope))
+                .then(queued -> until(scope, changed, () -> isWatched))
+                .then(watched -> {
+                    onQueued.run();
+                    return until(scope, changed, () -> token != 0);
+                })
+                // A grant that arrives after the deadline counts only after the next renewal.
+                .then(granted -> until(scope, core.changed, owner::isSafe))
+                .map(safe -> {
+                    hold = new Hold(core, owner, this::release);
+                    return null;
+                });
+    }
+
+    private Step<Void> until(Scope scope, Signal signal, BooleanSupplier condition) {
+        return scope.until(signal, () -> {
+            SynodException.throwIfAny(lost);
+            return condition.getAsBoolean();
+        });
+    }
+
+    /** A session can contend only once, so further contenders wait for their turn. Those that can share get a lease. */
+    private Step<Void> findOwner(Scope scope) {
+        boolean isTaken = core.turns.containsKey(path);
+        if (isTaken && !options.isExclusive() && core.route.level > 0) { // version 0.1.0 would ignore the lease
+            return core.keepalives.grant(scope, core.settings.sessionTimeout).map(lease -> {
+                core.keepalives.leases.add(lease);
+                return adopt(lease);
+            });
+        }
+        if (isTaken && (options.flags & Wire.TRY) != 0) {
+            return Step.failed(ErrorCode.HELD.error());
+        }
+        Set<Contender> turn = core.turns.computeIfAbsent(path, key -> new LinkedHashSet<>());
+        turn.add(this);
+        return scope.until(changed, () -> turn.iterator().next() == this)
+                .then(first -> core.sessions.await(scope))
+                .map(current -> {
+                    session = current;
+                    return adopt(current);
+                });
+    }
+
+    private Void adopt(Owner found) {
+        owner = found;
+        core.contenders.add(this);
+        return null;
+    }
+
+    private long leaseId() {
+        return session == null ? owner.id : 0;
+    }
+
+    private Step<Void> enqueue(Scope scope) {
+        byte[] body = Wire.encode(
+                path,
+                options.flags,
+                options.value,
+                List.of(),
+                options.holders,
+                Clock.toMillis(options.delay),
+                leaseId());
+        return scope.send(Call.write(Wire.ACQUIRE, body, session)).handle((response, error) -> {
+            if (session != null && SynodException.has(error, ErrorCode.HELD)) {
+                core.contenders.remove(this); // there is nothing to release
+            }
+            SynodException.throwIfAny(error);
+            token = response.result().number(0);
+            node = response.result().text(1);
+            if (node.isEmpty()) {
+                throw ErrorCode.BAD_MESSAGE.error("the result names no contender");
+            }
+            watch(response.revision() + 1);
+            return Step.of(null);
+        });
+    }
+
+    /** The watch continues from a known revision, and so needs no quorum round. */
+    private void watch(long from) {
+        subscription = new Subscription(core, node);
+        subscription.consistency = Wire.AT_LEAST;
+        subscription.from = from;
+        subscription.isStarted = true;
+        subscription.onStart = () -> {
+            isWatched = true;
+            changed.fire();
+        };
+        subscription.onEvent = (event, size) -> onEvent(event);
+        // The permission to lock covers only an existing contender.
+        subscription.onEnd =
+                error -> lose(error.code() == ErrorCode.DENIED ? ErrorCode.NOT_HELD.causedBy(error) : error);
+        subscription.open();
+    }
+
+    private void onEvent(Event event) {
+        if (event.isState()
+                && (event.nodes().isEmpty() || event.nodes().get(0).stat().owner() != owner.id)) {
+            lose(ErrorCode.NOT_HELD.error("its contender was deleted"));
+        } else if (event.isState() && token == 0) {
+            token = event.nodes().get(0).stat().token();
+        }
+        for (Change change : event.changes()) {
+            if (change.kind() == Change.Kind.GRANTED && token == 0) {
+                token = change.revision();
+            } else if (change.kind() == Change.Kind.DELETED) {
+                lose(ErrorCode.NOT_HELD.error("its contender was deleted (" + change.cause() + ")"));
+            }
+        }
+        changed.fire();
+    }
+
+    void lose(SynodException reason) {
+        lost = SynodException.first(lost, reason);
+        if (hold != null) {
+            hold.end(reason);
+        }
+        changed.fire();
+    }
+
+    /**
+     * Gives up whatever it has obtained, and returns the RELEASE if one is needed. The next contender of this client need
+     * not wait for that, because a session's writes keep their order.
+     */
+    Call release() {
+        lose(RELEASED);
+        core.keepalives.holds.remove(hold);
+        Call call = null;
+        if (core.contenders.remove(this) && owner.ended == null) {
+            if (session != null || !node.isEmpty()) {
+                byte[] body = Wire.encode(path, 0, null, List.of(), 0, leaseId());
+                call = core.requests.submit(
+                        Call.write(Wire.RELEASE, body, session).asCleanup());
+            }
+            if (session == null) {
+                core.keepalives.leases.remove(owner);
+                core.keepalives.revoke(owner.id);
+            }
+        }
+        if (subscription != null) {
+            subscription.end(RELEASED);
+        }
+        Set<Contender> turn = core.turns.get(path);
+        if (turn != null && turn.remove(this)) {
+            if (turn.isEmpty()) {
+                core.turns.remove(path);
+            } else {
+                turn.iterator().next().changed.fire();
+            }
+        }
+        return call;
+    }
+
+    static SynodException notHeld(SynodException reason) {
+        return reason.code() == ErrorCode.NOT_HELD ? reason : ErrorCode.NOT_HELD.causedBy(reason);
+    }
+
+    /** Releases a lock that was held, and waits for the confirmation until the owner's deadline. */
+    Step<Void> unlock(Scope scope) {
+        SynodException cause = hold.cause();
+        Call call = release();
+        if (cause != null) {
+            return Step.failed(notHeld(cause));
+        }
+        return scope.limit(owner.remaining())
+                .confirm(call)
+                .recover(error -> Step.failed(notHeld(error)), ErrorCode.SESSION_ENDED, ErrorCode.NO_LEASE)
+                .discard();
+    }
+}

@@ -1,0 +1,46 @@
+package synod;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
+
+/** A period in which the application may rely on a session or lease. It ends at the owner's deadline at the latest. */
+final class Hold {
+    final Owner owner;
+    final Signal changed;
+    /** Runs after the end, once the application has had the owner's margin to stop. */
+    final Runnable cleanup;
+
+    long cleanupAt;
+
+    private final Core core;
+    private final AtomicReference<SynodException> reason = new AtomicReference<>();
+
+    Hold(Core core, Owner owner, Runnable cleanup) {
+        this.core = core;
+        this.owner = owner;
+        this.cleanup = cleanup;
+        changed = new Signal(core);
+        core.keepalives.holds.add(this);
+        core.timers.wakeAt(owner.deadline);
+    }
+
+    void end(SynodException cause) {
+        reason.compareAndSet(null, cause);
+        changed.fire();
+    }
+
+    /** Returns why it has ended, or null. It needs no lock and reads the clock, so it is right even just after a pause. */
+    SynodException cause() {
+        if (reason.get() == null && owner.remaining() <= 0) {
+            reason.compareAndSet(null, ErrorCode.NOT_RENEWED.error());
+        }
+        return reason.get();
+    }
+
+    /** Acquires the lock. */
+    CompletableFuture<SynodException> whenEnded() {
+        return new Operation<>(core, "wait", "", scope -> scope.await(changed, this::cause))
+                .unlimited()
+                .future();
+    }
+}

@@ -1,0 +1,130 @@
+package synod;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/**
+ * One provider of a service. To register one, begin with {@link #onPort}.
+ *
+ * @param id unique in the service; ADDRESS-PORT if it is empty
+ * @param address a host name or IP address; this host's towards the ensemble if it is empty or a wildcard
+ * @param weight its share of the traffic, from 1 to 65535
+ * @param tags at most 64
+ * @param metadata at most 64 entries
+ * @param isSilent in results: its session has expired or its checks get no answer, so it may be dead
+ */
+public record Instance(
+        String id,
+        String address,
+        int port,
+        Health health,
+        int weight,
+        String zone,
+        String version,
+        List<String> tags,
+        Map<String, String> metadata,
+        boolean isSilent) {
+    static final int DEFAULT_WEIGHT = 100;
+    static final int MAX_LIST = 64;
+
+    /** Copies the collections, and refuses null. */
+    public Instance {
+        Stream.of(id, address, health, zone, version).forEach(Objects::requireNonNull);
+        tags = List.copyOf(tags);
+        metadata = Map.copyOf(metadata);
+    }
+
+    /** Returns a passing instance with the weight 100, and with the default ID and address. */
+    public static Instance onPort(int port) {
+        return new Instance("", "", port, Health.PASSING, DEFAULT_WEIGHT, "", "", List.of(), Map.of(), false);
+    }
+
+    public Instance withId(String value) {
+        return new Instance(value, address, port, health, weight, zone, version, tags, metadata, isSilent);
+    }
+
+    public Instance withAddress(String value) {
+        return new Instance(id, value, port, health, weight, zone, version, tags, metadata, isSilent);
+    }
+
+    public Instance withPort(int value) {
+        return new Instance(id, address, value, health, weight, zone, version, tags, metadata, isSilent);
+    }
+
+    public Instance withHealth(Health value) {
+        return new Instance(id, address, port, value, weight, zone, version, tags, metadata, isSilent);
+    }
+
+    public Instance withWeight(int value) {
+        return new Instance(id, address, port, health, value, zone, version, tags, metadata, isSilent);
+    }
+
+    public Instance withZone(String value) {
+        return new Instance(id, address, port, health, weight, value, version, tags, metadata, isSilent);
+    }
+
+    public Instance withVersion(String value) {
+        return new Instance(id, address, port, health, weight, zone, value, tags, metadata, isSilent);
+    }
+
+    public Instance withTags(String... values) {
+        return new Instance(id, address, port, health, weight, zone, version, List.of(values), metadata, isSilent);
+    }
+
+    public Instance withMetadata(Map<String, String> values) {
+        return new Instance(id, address, port, health, weight, zone, version, tags, values, isSilent);
+    }
+
+    /** Returns HOST:PORT, with an IPv6 address in brackets. */
+    public String hostPort() {
+        return endpoint().toString();
+    }
+
+    Instance asSilent() {
+        return new Instance(id, address, port, health, weight, zone, version, tags, metadata, true);
+    }
+
+    Endpoint endpoint() {
+        return new Endpoint(address, port);
+    }
+
+    boolean lacksAddress() {
+        return address.isEmpty() || Endpoint.wildcard(address) != null;
+    }
+
+    Instance withDefaultId() {
+        String host = address.replaceAll("[^A-Za-z0-9._-]", "-").replaceFirst("^[._-]+", "");
+        String suffix = "-" + port;
+        return id.isEmpty() ? withId(Text.cut(host, Text.MAX_NAME - suffix.length()) + suffix) : this;
+    }
+
+    /** Throws BAD_ARGUMENT if readers would take its record for malformed. */
+    void validate() {
+        require(
+                Endpoint.isHost(address) && !lacksAddress(),
+                "the address must be a host name or IP address, without port or brackets");
+        require(
+                port >= 1 && port <= 65535 && weight >= 1 && weight <= 65535,
+                "the port and the weight must be between 1 and 65535");
+        require(Text.isName(id), "the ID must have " + Text.NAME_RULE);
+        require(Text.isPrintable(zone) && Text.isPrintable(version), "the zone and the version must be printable");
+        require(
+                tags.size() <= MAX_LIST && metadata.size() <= MAX_LIST,
+                "an instance has at most 64 tags and 64 metadata entries");
+        require(
+                Stream.concat(tags.stream(), metadata.keySet().stream())
+                        .allMatch(text -> !text.isEmpty() && Text.isPrintable(text)),
+                "a tag or a metadata key must be printable and not empty");
+        require(
+                metadata.values().stream().allMatch(text -> Text.isEncodable(text) && text.indexOf(0) < 0),
+                "a metadata value must be valid Unicode without NUL");
+    }
+
+    private static void require(boolean condition, String problem) {
+        if (!condition) {
+            throw ErrorCode.BAD_ARGUMENT.error(problem);
+        }
+    }
+}

@@ -1,0 +1,210 @@
+package synod;
+
+import static synod.Clock.MILLISECOND;
+
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.function.Function;
+
+/**
+ * Brings the record of a registration up to date once. It reads the record, and writes it on the condition that it is
+ * unchanged, so it overwrites neither a drain nor a successor. Only the first write replaces whatever it finds.
+ */
+final class Reconciler {
+    private static final long UNUSABLE_DELAY =
+            100 * MILLISECOND; // for which such a standby leaves the record to others
+
+    final String path;
+
+    private final Core core;
+    private final Publisher publisher;
+    private final Observations seen;
+    /** Null until the first write. */
+    private Subscription subscription;
+    /** The session, data and revision of the latest successful write. */
+    private SessionState writer;
+
+    private byte[] written;
+    private long writtenAt;
+
+    Reconciler(Core core, Publisher publisher, String path) {
+        this.core = core;
+        this.publisher = publisher;
+        this.path = path;
+        seen = publisher.seen;
+    }
+
+    boolean hasWritten() {
+        return writer != null;
+    }
+
+    /** Repeats the steps while other writers interfere. */
+    Step<Void> converge(Scope scope) {
+        Op createService = Op.create(
+                publisher.servicePath, null, WriteOption.parents(), WriteOption.kind(Stat.Kind.SERVICE, 0, 0));
+        return Step.repeat(() -> core.sessions
+                        .await(scope)
+                        .then(session -> reconcile(scope, session))
+                        .map(done -> true)
+                        .recover(error -> createService.execute(scope, null).map(created -> null), ErrorCode.NO_PARENT)
+                        .ignore(ErrorCode.CONFLICT, ErrorCode.EXISTS, ErrorCode.NOT_FOUND, ErrorCode.SESSION_ENDED))
+                .discard();
+    }
+
+    private Step<Void> reconcile(Scope scope, SessionState session) {
+        if (seen.sessions.add(session.id)) {
+            seen.revision = 0; // the ensemble may have been recreated
+        }
+        if (writer == null) { // most instances are new, which saves the read
+            return store(scope, session, Condition.missing(""))
+                    .recover(error -> read(scope, session), ErrorCode.CONFLICT);
+        }
+        return isWantedWritten(session) && isWatching() && seen.revision == writtenAt
+                ? Step.of(null)
+                : read(scope, session);
+    }
+
+    private boolean isWantedWritten(SessionState session) {
+        return writer == session && Arrays.equals(written, publisher.wanted().encode());
+    }
+
+    private Step<Void> read(Scope scope, SessionState session) {
+        return new Reads(core, scope).get(path).handle((node, error) -> {
+            if (SynodException.has(error, ErrorCode.NOT_FOUND)) {
+                return create(scope, session, error.revision());
+            }
+            SynodException.throwIfAny(error);
+            return update(scope, session, node);
+        });
+    }
+
+    private Step<Void> update(Scope scope, SessionState session, Node node) {
+        InstanceRecord stored = InstanceRecord.decode(seen.instance.id(), node.data());
+        Stat stat = node.stat();
+        boolean isForeign = stat.kind() != Stat.Kind.SUSPECT && !seen.sessions.contains(stat.owner());
+        if (writer == null) {
+            seen.isShared |= isForeign && stat.kind() == Stat.Kind.EPHEMERAL && seen.hasSameEndpoint(stored);
+            return store(scope, session, Condition.unchanged(node));
+        }
+        seen.onRecord(stored, stat.owner(), stat.modified());
+        publisher.changed.fire();
+        SynodException.throwIfAny(seen.dismissal);
+        if (isForeign) {
+            return stat.kind() == Stat.Kind.EPHEMERAL
+                    ? standBy(scope, session, node, stored)
+                    : Step.failed(ErrorCode.TAKEN_OVER.error());
+        }
+        boolean hasWantedState = stored.health() == publisher.wanted().health() || stored.hasHostCheck;
+        return stat.owner() == session.id && hasWantedState && isWantedWritten(session)
+                ? Step.of(null)
+                : store(scope, session, Condition.unchanged(node));
+    }
+
+    /** Takes another process's record if that leaves or has failed, and otherwise makes itself known. */
+    private Step<Void> standBy(Scope scope, SessionState session, Node node, InstanceRecord stored) {
+        InstanceRecord wanted = publisher.wanted();
+        Condition isUnchanged = Condition.unchanged(node);
+        boolean isExpected = stored.has(InstanceRecord.Sharing.EXPECTED);
+        if (stored.has(InstanceRecord.Sharing.LEAVING)
+                || isExpected && wanted.takesTraffic() && !stored.takesTraffic()) {
+            boolean yields = !wanted.takesTraffic() && wanted.health() != Health.DRAINING;
+            return scope.sleep(yields ? UNUSABLE_DELAY : 0).then(slept -> store(scope, session, isUnchanged));
+        }
+        // The owner of a draining record could take the change for an operator's drain.
+        boolean mayConfuse =
+                stored.health() == Health.DRAINING && (stored.has(InstanceRecord.Sharing.OWN_DRAIN) || !isExpected);
+        if (mayConfuse || !stored.sharing.add(InstanceRecord.Sharing.STANDBY)) {
+            return Step.of(null);
+        }
+        try {
+            Map<String, Object> fields = Json.parseObject(node.data());
+            fields.put("sharing", stored.encodeSharing());
+            return Op.set(path, Json.encode(fields), isUnchanged)
+                    .execute(scope, session)
+                    .discard();
+        } catch (IOException e) {
+            return Step.failed(ErrorCode.BAD_MESSAGE.causedBy(e));
+        }
+    }
+
+    /** Writes the record, which was missing at a revision, unless an operator has removed it. */
+    private Step<Void> create(Scope scope, SessionState session, long missingAt) {
+        // Only the watch knows the cause of the deletion, and it can be behind the read.
+        return scope.until(publisher.changed, () -> {
+                    SynodException.throwIfAny(seen.dismissal);
+                    return !seen.exists || seen.revision > missingAt || !isWatching();
+                })
+                .then(known -> {
+                    if (writer != session || seen.isStandby) {
+                        return store(scope, session, Condition.missing(""));
+                    }
+                    // If the session still executes a write, it has outlived its record.
+                    return Call.FILLER
+                            .execute(scope, session)
+                            .ignore(ErrorCode.NOT_FOUND, ErrorCode.CONFLICT, ErrorCode.DENIED)
+                            .then(executed -> Step.failed(ErrorCode.REMOVED.error()));
+                });
+    }
+
+    private Step<Void> store(Scope scope, SessionState session, Condition condition) {
+        InstanceRecord wanted = publisher.wanted();
+        byte[] data = wanted.encode();
+        Function<byte[], Step<Result>> put = bytes -> bytes.length > Json.MAX_BYTES
+                ? Step.failed(ErrorCode.TOO_LARGE.error())
+                : Op.put(path, bytes, WriteOption.ephemeral(), condition).execute(scope, session);
+        written = null;
+        return put.apply(data)
+                .recover(
+                        error -> { // the state matters more than its reasons
+                            wanted.maintenance = "";
+                            wanted.failures.clear();
+                            return put.apply(wanted.encode());
+                        },
+                        ErrorCode.TOO_LARGE,
+                        ErrorCode.QUOTA,
+                        ErrorCode.NO_SPACE)
+                .map(result -> {
+                    writer = session;
+                    written = data;
+                    writtenAt = result.revision();
+                    seen.onRecord(wanted, session.id, writtenAt);
+                    if (subscription == null && publisher.ended == null) {
+                        watch(writtenAt + 1);
+                    }
+                    return null;
+                });
+    }
+
+    private boolean isWatching() {
+        return subscription != null && subscription.isOpen();
+    }
+
+    /** Follows the record from a revision on, or from its current state if that is 0. */
+    private void watch(long from) {
+        subscription = new Subscription(core, path);
+        subscription.flags = Subscription.WITH_DATA | Subscription.INITIAL;
+        subscription.from = from;
+        subscription.onEvent = (event, size) -> {
+            seen.onEvent(event);
+            publisher.wake();
+        };
+        subscription.onEnd = reason -> publisher.wake();
+        subscription.open();
+    }
+
+    /** Opens the watch again if it has ended, and reports whether it had. */
+    boolean rewatch() {
+        boolean hasEnded = subscription != null && !subscription.isOpen();
+        if (hasEnded) {
+            watch(0);
+        }
+        return hasEnded;
+    }
+
+    void stop() {
+        if (subscription != null) {
+            subscription.end(ErrorCode.CLOSED.error());
+        }
+    }
+}

@@ -1,0 +1,22 @@
+package synod;
+
+/** Modifies {@link SynodClient#register}. A {@link Check} is one. */
+public sealed class RegisterOption permits Check {
+    private static final RegisterOption IN_BACKGROUND = new RegisterOption();
+    private static final RegisterOption WITHOUT_STANDBY = new RegisterOption();
+
+    RegisterOption() {}
+
+    /** Returns without waiting for the ensemble. {@link Registration#state} reports what happens next. */
+    public static RegisterOption inBackground() {
+        return IN_BACKGROUND;
+    }
+
+    /**
+     * Ends the registration with TAKEN_OVER even if its successor has the same address and port. It suits a server that
+     * exits once a new copy shares its listening socket.
+     */
+    public static RegisterOption withoutStandby() {
+        return WITHOUT_STANDBY;
+    }
+}

@@ -1,0 +1,30 @@
+package synod;
+
+import java.util.Objects;
+import java.util.function.Predicate;
+
+/** Modifies {@link SynodClient#resolve}. */
+public final class ResolverOption {
+    private static final ResolverOption IN_BACKGROUND = new ResolverOption(instance -> true);
+
+    final Predicate<Instance> filter;
+
+    private ResolverOption(Predicate<Instance> filter) {
+        this.filter = Objects.requireNonNull(filter);
+    }
+
+    /** Keeps only the usable instances that match. The result must depend only on the instance. */
+    public static ResolverOption filter(Predicate<Instance> matches) {
+        return new ResolverOption(matches);
+    }
+
+    /** Keeps only the instances that have this tag. */
+    public static ResolverOption tag(String tag) {
+        return filter(instance -> instance.tags().contains(tag));
+    }
+
+    /** Returns without waiting for the ensemble. {@link Resolver#problem} reports what happens next. */
+    public static ResolverOption inBackground() {
+        return IN_BACKGROUND;
+    }
+}

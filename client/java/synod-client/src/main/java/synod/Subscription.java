@@ -1,0 +1,192 @@
+package synod;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+
+/** A watch of the protocol that resumes on every connection. */
+final class Subscription {
+    static final int NODE = 1, CHILDREN = 2, SUBTREE = 3;
+    static final int INITIAL = 1, WITH_DATA = 2;
+    private static final int CHANGES = 1, STATE = 2, MARK = 3, END = 4;
+    private static final long MAX_EVENT_BYTES = 256 << 20;
+
+    final String path;
+    int scope = NODE;
+    int flags;
+    int consistency = Wire.LINEARIZABLE;
+    /** The next revision, or 0 until that is known. */
+    long from;
+
+    SessionState.Barrier barrier = SessionState.Barrier.NONE;
+    boolean isStarted;
+
+    Runnable onStart = () -> {};
+    /** Takes an event and the size of its frames. */
+    BiConsumer<Event, Long> onEvent;
+
+    Consumer<SynodException> onEnd;
+
+    private final Core core;
+    private final Backoff backoff = new Backoff();
+    /** The latest WATCH, or null while it is paused. */
+    private Call pending;
+
+    private long id;
+    private boolean isPaused;
+    private boolean hasGap;
+    /** The unfinished event, or null. */
+    private Event partial;
+
+    private long partialSize;
+
+    Subscription(Core core, String path) {
+        this.core = core;
+        this.path = path;
+    }
+
+    boolean isOpen() {
+        return core.subscriptions.contains(this);
+    }
+
+    void open() {
+        isPaused = false;
+        if (core.isClosed || core.refusal != null) {
+            onEnd.accept(core.problem());
+        } else {
+            core.subscriptions.add(this);
+            request();
+        }
+    }
+
+    /** Sends WATCH on the current connection. */
+    void request() {
+        if (core.connection != null && !isPaused) {
+            request(consistency, 0);
+        }
+    }
+
+    private void request(int level, long notBefore) {
+        long number = ++core.connection.lastWatch;
+        Call call = new Call(Wire.WATCH, Wire.encode(number, path, scope, from == 0 ? flags : flags & ~INITIAL, from));
+        call.a = level;
+        call.b = core.revision;
+        call.barrier = barrier;
+        call.notBefore = notBefore;
+        pending = call;
+        id = number;
+        partial = null;
+        core.requests.submit(call.on(core.connection).onFinish((response, error) -> {
+            if (pending == call) {
+                onResponse(response, error);
+            } else if (error == null) {
+                unwatch(number);
+            }
+        }));
+    }
+
+    private void onResponse(Response response, SynodException error) {
+        boolean isRefused = isStarted && response != null && SynodException.has(error, ErrorCode.BAD_ARGUMENT);
+        if (isRefused && pending.a == Wire.LINEARIZABLE && response.revision() != 0 && response.revision() + 1 < from) {
+            core.onRollback();
+        } else if (isRefused) { // the member may only be behind, which a linearizable request rules out
+            request(Wire.LINEARIZABLE, Clock.now() + backoff.next());
+        } else if (error != null) {
+            end(error);
+        } else if (response.result().number(0) == 0) {
+            throw ErrorCode.BAD_MESSAGE.error("a watch has no first revision");
+        } else {
+            if (from == 0 && (flags & INITIAL) == 0) {
+                from = response.result().number(0);
+            }
+            core.connection.subscriptions.put(id, this);
+            isStarted = true;
+            onStart.run();
+        }
+    }
+
+    private void unwatch(long number) {
+        core.requests.submit(new Call(Wire.UNWATCH, Wire.encode(number)).on(core.connection));
+    }
+
+    void pause() {
+        if (core.connection != null && core.connection.subscriptions.remove(id, this)) {
+            unwatch(id);
+        }
+        pending = null;
+        partial = null;
+        isPaused = true;
+    }
+
+    void resume() {
+        if (isPaused && isOpen()) {
+            isPaused = false;
+            request();
+        }
+    }
+
+    /** Makes the next WATCH start with the state. */
+    void reset() {
+        from = 0;
+        flags |= INITIAL;
+        hasGap = true;
+    }
+
+    void end(SynodException reason) {
+        if (core.subscriptions.remove(this)) {
+            pause();
+            onEnd.accept(reason);
+        }
+    }
+
+    /** Handles the frame EVENT. */
+    static void onEvent(Core core, Fields fields, int size) {
+        Subscription target = core.connection.subscriptions.get(fields.id(0));
+        long kind = fields.number(1);
+        long revision = fields.number(2);
+        core.revision = Math.max(core.revision, revision);
+        core.mover.others++;
+        if (kind == MARK) {
+            for (Subscription each : core.connection.subscriptions.values()) {
+                if (each.from != 0 && each.partial == null) {
+                    each.from = Math.max(each.from, revision + 1);
+                }
+            }
+        } else if (target != null && kind == END) {
+            target.end(fields.array(4).refusal());
+        } else if (target != null && (kind == CHANGES || kind == STATE)) {
+            target.collect(kind == STATE, revision, fields, size);
+        }
+    }
+
+    /** Adds a frame's items to those of the unfinished event, unless a new state supersedes them. */
+    private void collect(boolean isState, long revision, Fields fields, int size) {
+        if (partial == null || partial.isState() != isState || isState && partial.revision() != revision) {
+            partial = new Event(revision, new ArrayList<>(), isState, new ArrayList<>(), hasGap);
+            partialSize = 0;
+        }
+        partial = new Event(
+                revision, partial.changes(), isState, partial.nodes(), partial.isCompacted() || fields.flag(5));
+        partialSize += size;
+        if (isState) {
+            partial.nodes().addAll(fields.array(4).map(item -> Node.decode(item.text(0), revision, item, 1)));
+        } else {
+            partial.changes().addAll(fields.array(4).map(Change::decode));
+        }
+        if (partialSize > MAX_EVENT_BYTES) {
+            end(ErrorCode.TOO_LARGE.error("revision " + revision + " has more than 256 MiB of changes"));
+        } else if (!fields.flag(3)) {
+            Event event = new Event(
+                    revision,
+                    List.copyOf(partial.changes()),
+                    isState,
+                    List.copyOf(partial.nodes()),
+                    partial.isCompacted());
+            from = revision + 1;
+            hasGap = false;
+            partial = null;
+            onEvent.accept(event, partialSize);
+        }
+    }
+}

@@ -1,0 +1,390 @@
+package synod;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+
+/**
+ * A connection to an ensemble that survives the loss of members. One client is enough for a process. It and the objects
+ * that it returns are safe for concurrent use.
+ *
+ * <p>The client resends lost requests, and the ensemble executes each write once, so calls need no retry loop. A write
+ * fails with UNKNOWN_OUTCOME if it is given up or its session ends after it was sent. A later default read on the same
+ * client settles the question: a write that it does not see is never applied.
+ *
+ * <p>Every failure is a {@link SynodException}. Interrupting a blocked thread gives the call up, with CANCELLED or
+ * UNKNOWN_OUTCOME, and the thread stays interrupted. Each method whose name ends in Async is the same call as a future.
+ * Cancelling that, also by orTimeout, gives the call up in the same way. Dependent stages may block, and may call the client.
+ */
+public final class SynodClient implements AutoCloseable {
+    /**
+     * Describes the connection.
+     *
+     * @param endpoint the address of the current member, or empty while the client is disconnected
+     * @param session the unsigned ID of the current session, or 0
+     * @param problem why requests wait, and watches and resolvers may be out of date
+     */
+    public record Status(String endpoint, long session, Optional<SynodException> problem) {}
+
+    final Core core;
+    private final AtomicBoolean isClosing = new AtomicBoolean();
+    private final CompletableFuture<SynodException> closed = new CompletableFuture<>();
+
+    private SynodClient(Config config) {
+        core = new Core(new Settings(config, System.getenv()));
+        core.threads.start(core.timers::run);
+    }
+
+    /** Returns a client at once, and connects in the background for as long as that takes. It fails only with BAD_CONFIG. */
+    public static SynodClient connectInBackground(Config config) {
+        return new SynodClient(config);
+    }
+
+    private Operation<SynodClient> connectCall() {
+        return call("connect", "", scope -> {
+            core.connector.waiter = scope;
+            return scope.await(core.changed, () -> {
+                        if (core.connection == null) {
+                            SynodException.throwIfAny(
+                                    SynodException.first(core.refusal, core.route.misconfiguration()));
+                        }
+                        return core.connection == null ? null : this;
+                    })
+                    .onFailure(error -> core.stop());
+        });
+    }
+
+    /** Connects with {@link Config#defaults}. */
+    public static SynodClient connect() {
+        return connect(Config.defaults());
+    }
+
+    /**
+     * Returns a client that is connected and logged in. It keeps trying until the request timeout, unless the
+     * configuration or the credentials are refused.
+     */
+    public static SynodClient connect(Config config) {
+        return new SynodClient(config).connectCall().join();
+    }
+
+    public static CompletableFuture<SynodClient> connectAsync(Config config) {
+        try {
+            return new SynodClient(config).connectCall().future();
+        } catch (SynodException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    private <T> Operation<T> call(String name, String path, Function<Scope, Step<T>> body) {
+        return new Operation<>(core, name, path, body);
+    }
+
+    /** Returns the state of the connection, without a request. */
+    public Status status() {
+        return core.read(() -> new Status(
+                core.connection == null ? "" : core.connection.endpoint.toString(),
+                core.sessions.current == null ? 0 : core.sessions.current.id,
+                Optional.ofNullable(core.problem())));
+    }
+
+    private Operation<Node> getCall(String path, ReadOption[] options) {
+        return call("get", path, scope -> new Reads(core, scope, options).get(path));
+    }
+
+    /** Reads a node, or fails with NOT_FOUND. */
+    public Node get(String path, ReadOption... options) {
+        return getCall(path, options).join();
+    }
+
+    public CompletableFuture<Node> getAsync(String path, ReadOption... options) {
+        return getCall(path, options).future();
+    }
+
+    private Operation<Listing> listCall(String path, ReadOption[] options) {
+        return call("list", path, scope -> new Reads(core, scope, options).list(path));
+    }
+
+    /** Reads all children of a node, or fails with NOT_FOUND. */
+    public Listing list(String path, ReadOption... options) {
+        return listCall(path, options).join();
+    }
+
+    public CompletableFuture<Listing> listAsync(String path, ReadOption... options) {
+        return listCall(path, options).future();
+    }
+
+    private Operation<Result> writeCall(Op op) {
+        return call(op.name, op.path(), scope -> op.execute(scope, null));
+    }
+
+    /** Creates a node, or fails with EXISTS. Its data may be null. */
+    public Result create(String path, byte[] data, WriteOption... options) {
+        return writeCall(Op.create(path, data, options)).join();
+    }
+
+    public CompletableFuture<Result> createAsync(String path, byte[] data, WriteOption... options) {
+        return writeCall(Op.create(path, data, options)).future();
+    }
+
+    /** Replaces the data of a node, or fails with NOT_FOUND. */
+    public Result set(String path, byte[] data, WriteOption... options) {
+        return writeCall(Op.set(path, data, options)).join();
+    }
+
+    public CompletableFuture<Result> setAsync(String path, byte[] data, WriteOption... options) {
+        return writeCall(Op.set(path, data, options)).future();
+    }
+
+    /** Creates a node or replaces its data. An existing node keeps its lifetime, unless an option gives it another. */
+    public Result put(String path, byte[] data, WriteOption... options) {
+        return writeCall(Op.put(path, data, options)).join();
+    }
+
+    public CompletableFuture<Result> putAsync(String path, byte[] data, WriteOption... options) {
+        return writeCall(Op.put(path, data, options)).future();
+    }
+
+    /** Deletes a node, or fails with NOT_FOUND or NOT_EMPTY. */
+    public Result delete(String path, WriteOption... options) {
+        return writeCall(Op.delete(path, options)).join();
+    }
+
+    public CompletableFuture<Result> deleteAsync(String path, WriteOption... options) {
+        return writeCall(Op.delete(path, options)).future();
+    }
+
+    /** Executes a transaction. If an operation fails, nothing changes, and {@link SynodException#failedOp} names it. */
+    public Txn.Outcome txn(Txn txn) {
+        return call("txn", "", txn::execute).join();
+    }
+
+    public CompletableFuture<Txn.Outcome> txnAsync(Txn txn) {
+        return call("txn", "", txn::execute).future();
+    }
+
+    private Operation<Watch> watchCall(String path, WatchOption[] options) {
+        return call("watch", path, scope -> Watch.open(core, scope, path, options));
+    }
+
+    /** Starts to watch a node, which need not exist. It reports all changes that are made after it returns. */
+    public Watch watch(String path, WatchOption... options) {
+        return watchCall(path, options).join();
+    }
+
+    public CompletableFuture<Watch> watchAsync(String path, WatchOption... options) {
+        return watchCall(path, options).future();
+    }
+
+    private Operation<Session> sessionCall() {
+        return call("session", "", scope -> core.sessions.await(scope).map(state -> Session.of(core, state)));
+    }
+
+    /** Returns the current session, and opens one if there is none. */
+    public Session session() {
+        return sessionCall().join();
+    }
+
+    public CompletableFuture<Session> sessionAsync() {
+        return sessionCall().future();
+    }
+
+    private Operation<Lease> grantCall(Duration ttl) {
+        return call(
+                "grant lease",
+                "",
+                scope -> core.keepalives.grant(scope, Clock.nanos(ttl)).then(owner -> Lease.keep(core, scope, owner)));
+    }
+
+    /** Creates and renews a lease that ends when it was not renewed for this long, from 1 s to 7 days. */
+    public Lease grantLease(Duration ttl) {
+        return grantCall(ttl).join();
+    }
+
+    public CompletableFuture<Lease> grantLeaseAsync(Duration ttl) {
+        return grantCall(ttl).future();
+    }
+
+    private Operation<Lease> keepCall(long id) {
+        Owner owner = new Owner();
+        owner.id = id;
+        return call("keep lease", "", scope -> Lease.keep(core, scope, owner));
+    }
+
+    /** Starts to renew an existing lease, or fails with NO_LEASE. */
+    public Lease keepLease(long id) {
+        return keepCall(id).join();
+    }
+
+    public CompletableFuture<Lease> keepLeaseAsync(long id) {
+        return keepCall(id).future();
+    }
+
+    private Operation<Lock> lockCall(String path, LockOption.Values options) {
+        return call(
+                "lock",
+                path,
+                scope -> Contender.lock(core, scope, path, options, () -> {}).map(Lock::new));
+    }
+
+    /**
+     * Waits until it holds the lock, also through outages and lost sessions. Clients get a lock in the order of their
+     * requests. The threads of one client exclude each other too, so a lock is not reentrant. After an error, the lock is
+     * neither held nor awaited. Each lock uses a watch to notice its loss, and fails with LIMIT if it cannot have one.
+     */
+    public Lock lock(String path, LockOption... options) {
+        return lockCall(path, new LockOption.Values(options)).unlimited().join();
+    }
+
+    public CompletableFuture<Lock> lockAsync(String path, LockOption... options) {
+        return lockCall(path, new LockOption.Values(options)).unlimited().future();
+    }
+
+    /** Like {@link #lock}, but fails with HELD instead of waiting for another holder. */
+    public Lock tryLock(String path, LockOption... options) {
+        return lockCall(path, new LockOption.Values(options).with(LockOption.TRY))
+                .join();
+    }
+
+    public CompletableFuture<Lock> tryLockAsync(String path, LockOption... options) {
+        return lockCall(path, new LockOption.Values(options).with(LockOption.TRY))
+                .future();
+    }
+
+    private Operation<Term> campaignCall(String path, byte[] value, LockOption[] options) {
+        return call(
+                        "campaign",
+                        path,
+                        scope -> Contender.lock(
+                                        core, scope, path, LockOption.Values.forElection(value, options), () -> {})
+                                .map(Term::new))
+                .unlimited();
+    }
+
+    /** Waits until the caller leads the election, as {@link #lock} waits for a lock. */
+    public Term campaign(String path, byte[] value, LockOption... options) {
+        return campaignCall(path, value, options).join();
+    }
+
+    public CompletableFuture<Term> campaignAsync(String path, byte[] value, LockOption... options) {
+        return campaignCall(path, value, options).future();
+    }
+
+    /**
+     * Campaigns in the background, and runs the work in each term. If the term is lost when the work returns or throws,
+     * the candidate campaigns again. Otherwise it resigns and ends, with the work's exception if there is one.
+     *
+     * <p>It retries a refused campaign. So that a mistake shows at once, a refusal ends a candidate that has never been in
+     * the election, except for QUOTA, LIMIT and NO_SPACE.
+     */
+    public Candidate lead(String path, byte[] value, Candidate.Work work, LockOption... options) {
+        Objects.requireNonNull(work);
+        return call(
+                        "lead",
+                        path,
+                        scope ->
+                                Step.of(new Candidate(core, path, LockOption.Values.forElection(value, options), work)))
+                .join();
+    }
+
+    private Operation<Leader> leaderCall(String path, ReadOption[] options) {
+        return call(
+                "leader",
+                path,
+                scope -> new Reads(core, scope, options)
+                        .list(path)
+                        .ignore(ErrorCode.NOT_FOUND)
+                        .then(listing -> {
+                            Leader leader =
+                                    listing == null ? Leader.NONE : Leader.among(Leader.candidates(listing.children()));
+                            return leader.token() == 0 ? Step.failed(ErrorCode.NO_LEADER.error()) : Step.of(leader);
+                        }));
+    }
+
+    /** Returns the leader of an election, or fails with NO_LEADER. */
+    public Leader leader(String path, ReadOption... options) {
+        return leaderCall(path, options).join();
+    }
+
+    public CompletableFuture<Leader> leaderAsync(String path, ReadOption... options) {
+        return leaderCall(path, options).future();
+    }
+
+    private Operation<LeaderWatch> watchLeaderCall(String path) {
+        return call(
+                "watch leader",
+                path,
+                scope -> Watch.open(core, scope, path, WatchOption.children(), WatchOption.initialState())
+                        .map(watch -> new LeaderWatch(core, path, watch)));
+    }
+
+    /** Starts to follow an election. */
+    public LeaderWatch watchLeader(String path) {
+        return watchLeaderCall(path).join();
+    }
+
+    public CompletableFuture<LeaderWatch> watchLeaderAsync(String path) {
+        return watchLeaderCall(path).future();
+    }
+
+    private Operation<Registration> registerCall(String service, Instance instance, List<RegisterOption> options) {
+        return call("register", service, scope -> {
+            Publisher publisher = new Publisher(core, service, instance, options);
+            return publisher
+                    .start(scope, options.contains(RegisterOption.inBackground()))
+                    .map(started -> new Registration(core, publisher));
+        });
+    }
+
+    /**
+     * Adds an instance to a service until the registration or the client is closed. It replaces an instance with the same
+     * ID. With checks, of which there may be 8, the instance has the worst of their results and its own health, and is
+     * STARTING until each has a result.
+     *
+     * <p>If another process then registers the same ID, address and port, this one stands by, and takes the instance back
+     * when the other has gone. Any other successor ends the registration.
+     */
+    public Registration register(String service, Instance instance, RegisterOption... options) {
+        return registerCall(service, instance, List.of(options)).join();
+    }
+
+    public CompletableFuture<Registration> registerAsync(String service, Instance instance, RegisterOption... options) {
+        return registerCall(service, instance, List.of(options)).future();
+    }
+
+    private Operation<Resolver> resolveCall(String service, ResolverOption[] options) {
+        return call("resolve", service, scope -> Resolver.open(core, scope, service, options));
+    }
+
+    /**
+     * Loads a service, which need not exist yet, and follows it until the resolver or the client is closed. Without a
+     * quorum it starts from a member's own data.
+     */
+    public Resolver resolve(String service, ResolverOption... options) {
+        return resolveCall(service, options).join();
+    }
+
+    public CompletableFuture<Resolver> resolveAsync(String service, ResolverOption... options) {
+        return resolveCall(service, options).future();
+    }
+
+    /**
+     * Ends the session and the client's threads. That releases its locks, and deletes its instances and ephemeral nodes,
+     * but revokes no lease. If the ensemble does not confirm it within two seconds, it throws, and they expire later. It
+     * also waits on an interrupted thread. Further calls only wait for the first.
+     */
+    @Override
+    public void close() {
+        boolean isFirst = !isClosing.getAndSet(true);
+        if (isFirst) {
+            core.locked(() -> core.close().onDone((done, error) -> closed.complete(error)));
+        }
+        SynodException error = closed.join();
+        if (isFirst && error != null) {
+            throw error.named("close", "");
+        }
+    }
+}

@@ -1,0 +1,41 @@
+# The Java library.  Tests that run in parallel have no network, so java-client downloads and builds all that they need.
+
+NEEDS_java := default-jdk-headless=javac maven=mvn
+$(eval $(call dependency_rule,java,))
+
+JAVA_BUILD   := $(abspath $(BUILD))/java
+JAVA_SOURCES := $(shell find client/java -name '*.java' -o -name pom.xml)
+JAVA_ADAPTER := $(wildcard tests/conformance/adapters/java/*.java)
+JAVA_RUNNER  := org.junit.platform:junit-platform-console-standalone:1.14.5
+MAVEN        := MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC $$MAVEN_OPTS" \
+                mvn -B -q -f client/java -Doutput=$(JAVA_BUILD) -Dmaven.repo.local=$(JAVA_BUILD)/repository
+
+# `install` also downloads the plugins that the manual's commands use.
+$(JAVA_BUILD)/complete: $(JAVA_SOURCES) | deps-java
+	@echo "  MVN  client/java"
+	$(Q)rm -rf $(@D)/jars
+	$(Q)$(MAVEN) -DskipTests -Dmaven.compiler.failOnWarning install \
+		dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(@D)/jars
+	$(Q)cp $(@D)/synod-junit/synod-junit-$(VERSION).jar $(@D)/jars
+	$(Q)touch $@
+
+$(JAVA_BUILD)/runner/complete: tests/java/rules.mk | $(JAVA_BUILD)/complete
+	$(Q)rm -rf $(@D)
+	$(Q)$(MAVEN) -N dependency:copy -Dartifact=$(JAVA_RUNNER) -DoutputDirectory=$(@D)
+	$(Q)touch $@
+
+$(JAVA_BUILD)/adapter.jar: $(JAVA_ADAPTER) $(JAVA_BUILD)/complete
+	$(Q)rm -rf $(@D)/adapter
+	$(Q)javac -J-XX:TieredStopAtLevel=1 -Xlint:all -Werror -cp '$(@D)/jars/*' -d $(@D)/adapter $(JAVA_ADAPTER)
+	$(Q)jar -cf $@ -C $(@D)/adapter .
+
+.PHONY: java-client java-package lint-java format-java
+java-client: $(JAVA_BUILD)/adapter.jar $(JAVA_BUILD)/runner/complete
+
+java-package: $(JAVA_BUILD)/complete ## build the Java library and its dependencies into build/java/jars
+
+lint-java: java-client ## check the Java library's formatting, and run Checkstyle
+	$(Q)$(MAVEN) -N -Plint spotless:check checkstyle:check
+
+format-java: deps-java ## format the Java library
+	$(Q)$(MAVEN) -N -Plint spotless:apply
