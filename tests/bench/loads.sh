@@ -56,10 +56,7 @@ build() {
 	CGO_ENABLED=1 CGO_CFLAGS="-O2 -I$PWD -DHEADERS=$(cat client/{synod,discovery}.h | cksum | tr -d ' ')" \
 		CGO_LDFLAGS="-L$SYNOD_BIN -Wl,-rpath,$SYNOD_BIN" GO111MODULE=off GOFLAGS='' GOPATH=$GOPATH:$ETCD_GOPATH \
 		go build -o "$WORK/load" tests/bench/loads/*.go
-	is_in zookeeper "$BENCH_PEERS" || return 0
-	[ "$WORK/class-path" -nt tests/bench/loads/pom.xml ] ||
-		mvn -q -B -f tests/bench/loads/pom.xml org.apache.maven.plugins:maven-dependency-plugin:3.6.1:build-classpath \
-			-Dmdep.outputFile="$WORK/class-path" -Dmdep.regenerateFile >&2
+	! is_in zookeeper "$BENCH_PEERS" || use_current_zookeeper
 }
 
 # run SYSTEM/CLIENT WORKLOAD SIZE [OPTION...]
@@ -105,7 +102,7 @@ start_peer() {
 	ports=$(three_ports)
 	ADDRESSES[$1/$1]=127.0.0.1:${ports//,/,127.0.0.1:}
 	if [ "$1" = zookeeper ]; then
-		ZOOKEEPER_JARS=$(<"$WORK/class-path") start_zookeeper "$ENSEMBLE_DIR" "$ports" maxClientCnxns=0 clientPortListenBacklog=4096
+		start_zookeeper "$ENSEMBLE_DIR" "$ports" maxClientCnxns=0 clientPortListenBacklog=4096
 	else
 		"start_$1" "$ENSEMBLE_DIR" "$ports"
 	fi

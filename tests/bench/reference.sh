@@ -31,6 +31,15 @@ three_ports() {
 	echo "${list#,}"
 }
 
+# Sets ZOOKEEPER_JARS to the class path of the ZooKeeper and Curator that loads/pom.xml pins.
+use_current_zookeeper() {
+	local list=$SYNOD_BIN/zookeeper-class-path
+	[ "$list" -nt tests/bench/loads/pom.xml ] ||
+		mvn -q -B -f tests/bench/loads/pom.xml org.apache.maven.plugins:maven-dependency-plugin:3.6.1:build-classpath \
+			-Dmdep.outputFile="$list" -Dmdep.regenerateFile >&2
+	ZOOKEEPER_JARS=$(<"$list")
+}
+
 # start_zookeeper DIRECTORY CLIENT_PORTS [SETTING...]: the processes are MEMBER_PID[zookeeper-0] to [zookeeper-2].
 # They are Debian's ZooKeeper, unless ZOOKEEPER_JARS is the class path of another.
 start_zookeeper() {

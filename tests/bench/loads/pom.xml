@@ -1,4 +1,4 @@
-<!-- The ZooKeeper server that tests/bench/loads.sh compares Synod with. -->
+<!-- The ZooKeeper server and the Curator library that loads.sh and java.sh compare Synod with. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>synod</groupId>
@@ -17,6 +17,11 @@
           <artifactId>*</artifactId>
         </exclusion>
       </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.curator</groupId>
+      <artifactId>curator-recipes</artifactId>
+      <version>5.9.0</version>
     </dependency>
     <!-- The server needs these, but does not declare them. -->
     <dependency>

@@ -1,7 +1,8 @@
-// One turn of tests/bench/go.sh: SYSTEM ENDPOINTS writes|locks DURATION.
+// The load of tests/bench/go.sh. See turns.sh for its input and output.
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"log"
@@ -57,16 +58,6 @@ func dialEtcd(endpoints []string) client {
 	}
 }
 
-func dialEtcdLeader(endpoints []string) client {
-	c := must(clientv3.New(clientv3.Config{Endpoints: endpoints}))
-	defer c.Close()
-	for i := 0; ; i = (i + 1) % len(endpoints) {
-		if status := must(c.Status(ctx, endpoints[i])); status.Leader == status.Header.MemberId {
-			return dialEtcd(endpoints[i : i+1])
-		}
-	}
-}
-
 func cpuTime() time.Duration {
 	var usage syscall.Rusage
 	must(0, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
@@ -89,7 +80,7 @@ func measure(goroutines int, duration time.Duration, step func(goroutine, round 
 	began, before, cpu := time.Now(), completed.Load(), cpuTime()
 	time.Sleep(duration)
 	n := float64(completed.Load() - before)
-	fmt.Printf("%.0f per second, %.1f us of client CPU each\n", n/time.Since(began).Seconds(), float64((cpuTime()-cpu).Microseconds())/n)
+	fmt.Printf("%.0f %.1f\n", n/time.Since(began).Seconds(), float64((cpuTime()-cpu).Microseconds())/n)
 	isOver.Store(true)
 	group.Wait()
 }
@@ -123,13 +114,19 @@ func locks(dial func() client, duration time.Duration) {
 	})
 }
 
-func main() {
-	system, endpoints, workload := os.Args[1], strings.Split(os.Args[2], ","), os.Args[3]
+func turn(library string, endpoints []string, workload string, duration time.Duration) {
 	if dir := os.Getenv("BENCH_PROFILE"); dir != "" {
-		must(0, pprof.StartCPUProfile(must(os.Create(dir+"/"+system+"-"+workload+".pprof"))))
+		must(0, pprof.StartCPUProfile(must(os.Create(dir+"/"+library+"-"+workload+".pprof"))))
 		defer pprof.StopCPUProfile()
 	}
-	dial := map[string]func([]string) client{"synod": dialSynod, "etcd": dialEtcd, "etcd-leader": dialEtcdLeader}[system]
+	dial := map[string]func([]string) client{"synod": dialSynod, "etcd": dialEtcd}[library]
 	run := map[string]func(func() client, time.Duration){"writes": writes, "locks": locks}[workload]
-	run(func() client { return dial(endpoints) }, must(time.ParseDuration(os.Args[4])))
+	run(func() client { return dial(endpoints) }, duration)
+}
+
+func main() {
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		words := strings.Fields(lines.Text())
+		turn(words[0], strings.Split(words[1], ","), words[2], must(time.ParseDuration(words[3]+"s")))
+	}
 }

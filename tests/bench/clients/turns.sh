@@ -1,0 +1,83 @@
+# Compares a client library on Synod with a peer's library on the peer: sourced by go.sh, java.sh and typescript.sh.
+#
+# Each system has three members on loopback, without TLS, and with its default durability: a majority has synced a write before
+# it is acknowledged.  Synod's writers move to the leader, so the peer is also measured with its leader as the only endpoint.
+#
+#   BENCH_SECONDS  of each turn, after 1 s that is not counted (5)     BENCH_RUNS  turns, of which the median is printed (5)
+#   BENCH_WARMUP   seconds of each workload and library before the turns, for JIT compilers
+#   TMPDIR         where the members write: use a real disk
+#
+# One process runs all turns.  It reads lines of "LIBRARY ENDPOINTS writes|locks SECONDS", and responds to each with the operations
+# per second and its own CPU time per operation in microseconds.
+# shellcheck shell=bash
+
+: "${BENCH_SECONDS:=5}" "${BENCH_RUNS:=5}"
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+# shellcheck source=tests/bench/reference.sh
+. tests/bench/reference.sh
+# shellcheck source=tests/bench/statistics.sh
+. tests/bench/statistics.sh
+ENSEMBLE_SECURE=no # like the peers
+
+zookeeper_leads() { (exec 3<>"/dev/tcp/127.0.0.1/$1" && echo srvr >&3 && grep -q 'Mode: leader' <&3) 2>/dev/null; }
+etcd_leads() { curl -s "http://127.0.0.1:$1/metrics" | grep -x 'etcd_server_is_leader 1' >/dev/null; }
+
+# Prints the endpoint of the peer's leader, once it has one.
+peer_leader() {
+	local port deadline=$((SECONDS + 60))
+	while ((SECONDS < deadline)); do
+		for port in ${PEER_PORTS//,/ }; do
+			! "${PEER}_leads" "$port" || { echo "127.0.0.1:$port" && return; }
+		done
+		sleep 0.2
+	done
+	fail "$PEER has no leader"
+}
+
+# start_systems zookeeper|etcd LOAD_COMMAND...
+start_systems() {
+	ensemble_start a b c
+	PEER=$1 PEER_PORTS=$(three_ports)
+	"start_$PEER" "$ENSEMBLE_DIR" "$PEER_PORTS"
+	peer_leader >/dev/null
+	coproc LOAD { exec "${@:2}"; }
+	# shellcheck disable=SC2034 # ensemble_cleanup stops it
+	MEMBER_PID[load]=$!
+}
+
+# turn LIBRARY[@leader] WORKLOAD SECONDS
+turn() {
+	local endpoints result
+	case $1 in
+	synod) endpoints=$ENDPOINTS ;;
+	*@leader) endpoints=$(peer_leader) ;;
+	*) endpoints=127.0.0.1:${PEER_PORTS//,/,127.0.0.1:} ;;
+	esac
+	settle
+	echo "${1%@leader} $endpoints $2 $3" >&"${LOAD[1]}"
+	read -r -t $(($3 + 120)) -u "${LOAD[0]}" result || fail "the load failed in $1 $2"
+	echo "$result"
+}
+
+# compare writes|locks PEER_LIBRARY...
+compare() {
+	local workload=$1 round library libraries=(synod) rate cpu range own=
+	for library in "${@:2}"; do libraries+=("$library" "$library@leader"); done
+	for library in synod "${@:2}"; do turn "$library" "$workload" "$BENCH_WARMUP" >/dev/null; done
+	for ((round = 0; round < BENCH_RUNS; round++)); do
+		for library in "${libraries[@]}"; do turn "$library" "$workload" "$BENCH_SECONDS" >>"$ENSEMBLE_DIR/$workload.$library"; done
+	done
+	case $workload in
+	writes) echo 'writes of 256 bytes to 1,024 keys, 64 in flight on one client' ;;
+	locks) echo 'lock hand-offs between 8 clients' ;;
+	esac
+	for library in "${libraries[@]}"; do
+		read -r rate cpu range < <(median_and_range <"$ENSEMBLE_DIR/$workload.$library")
+		own=${own:-$rate}
+		printf '  %-22s %6s per second %-14s %7s us of client CPU each   ratio %s\n' "$library" "$rate" "$range" "$cpu" \
+			"$(awk -v own="$own" -v rate="$rate" 'BEGIN { printf "%.2f", own / rate }')"
+	done
+}
