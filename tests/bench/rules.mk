@@ -14,6 +14,8 @@ bench-peers: shared-library ## compare Synod with ZooKeeper and etcd (BENCH_PART
 bench-zookeeper: ## compare the ZooKeeper port with ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 bench-zookeeper-failover: ## count disconnections and lost latches over leader kills, beside ZooKeeper (BENCH_KILLS)
 bench-python: deps-all shared-library ## compare the Python package with kazoo (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
+bench-java: java-client ## compare the Java client with Curator on ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
+bench-typescript: deps-etcd typescript-client ## compare the TypeScript client with etcd3 on etcd (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 bench-slow-disk: ## compare failover on slow disks with etcd (BENCH_CASES, BENCH_RUNS, BENCH_SECONDS)
 bench-partial-faults: deps-all shared-library ## measure the longest wait of other clients beside a slow client or a faulty member (FAULTS)
 bench-wide-area: ## measure writes between distant members (BENCH_ROUND_TRIP_MS, BENCH_SECONDS)
@@ -22,6 +24,9 @@ bench-memory: ## measure resident memory with 10,000 connections of each kind (B
 bench-compare: ## compare this build with the programs in BASELINE=DIR (BENCH_SECONDS, BENCH_RUNS)
 bench-operations: ## measure pauses under heavy loads, restart, backup and a new member (BENCH_PARTS, BENCH_NODES)
 bench-replay: ## measure small requests while a member catches up on large values (REPLAY_MB)
+
+NEEDS_etcd := etcd-server=etcd curl=curl
+$(eval $(call dependency_rule,etcd,deps-build))
 
 # The benchmark of single commands, which needs no server.
 $(B)/bench-commands: $(B)/obj/tests/bench/commands.o $(call archives,$(ARCHIVES_FOR_storage))

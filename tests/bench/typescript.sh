@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# The TypeScript client on Synod beside etcd3 on etcd: `make bench-typescript`.  clients/turns.sh has the method and the settings.
+set -eu -o pipefail
+cd "$(dirname "$0")/../.."
+: "${BENCH_WARMUP:=5}"
+# shellcheck source=tests/bench/clients/turns.sh
+. tests/bench/clients/turns.sh
+# shellcheck source=tests/support/typescript.sh
+. tests/support/typescript.sh
+
+project=$TYPESCRIPT_BUILD/bench
+mkdir -p "$project"
+cp tests/bench/clients/{load.mjs,package.json,package-lock.json} "$project"
+npm ci --prefix "$project" --cache "$TYPESCRIPT_BUILD/cache" --prefer-offline --ignore-scripts --no-audit --no-fund >/dev/null
+ln -s "$TYPESCRIPT_PACKAGE" "$project/node_modules/synod-client"
+
+start_systems etcd node "$project/load.mjs"
+echo "Node $(node --version), $(etcd --version | sed -n 1p)"
+compare writes etcd3
+compare locks etcd3 etcd3-election
