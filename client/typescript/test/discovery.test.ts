@@ -1,0 +1,158 @@
+// Registrations, checks, and balancing with fetch.
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import http from 'node:http';
+import net from 'node:net';
+import { text } from 'node:stream/consumers';
+import { test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { Catalog } from '../dist/catalog';
+import type { CheckOutcome, Instance, Node } from '../dist/index';
+import { listen, startMember, until } from './support';
+
+async function closedPort(t: TestContext): Promise<number> {
+  const server = net.createServer();
+  const port = await listen(t, server);
+  await once(server.close(), 'close');
+  return port;
+}
+
+/** Returns a resolver of the service "web", with an instance for each handler or port. */
+async function serve(t: TestContext, ...instances: (http.RequestListener | number)[]) {
+  const client = await (await startMember(t)).connect();
+  for (const each of instances) {
+    await client.register('web', { port: typeof each === 'number' ? each : await listen(t, http.createServer(each)) });
+  }
+  return client.resolve('web');
+}
+
+const echo: http.RequestListener = (request, response) => {
+  void text(request).then((body) => response.end([request.method, request.headers.host, request.url, body].join(' ')));
+};
+
+test('an instance gets its defaults, and every metadata key is data', async (t) => {
+  const client = await (await startMember(t)).connect();
+  const metadata = JSON.parse('{"__proto__":"a","constructor":"b","toJSON":"c"}') as Record<string, string>;
+  const resolver = await client.resolve('web');
+  await assert.rejects(resolver.wait({ timeoutMs: 1 }), { code: 'NO_INSTANCE' });
+  const { changed } = resolver;
+  await using registration = await client.register('web', { address: '0.0.0.0', port: 80, metadata });
+  await Promise.all([changed, resolver.wait()]);
+  assert.deepEqual(resolver.instances, [registration.instance]);
+  assert.deepEqual(
+    [resolver.pick().id, Object.entries(resolver.pick().metadata)],
+    ['127.0.0.1-80', Object.entries(metadata)],
+  );
+  await assert.rejects(client.register('web', { port: 80 }), { code: 'EXISTS' });
+  for (const fields of [{ port: '80' }, { tags: 'a' }, { metadata: new Map() }, { metadata: { a: 1 } }, { id: 'x' }]) {
+    await assert.rejects(registration.update(fields as object), { code: 'BAD_ARGUMENT' });
+  }
+  await registration.drain();
+  await registration.drained;
+  await until(() => resolver.instances.length === 0);
+});
+
+test('checks pass, warn, fail and time out', async (t) => {
+  const client = await (await startMember(t)).connect();
+  let status = 200;
+  let probe: () => CheckOutcome | Promise<CheckOutcome> = () => {};
+  const port = await listen(
+    t,
+    http.createServer((_, response) => response.writeHead(status).end()),
+  );
+  const pace = { intervalMs: 5, fall: 1 };
+  const checks = [
+    { http: `http://127.0.0.1:${port}/`, ...pace },
+    { run: () => probe(), timeoutMs: 50, ...pace },
+  ];
+  await client.register('web', { id: 'a', port }, { checks });
+  const reaches = (pattern: RegExp) =>
+    until(async () => pattern.test(String((await client.get('/services/web/a')).data)));
+  const passes = async () => {
+    [status, probe] = [200, () => true];
+    await reaches(/"passing"/);
+  };
+  for (const [next, pattern] of [
+    [429, /"warning".*HTTP 429/],
+    [500, /"critical".*HTTP 500/],
+  ] as const) {
+    await passes();
+    status = next;
+    await reaches(pattern);
+  }
+  for (const [next, pattern] of [
+    [() => false, /"critical".*returned false/],
+    [() => Promise.reject(new Error('no database')), /"critical".*no database/],
+    [() => new Promise<void>(() => {}), /"critical".*no result within 50 ms/],
+  ] as const) {
+    await passes();
+    probe = next;
+    await reaches(pattern);
+  }
+});
+
+test('a large service is loaded without blocking the event loop', async () => {
+  const data = Buffer.from('{"address":"a","port":1}');
+  const nodes = Array.from({ length: 20_000 }, (_, index) => ({ path: `/s/${index}`, data }) as Node);
+  const catalog = new Catalog('/s', () => true);
+  let seen: Instance[] = [];
+  setImmediate(() => (seen = catalog.usable()));
+  await catalog.apply([{ revision: 1n, isState: true, compacted: false, nodes, changes: [] }]);
+  assert.ok(seen.length > 0 && seen.length < nodes.length && catalog.usable().length === nodes.length);
+});
+
+test('fetch has the standard behaviour', async (t) => {
+  const elsewhere = `127.0.0.1:${await listen(t, http.createServer(echo))}`;
+  const web = await serve(t, (request, response) => {
+    if (request.url === '/zipped') response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync('unzipped'));
+    else if (request.url === '/moved') response.writeHead(307, { location: '/new' }).end();
+    else if (request.url === '/away') response.writeHead(302, { location: `http://${elsewhere}/x` }).end();
+    else echo(request, response);
+  });
+  const balanced: typeof fetch = web.fetch;
+  const response = await balanced(new Request('http://WEB/moved', { method: 'PUT', body: 'data' }));
+  assert.ok(response instanceof Response);
+  assert.deepEqual([response.url, await response.text()], ['http://web/new', 'PUT web /new data']);
+  assert.equal(await (await balanced(new URL('http://web/zipped'))).text(), 'unzipped');
+  for (const url of ['http://web/away', `http://${elsewhere}/x`])
+    assert.equal(await (await balanced(url)).text(), `GET ${elsewhere} /x `);
+  await assert.rejects(balanced('http://web/', { signal: AbortSignal.abort() }), { name: 'AbortError' });
+  web.close();
+  await assert.rejects(balanced('http://web/'), { code: 'NO_INSTANCE' });
+});
+
+test('a streamed body and a connection go to another instance if connecting fails', async (t) => {
+  const instances = [echo, await closedPort(t), await closedPort(t)];
+  const [web, other] = [await serve(t, ...instances), await serve(t, ...instances)];
+  for (let count = 0; count < 6; count++) {
+    const response = await web.fetch('http://web/', {
+      method: 'POST',
+      body: new Blob(['data']).stream(),
+      duplex: 'half',
+    });
+    assert.equal(await response.text(), 'POST web / data');
+    (await other.connect()).destroy();
+  }
+});
+
+test('a request that may have been received is not repeated', async (t) => {
+  let received = 0;
+  const drop: http.RequestListener = (request) => (received++, request.socket.destroy());
+  const web = await serve(t, drop, drop);
+  for (const method of ['GET', 'POST']) await assert.rejects(web.fetch('http://web/', { method }), TypeError);
+  assert.equal(received, 2);
+});
+
+test('an instance that hangs is avoided after an ordinary abort too', async (t) => {
+  const stop = new AbortController();
+  let hung = 0;
+  const web = await serve(t, echo, () => (hung++, setTimeout(() => stop.abort(), 1100)));
+  const get = async (signal?: AbortSignal) => (await web.fetch('http://web/', { signal })).text();
+  await assert.rejects(
+    until(async () => !(await get(stop.signal))),
+    { name: 'AbortError' },
+  );
+  for (let count = 0; count < 6; count++) await get(AbortSignal.timeout(10_000));
+  assert.equal(hung, 1);
+});
