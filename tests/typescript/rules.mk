@@ -20,6 +20,10 @@ $(TS_PACKAGE)/installed: $(TS_PINS)
 	@echo "  NPM  client/typescript"
 	$(Q)mkdir -p $(@D) && cp $(TS_PINS) $(@D)
 	$(Q)$(TS_ENV) cd $(@D) && npm ci --ignore-scripts >/dev/null
+	@# outside.sh installs the package offline, which needs more of the registry's data than `npm ci` has cached.
+	$(Q)$(TS_ENV) cd $(@D) && npm install --prefix ../scratch --ignore-scripts --no-save \
+		$$(node -p 'Object.entries(require("./package.json").dependencies).map((pin) => pin.join("@")).join(" ")') >/dev/null
+	$(Q)rm -r $(TS_BUILD)/scratch
 	$(Q)touch $@
 
 $(TS_PACKAGE)/built: $(TS_PACKAGE)/installed $(TS_SOURCES) $(wildcard client/typescript/src/* client/typescript/test/*) $(TS_ADAPTER)
@@ -29,7 +33,7 @@ $(TS_PACKAGE)/built: $(TS_PACKAGE)/installed $(TS_SOURCES) $(wildcard client/typ
 	$(Q)$(TS_ENV) cd $(@D) && tsc && tsc -p test && npm pack --ignore-scripts --pack-destination .. >/dev/null
 	$(Q)touch $@
 
-.PHONY: typescript-client typescript-package lint-typescript format-typescript
+.PHONY: typescript-client typescript-package lint-typescript format-typescript check-typescript-newest
 typescript-client: $(TS_PACKAGE)/built
 
 typescript-package: typescript-client ## build the npm package of the TypeScript client
@@ -41,3 +45,11 @@ lint-typescript: typescript-client ## check the TypeScript client with Prettier 
 
 format-typescript: $(TS_PACKAGE)/installed ## format the TypeScript client
 	$(Q)$(call TS_FORMAT,--write)
+
+$(TS_BUILD)/newest-node/complete:
+	$(call conda_install,nodejs)
+	$(Q)touch $@
+
+check-typescript-newest: $(TS_BUILD)/newest-node/complete typescript-client ## run the TypeScript tests with the newest Node from conda-forge
+	+$(Q)TYPESCRIPT_NODE=$(TS_BUILD)/newest-node ADAPTERS=typescript $(MAKE) \
+		ONLY="$(or $(ONLY),tests/system/typescript/% tests/system/conformance/%)" check

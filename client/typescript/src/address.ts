@@ -15,7 +15,7 @@ export function unbracket(host: string): string {
 /** Returns the IP version of a wildcard address, and 0 for any other host. */
 export function wildcardVersion(host: string): 0 | 4 | 6 {
   const ip = unbracket(host).replace(/%.*/, '');
-  if (!isIPv6(ip)) return WILDCARD_IPV4.test(host) ? 4 : 0;
+  if (!ip.includes(':') || !isIPv6(ip)) return WILDCARD_IPV4.test(host) ? 4 : 0;
   const canonical = new URL(`http://[${ip}]`).hostname;
   return canonical === '[::]' ? 6 : canonical === '[::ffff:0:0]' ? 4 : 0;
 }

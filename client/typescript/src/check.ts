@@ -28,7 +28,7 @@ export type Check = {
   | { run: (signal: AbortSignal) => CheckOutcome | Promise<CheckOutcome> }
 );
 
-/** An element of a record's `failed_checks`. @internal */
+/** An element of a record's `failed_checks`. */
 export interface CheckResult {
   id: string;
   kind: string;
@@ -75,7 +75,6 @@ function chooseProbe(check: Check): [key: string, Probe] {
   return ['tcp', async (scope) => void (await serviceNames.dial(scope, check.tcp, Infinity)).destroy()];
 }
 
-/** @internal */
 export class Checker {
   result: CheckResult;
   readonly #probe: Probe;

@@ -4,7 +4,7 @@ import { type CallOptions, checkInteger, type Data } from './arguments';
 import { Contender } from './contender';
 import { Core } from './core';
 import { type CampaignOptions, Candidates, lead, type Leader, type LeadOptions, Term, watchLeader } from './election';
-import { ignorable, ignoring, is, SynodError } from './errors';
+import { ignorable, ignoring, SynodError } from './errors';
 import type { InstanceFields } from './instance';
 import { currentSession, grant, Lease, type Session } from './lease';
 import { Lock, type LockOptions } from './lock';
@@ -201,7 +201,7 @@ export class Client implements AsyncDisposable {
    */
   lead<T>(path: string, value: Data, work: (term: Term) => T | Promise<T>, options: LeadOptions = {}): Promise<T> {
     const leading: Promise<T> = lead(this.#core, path, value, work, options).catch((error: unknown) => {
-      if (is(error, 'CLOSED', 'CANCELLED')) void ignorable(leading); // the normal end of a campaign in the background
+      if (this.#closed || options.signal?.aborted) void ignorable(leading); // the normal end of a campaign in the background
       throw error;
     });
     return leading;

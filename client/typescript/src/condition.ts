@@ -54,7 +54,6 @@ function encode(condition: Condition): Value[] {
   return row(['field', 'is', 'value'], FIELDS[field], checkInteger('value', value), RELATIONS[is]);
 }
 
-/** @internal */
 export function encodeConditions(conditions: Conditions = []): Value[] {
   return Array.isArray(conditions) ? conditions.map(encode) : [encode(conditions as Condition)];
 }

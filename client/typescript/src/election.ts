@@ -8,7 +8,6 @@ import type { Core } from './core';
 import { about, is, isOutage, SynodError } from './errors';
 import { Grant, type LockOptions } from './lock';
 import type { Node } from './node';
-import { CheckedSignal } from './owner';
 import type { Scope } from './scope';
 import { Watch, type WatchEvent } from './watch';
 import { encodeBody, write } from './write';
@@ -37,7 +36,7 @@ export class Term extends Grant {
   constructor(contender: Contender, signal?: AbortSignal) {
     super(contender);
     this.#contender = contender;
-    this.#signal = signal;
+    this.#signal = signal && this.bind(signal);
   }
 
   /** Aborts when the term ends, like the signal of a lock, and also with the signal of `Client.lead`. */
@@ -62,15 +61,9 @@ export class Term extends Grant {
 }
 
 /** Runs `work` for one term, and resigns. Returns its outcome, or nothing if the term was lost. */
-async function serve<T>(scope: Scope, contender: Contender, work: (term: Term) => T | Promise<T>) {
-  const { hold } = contender;
-  const both = new CheckedSignal(() => hold.error ?? scope.error);
-  const update = () => both.update();
-  hold.signal.addEventListener('abort', update);
-  scope.add(update);
-  const [outcome] = await Promise.allSettled([(async () => work(new Term(contender, both.signal)))()]);
-  scope.delete(update);
-  const lost = hold.reason;
+async function serve<T>(contender: Contender, work: (term: Term) => T | Promise<T>, signal?: AbortSignal) {
+  const [outcome] = await Promise.allSettled([(async () => work(new Term(contender, signal)))()]);
+  const lost = contender.hold.reason;
   if (lost === RELEASED) return outcome;
   // A write can be fenced before the watch reports the loss. The release then reveals it.
   const mayBeLost =
@@ -81,7 +74,6 @@ async function serve<T>(scope: Scope, contender: Contender, work: (term: Term) =
   );
 }
 
-/** @internal */
 export async function lead<T>(
   core: Core,
   path: string,
@@ -115,7 +107,7 @@ export async function lead<T>(
     async (scope) => {
       for (;;) {
         const contender = await campaign(scope);
-        const result = await serve(scope, contender, work);
+        const result = await serve(contender, work, options.signal);
         if (result) return result;
         await core.pause(scope, 0);
         core.settings.log(`${contender.hold.error?.message}; campaigning again`);
@@ -126,7 +118,7 @@ export async function lead<T>(
   return outcome.value;
 }
 
-/** The contenders of an election by path. @internal */
+/** The contenders of an election by path. */
 export class Candidates extends Map<string, Leader> {
   load(nodes: Node[]): this {
     this.clear();
@@ -151,7 +143,6 @@ export class Candidates extends Map<string, Leader> {
   }
 }
 
-/** @internal */
 export function watchLeader(backlog: Backlog): Watch<Leader> {
   const candidates = new Candidates();
   let reported: string | undefined;

@@ -85,9 +85,9 @@ function balance(
 export function createFetch(service: Service, tls: ConnectionOptions): typeof fetch {
   let agent: Promise<Agent> | undefined;
   return async (input, init) => {
-    const request = input instanceof Request ? input : undefined;
-    if (new URL(request?.url ?? (input as string | URL)).hostname !== service.name) return fetch(input, init);
-    const signal = init?.signal === undefined ? request?.signal : init.signal;
+    const [url, ownSignal] = input instanceof Request ? [input.url, input.signal] : [input];
+    if (new URL(url).hostname !== service.name) return fetch(input, init);
+    const signal = init?.signal === undefined ? ownSignal : init.signal;
     signal?.throwIfAborted();
     service.targets();
     const dispatcher = (await (agent ??= createAgent(service.life, tls))).compose(

@@ -31,42 +31,36 @@ export interface Instance {
 /** The fields that a program may set. */
 export type InstanceFields = Partial<Omit<Instance, 'silent'>>;
 
-/** From best to worst. @internal */
+/** From best to worst. */
 export const HEALTHS: readonly Health[] = ['passing', 'warning', 'starting', 'critical', 'draining'];
-/** @internal */
 export const MAX_LIST = 64;
 const NAME_RULE = '1 to 63 characters from A-Z a-z 0-9 . _ -, starting with a letter or digit';
 
 const isName = (name: unknown) => typeof name === 'string' && /^[A-Za-z0-9][\w.-]{0,62}$/.test(name);
 
-/** @internal */
 export function isSmallNumber(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= 65535;
 }
 
-/** @internal */
 export function takesTraffic(health?: Health): boolean {
   return health === 'passing' || health === 'warning';
 }
 
-/** @internal */
 export function lacksAddress({ address }: Instance): boolean {
   return address === '' || (typeof address === 'string' && wildcardVersion(address) > 0);
 }
 
-/** @internal */
 export function servicePath(service: string): string {
   if (!isName(service)) throw new SynodError('BAD_PATH', `the name of a service has ${NAME_RULE}`);
   return `/services/${service}`;
 }
 
-/** @internal */
 export function defaultId({ address, port }: Instance): string {
   const host = `${address}`.replace(/[^\w.-]/g, '-').replace(/^[._-]+/, '');
   return `${host.slice(0, 62 - `${port}`.length)}-${port}`;
 }
 
-/** Returns an immutable copy with the defaults. @internal */
+/** Returns an immutable copy with the defaults. */
 export function completeInstance(fields: Partial<Instance>): Instance {
   const { id = '', address = '', port = 0, health = 'passing', weight = 100, zone = '', version = '' } = fields;
   const { tags = [], metadata = {}, silent = false } = fields;
@@ -78,7 +72,7 @@ export function completeInstance(fields: Partial<Instance>): Instance {
   });
 }
 
-/** Returns the rule that an instance from `completeInstance` breaks, if any. @internal */
+/** Returns the rule that an instance from `completeInstance` breaks, if any. */
 export function findFault(instance: Instance): string | undefined {
   const { id, address, port, weight, health, zone, version, tags, metadata } = instance;
   const isValue = (value: unknown) => typeof value === 'string' && value.isWellFormed() && !value.includes('\0');

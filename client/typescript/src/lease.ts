@@ -17,14 +17,12 @@ export interface Session {
   readonly signal: AbortSignal;
 }
 
-/** @internal */
 export async function currentSession(core: Core, scope: Scope): Promise<Session> {
   const session = await core.safeSession(scope);
   if (!session.publicHold || session.publicHold.reason) session.publicHold = core.keepalive.hold(session);
   return { id: session.id, signal: session.publicHold.signal };
 }
 
-/** @internal */
 export async function grant(core: Core, scope: Scope, ttlMs: number | bigint): Promise<Owner> {
   const sentAt = now();
   const { result } = await core.request(scope, Call.write(Op.LEASE_GRANT, [ttlMs, core.clientInfo]));
@@ -35,7 +33,6 @@ export async function grant(core: Core, scope: Scope, ttlMs: number | bigint): P
   });
 }
 
-/** @internal */
 export function revoke(core: Core, id: bigint): Call {
   return core.submit(Call.cleanup(Op.REVOKE, [id, false]));
 }

@@ -4,6 +4,8 @@ import type { CallOptions, CleanupOptions, Data } from './arguments';
 import type { Guard } from './condition';
 import type { Contender } from './contender';
 import type { SynodError } from './errors';
+import { checkedSignal } from './owner';
+import { onAbort } from './scope';
 
 export interface LockOptions extends CallOptions {
   /** Holds the lock together with other shared holders, but never with an exclusive one. */
@@ -42,6 +44,19 @@ export abstract class Grant implements AsyncDisposable {
   /** Missing while the grant lasts, and then `NOT_HELD` with the reason. It reads the clock too. */
   get error(): SynodError | undefined {
     return this.#contender.hold.error;
+  }
+
+  /**
+   * Returns a signal that aborts with this grant or with another signal. Unlike one from `AbortSignal.any`, it reads
+   * the clock too. Dispose of it when the work is done, if both may last much longer.
+   */
+  bind(other: AbortSignal): AbortSignal & Disposable {
+    const sources = [this.signal, other];
+    const { signal, update } = checkedSignal(() => sources.find(({ aborted }) => aborted)?.reason);
+    const unlinks = signal.aborted ? [] : sources.map((source) => onAbort(source, update));
+    const dispose = () => unlinks.forEach((unlink) => unlink());
+    signal.addEventListener('abort', dispose);
+    return Object.assign(signal, { [Symbol.dispose]: dispose });
   }
 
   /** Gives the grant up, and ignores a failure. */

@@ -7,8 +7,7 @@ import { is } from './errors';
 import { type Fields, malformed, type Value } from './pack';
 import type { Scope } from './scope';
 
-/** @internal */
-export const KINDS: NodeKind[] = [
+export const KINDS = [
   'persistent',
   'ephemeral',
   'leased',
@@ -18,11 +17,10 @@ export const KINDS: NodeKind[] = [
   'contender',
   'service',
   'suspect',
-];
+] as const;
 
 /** The lifetime of a node. A contender holds or waits for a lock; a suspect is an instance whose owner has expired. */
-export type NodeKind =
-  'persistent' | 'ephemeral' | 'leased' | 'container' | 'ttl' | 'lock' | 'contender' | 'service' | 'suspect' | 'other';
+export type NodeKind = (typeof KINDS)[number] | 'other';
 
 /** A node at one revision. Revisions number the changes of the whole ensemble. */
 export interface Node {
@@ -73,12 +71,10 @@ export interface Listing {
   children: Node[];
 }
 
-/** @internal */
 export function baseName(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
-/** @internal */
 export function decodeNode(path: string, revision: bigint, fields: Fields): Node {
   const stat = fields.array();
   if (!stat.hasMore) throw malformed('a node has no stat');
@@ -116,14 +112,12 @@ function read(core: Core, scope: Scope, op: number, body: Value[], { local, atLe
   return core.request(scope, call);
 }
 
-/** @internal */
 export async function get(core: Core, scope: Scope, path: string, options: ReadOptions = {}): Promise<Node> {
   const op = options.withData === false ? Op.STAT : Op.GET;
   const { revision, result } = await read(core, scope, op, [checkPath(path)], options);
   return decodeNode(path, revision, result);
 }
 
-/** @internal */
 export async function list(core: Core, scope: Scope, path: string, options: ReadOptions): Promise<Listing> {
   const flags = Flag.WITH_STAT | (options.withData === false ? 0 : Flag.WITH_DATA);
   const prefix = checkPath(path).replace(/\/?$/, '/');

@@ -51,43 +51,34 @@ export class Owner {
   }
 }
 
-/** An AbortSignal that polls at each read, so that it is right even before any timer has run. */
-export class CheckedSignal {
-  readonly #controller = new AbortController();
-  readonly #poll: () => SynodError | undefined;
-  #isAborted = false;
-  readonly signal: AbortSignal = this.#controller.signal;
-
-  constructor(poll: () => SynodError | undefined) {
-    this.#poll = poll;
-    const inherited = (key: string) => () => {
-      this.update();
-      return Reflect.get(AbortSignal.prototype, key, this.signal) as unknown;
-    };
-    const throwIfAborted = () => {
-      if (this.signal.aborted) throw this.signal.reason;
-    };
-    Object.defineProperties(this.signal, {
-      aborted: { get: inherited('aborted') },
-      reason: { get: inherited('reason') },
-      throwIfAborted: { value: throwIfAborted },
-    });
-  }
-
-  /** Aborts the signal if there is a reason, which runs the user's listeners. */
-  update(): void {
-    const reason = !this.#isAborted && this.#poll();
-    if (!reason) return;
-    this.#isAborted = true;
-    this.#controller.abort(reason);
-  }
+/**
+ * Returns a signal that polls at each read, so that it is right even before any timer has run, and a function that
+ * polls for the sake of its listeners.
+ */
+export function checkedSignal(poll: () => unknown): { signal: AbortSignal; update: () => void } {
+  const controller = new AbortController();
+  const { signal } = controller;
+  let reason: unknown;
+  const update = () => {
+    if (reason === undefined && (reason = poll()) !== undefined) controller.abort(reason);
+  };
+  const throwIfAborted = () => {
+    if (signal.aborted) throw signal.reason;
+  };
+  Object.defineProperties(signal, {
+    aborted: { get: () => (update(), reason !== undefined) },
+    reason: { get: () => (update(), reason) },
+    throwIfAborted: { value: throwIfAborted },
+  });
+  update();
+  return { signal, update };
 }
 
 /** A reliance on an owner, which ends at its deadline at the latest, and never resumes. */
 export class Hold {
   cleanupAt?: number;
   #reason?: SynodError;
-  #checked?: CheckedSignal;
+  #checked?: ReturnType<typeof checkedSignal>;
 
   constructor(
     readonly owner: Owner,
@@ -108,14 +99,13 @@ export class Hold {
   }
 
   get signal(): AbortSignal {
-    if (!this.#checked) (this.#checked = new CheckedSignal(() => this.error)).update();
-    return this.#checked.signal;
+    return (this.#checked ??= checkedSignal(() => this.error)).signal;
   }
 
   readonly end = (reason: SynodError): void => {
     this.#reason ??= reason;
     this.owner.dependents.delete(this.end);
     // Listeners may call the client, so they must not run in the middle of its work.
-    if (this.#checked) queueMicrotask(() => this.#checked?.update());
+    if (this.#checked) queueMicrotask(this.#checked.update);
   };
 }

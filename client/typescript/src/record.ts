@@ -84,6 +84,7 @@ function parse(text: string): unknown {
   let at = 0;
   const next = (depth: number): unknown => {
     const token = tokens[at++]!;
+    if (token[0] === '"' && !token.includes('\\')) return token.slice(1, -1);
     if (token !== '[' && token !== '{') {
       const value: unknown = JSON.parse(token);
       if (typeof value === 'string' && value.includes('\0')) throw new SyntaxError('a string contains U+0000');

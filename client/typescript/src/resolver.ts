@@ -28,7 +28,7 @@ export interface ResolveOptions extends CallOptions {
  * A local copy of a service's usable instances, which works while the ensemble is unavailable. Silent instances
  * count only if the service has no others, or if an operator has set its brake and that holds.
  */
-export class Resolver implements Disposable, AsyncDisposable {
+export class Resolver implements Disposable {
   /**
    * The standard `fetch`, which picks an instance for each request to the service's name, as in `http://web/path`.
    * It tries another only if connecting fails. For HTTPS, the certificate must be valid for the service's name.
@@ -182,9 +182,5 @@ export class Resolver implements Disposable, AsyncDisposable {
 
   [Symbol.dispose](): void {
     this.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return Promise.resolve(this.close());
   }
 }

@@ -53,7 +53,7 @@ export interface WatchOptions extends CallOptions {
 }
 
 /** Reports events in order, each once and without gaps, also across reconnections. */
-export class Watch<T = WatchEvent> implements AsyncIterableIterator<T>, Disposable, AsyncDisposable {
+export class Watch<T = WatchEvent> implements AsyncIterableIterator<T>, Disposable {
   readonly #backlog: Backlog;
   readonly #read: (scope: Scope) => Promise<T>;
 
@@ -97,13 +97,8 @@ export class Watch<T = WatchEvent> implements AsyncIterableIterator<T>, Disposab
   [Symbol.dispose](): void {
     this.close();
   }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.return();
-  }
 }
 
-/** @internal */
 export async function openBacklog(core: Core, call: Scope, path: string, options: WatchOptions): Promise<Backlog> {
   const { scope = 'node', after, background, initial, withData = true, signal } = options;
   if (!['node', 'children', 'subtree'].includes(scope))

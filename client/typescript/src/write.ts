@@ -78,7 +78,6 @@ export interface TransactionResult {
 
 const PUT_KEYS = ['if', 'previous', 'parents', 'ephemeral', 'lease', 'ttlMs', 'container'];
 
-/** @internal */
 export const OPERATIONS = {
   get: { name: 'get', op: Op.GET, hasData: false, keys: [] },
   check: { name: 'check', op: Op.CHECK, hasData: false, keys: ['if'] },
@@ -88,10 +87,8 @@ export const OPERATIONS = {
   delete: { name: 'delete', op: Op.DELETE, hasData: false, keys: ['if', 'previous', 'recursive'] },
 };
 
-/** @internal */
 export type WriteOptions = CreateOptions & DeleteOptions & CallOptions;
 
-/** @internal */
 export function encodeBody(path: string, data: Data, options: WriteOptions): Value[] {
   const { sequential, parents, recursive, previous, ephemeral, lease, ttlMs, container } = options;
   const flags =
@@ -112,7 +109,7 @@ export function encodeBody(path: string, data: Data, options: WriteOptions): Val
   return body;
 }
 
-/** Reports a malformed result of a write without claiming that nothing has changed. @internal */
+/** Reports a malformed result of a write without claiming that nothing has changed. */
 export function readResult<T>(decode: () => T): T {
   try {
     return decode();
@@ -135,7 +132,7 @@ function decodeResult(op: number, path: string, revision: bigint, fields: Fields
   return result;
 }
 
-/** Executes a write in a session, or in any. @internal */
+/** Executes a write in a session, or in any. */
 export async function write(core: Core, scope: Scope, op: number, body: Value[], session?: SessionState) {
   const { revision, result, error } = await core.exchange(scope, Call.write(op, body, session));
   if (error) throw error;
@@ -164,7 +161,6 @@ function encodeBranch(transaction: Transaction, branch: 'then' | 'else'): [op: n
   });
 }
 
-/** @internal */
 export async function transact(core: Core, scope: Scope, transaction: Transaction): Promise<TransactionResult> {
   checkKeys(transaction, ['if', 'then', 'else']);
   const branches = { then: encodeBranch(transaction, 'then'), else: encodeBranch(transaction, 'else') };

@@ -19,6 +19,7 @@ async function holdAll(client: Client): Promise<(() => unknown)[]> {
     void client.lead('/e', '', (each) => (resolve(each), once(each.signal, 'abort')));
   });
   const signals = [a, term, await client.grantLease(2000), await client.session()].map(({ signal }) => signal);
+  signals.push((await client.lock('/f')).bind(new AbortController().signal));
   const [first, second] = [b.signal, c.signal];
   const throws = () => {
     try {
@@ -130,6 +131,22 @@ test('a long-lived signal has one listener, and none after its calls', async (t)
     client.register('a', { port: 1 }, { signal }),
   ]);
   assert.deepEqual(getEventListeners(signal, 'abort'), []);
+});
+
+test('a bound signal follows both sources, and then leaves no listener', async (t) => {
+  const lock = await (await (await startMember(t)).connect()).lock('/lock');
+  const [request, lasting] = [new AbortController(), new AbortController()];
+  const [first, second] = [lock.bind(request.signal), lock.bind(lasting.signal)];
+  lock.bind(lasting.signal)[Symbol.dispose]();
+  const notified = Promise.all([once(first, 'abort'), once(second, 'abort')]);
+  request.abort('gone');
+  assert.deepEqual([first.reason, second.aborted, lock.bind(request.signal).aborted], ['gone', false, true]);
+  await Promise.all([lock.release(), notified]);
+  assert.equal((second.reason as SynodError).code, 'NOT_HELD');
+  assert.deepEqual(
+    [lock.signal, lasting.signal].flatMap((signal) => getEventListeners(signal, 'abort')),
+    [],
+  );
 });
 
 test('a name is dialed at its last address while the name server hangs', async (t) => {

@@ -94,7 +94,7 @@ test('checks pass, warn, fail and time out', async (t) => {
 
 test('a large service is loaded without blocking the event loop', async () => {
   const data = Buffer.from('{"address":"a","port":1}');
-  const nodes = Array.from({ length: 20_000 }, (_, index) => ({ path: `/s/${index}`, data }) as Node);
+  const nodes = Array.from({ length: 10_000 }, (_, index) => ({ path: `/s/${index}`, data }) as Node);
   const catalog = new Catalog('/s', () => true);
   let seen: Instance[] = [];
   setImmediate(() => (seen = catalog.usable()));

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { Backlog } from '../dist/backlog';
 import { Call, Op } from '../dist/call';
 import { Core } from '../dist/core';
-import type { Condition, PutOptions } from '../dist/index';
+import type { Condition } from '../dist/index';
 import { Scope } from '../dist/scope';
 import { readSettings } from '../dist/settings';
 import { startMember, until } from './support';
@@ -71,7 +71,7 @@ test('bad arguments are refused before anything is written', async (t) => {
     { timeoutMs: NaN },
   );
   for (const options of [...cases, AbortSignal.abort()]) {
-    await assert.rejects(client.put('/a', '', options as PutOptions), { code: 'BAD_ARGUMENT' });
+    await assert.rejects(client.put('/a', '', options), { code: 'BAD_ARGUMENT' });
   }
   for (const data of [undefined, {}, 1, '\ud800'])
     await assert.rejects(client.put('/a', data as string), { code: 'BAD_ARGUMENT' });
@@ -146,7 +146,7 @@ test('a watch that is not read pauses, and then misses nothing', async (t) => {
   const member = await startMember(t);
   const client = await member.connect();
   const core = new Core(readSettings({ endpoints: member.endpoint, credentialsFile: null }));
-  await using _ = { [Symbol.asyncDispose]: () => core.close() };
+  t.after(() => core.close());
   const backlog = new Backlog(core, { path: '/a', scope: 'node', withData: true });
   await backlog.start(new Scope());
   const expected = [];

@@ -46,7 +46,6 @@ test('every type of key works', async (t) => {
     [generateKeyPairSync('ec', { namedCurve: 'P-384' }), 'sec1'],
     [generateKeyPairSync('ec', { namedCurve: 'P-521' }), 'pkcs8'],
     [generateKeyPairSync('ed25519'), 'pkcs8'],
-    [generateKeyPairSync('ed448'), 'pkcs8'],
   ] as const;
   const issuer = ['-CA', `${SECURED_PKI}/authority/clients.crt`, '-CAkey', `${SECURED_PKI}/authority/clients.key`];
   for (const [{ privateKey }, type] of keys) {

@@ -39,7 +39,7 @@ def read_page() -> tuple[dict[str, str], list[str]]:
     return {**programs, "Testing.cts": blocks["Testing"], "script.cjs": script}, commands
 
 
-def build(programs: dict[str, str], commands: str) -> None:
+def build(programs: dict[str, str], commands: str, checks_types: bool) -> None:
     Path("package.json").write_text("{}")
     subprocess.run(["bash", "-ec", commands], check=True)
     assert not list(Path("node_modules").rglob("*.node")), "a dependency has native code"
@@ -47,6 +47,7 @@ def build(programs: dict[str, str], commands: str) -> None:
     for name, text in programs.items():
         Path(name).write_text(text)
     options = f"--strict --target es2022 --lib es2022 --module node16 --typeRoots {TOOLS}/@types".split()
+    options += [] if checks_types else ["--noCheck"]
     subprocess.run([f"{TOOLS}/.bin/tsc", *options, *(name for name in programs if name.endswith("ts"))], check=True)
 
 
@@ -112,7 +113,7 @@ def main() -> None:
         os.chdir(DIRECTORY)
         os.mkdir(f"project{number}")
         os.chdir(f"project{number}")
-        build(programs, commands)
+        build(programs, commands, checks_types=number == 0)
         run("script.cjs", "hello\n")
         check_discovery()
         run("Locks.mjs")

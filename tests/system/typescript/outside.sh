@@ -22,6 +22,5 @@ git -C "$repository" -c user.name=test -c user.email=test@example.org commit -qm
 # npm writes to its cache even when it is offline.
 cp -r "$TYPESCRIPT_BUILD/cache" "$ENSEMBLE_DIR/cache"
 export npm_config_cache=$ENSEMBLE_DIR/cache npm_config_offline=true npm_config_audit=false npm_config_fund=false npm_config_loglevel=error
-PACKAGE=$TYPESCRIPT_BUILD/synod-client-$("$ENSEMBLE_SYNOD" --version | grep -Eo '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1).tgz \
-	SYNODD=$SYNOD_BIN/synodd TMPDIR=$ENSEMBLE_DIR \
+PACKAGE=$TYPESCRIPT_BUILD/synod-client-$(sed -n 's/^VERSION *:= *//p' Makefile).tgz SYNODD=$SYNOD_BIN/synodd TMPDIR=$ENSEMBLE_DIR \
 	python3 -B tests/system/typescript/outside.py "$ENSEMBLE_SYNOD" "$TYPESCRIPT_PACKAGE/node_modules" "$ENSEMBLE_DIR"
