@@ -4,7 +4,7 @@ import { type CallOptions, checkInteger, type Data } from './arguments';
 import { Contender } from './contender';
 import { Core } from './core';
 import { type CampaignOptions, Candidates, lead, type Leader, type LeadOptions, Term, watchLeader } from './election';
-import { ignorable, ignoring, SynodError } from './errors';
+import { ignoring, succeeds, SynodError } from './errors';
 import type { InstanceFields } from './instance';
 import { currentSession, grant, Lease, type Session } from './lease';
 import { Lock, type LockOptions } from './lock';
@@ -27,6 +27,7 @@ import { encodeBody, OPERATIONS, transact, write, type WriteOptions } from './wr
 
 const READ_KEYS = ['local', 'atLeast', 'withData'];
 const LOCK_KEYS = ['shared', 'holders', 'delayMs', 'value'];
+const REGISTER_KEYS = ['checks', 'standby', 'background'];
 const WATCH_KEYS = ['scope', 'initial', 'after', 'withData', 'background'];
 
 export interface Status {
@@ -201,7 +202,7 @@ export class Client implements AsyncDisposable {
    */
   lead<T>(path: string, value: Data, work: (term: Term) => T | Promise<T>, options: LeadOptions = {}): Promise<T> {
     const leading: Promise<T> = lead(this.#core, path, value, work, options).catch((error: unknown) => {
-      if (this.#closed || options.signal?.aborted) void ignorable(leading); // the normal end of a campaign in the background
+      if (this.#closed || options.signal?.aborted) void succeeds(leading); // the normal end of a campaign in the background
       throw error;
     });
     return leading;
@@ -233,14 +234,9 @@ export class Client implements AsyncDisposable {
     instance: InstanceFields & { port: number },
     options: RegisterOptions = {},
   ): Promise<Registration> {
-    return this.#core.run(
-      { name: 'register', keys: ['checks', 'standby', 'background'] },
-      service,
-      options,
-      (scope) => {
-        return Registration.start(this.#core, scope, service, instance, options);
-      },
-    );
+    return this.#core.run({ name: 'register', keys: REGISTER_KEYS }, service, options, (scope) => {
+      return Registration.start(this.#core, scope, service, instance, options);
+    });
   }
 
   /** Loads a service, which need not exist yet, and follows it. Without a quorum it starts from a member's own data. */

@@ -46,14 +46,8 @@ export class Contender implements StreamListener {
     const { value = null, shared, holders = 0, delayMs = 0, isTry } = request;
     const flags = (shared ? Flag.SHARED : 0) | (isTry ? Flag.TRY : 0);
     const data = toBytes(value);
-    const body = [
-      checkPath(path),
-      flags,
-      data && Buffer.from(data),
-      [],
-      checkInteger('holders', holders),
-      checkInteger('delayMs', delayMs),
-    ];
+    const rest = [checkInteger('holders', holders), checkInteger('delayMs', delayMs)];
+    const body = [checkPath(path), flags, data && Buffer.from(data), [], ...rest];
     for (const pauses = new Backoff(); ; await core.pause(scope, pauses.next())) {
       const contender = new Contender(core, path);
       try {
@@ -94,10 +88,8 @@ export class Contender implements StreamListener {
 
   async #enqueue(scope: Scope, body: Value[]): Promise<void> {
     const { core } = this;
-    const { error, revision, result } = await core.exchange(
-      scope,
-      Call.write(Op.ACQUIRE, [...body, this.#lease], this.#session),
-    );
+    const call = Call.write(Op.ACQUIRE, [...body, this.#lease], this.#session);
+    const { error, revision, result } = await core.exchange(scope, call);
     if (error?.code === 'HELD' && this.#session) core.contenders.delete(this); // there is nothing to release
     if (error) throw error;
     [this.token, this.node] = [result.bigint(), result.text()];

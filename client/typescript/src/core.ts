@@ -5,7 +5,7 @@ import { Call, decodeRefusal, decodeResponse, Op, type Response } from './call';
 import { Backoff, clamp, now } from './clock';
 import type { Connection } from './connection';
 import { Dialer } from './dialer';
-import { about, ignorable, ignoring, is, isRetry, reword, SynodError } from './errors';
+import { about, ignoring, is, isRetry, reword, succeeds, SynodError } from './errors';
 import { Frame, MAX_BODY_BYTES, type Message } from './frame';
 import { Keepalive } from './keepalive';
 import type { Contender } from './contender';
@@ -95,7 +95,9 @@ export class Core {
 
   /** Runs a public call that gives something up. That goes on after a failure, so the caller may ignore the result. */
   cleanUp(name: string, path: string, options: CleanupOptions, work: () => Promise<void>): Promise<void> {
-    return ignorable(this.run({ name, waits: true }, path, { timeoutMs: options.timeoutMs }, work));
+    const promise = this.run({ name, waits: true }, path, { timeoutMs: options.timeoutMs }, work);
+    void succeeds(promise);
+    return promise;
   }
 
   /** Calls `poll` at first and after each notification, until it returns a truthy value or throws. */

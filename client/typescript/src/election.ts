@@ -5,7 +5,7 @@ import type { Backlog } from './backlog';
 import { Op } from './call';
 import { Contender, RELEASED } from './contender';
 import type { Core } from './core';
-import { about, is, isOutage, SynodError } from './errors';
+import { about, is, isOutage, succeeds, SynodError } from './errors';
 import { Grant, type LockOptions } from './lock';
 import type { Node } from './node';
 import type { Scope } from './scope';
@@ -66,12 +66,8 @@ async function serve<T>(contender: Contender, work: (term: Term) => T | Promise<
   const lost = contender.hold.reason;
   if (lost === RELEASED) return outcome;
   // A write can be fenced before the watch reports the loss. The release then reveals it.
-  const mayBeLost =
-    lost ?? (outcome.status === 'rejected' && (is(outcome.reason, 'FENCED') || isOutage(outcome.reason)));
-  return contender.unlock('resign', {}).then(
-    () => outcome,
-    () => (mayBeLost ? undefined : outcome),
-  );
+  const isSuspicious = outcome.status === 'rejected' && (is(outcome.reason, 'FENCED') || isOutage(outcome.reason));
+  return (await succeeds(contender.unlock('resign', {}))) || !(lost || isSuspicious) ? outcome : undefined;
 }
 
 export async function lead<T>(
@@ -100,20 +96,16 @@ export async function lead<T>(
       }
     }
   };
-  const outcome = await core.run(
-    { name: 'lead', keys: ['delayMs', 'onRefusal'], waits: true },
-    path,
-    options,
-    async (scope) => {
-      for (;;) {
-        const contender = await campaign(scope);
-        const result = await serve(contender, work, options.signal);
-        if (result) return result;
-        await core.pause(scope, 0);
-        core.settings.log(`${contender.hold.error?.message}; campaigning again`);
-      }
-    },
-  );
+  const signature = { name: 'lead', keys: ['delayMs', 'onRefusal'], waits: true };
+  const outcome = await core.run(signature, path, options, async (scope) => {
+    for (;;) {
+      const contender = await campaign(scope);
+      const result = await serve(contender, work, options.signal);
+      if (result) return result;
+      await core.pause(scope, 0);
+      core.settings.log(`${contender.hold.error?.message}; campaigning again`);
+    }
+  });
   if (outcome.status === 'rejected') throw outcome.reason;
   return outcome.value;
 }

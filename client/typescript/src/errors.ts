@@ -106,10 +106,9 @@ export function ignoring(...codes: ErrorCode[]): (error: unknown) => undefined {
   };
 }
 
-/** Keeps the failure of a promise from ending the process if the caller ignores it. */
-export function ignorable<T>(promise: Promise<T>): Promise<T> {
-  promise.catch(() => {});
-  return promise;
+/** Also keeps a failure from ending the process if nothing else waits for the promise. */
+export function succeeds(promise: Promise<unknown>): Promise<boolean> {
+  return promise.then(() => true).catch(() => false);
 }
 
 /** Reports whether a member that sent this error wants the request again. */

@@ -6,8 +6,9 @@ import type { Agent, Dispatcher } from 'undici';
 import { joinAddress, unbracket } from './address';
 import { addressOf, type Balancer, DIAL_TIMEOUT_MS, type Targets } from './balancer';
 import { now } from './clock';
+import type { Instance } from './instance';
 import { serviceNames } from './names';
-import type { Scope } from './scope';
+import { abortError, type Scope } from './scope';
 
 /** Programs often time out through an AbortController, so an abort after this long counts against the instance. */
 const HANG_MS = 1000;
@@ -40,46 +41,61 @@ async function createAgent(life: Scope, tls: ConnectionOptions): Promise<Agent> 
   return agent;
 }
 
-/** Sends a request to another instance only if it has failed before it had a connection. */
-function balance(
-  service: Service,
-  servername: string,
-  signal?: AbortSignal | null,
-): Dispatcher.DispatcherComposeInterceptor {
-  return (dispatch) => (request, handler) => {
+/** Routes the requests of one call of fetch: the first, and those after redirects. */
+class Router {
+  /** The attempt that has neither a response nor an error yet. */
+  #pending?: { instance: Instance; since: number };
+
+  constructor(
+    readonly service: Service,
+    readonly servername: string,
+    readonly signal?: AbortSignal | null,
+  ) {}
+
+  readonly intercept: Dispatcher.DispatcherComposeInterceptor = (dispatch) => (request, handler) => {
+    const { service, servername, signal } = this;
     const { protocol, hostname, host } = new URL(request.origin!);
     if (hostname !== service.name) return dispatch(request, handler);
     const headers = Array.isArray(request.headers) ? [...request.headers, 'host', host] : { ...request.headers, host };
     const attempt = (targets: Targets): boolean => {
       const instance = service.balancer.begin(targets);
-      let sentAt: number | undefined;
-      let hasResponse = false;
       const options = { ...request, origin: `${protocol}//${addressOf(instance)}`, headers, servername };
+      let hasConnected = false;
+      this.#pending = { instance, since: now() };
       return dispatch(options, {
-        onRequestStart(controller, context) {
-          sentAt = signal?.aborted ? Infinity : now();
-          handler.onRequestStart?.(controller, context);
+        onRequestStart: (...start) => {
+          hasConnected = true;
+          handler.onRequestStart?.(...start);
         },
-        onResponseStart(...response) {
-          hasResponse = true;
-          service.balancer.report(instance, true);
+        onResponseStart: (...response) => {
+          this.#report(true);
           handler.onResponseStart?.(...response);
         },
         onResponseData: (...chunk) => handler.onResponseData?.(...chunk),
         onResponseEnd: (...end) => handler.onResponseEnd?.(...end),
-        onResponseError(controller, error) {
-          const limit = (signal?.reason as Error | undefined)?.name === 'TimeoutError' ? 0 : HANG_MS;
-          const isBlameless = hasResponse || (signal?.aborted && sentAt !== undefined && now() - sentAt < limit);
-          if (!isBlameless && (error as NodeJS.ErrnoException).code !== 'UND_ERR_INVALID_ARG')
-            service.balancer.report(instance, false);
-          const mayRepeat = sentAt === undefined && !signal?.aborted && !service.life.error;
-          if (mayRepeat && targets.instances.length > 1) queueMicrotask(() => attempt(targets.without(instance)));
+        onResponseError: (controller, error: NodeJS.ErrnoException) => {
+          const isCallers = signal?.aborted || /^UND_ERR_(INVALID_ARG|NOT_SUPPORTED)$/.test(error.code ?? '');
+          if (!isCallers) this.#report(false);
+          const mayRepeat = !isCallers && !hasConnected && !service.life.error && targets.instances.length > 1;
+          if (mayRepeat) queueMicrotask(() => attempt(targets.without(instance)));
           else handler.onResponseError?.(controller, error);
         },
       });
     };
     return attempt(service.targets());
   };
+
+  /** Judges an abort here, because the dispatcher does not notice one while it connects. */
+  onFailure(): void {
+    const { signal } = this;
+    if (!signal?.aborted || !this.#pending) return;
+    if (abortError(signal).code === 'TIMEOUT' || now() - this.#pending.since >= HANG_MS) this.#report(false);
+  }
+
+  #report(isSuccess: boolean): void {
+    if (this.#pending) this.service.balancer.report(this.#pending.instance, isSuccess);
+    this.#pending = undefined;
+  }
 }
 
 export function createFetch(service: Service, tls: ConnectionOptions): typeof fetch {
@@ -87,12 +103,13 @@ export function createFetch(service: Service, tls: ConnectionOptions): typeof fe
   return async (input, init) => {
     const [url, ownSignal] = input instanceof Request ? [input.url, input.signal] : [input];
     if (new URL(url).hostname !== service.name) return fetch(input, init);
+    service.targets(); // fetch would hide NO_INSTANCE in a TypeError
     const signal = init?.signal === undefined ? ownSignal : init.signal;
-    signal?.throwIfAborted();
-    service.targets();
-    const dispatcher = (await (agent ??= createAgent(service.life, tls))).compose(
-      balance(service, tls.servername ?? service.name, signal),
-    );
-    return fetch(input, { ...init, dispatcher: dispatcher as unknown as RequestInit['dispatcher'] });
+    const router = new Router(service, tls.servername ?? service.name, signal);
+    const dispatcher: unknown = (await (agent ??= createAgent(service.life, tls))).compose(router.intercept);
+    return fetch(input, { ...init, dispatcher } as RequestInit).catch((error: unknown) => {
+      router.onFailure();
+      throw error;
+    });
   };
 }

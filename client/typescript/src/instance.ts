@@ -86,11 +86,8 @@ export function findFault(instance: Instance): string | undefined {
     return 'the tags must be an array of at most 64 printable strings that are not empty';
   }
   const entries = metadata && Object.getPrototypeOf(metadata) === null && Object.entries(metadata);
-  if (
-    !entries ||
-    entries.length > MAX_LIST ||
-    !entries.every(([key, value]) => key && isPrintable(key) && isValue(value))
-  ) {
+  const isEntry = ([key, value]: unknown[]) => key && isPrintable(key) && isValue(value);
+  if (!entries || entries.length > MAX_LIST || !entries.every(isEntry)) {
     return 'the metadata must be an object of at most 64 strings without NUL, under printable keys that are not empty';
   }
   return undefined;

@@ -8,6 +8,7 @@ import { badArgument } from './arguments';
 import { Call, Op } from './call';
 import { HANDSHAKE_TIMEOUT_MS } from './connection';
 import type { Core } from './core';
+import { succeeds } from './errors';
 import { decodeMembers } from './route';
 import type { Scope } from './scope';
 
@@ -19,10 +20,7 @@ async function sourceTowards(core: Core, scope: Scope, target: string, needsIPv4
     const socket = dgram.createSocket(isIPv4(ip) ? 'udp4' : 'udp6');
     // A worker of node:cluster would otherwise share its socket with the other workers.
     socket.bind({ exclusive: true }, () => socket.connect(port, ip));
-    const address = await once(socket, 'connect').then(
-      () => socket.address().address,
-      () => '',
-    );
+    const address = (await succeeds(once(socket, 'connect'))) && socket.address().address;
     socket.close();
     if (address) return address;
   }

@@ -124,14 +124,9 @@ export async function list(core: Core, scope: Scope, path: string, options: Read
   for (let listing: Listing = { revision: 0n, children: [] }; ;) {
     const last = listing.children.at(-1);
     const body = [path, flags, null, [], last ? baseName(last.path) : null, 0, listing.revision];
+    const consistency = last ? { atLeast: listing.revision } : options;
     try {
-      const { revision, result } = await read(
-        core,
-        scope,
-        Op.LIST,
-        body,
-        last ? { atLeast: listing.revision } : options,
-      );
+      const { revision, result } = await read(core, scope, Op.LIST, body, consistency);
       listing.revision ||= revision;
       const page = result.skip(1).array();
       page.map((child) => listing.children.push(decodeNode(prefix + child.text(), listing.revision, child)));

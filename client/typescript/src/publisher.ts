@@ -59,12 +59,8 @@ export class Publisher {
     const address = isPending ? 'pending' : instance.address;
     const fault = findFault({ ...instance, address, id: instance.id || defaultId({ ...instance, address }) });
     if (fault) throw badArgument(fault);
-    if (
-      Buffer.byteLength(encodeRecord({ instance, maintenance: '', sharing: {} })) >
-      MAX_RECORD_BYTES - RECORD_RESERVE
-    ) {
-      throw new SynodError('TOO_LARGE', 'the record of an instance has at most 64 KiB');
-    }
+    const size = Buffer.byteLength(encodeRecord({ instance, maintenance: '', sharing: {} })) + RECORD_RESERVE;
+    if (size > MAX_RECORD_BYTES) throw new SynodError('TOO_LARGE', 'the record of an instance has at most 64 KiB');
     this.observer.instance = instance;
     if (instance.health === 'draining') {
       this.observer.isSelfDrained = true;

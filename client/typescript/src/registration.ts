@@ -42,12 +42,8 @@ export class Registration implements AsyncDisposable {
     checkKeys(fields, ['id'], MUTABLE_KEYS);
     if (!(checks.length <= 8)) throw badArgument('checks must be an array of at most 8');
     const checkers = checks.map((check, index) => new Checker(check, index));
-    const publisher = new Publisher(
-      core,
-      servicePath(service),
-      new Observer(completeInstance(fields), standby),
-      checkers,
-    );
+    const observer = new Observer(completeInstance(fields), standby);
+    const publisher = new Publisher(core, servicePath(service), observer, checkers);
     await publisher.start(scope, background);
     return new Registration(publisher);
   }
@@ -77,10 +73,8 @@ export class Registration implements AsyncDisposable {
     const { core, observer, error, failure } = this.#publisher;
     const isOverdue = core.session?.id === observer.known.owner && core.session.id > 0n && !core.session.isSafe();
     const reason = error ?? core.problem() ?? failure ?? (isOverdue ? new SynodError('NOT_RENEWED') : undefined);
-    return (
-      reason &&
-      about('registration', this.#name, reason instanceof SynodError ? reason : new SynodError('IO', '', reason))
-    );
+    const known = !reason || reason instanceof SynodError ? reason : new SynodError('IO', '', reason);
+    return about('registration', this.#name, known);
   }
 
   /** The instance gets no new traffic: an operator or `drain` has drained it, or the registration has ended. */

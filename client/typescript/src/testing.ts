@@ -14,6 +14,8 @@ import { Client, type ClientOptions } from './index';
 const SUPERVISOR =
   'exec 3<&0; "$@" & member=$!; (read -r _ <&3; kill -KILL $member) & wait $member; s=$?; kill $!; exit $s';
 
+const FLAGS = ['--http', 'off', '--space-reserve-bytes', '0', '--segment-bytes', '4M'];
+
 function findProgram(): string {
   const directories = [...(process.env.PATH ?? '').split(path.delimiter), '/usr/local/sbin', '/usr/sbin'];
   const name = process.env.SYNODD || 'synodd';
@@ -42,12 +44,7 @@ export class Member implements AsyncDisposable {
   private constructor(program: string, [endpoint = '', peer]: string[], flags: readonly string[]) {
     this.endpoint = endpoint;
     this.#command = [program, '--name', 'a', '--data', path.join(this.#directory, 'data'), '--clients', endpoint];
-    this.#command.push(
-      '--peers',
-      `a=${peer}`,
-      ...'--http off --space-reserve-bytes 0 --segment-bytes 4M'.split(' '),
-      ...flags,
-    );
+    this.#command.push('--peers', `a=${peer}`, ...FLAGS, ...flags);
   }
 
   /** Starts a member and waits until it serves requests. The flags are further arguments of synodd. */

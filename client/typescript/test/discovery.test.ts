@@ -144,6 +144,26 @@ test('a request that may have been received is not repeated', async (t) => {
   assert.equal(received, 2);
 });
 
+test('an instance that hangs in the TLS handshake is avoided after a timeout', async (t) => {
+  const counts = [0, 0];
+  const ports = await Promise.all(
+    counts.map((_, index) =>
+      listen(
+        t,
+        net.createServer(() => counts[index]!++),
+      ),
+    ),
+  );
+  const web = await serve(t, ...ports);
+  const stop = new AbortController();
+  const hanging = web.fetch('https://web/', { signal: stop.signal });
+  await until(() => counts.includes(1));
+  stop.abort(new DOMException('', 'TimeoutError'));
+  await assert.rejects(hanging, { name: 'TimeoutError' });
+  const picked = new Set(Array.from({ length: 20 }, () => web.pick().port));
+  assert.ok(picked.size === 1 && counts[ports.indexOf([...picked][0]!)] === 0);
+});
+
 test('an instance that hangs is avoided after an ordinary abort too', async (t) => {
   const stop = new AbortController();
   let hung = 0;
