@@ -11,6 +11,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -18,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Flow;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import javax.net.ssl.SNIHostName;
@@ -28,6 +30,8 @@ import javax.net.ssl.SSLParameters;
 /** See {@link Resolver#httpClient(HttpClient)}. */
 final class BalancingHttpClient extends HttpClient {
     private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(5); // Java counts TLS as part of connecting
+
+    private static final boolean ALLOWS_HOST = allowsHost();
 
     private final Resolver resolver;
     private final HttpClient base;
@@ -105,6 +109,8 @@ final class BalancingHttpClient extends HttpClient {
         private final long deadline;
         /** Of the current attempt. */
         private volatile Instance instance;
+        /** An error of connecting may then come from the body's own source. */
+        private volatile boolean hasSentBody;
 
         Exchange(HttpRequest request, Function<HttpRequest, CompletableFuture<HttpResponse<T>>> sender) {
             this.request = request;
@@ -128,7 +134,10 @@ final class BalancingHttpClient extends HttpClient {
                 resolver.balancer.report(target, error == null);
                 if (error == null) {
                     result.complete(response);
-                } else if (isUnsent(error) && untried.instances().size() > 1 && Clock.monotonic() < deadline) {
+                } else if (isUnsent(error)
+                        && !hasSentBody
+                        && untried.instances().size() > 1
+                        && Clock.monotonic() < deadline) {
                     attempt(untried.without(target));
                 } else {
                     result.completeExceptionally(error);
@@ -169,8 +178,9 @@ final class BalancingHttpClient extends HttpClient {
                     .uri(URI.create(uri.getScheme() + "://" + address + uri.getRawPath() + query));
             request.timeout()
                     .ifPresent(timeout -> routed.timeout(Duration.ofNanos(Math.max(deadline - Clock.monotonic(), 1))));
-            if (request.headers().firstValue("Host").isEmpty()) {
-                trySetHost(routed, uri.getHost() + (uri.getPort() < 0 ? "" : ":" + uri.getPort()));
+            request.bodyPublisher().ifPresent(body -> routed.method(request.method(), noteUse(body)));
+            if (ALLOWS_HOST && request.headers().firstValue("Host").isEmpty()) {
+                routed.setHeader("Host", uri.getHost() + (uri.getPort() < 0 ? "" : ":" + uri.getPort()));
             }
             CompletableFuture<HttpResponse<T>> sent = sender.apply(routed.build());
             result.whenComplete((response, error) -> {
@@ -180,12 +190,26 @@ final class BalancingHttpClient extends HttpClient {
             });
             return sent;
         }
+
+        private HttpRequest.BodyPublisher noteUse(HttpRequest.BodyPublisher body) {
+            return new HttpRequest.BodyPublisher() {
+                @Override
+                public long contentLength() {
+                    return body.contentLength();
+                }
+
+                @Override
+                public void subscribe(Flow.Subscriber<? super ByteBuffer> subscriber) {
+                    hasSentBody = true;
+                    body.subscribe(subscriber);
+                }
+            };
+        }
     }
 
-    /** Reports whether Java has allowed it. */
-    private static boolean trySetHost(HttpRequest.Builder request, String host) {
+    private static boolean allowsHost() {
         try {
-            request.setHeader("Host", host);
+            HttpRequest.newBuilder().setHeader("Host", "service");
             return true;
         } catch (IllegalArgumentException e) {
             return false;

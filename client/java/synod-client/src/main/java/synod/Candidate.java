@@ -18,6 +18,7 @@ public final class Candidate implements AutoCloseable {
     private final Work work;
     private final Scope life;
     private final Signal changed;
+    private final Notice<Void> ended;
     private final Backoff retries = new Backoff();
     private Job<Void> job;
     private SynodException problem;
@@ -36,6 +37,12 @@ public final class Candidate implements AutoCloseable {
         this.work = work;
         life = new Scope(core);
         changed = new Signal(core);
+        ended = new Notice<>(
+                core,
+                "lead",
+                path,
+                scope -> scope.until(changed, () -> hasEnded)
+                        .then(done -> problem == null ? Step.of(null) : Step.failed(problem)));
         campaign();
     }
 
@@ -115,24 +122,13 @@ public final class Candidate implements AutoCloseable {
         return core.read(() -> hasEnded);
     }
 
-    private Operation<Void> awaitCall() {
-        return new Operation<Void>(
-                        core,
-                        "lead",
-                        path,
-                        scope -> scope.until(changed, () -> hasEnded)
-                                .then(done -> problem == null ? Step.of(null) : Step.failed(problem)))
-                .unlimited();
-    }
-
     /** Waits until the candidate has ended. It throws a refusal, or the work's exception as the cause of its own. */
     public void await() {
-        awaitCall().join();
+        ended.await(Clock.NEVER);
     }
 
-    /** Like {@link #await}. Cancelling the future ends only the wait. */
     public CompletableFuture<Void> whenEnded() {
-        return awaitCall().future();
+        return ended.future();
     }
 
     private Operation<Void> closeCall() {

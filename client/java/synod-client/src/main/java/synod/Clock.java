@@ -1,12 +1,16 @@
 package synod;
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 
 /**
  * A monotonic clock that counts suspended time, in nanoseconds. System.nanoTime() stands still during a suspension, so
- * each jump of the wall clock ahead of it is added. Setting the time forward can therefore end a lock early. Setting it
- * back prolongs nothing.
+ * each jump of the wall clock ahead of it is added, as far as the system's uptime confirms it. Where there is no such
+ * uptime, setting the time forward can end a lock early. Setting it back prolongs nothing.
  */
 final class Clock {
     static final long MILLISECOND = 1_000_000;
@@ -16,14 +20,22 @@ final class Clock {
 
     private static final long NOISE = 10 * MILLISECOND;
     private static final long START = System.nanoTime() - 1;
-    private static final Clock SYSTEM = new Clock(Clock::monotonic, () -> System.currentTimeMillis() * MILLISECOND);
+    private static final Clock SYSTEM =
+            new Clock(Clock::monotonic, () -> System.currentTimeMillis() * MILLISECOND, Clock::readUptime);
 
-    private final java.util.function.LongSupplier monotonic;
-    private final java.util.function.LongSupplier wall;
+    private final LongSupplier monotonic;
+    private final LongSupplier wall;
+    private final LongSupplier uptime;
+    /** How far the uptime was ahead of the monotonic clock at first. */
+    private final long uptimeLead;
+    /** How far the wall clock is ahead of it. */
     private volatile long lead;
+
     private volatile long slept;
 
-    Clock(java.util.function.LongSupplier monotonic, java.util.function.LongSupplier wall) {
+    Clock(LongSupplier monotonic, LongSupplier wall, LongSupplier uptime) {
+        this.uptime = uptime;
+        uptimeLead = uptime.getAsLong() - monotonic.getAsLong();
         this.monotonic = monotonic;
         this.wall = wall;
         lead = measureLead();
@@ -48,8 +60,23 @@ final class Clock {
 
     private synchronized void adjust() {
         long latest = measureLead();
-        slept += Math.max(latest - lead, 0);
+        long estimate = slept + Math.max(latest - lead, 0);
+        long before = monotonic.getAsLong();
+        long sinceBoot = estimate == slept ? -1 : uptime.getAsLong();
+        // The order of the readings and the added resolution make the confirmed time too long, if anything.
+        slept = sinceBoot < 0 ? estimate : clamp(sinceBoot + NOISE - before - uptimeLead, slept, estimate);
         lead = latest;
+    }
+
+    /** Returns Linux's CLOCK_BOOTTIME with a resolution of 10 ms, or -1. */
+    static long readUptime() {
+        try {
+            return (long) (Double.parseDouble(
+                            Files.readString(Path.of("/proc/uptime")).split(" ")[0])
+                    * SECOND);
+        } catch (IOException | NumberFormatException e) {
+            return -1;
+        }
     }
 
     /** Measures again if the thread was paused between the two clocks, which would look like a jump. */

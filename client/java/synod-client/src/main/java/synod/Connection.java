@@ -2,12 +2,14 @@ package synod;
 
 import static synod.Clock.SECOND;
 
+import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -45,7 +47,7 @@ final class Connection implements AutoCloseable {
     private final Clock.Stopwatch silent = new Clock.Stopwatch();
     private final Clock.Stopwatch stalled = new Clock.Stopwatch();
     private final Core core;
-    private final Queue<byte[]> unsent = new java.util.concurrent.ConcurrentLinkedQueue<>();
+    private final Queue<byte[]> unsent = new ConcurrentLinkedQueue<>();
     private volatile Thread writer;
     private volatile boolean isClosed;
     private long membership;
@@ -114,7 +116,7 @@ final class Connection implements AutoCloseable {
 
     private void runWriter() {
         writer = Thread.currentThread();
-        OutputStream batch = new java.io.BufferedOutputStream(handshake.output, BATCH_BYTES);
+        OutputStream batch = new BufferedOutputStream(handshake.output, BATCH_BYTES);
         try {
             while (!isClosed) {
                 for (byte[] frame = unsent.poll(); frame != null; frame = unsent.poll()) {

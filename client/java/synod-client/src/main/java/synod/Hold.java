@@ -1,25 +1,25 @@
 package synod;
 
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** A period in which the application may rely on a session or lease. It ends at the owner's deadline at the latest. */
 final class Hold {
     final Owner owner;
     final Signal changed;
+    final Notice<SynodException> ended;
     /** Runs after the end, once the application has had the owner's margin to stop. */
     final Runnable cleanup;
 
     long cleanupAt;
 
-    private final Core core;
     private final AtomicReference<SynodException> reason = new AtomicReference<>();
 
     Hold(Core core, Owner owner, Runnable cleanup) {
-        this.core = core;
+
         this.owner = owner;
         this.cleanup = cleanup;
         changed = new Signal(core);
+        ended = new Notice<>(core, "wait", "", scope -> scope.await(changed, this::cause));
         core.keepalives.holds.add(this);
         core.timers.wakeAt(owner.deadline);
     }
@@ -35,12 +35,5 @@ final class Hold {
             reason.compareAndSet(null, ErrorCode.NOT_RENEWED.error());
         }
         return reason.get();
-    }
-
-    /** Acquires the lock. */
-    CompletableFuture<SynodException> whenEnded() {
-        return new Operation<>(core, "wait", "", scope -> scope.await(changed, this::cause))
-                .unlimited()
-                .future();
     }
 }

@@ -3,6 +3,7 @@ package synod;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -28,7 +29,7 @@ final class InstanceRecord {
     Instance instance;
 
     String maintenance = "";
-    final Set<Sharing> sharing = java.util.EnumSet.noneOf(Sharing.class);
+    final Set<Sharing> sharing = EnumSet.noneOf(Sharing.class);
 
     /** Only written: what the end of an operator's drain restores, or null. */
     Health undrained;

@@ -5,6 +5,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -27,7 +28,7 @@ final class Keepalives {
     }
 
     /** Returns the least value of a property among the session and the leases that are safe, or NEVER. */
-    long least(java.util.function.ToLongFunction<Owner> property) {
+    long least(ToLongFunction<Owner> property) {
         return Stream.concat(Stream.ofNullable(core.sessions.current), leases.stream())
                 .filter(Owner::isSafe)
                 .mapToLong(property)

@@ -10,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 public final class Lease implements AutoCloseable {
     private final Core core;
     private final Owner owner;
+    private final Notice<SynodException> ended;
     /** The latest. */
     private Hold hold;
 
@@ -18,6 +19,7 @@ public final class Lease implements AutoCloseable {
     private Lease(Core core, Owner owner) {
         this.core = core;
         this.owner = owner;
+        ended = new Notice<>(core, "lease", "", scope -> scope.await(core.changed, () -> owner.ended));
     }
 
     static Step<Lease> keep(Core core, Scope scope, Owner owner) {
@@ -59,7 +61,7 @@ public final class Lease implements AutoCloseable {
 
     /** Returns a future that completes with the next problem. If the lease survives an outage, call it again. */
     public CompletableFuture<SynodException> whenLost() {
-        return core.read(this::currentHold).whenEnded();
+        return core.read(this::currentHold).ended.future();
     }
 
     /** Reports whether the client has stopped renewing the lease. */
@@ -69,9 +71,7 @@ public final class Lease implements AutoCloseable {
 
     /** Returns a future that completes with the reason when the client stops renewing the lease. */
     public CompletableFuture<SynodException> whenEnded() {
-        return new Operation<>(core, "lease", "", scope -> scope.await(core.changed, () -> owner.ended))
-                .unlimited()
-                .future();
+        return ended.future();
     }
 
     /** Stops renewing the lease, which then expires unless another client keeps it. A later close() has no effect. */

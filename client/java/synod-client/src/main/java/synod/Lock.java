@@ -45,7 +45,7 @@ public sealed class Lock implements AutoCloseable permits Term {
 
     /** Returns a future that completes with the reason when the lock is lost or released. */
     public final CompletableFuture<SynodException> whenLost() {
-        return contender.hold.whenEnded();
+        return contender.hold.ended.future();
     }
 
     private Operation<Void> closeCall() {

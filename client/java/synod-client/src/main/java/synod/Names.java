@@ -12,6 +12,7 @@ import java.net.UnknownHostException;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
 import java.nio.channels.SocketChannel;
+import java.nio.channels.UnsupportedAddressTypeException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -180,7 +181,7 @@ final class Names {
                             return (SocketChannel) key.channel();
                         }
                     }
-                } catch (IOException | java.nio.channels.UnsupportedAddressTypeException e) {
+                } catch (IOException | UnsupportedAddressTypeException e) {
                     if (--remaining == 0) {
                         throw e instanceof IOException failure
                                 ? failure

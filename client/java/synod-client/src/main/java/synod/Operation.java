@@ -3,6 +3,7 @@ package synod;
 import java.util.Objects;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
@@ -25,6 +26,8 @@ final class Operation<T> {
     private T value;
     private SynodException error;
     private volatile boolean isDone;
+    /** Its future does not wait in the queue of callbacks. */
+    private volatile boolean isUrgent;
 
     /** Prepares a call with the request timeout. */
     Operation(Core core, String name, String path, Function<Scope, Step<T>> body) {
@@ -44,8 +47,13 @@ final class Operation<T> {
         return timeout(Clock.NEVER);
     }
 
+    Operation<T> urgent() {
+        isUrgent = true;
+        return this;
+    }
+
     private void begin(boolean isInterrupted) {
-        scope = new Scope(core).limit(timeout);
+        scope = new Scope(core).limitByDefault(timeout);
         if (isInterrupted) {
             scope.interrupt(ErrorCode.CANCELLED, new InterruptedException());
         }
@@ -96,12 +104,25 @@ final class Operation<T> {
         future = new Cancellable<>(this);
         core.locked(() -> {
             begin(false);
-            onDone = () -> core.threads.callBack(this::deliver);
+            onDone = () -> {
+                if (isUrgent) {
+                    core.threads.start(this::deliver);
+                } else {
+                    core.threads.callBack(this::deliver);
+                }
+            };
         });
         if (isDone) {
             deliver();
         }
         return future;
+    }
+
+    /** Prepares for a thread that will block on the future, and may itself keep the queue of callbacks from advancing. */
+    private void expedite() {
+        if (urgent().isDone && !future.isDone()) {
+            core.threads.start(this::deliver);
+        }
     }
 
     private void deliver() {
@@ -134,20 +155,41 @@ final class Operation<T> {
         return hasCompleted;
     }
 
-    /** The future of an operation, or one of its dependent stages. */
-    private static final class Cancellable<U> extends CompletableFuture<U> {
-        private final Operation<?> operation;
-
-        Cancellable(Operation<?> operation) {
-            this.operation = operation;
-        }
-
+    /** A future that the library can complete, whatever its public methods do. */
+    static class Settable<U> extends CompletableFuture<U> {
         void settle(U result, Throwable failure) {
             if (failure == null) {
                 super.complete(result);
             } else {
                 super.completeExceptionally(failure);
             }
+        }
+    }
+
+    /** The future of an operation, or one of its dependent stages. */
+    private static final class Cancellable<U> extends Settable<U> {
+        private final Operation<?> operation;
+
+        Cancellable(Operation<?> operation) {
+            this.operation = operation;
+        }
+
+        @Override
+        public U join() {
+            operation.expedite();
+            return super.join();
+        }
+
+        @Override
+        public U get() throws InterruptedException, ExecutionException {
+            operation.expedite();
+            return super.get();
+        }
+
+        @Override
+        public U get(long timeout, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
+            operation.expedite();
+            return super.get(timeout, unit);
         }
 
         @Override

@@ -142,11 +142,15 @@ final class Publisher {
     }
 
     private void run() {
+        if (life.isCancelled() || core.isClosed) {
+            leave();
+            return;
+        }
         isDirty = false;
         core.timers.cancel(retryTimer);
         publish(life).onDone((done, error) -> {
             if (life.isCancelled() || core.isClosed) {
-                leave();
+                run();
             } else if (SynodException.has(error, ErrorCode.TAKEN_OVER, ErrorCode.REMOVED)) {
                 core.threads.warn(error.named("publish", name()).getMessage());
                 end(error);

@@ -23,11 +23,17 @@ public final class Registration implements AutoCloseable {
     private final Core core;
     private final Publisher publisher;
     private final Observations seen;
+    private final Notice<Void> drained;
+    private final Notice<SynodException> ended;
 
     Registration(Core core, Publisher publisher) {
         this.core = core;
         this.publisher = publisher;
         seen = publisher.seen;
+        drained = new Notice<>(
+                core, "wait", publisher.name(), scope -> scope.until(publisher.changed, this::getsNoTraffic));
+        ended = new Notice<>(
+                core, "wait", publisher.name(), scope -> scope.await(publisher.changed, () -> publisher.ended));
     }
 
     private <T> Operation<T> call(String name, Function<Scope, Step<T>> body) {
@@ -106,10 +112,6 @@ public final class Registration implements AutoCloseable {
         update(instance -> instance.withHealth(Health.DRAINING));
     }
 
-    public CompletableFuture<Void> drainAsync() {
-        return updateAsync(instance -> instance.withHealth(Health.DRAINING));
-    }
-
     /** Reports whether the instance gets no new traffic: an operator or drain() has drained it, or it has ended. */
     public boolean isDrained() {
         return core.read(this::getsNoTraffic);
@@ -119,32 +121,25 @@ public final class Registration implements AutoCloseable {
         return seen.isSelfDrained || seen.isOperatorDrained || publisher.ended != null;
     }
 
-    private Operation<Void> drainedCall() {
-        return this.<Void>call("registration", scope -> scope.until(publisher.changed, this::getsNoTraffic))
-                .unlimited();
-    }
-
     /** Waits until the instance {@link #isDrained}. The program should then finish its requests and exit. */
     public void awaitDrained() {
-        drainedCall().join();
+        drained.await(Clock.NEVER);
     }
 
     public CompletableFuture<Void> whenDrained() {
-        return drainedCall().future();
+        return drained.future();
     }
 
     /** Returns a future that completes with TAKEN_OVER, REMOVED or CLOSED. Other failures are retried. */
     public CompletableFuture<SynodException> whenEnded() {
-        return call("registration", scope -> scope.await(publisher.changed, () -> publisher.ended))
-                .unlimited()
-                .future();
+        return ended.future();
     }
 
     private Operation<Void> closeCall() {
         return call("deregister", scope -> {
             publisher.leave();
             return scope.until(publisher.changed, () -> publisher.ended != null)
-                    .then(ended -> {
+                    .then(done -> {
                         Call removal = publisher.removal;
                         return removal == null
                                 ? Step.<Void>of(null)

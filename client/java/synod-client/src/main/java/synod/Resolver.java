@@ -7,7 +7,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -29,6 +28,8 @@ public final class Resolver implements AutoCloseable {
     private final String path;
     private final Predicate<Instance> filter;
     private final Signal changed;
+    private final Notice<Void> nextChange;
+    private final Notice<Void> available;
     private final Scope life;
     private final Backoff retries = new Backoff();
     private volatile View view = new View(NONE, ErrorCode.NO_QUORUM.error("the service has not been loaded yet"));
@@ -42,6 +43,11 @@ public final class Resolver implements AutoCloseable {
         path = Text.servicePath(service);
         filter = Stream.of(options).map(option -> option.filter).reduce(instance -> true, Predicate::and);
         changed = new Signal(core);
+        nextChange = new Notice<>(core, "resolve", service, scope -> {
+            View known = view;
+            return until(scope, latest -> latest != known);
+        });
+        available = new Notice<>(core, "resolve", service, scope -> until(scope, latest -> !latest.targets.isEmpty()));
         life = new Scope(core);
     }
 
@@ -145,30 +151,24 @@ public final class Resolver implements AutoCloseable {
 
     /** Returns a future of the next change of the service. Call it before {@link #instances}, so that none is missed. */
     public CompletableFuture<Void> whenChanged() {
-        View known = view;
-        return waitFor(() -> view != known).future();
+        return nextChange.future();
     }
 
-    private Operation<Void> waitFor(BooleanSupplier condition) {
-        return new Operation<Void>(
-                        core,
-                        "resolve",
-                        service,
-                        scope -> scope.until(changed, () -> {
-                            SynodException.throwIfAny(isClosed ? view.problem : null);
-                            return condition.getAsBoolean();
-                        }))
-                .unlimited();
+    private Step<Void> until(Scope scope, Predicate<View> condition) {
+        return scope.until(changed, () -> {
+            SynodException.throwIfAny(isClosed ? view.problem : null);
+            return condition.test(view);
+        });
     }
 
     /** Waits until there is a usable instance, or fails with TIMEOUT. */
     public void awaitInstance(Duration timeout) {
-        waitFor(() -> !view.targets.isEmpty()).timeout(Clock.nanos(timeout)).join();
+        available.await(Clock.nanos(timeout));
     }
 
     /** Returns a future that completes when there is a usable instance. */
     public CompletableFuture<Void> whenAvailable() {
-        return waitFor(() -> !view.targets.isEmpty()).future();
+        return available.future();
     }
 
     /** Needs no lock. */

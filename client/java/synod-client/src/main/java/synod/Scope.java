@@ -1,5 +1,7 @@
 package synod;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -14,7 +16,8 @@ final class Scope {
     private final Core core;
     private SynodException cancellation;
     private Runnable onCancel = () -> {};
-    private Timers.Timer timer;
+    private final List<Timers.Timer> timers = new ArrayList<>(1);
+    private Timers.Timer defaultTimer;
     private Call lastCall;
     /** When the caller gives up, or 0. */
     private long deadline;
@@ -32,20 +35,24 @@ final class Scope {
         return cancellation != null;
     }
 
-    /** Times out after this many nanoseconds, unless the deadline is earlier already. */
+    /** Times out after this many nanoseconds at the latest. */
     Scope limit(long timeout) {
-        long at = Clock.now() + timeout;
-        if (timeout < Clock.NEVER && (timer == null || at < deadline)) {
-            expectCancellation(at);
-            timer = core.timers.at(at, () -> interrupt(ErrorCode.TIMEOUT, null));
+        if (timeout < Clock.NEVER) {
+            deadline = Clock.now() + timeout;
+            timers.add(core.timers.at(deadline, () -> interrupt(ErrorCode.TIMEOUT, null)));
         }
         return this;
     }
 
-    /** Replaces the timeout with a time at which the caller will cancel. */
+    /** Like limit(), but expectCancellation() replaces it. */
+    Scope limitByDefault(long timeout) {
+        defaultTimer = limit(timeout).timers.isEmpty() ? null : timers.get(0);
+        return this;
+    }
+
+    /** Notes a time at which the caller will cancel. */
     void expectCancellation(long at) {
-        core.timers.cancel(timer);
-        timer = null;
+        core.timers.cancel(defaultTimer);
         deadline = at;
     }
 
@@ -65,7 +72,7 @@ final class Scope {
 
     void close() {
         core.scopes.remove(this);
-        core.timers.cancel(timer);
+        timers.forEach(core.timers::cancel);
     }
 
     private <T> Step<T> newWait(Runnable cleanup) {

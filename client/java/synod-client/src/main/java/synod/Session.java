@@ -32,6 +32,6 @@ public final class Session {
 
     /** Returns a future that completes with the reason when {@link #isValid} becomes false. */
     public CompletableFuture<SynodException> whenLost() {
-        return hold.whenEnded();
+        return hold.ended.future();
     }
 }

@@ -19,6 +19,9 @@ import java.util.function.Function;
  * <p>Every failure is a {@link SynodException}. Interrupting a blocked thread gives the call up, with CANCELLED or
  * UNKNOWN_OUTCOME, and the thread stays interrupted. Each method whose name ends in Async is the same call as a future.
  * Cancelling that, also by orTimeout, gives the call up in the same way. Dependent stages may block, and may call the client.
+ *
+ * <p>A method whose name begins with "when" returns one future to all its callers, which cannot cancel or complete it. Its
+ * orTimeout and completeOnTimeout return a new future.
  */
 public final class SynodClient implements AutoCloseable {
     /**

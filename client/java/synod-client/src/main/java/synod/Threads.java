@@ -15,8 +15,11 @@ import java.util.concurrent.atomic.AtomicInteger;
  *
  * <p>One thread runs the callbacks, so that a burst of responses does not start a thread for each. While callbacks are
  * waiting, a standby thread takes over as soon as the current one takes too long. A callback may therefore block.
+ * While MAX_BLOCKED of them do, the others wait.
  */
 final class Threads {
+    static final int MAX_BLOCKED = 256;
+
     private static final long TAKEOVER_MILLIS = 2;
     private static final AtomicInteger COUNT = new AtomicInteger();
 
@@ -24,7 +27,11 @@ final class Threads {
             0, Integer.MAX_VALUE, 5, TimeUnit.SECONDS, new SynchronousQueue<>(), Threads::newThread);
     private final Queue<Runnable> callbacks = new ArrayDeque<>();
     private Thread current;
+    /** The current thread, and those that it has replaced. */
+    private int running;
+
     private boolean hasStandby;
+    private boolean hasWarned;
     private long lastTaken;
 
     private static Thread newThread(Runnable body) {
@@ -39,9 +46,13 @@ final class Threads {
             try {
                 job.run();
             } catch (RuntimeException | Error e) {
-                Thread.currentThread().getUncaughtExceptionHandler().uncaughtException(Thread.currentThread(), e);
+                reportUncaught(e);
             }
         });
+    }
+
+    static void reportUncaught(Throwable error) {
+        Thread.currentThread().getUncaughtExceptionHandler().uncaughtException(Thread.currentThread(), error);
     }
 
     /** Lets each thread end with its job. Late callbacks still run. */
@@ -75,34 +86,52 @@ final class Threads {
 
     private void runCallbacks() {
         for (Runnable callback = takeOver(); callback != null; callback = take()) {
-            callback.run();
+            try {
+                callback.run();
+            } catch (RuntimeException | Error e) {
+                reportUncaught(e);
+            }
             Thread.interrupted(); // the next callback must not inherit it
         }
     }
 
     private synchronized Runnable takeOver() {
-        while (current != null
-                && !callbacks.isEmpty()
-                && Clock.monotonic() - lastTaken < TAKEOVER_MILLIS * MILLISECOND) {
+        while (running == MAX_BLOCKED
+                || current != null
+                        && !callbacks.isEmpty()
+                        && Clock.monotonic() - lastTaken < TAKEOVER_MILLIS * MILLISECOND) {
+            if (running == MAX_BLOCKED && !hasWarned) {
+                hasWarned = true;
+                start(
+                        () -> System.getLogger("synod")
+                                .log(
+                                        System.Logger.Level.WARNING,
+                                        MAX_BLOCKED
+                                                + " dependent stages are blocked, so further futures wait: give those stages an executor"));
+            }
             try {
-                wait(TAKEOVER_MILLIS);
+                wait(running == MAX_BLOCKED ? 0 : TAKEOVER_MILLIS);
             } catch (InterruptedException e) {
-                break;
+                continue; // a stale interrupt by the application must not end the standby
             }
         }
         hasStandby = false;
         current = Thread.currentThread();
+        running++;
         return take();
     }
 
     private synchronized Runnable take() {
-        if (current != Thread.currentThread()) {
-            return null;
+        if (current == Thread.currentThread() && !callbacks.isEmpty()) {
+            Runnable callback = callbacks.remove();
+            lastTaken = Clock.monotonic();
+            ensureStandby();
+            return callback;
         }
-        Runnable callback = callbacks.poll();
-        current = callback == null ? null : current;
-        lastTaken = Clock.monotonic();
-        ensureStandby();
-        return callback;
+        current = current == Thread.currentThread() ? null : current;
+        if (running-- == MAX_BLOCKED) {
+            notifyAll();
+        }
+        return null;
     }
 }

@@ -63,7 +63,11 @@ final class Timers {
     void run() {
         thread = Thread.currentThread();
         while (!core.isStopped) {
-            core.locked(this::tick);
+            try {
+                core.locked(this::tick);
+            } catch (RuntimeException | Error e) { // such as a lack of threads, which must not end the keepalives
+                Threads.reportUncaught(e);
+            }
             long pause = Math.max(core.read(() -> nextTick) - Clock.now(), 0);
             long due = Clock.monotonic() + pause;
             LockSupport.parkNanos(this, core.isStopped ? 0 : pause);

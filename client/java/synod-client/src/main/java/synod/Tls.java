@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
@@ -68,7 +69,7 @@ final class Tls {
         }
     }
 
-    private static List<java.util.regex.MatchResult> readBlocks(String file, String label) {
+    private static List<MatchResult> readBlocks(String file, String label) {
         return BLOCK.matcher(Credentials.readText(Path.of(file), MAX_FILE))
                 .results()
                 .filter(block -> block.group(1).matches(label))
@@ -107,9 +108,15 @@ final class Tls {
         if (!blocks.get(0).group(1).equals("PRIVATE KEY")) { // PKCS #1 or SEC 1, which Java reads only inside PKCS #8
             der = element(0x30, new byte[] {2, 1, 0}, algorithmOf(publicKey), element(0x04, der));
         }
-        PrivateKey key = KeyFactory.getInstance(publicKey.getAlgorithm()).generatePrivate(new PKCS8EncodedKeySpec(der));
-        Settings.require(match(key, publicKey), keyFile + " is not the key of " + certificateFile);
-        return new SingleKey(key, chain);
+        String mismatch = keyFile + " is not the key of " + certificateFile;
+        try {
+            PrivateKey key =
+                    KeyFactory.getInstance(publicKey.getAlgorithm()).generatePrivate(new PKCS8EncodedKeySpec(der));
+            Settings.require(match(key, publicKey), mismatch);
+            return new SingleKey(key, chain);
+        } catch (GeneralSecurityException e) {
+            throw ErrorCode.BAD_CONFIG.error(mismatch, e);
+        }
     }
 
     /** Returns the AlgorithmIdentifier, which is the short first element of a SubjectPublicKeyInfo. */

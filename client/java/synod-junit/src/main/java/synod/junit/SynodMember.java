@@ -6,7 +6,10 @@ import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
+import java.net.Proxy;
 import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.SocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -16,6 +19,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import synod.Config;
 import synod.ErrorCode;
@@ -33,6 +37,7 @@ public final class SynodMember implements AutoCloseable {
             "exec 3<&0; \"$@\" 3<&- & member=$!; { read -r line <&3; kill -9 $member; } & wait $member";
 
     private final Path directory;
+    private final SocketAddress address;
     private final String endpoint;
     private final List<String> command = new ArrayList<>(List.of("/bin/sh", "-c", SUPERVISOR, "sh", findProgram()));
     private final List<SynodClient> clients = new ArrayList<>();
@@ -42,6 +47,7 @@ public final class SynodMember implements AutoCloseable {
         InetAddress loopback = InetAddress.getByName("127.0.0.1");
         try (ServerSocket forClients = new ServerSocket(0, 1, loopback);
                 ServerSocket forPeers = new ServerSocket(0, 1, loopback)) {
+            address = forClients.getLocalSocketAddress();
             endpoint = "127.0.0.1:" + forClients.getLocalPort();
             command.addAll(
                     List.of("--name", "a", "--clients", endpoint, "--peers", "a=127.0.0.1:" + forPeers.getLocalPort()));
@@ -139,6 +145,11 @@ public final class SynodMember implements AutoCloseable {
                 ProcessBuilder.Redirect.appendTo(directory.resolve("log").toFile());
         process =
                 unchecked(new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log)::start);
+        // A client that came earlier would log warnings.
+        long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+        while (process.isAlive() && !isListening() && deadline - System.nanoTime() > 0) {
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(10));
+        }
         try (SynodClient probe = SynodClient.connectInBackground(config())) {
             CompletableFuture<?> read = probe.getAsync("/").orTimeout(1, TimeUnit.MINUTES);
             process.onExit().thenRun(() -> read.cancel(true));
@@ -148,6 +159,15 @@ public final class SynodMember implements AutoCloseable {
                 kill();
                 throw new IllegalStateException("the member did not start:\n" + log(), e);
             }
+        }
+    }
+
+    private boolean isListening() {
+        try (Socket socket = new Socket(Proxy.NO_PROXY)) {
+            socket.connect(address, 1000);
+            return true;
+        } catch (IOException e) {
+            return false;
         }
     }
 

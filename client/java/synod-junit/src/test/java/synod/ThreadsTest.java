@@ -1,0 +1,204 @@
+package synod;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static synod.Support.WAIT;
+import static synod.Support.bytes;
+import static synod.Support.children;
+import static synod.Support.fails;
+import static synod.Support.until;
+
+import java.net.InetAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import synod.junit.SynodExtension;
+import synod.junit.SynodMember;
+
+/** Which threads run the application's code, and what blocking there can delay. */
+@ExtendWith(SynodExtension.class)
+@Timeout(60)
+class ThreadsTest {
+    private static Set<Thread> threads() {
+        return Thread.getAllStackTraces().keySet().stream()
+                .filter(thread -> thread.getName().startsWith("synod-"))
+                .collect(Collectors.toSet());
+    }
+
+    @Test
+    void dependentStagesMayBlockAndCallTheClientUpToALimit(SynodClient client, SynodClient other) {
+        CompletableFuture<Void> gate = new CompletableFuture<>();
+        AtomicInteger blocked = new AtomicInteger();
+        Lock lock = client.lock("/lock");
+        Watch watch = client.watch("/start");
+        List<CompletableFuture<Void>> stages = Stream.generate(() -> watch.nextAsync()
+                        .exceptionally(closed -> null)
+                        .thenRun(() -> {
+                            client.get("/");
+                            client.getAsync("/").thenApply(Node::path).join();
+                            blocked.incrementAndGet();
+                            gate.join();
+                        }))
+                .limit(Threads.MAX_BLOCKED + 20)
+                .toList();
+        watch.close();
+        until(() -> blocked.get() == Threads.MAX_BLOCKED);
+        CompletableFuture<SynodException> loss = lock.whenLost();
+        other.delete(lock.contender.node);
+        until(loss::isDone);
+        assertEquals(Threads.MAX_BLOCKED, blocked.get());
+        gate.complete(null);
+        stages.forEach(CompletableFuture::join);
+        client.putAsync("/b", null).thenRun(client::close).join();
+    }
+
+    @Test
+    void callersShareTheNoticeOfALossAndCannotSpoilIt(SynodClient client) {
+        Lock lock = client.lock("/lock");
+        CompletableFuture<SynodException> loss = lock.whenLost();
+        assertSame(loss, lock.whenLost());
+        assertFalse(loss.cancel(true));
+        for (int i = 0; i < 50; i++) {
+            assertInstanceOf(
+                    TimeoutException.class,
+                    assertThrows(CompletionException.class, loss.orTimeout(1, TimeUnit.MILLISECONDS)::join)
+                            .getCause());
+        }
+        until(() -> loss.getNumberOfDependents() <= 1);
+        assertFalse(loss.isDone());
+        lock.close();
+        assertEquals(ErrorCode.NOT_HELD, loss.join().code());
+    }
+
+    @Test
+    void slowChecksFiltersAndLookupsDoNotDelayKeepalives(SynodMember member) {
+        CompletableFuture<Void> gate = new CompletableFuture<>();
+        AtomicInteger runs = new AtomicInteger();
+        try (SynodClient client = SynodClient.connect(member.config().withSessionTimeout(Duration.ofSeconds(3)))) {
+            client.core.serviceNames.lookup =
+                    host -> gate.thenApply(opened -> new InetAddress[0]).join();
+            Lock lock = client.lock("/lock");
+            long firstDeadline = lock.contender.owner.deadline;
+            client.register("plain", Instance.onPort(80));
+            client.resolve(
+                    "plain", ResolverOption.inBackground(), ResolverOption.filter(instance -> gate.join() == null));
+            Check stuck = Check.of(() -> {
+                        runs.incrementAndGet();
+                        gate.join();
+                    })
+                    .withTimeout(Duration.ofMillis(50))
+                    .withInterval(Duration.ofMillis(50));
+            Registration registration = client.register("web", Instance.onPort(80), stuck, Check.tcp("slow.test:80"));
+            until(() -> Clock.now() > firstDeadline);
+            lock.check();
+            assertEquals(Health.CRITICAL, registration.instance().health());
+            assertEquals(1, runs.get());
+        } finally {
+            gate.complete(null);
+        }
+    }
+
+    @Test
+    void aMemberIsReachedWhileItsNameServerHangs(SynodMember member) {
+        CompletableFuture<Void> gate = new CompletableFuture<>();
+        try (SynodClient client = SynodClient.connect(
+                member.config().withEndpoints(member.endpoint().replace("127.0.0.1", "localhost")))) {
+            client.core.memberNames.lookup =
+                    host -> gate.thenApply(opened -> new InetAddress[0]).join();
+            until(() -> client.core.read(() -> !client.core.route.members.isEmpty()));
+            client.core.locked(() -> client.core.route.learn(List.of())); // only the name is left
+            member.restart();
+            assertEquals("/", client.get("/").path());
+        } finally {
+            gate.complete(null);
+        }
+    }
+
+    @Test
+    void threadsAreFewDaemonsThatEndWithTheClient(SynodMember member) {
+        until(() -> threads().isEmpty());
+        SynodClient client = member.client();
+        IntStream.range(0, 2000)
+                .mapToObj(i -> client.putAsync("/a", null).thenApply(Result::version))
+                .toList()
+                .forEach(CompletableFuture::join);
+        assertTrue(threads().size() < 20 && threads().stream().allMatch(Thread::isDaemon), threads()::toString);
+
+        client.register(
+                "web",
+                Instance.onPort(80),
+                Check.of(new CountDownLatch(1)::await).withTimeout(WAIT));
+        Candidate candidate = client.lead("/election", null, term -> new CountDownLatch(1).await());
+        until(() -> children(client, "/election") == 1);
+        List<CompletableFuture<?>> waits = List.of(
+                client.watch("/b").nextAsync(),
+                client.lockAsync("/election"),
+                client.resolve("none").whenAvailable(),
+                candidate.whenEnded());
+        client.close();
+        waits.forEach(wait -> fails(ErrorCode.CLOSED, wait::join));
+        fails(ErrorCode.CLOSED, () -> client.getAsync("/").join());
+        until(() -> threads().isEmpty());
+    }
+
+    @Test
+    void aCandidateEndsWithTheExceptionOfItsWork(SynodClient client) {
+        Exception mistake = new Exception("mistake");
+        Candidate candidate = client.lead("/election", null, term -> {
+            throw mistake;
+        });
+        assertSame(mistake, fails(ErrorCode.OTHER, candidate::await).getCause());
+        fails(ErrorCode.NO_LEADER, () -> client.leader("/election"));
+    }
+
+    @Test
+    void aClosedCandidateResignsOnlyAfterItsWorkHasReturned(SynodClient client) {
+        CompletableFuture<Void> started = new CompletableFuture<>();
+        CompletableFuture<Leader> afterInterrupt = new CompletableFuture<>();
+        Candidate candidate = client.lead("/election", bytes("value"), term -> {
+            started.complete(null);
+            assertThrows(InterruptedException.class, new CountDownLatch(1)::await);
+            afterInterrupt.complete(client.leader("/election"));
+        });
+        started.join();
+        candidate.close();
+        assertArrayEquals(bytes("value"), afterInterrupt.getNow(Leader.NONE).value());
+        fails(ErrorCode.NO_LEADER, () -> client.leader("/election"));
+
+        CompletableFuture<Candidate> own = new CompletableFuture<>();
+        own.complete(client.lead("/election", null, term -> own.join().close()));
+        own.join().await();
+    }
+
+    @Test
+    void concurrentUpdatesAreAllApplied(SynodClient client) {
+        Registration registration = client.register("web", Instance.onPort(80));
+        AtomicBoolean isFirst = new AtomicBoolean(true);
+        registration.update(instance -> {
+            if (isFirst.getAndSet(false)) {
+                registration.update(inner -> inner.withZone("east"));
+            }
+            return instance.withWeight(7);
+        });
+        Instance published = client.resolve("web").pick();
+        assertEquals(List.of("east", 7, "127.0.0.1-80"), List.of(published.zone(), published.weight(), published.id()));
+    }
+}

@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# The Java library's own tests.  JAVA_TESTS=REGEX selects classes.
+set -eu
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+# shellcheck source=tests/support/java.sh
+. tests/support/java.sh
+
+MEMBER_EXTRA[b]="--site east"
+ENSEMBLE_STEADY=yes
+ensemble_start a b
+export KEYS=$ENSEMBLE_DIR/keys FIRST_MEMBER=${MEMBER_CLIENTS[a]} EAST_MEMBER=${MEMBER_CLIENTS[b]} SYNODD=$SYNOD_BIN/synodd
+
+# issue NAME ARGUMENT...: makes a certificate of the administrator for a new key.
+issue() {
+	openssl req -x509 -nodes -subj /CN=admin -keyout "$KEYS/$1.key" -out "$KEYS/$1.crt" -newkey "${@:2}" \
+		-CA "$ENSEMBLE_PKI/authority/clients.crt" -CAkey "$ENSEMBLE_PKI/authority/clients.key" \
+		-addext basicConstraints=CA:FALSE 2>"$KEYS/log" || fail "$(<"$KEYS/log")"
+}
+mkdir "$KEYS"
+cp "$ENSEMBLE_PKI/authority/members.crt" "$KEYS"
+for type in rsa rsa-pss ed25519; do issue "$type" "$type"; done
+for bits in 256 384 521; do issue "p$bits" ec -pkeyopt "ec_paramgen_curve:P-$bits"; done
+for name in rsa p256 p521; do openssl pkey -in "$KEYS/$name.key" -traditional -out "$KEYS/$name-traditional.key"; done
+openssl pkey -in "$KEYS/p256.key" -aes256 -passout pass:secret -out "$KEYS/encrypted.key"
+echo "127.0.0.1 localhost other.test" >"$ENSEMBLE_DIR/hosts"
+
+classes=("$JAVA_BUILD"/synod-{client,junit}/test-classes)
+"${JAVA[@]}" -Djava.io.tmpdir="$ENSEMBLE_DIR" -Djdk.net.hosts.file="$ENSEMBLE_DIR/hosts" \
+	-cp "$JAVA_BUILD/runner/*:$JAVA_BUILD/jars/*:${classes[0]}:${classes[1]}" org.junit.platform.console.ConsoleLauncher \
+	execute --disable-banner --disable-ansi-colors --fail-if-no-tests --select-package synod \
+	--include-classname ".*(${JAVA_TESTS:-Test}).*"
