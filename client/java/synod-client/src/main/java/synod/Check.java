@@ -48,7 +48,8 @@ public final class Check extends RegisterOption {
     final int fall;
 
     private Check(String kind, Action action, long interval, long timeout, int rise, int fall) {
-        require(interval > 0 && timeout > 0 && rise > 0 && fall > 0, "the numbers of a check must be positive");
+        ErrorCode.BAD_ARGUMENT.require(
+                interval > 0 && timeout > 0 && rise > 0 && fall > 0, "the numbers of a check must be positive");
         this.kind = kind;
         this.action = action;
         this.interval = interval;
@@ -61,12 +62,6 @@ public final class Check extends RegisterOption {
         this(kind, action, 10 * SECOND, 2 * SECOND, 1, 3);
     }
 
-    private static void require(boolean condition, String problem) {
-        if (!condition) {
-            throw ErrorCode.BAD_ARGUMENT.error(problem);
-        }
-    }
-
     public static Check of(Probe probe) {
         Objects.requireNonNull(probe);
         return new Check("function", (names, timeout) -> probe.run());
@@ -75,7 +70,7 @@ public final class Check extends RegisterOption {
     /** Passes if HOST:PORT accepts a connection. */
     public static Check tcp(String address) {
         Endpoint endpoint = Endpoint.parse(address, 0);
-        require(endpoint != null, "a TCP check needs HOST:PORT, not \"" + address + "\"");
+        ErrorCode.BAD_ARGUMENT.require(endpoint != null, "a TCP check needs HOST:PORT, not \"" + address + "\"");
         return new Check(
                 "tcp", (names, timeout) -> names.connect(endpoint, 0, timeout).close());
     }

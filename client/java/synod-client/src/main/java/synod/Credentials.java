@@ -55,7 +55,7 @@ final class Credentials {
     static String readText(Path file, int limit) {
         try (InputStream input = Files.newInputStream(file)) {
             byte[] bytes = input.readNBytes(limit + 1);
-            Settings.require(bytes.length <= limit, file + " is larger than " + (limit >> 10) + " KiB");
+            ErrorCode.BAD_CONFIG.require(bytes.length <= limit, file + " is larger than " + (limit >> 10) + " KiB");
             int mark = bytes.length < 2 ? 0 : ByteBuffer.wrap(bytes).getChar();
             String text = new String(bytes, mark == 0xfeff || mark == 0xfffe ? UTF_16 : UTF_8);
             return text.startsWith("\ufeff") ? text.substring(1) : text;
@@ -70,9 +70,9 @@ final class Credentials {
         String[] lines = text.split(text.strip().contains("\n") ? "\n" : "[\r\n]");
         for (int i = 0; i < lines.length; i++) {
             String problem = credentials.parseLine(trim(lines[i]), file);
-            Settings.require(problem == null, file + ": line " + (i + 1) + ": " + problem);
+            ErrorCode.BAD_CONFIG.require(problem == null, file + ": line " + (i + 1) + ": " + problem);
         }
-        Settings.require(
+        ErrorCode.BAD_CONFIG.require(
                 !credentials.hasAny("password", "token", "digest") || !isPublic(file),
                 file + " contains a password or token and is readable by other users: run chmod 600 on it");
         return credentials;

@@ -74,6 +74,13 @@ public enum ErrorCode {
         return new SynodException(this, detail, cause);
     }
 
+    /** Throws this error unless the condition holds. */
+    void require(boolean condition, String detail) {
+        if (!condition) {
+            throw error(detail);
+        }
+    }
+
     SynodException causedBy(Throwable cause) {
         return error("", cause);
     }

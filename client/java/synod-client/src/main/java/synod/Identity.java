@@ -31,7 +31,7 @@ record Identity(SSLContext tls, byte[] login, String digest, boolean usesAccessK
     }
 
     private static Identity read(Credentials values, SSLContext given) {
-        Settings.require(
+        ErrorCode.BAD_CONFIG.require(
                 !values.hasAny("digest") || values.get("digest").contains(":"),
                 "the digest must have the form USER:PASSWORD");
         byte[] login = encodeLogin(values);
@@ -51,11 +51,12 @@ record Identity(SSLContext tls, byte[] login, String digest, boolean usesAccessK
         }
         boolean hasUser = values.hasAny("user");
         boolean hasKey = values.hasAny("access_key");
-        Settings.require(
+        ErrorCode.BAD_CONFIG.require(
                 !values.hasAny("token") || !values.hasAny("password") && (!hasUser || hasKey),
                 "a token is set together with a user or password: remove one of them");
-        Settings.require(!values.hasAny("password") || hasUser, "a password is set without a user");
-        Settings.require(values.hasAny("password", "token", "access_key"), "a user is set without a password");
+        ErrorCode.BAD_CONFIG.require(!values.hasAny("password") || hasUser, "a password is set without a user");
+        ErrorCode.BAD_CONFIG.require(
+                values.hasAny("password", "token", "access_key"), "a user is set without a password");
         String secret = values.get("password") + values.get("token").strip();
         byte[] key = hasKey
                 ? Credentials.readText(Path.of(values.get("access_key")))
@@ -103,7 +104,7 @@ record Identity(SSLContext tls, byte[] login, String digest, boolean usesAccessK
                 fromFile = Credentials.read(named);
             }
             file = named != null && Files.isRegularFile(named) ? named : null;
-            Settings.require(
+            ErrorCode.BAD_CONFIG.require(
                     file == null || !fromFile.values.isEmpty() || values().hasAny("endpoints"),
                     "the credentials file " + file + " has no settings");
             tls = config.tls;
@@ -146,7 +147,8 @@ record Identity(SSLContext tls, byte[] login, String digest, boolean usesAccessK
         private void reloadFile() {
             if (file != null) {
                 Credentials next = Credentials.read(file);
-                Settings.require(!next.values.isEmpty() || fromFile.values.isEmpty(), file + " has no settings");
+                ErrorCode.BAD_CONFIG.require(
+                        !next.values.isEmpty() || fromFile.values.isEmpty(), file + " has no settings");
                 fromFile = next;
             }
         }
@@ -155,14 +157,14 @@ record Identity(SSLContext tls, byte[] login, String digest, boolean usesAccessK
             Credentials values = values();
             for (String key :
                     List.of("authority", "certificate", "key", "access_key")) { // opening a pipe again could block
-                Settings.require(
+                ErrorCode.BAD_CONFIG.require(
                         !values.hasAny(key) || new File(values.get(key)).isFile(),
                         values.get(key) + " cannot be read again");
             }
             Identity next = read(values, tls);
             // A file that is being written may be valid but incomplete, and make the client anonymous or trust other
             // CAs.
-            Settings.require(
+            ErrorCode.BAD_CONFIG.require(
                     next.parts.containsAll(latest.parts),
                     "the CA, the certificate or the login is missing; restart the program if that is intended");
             latest = next;

@@ -102,29 +102,24 @@ public record Instance(
 
     /** Throws BAD_ARGUMENT if readers would take its record for malformed. */
     void validate() {
-        require(
+        ErrorCode.BAD_ARGUMENT.require(
                 Endpoint.isHost(address) && !lacksAddress(),
                 "the address must be a host name or IP address, without port or brackets");
-        require(
+        ErrorCode.BAD_ARGUMENT.require(
                 port >= 1 && port <= 65535 && weight >= 1 && weight <= 65535,
                 "the port and the weight must be between 1 and 65535");
-        require(Text.isName(id), "the ID must have " + Text.NAME_RULE);
-        require(Text.isPrintable(zone) && Text.isPrintable(version), "the zone and the version must be printable");
-        require(
+        ErrorCode.BAD_ARGUMENT.require(Text.isName(id), "the ID must have " + Text.NAME_RULE);
+        ErrorCode.BAD_ARGUMENT.require(
+                Text.isPrintable(zone) && Text.isPrintable(version), "the zone and the version must be printable");
+        ErrorCode.BAD_ARGUMENT.require(
                 tags.size() <= MAX_LIST && metadata.size() <= MAX_LIST,
                 "an instance has at most 64 tags and 64 metadata entries");
-        require(
+        ErrorCode.BAD_ARGUMENT.require(
                 Stream.concat(tags.stream(), metadata.keySet().stream())
                         .allMatch(text -> !text.isEmpty() && Text.isPrintable(text)),
                 "a tag or a metadata key must be printable and not empty");
-        require(
+        ErrorCode.BAD_ARGUMENT.require(
                 metadata.values().stream().allMatch(text -> Text.isEncodable(text) && text.indexOf(0) < 0),
                 "a metadata value must be valid Unicode without NUL");
-    }
-
-    private static void require(boolean condition, String problem) {
-        if (!condition) {
-            throw ErrorCode.BAD_ARGUMENT.error(problem);
-        }
     }
 }

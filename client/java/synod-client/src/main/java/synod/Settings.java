@@ -30,36 +30,30 @@ final class Settings {
                 .distinct()
                 .toList();
         sessionTimeout = Clock.nanos(config.sessionTimeout);
-        require(
+        ErrorCode.BAD_CONFIG.require(
                 sessionTimeout >= SECOND && sessionTimeout <= 3600 * SECOND,
                 "the session timeout is not between 1 s and 1 h");
         requestTimeout = Clock.nanos(config.requestTimeout);
-        require(requestTimeout > 0, "the request timeout is not positive");
+        ErrorCode.BAD_CONFIG.require(requestTimeout > 0, "the request timeout is not positive");
         site = found.get("site");
-        require(
+        ErrorCode.BAD_CONFIG.require(
                 site.isEmpty() || site.length() <= Text.MAX_NAME && Text.hasNameCharacters(site),
                 "invalid site \"" + site + "\": expected at most 63 characters from A-Z a-z 0-9 . _ -");
         String movesName = Text.orElse(found.get("moves"), site.isEmpty() ? "named" : "any");
-        require(
+        ErrorCode.BAD_CONFIG.require(
                 List.of("off", "named", "any").contains(movesName),
                 "invalid moves \"" + movesName + "\": expected off, named or any");
         moves = Config.Moves.valueOf(movesName.toUpperCase(Locale.ROOT));
         String name = found.get("client_name");
-        require(
+        ErrorCode.BAD_CONFIG.require(
                 name.getBytes(UTF_8).length <= 128 && Text.isPrintable(name),
                 "the client name must be at most 128 bytes of printable UTF-8");
         clientInfo = Wire.encode(name.isEmpty() ? defaultName(environment) : name, "");
     }
 
-    static void require(boolean condition, String problem) {
-        if (!condition) {
-            throw ErrorCode.BAD_CONFIG.error(problem);
-        }
-    }
-
     private static Endpoint parseEndpoint(String text) {
         Endpoint endpoint = Endpoint.parse(text.strip(), DEFAULT_PORT);
-        require(
+        ErrorCode.BAD_CONFIG.require(
                 endpoint != null,
                 "invalid endpoint \"" + text + "\": expected HOST:PORT, with an IPv6 address in brackets");
         return endpoint;

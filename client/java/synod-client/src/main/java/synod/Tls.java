@@ -83,7 +83,7 @@ final class Tls {
             certificates.add(
                     (X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(der));
         }
-        Settings.require(!certificates.isEmpty(), file + " contains no certificate in PEM format");
+        ErrorCode.BAD_CONFIG.require(!certificates.isEmpty(), file + " contains no certificate in PEM format");
         return certificates;
     }
 
@@ -103,7 +103,7 @@ final class Tls {
         List<X509Certificate> chain = readCertificates(certificateFile);
         PublicKey publicKey = chain.get(0).getPublicKey();
         var blocks = readBlocks(keyFile, "(RSA |EC )?PRIVATE KEY");
-        Settings.require(!blocks.isEmpty(), keyFile + " contains no unencrypted private key in PEM format");
+        ErrorCode.BAD_CONFIG.require(!blocks.isEmpty(), keyFile + " contains no unencrypted private key in PEM format");
         byte[] der = Base64.getMimeDecoder().decode(blocks.get(0).group(2));
         if (!blocks.get(0).group(1).equals("PRIVATE KEY")) { // PKCS #1 or SEC 1, which Java reads only inside PKCS #8
             der = element(0x30, new byte[] {2, 1, 0}, algorithmOf(publicKey), element(0x04, der));
@@ -112,7 +112,7 @@ final class Tls {
         try {
             PrivateKey key =
                     KeyFactory.getInstance(publicKey.getAlgorithm()).generatePrivate(new PKCS8EncodedKeySpec(der));
-            Settings.require(match(key, publicKey), mismatch);
+            ErrorCode.BAD_CONFIG.require(match(key, publicKey), mismatch);
             return new SingleKey(key, chain);
         } catch (GeneralSecurityException e) {
             throw ErrorCode.BAD_CONFIG.error(mismatch, e);
