@@ -1,4 +1,4 @@
-"""Installs synod-client in both ways of docs/using/typescript.md, and runs the page's blocks.  Started by outside.sh."""
+"""Installs synod-client in both ways of docs/using/typescript.md, and runs its blocks.  Started by outside.sh."""
 import contextlib
 import http.server
 import json
