@@ -38,6 +38,15 @@ record Endpoint(String host, int port) {
         }
     }
 
+    /** Shortens an IPv6 address as the other libraries do (RFC 5952), so that all derive the same ID from it. */
+    static String format(InetAddress address) {
+        String text = address.getHostAddress();
+        for (int zeros = 8; zeros >= 2 && !text.contains("::"); zeros--) {
+            text = text.replaceFirst("(^|:)0(:0){" + (zeros - 1) + "}(:|$|(?=%))", "::");
+        }
+        return text;
+    }
+
     static boolean isHost(String host) {
         return host.length() <= 253 && Text.hasNameCharacters(host) || literal(host) != null;
     }

@@ -6,36 +6,31 @@ import java.util.function.BiConsumer;
 /** Work that runs on a thread of its own, without the lock. Its end is always reported, with the lock held. */
 final class Job<T> {
     private final Core core;
-    private Thread thread;
-    private boolean isInterrupted;
+    private volatile Thread thread;
+    private volatile boolean isInterrupted;
 
     Job(Core core, Callable<T> work, BiConsumer<T, Throwable> onEnd) {
         this.core = core;
-        core.threads.start(() -> {
-            Runnable report = call(work, onEnd);
-            core.locked(() -> {
-                thread = null;
-                Thread.interrupted();
-                report.run();
-            });
-        });
+        core.threads.start(() -> core.locked(call(work, onEnd)));
     }
 
+    /** Returns the report. */
     private Runnable call(Callable<T> work, BiConsumer<T, Throwable> onEnd) {
+        thread = Thread.currentThread();
         try {
-            if (core.read(this::begin)) {
-                T result = work.call();
-                return () -> onEnd.accept(result, null);
+            if (isInterrupted) {
+                throw new InterruptedException();
             }
-            throw new InterruptedException();
+            T result = work.call();
+            return () -> onEnd.accept(result, null);
         } catch (Exception | Error e) {
             return () -> onEnd.accept(null, e);
+        } finally {
+            synchronized (this) {
+                thread = null;
+            }
+            Thread.interrupted();
         }
-    }
-
-    private boolean begin() {
-        thread = Thread.currentThread();
-        return !isInterrupted;
     }
 
     boolean isCurrentThread() {
@@ -44,8 +39,17 @@ final class Job<T> {
 
     /** Interrupts the work, unless the work itself is the caller. */
     void interrupt() {
-        isInterrupted = true;
-        if (thread != null && !isCurrentThread()) {
+        if (!isInterrupted && !isCurrentThread()) {
+            isInterrupted = true;
+            if (thread != null) {
+                core.threads.start(this::interruptThread);
+            }
+        }
+    }
+
+    /** May block: an interrupt closes the channel that the thread is using, and waits for its I/O. */
+    private synchronized void interruptThread() {
+        if (thread != null) {
             thread.interrupt();
         }
     }

@@ -35,7 +35,7 @@ final class LocalAddress {
         for (Endpoint target : targets) {
             InetAddress own = towards(names, target, Endpoint.wildcard(wildcard) instanceof Inet4Address);
             if (own != null && !own.isLoopbackAddress()) {
-                return own.getHostAddress();
+                return Endpoint.format(own);
             }
             loopback = loopback == null ? own : loopback;
         }
@@ -43,7 +43,7 @@ final class LocalAddress {
             throw ErrorCode.BAD_ARGUMENT.error("callers cannot connect to \"" + wildcard
                     + "\", and no such address of this host reaches the ensemble: set the address");
         }
-        return loopback.getHostAddress();
+        return Endpoint.format(loopback);
     }
 
     /** Returns null without a route. Connecting a datagram socket sends nothing. */

@@ -92,6 +92,12 @@ class InstanceRecordTest {
         }
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"::1", "fd00::", "1:0:0:2::3", "1::2:0:0:3:4", "1:0:2:3:4:5:6:7", "10::10", "10.0.0.1"})
+    void anOwnAddressHasItsStandardForm(String address) {
+        assertEquals(address, Endpoint.format(Endpoint.literal(address)));
+    }
+
     @Test
     void curatorsRecordIsRead() {
         Instance expected = Instance.onPort(443)

@@ -13,7 +13,9 @@ import static synod.Support.children;
 import static synod.Support.fails;
 import static synod.Support.until;
 
+import java.io.IOException;
 import java.net.InetAddress;
+import java.nio.channels.spi.AbstractInterruptibleChannel;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -37,6 +39,26 @@ import synod.junit.SynodMember;
 @ExtendWith(SynodExtension.class)
 @Timeout(60)
 class ThreadsTest {
+    /** Like a FileChannel on a disk that hangs, it also blocks the thread that interrupts its reader. */
+    private static final class HungFile extends AbstractInterruptibleChannel {
+        private final CompletableFuture<Void> gate;
+
+        HungFile(CompletableFuture<Void> gate) {
+            this.gate = gate;
+        }
+
+        void read() throws IOException {
+            begin();
+            gate.join();
+            end(true);
+        }
+
+        @Override
+        protected void implCloseChannel() {
+            gate.join();
+        }
+    }
+
     private static Set<Thread> threads() {
         return Thread.getAllStackTraces().keySet().stream()
                 .filter(thread -> thread.getName().startsWith("synod-"))
@@ -102,7 +124,7 @@ class ThreadsTest {
                     "plain", ResolverOption.inBackground(), ResolverOption.filter(instance -> gate.join() == null));
             Check stuck = Check.of(() -> {
                         runs.incrementAndGet();
-                        gate.join();
+                        new HungFile(gate).read();
                     })
                     .withTimeout(Duration.ofMillis(50))
                     .withInterval(Duration.ofMillis(50));
