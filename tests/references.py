@@ -55,7 +55,8 @@ def named_releases(path: str) -> Iterator[str]:
     if path == "docs/reference/protocol.md":
         text = re.sub(r"^## Compatibility\n.*?^## ", "", text, flags=re.M | re.S)
     releases = "|".join(map(re.escape, re.findall(r"^## (\d+\.\d+\.\d+)", read("CHANGELOG.md"), re.M)))
-    yield from re.findall(rf"(?<![\w.:])(?:{releases})(?!\.?\d)", text)  # not in an IP address or an image tag
+    # Not in an IP address, an image tag or a Maven dependency.
+    yield from re.findall(rf"(?<![\w.:])(?<!<version>)(?:{releases})(?!\.?\d)", text)
     yield from (f"level {number}" for number in re.findall(r"\b[Ll]evel(?:\]\(\S+\))?\s+(\d+)\b", text))
 
 
