@@ -19,7 +19,8 @@ final class Hold {
         this.owner = owner;
         this.cleanup = cleanup;
         changed = new Signal(core);
-        ended = new Notice<>(core, "wait", "", scope -> scope.await(changed, this::cause));
+        ended = new Notice<>(
+                core, "wait", "", scope -> scope.await(changed, this::cause).map(shared -> shared.named("", "")));
         core.keepalives.holds.add(this);
         core.timers.wakeAt(owner.deadline);
     }

@@ -52,7 +52,7 @@ final class Settings {
     }
 
     private static Endpoint parseEndpoint(String text) {
-        Endpoint endpoint = Endpoint.parse(text.strip(), DEFAULT_PORT);
+        Endpoint endpoint = Endpoint.parse(text.replaceAll("\\h", " ").strip(), DEFAULT_PORT);
         ErrorCode.BAD_CONFIG.require(
                 endpoint != null,
                 "invalid endpoint \"" + text + "\": expected HOST:PORT, with an IPv6 address in brackets");

@@ -119,8 +119,8 @@ class SettingsTest {
     @Test
     void theConfigOverridesVariablesWhichOverrideTheFile() throws IOException {
         Path file = file("endpoints = file\nuser = ann\npassword = x\nsite = east");
-        Map<String, String> variables =
-                Map.of("SYNOD_CREDENTIALS", file.toString(), "SYNOD_ENDPOINTS", "a:1, [::1]", "SYNOD_TOKEN", "token");
+        Map<String, String> variables = Map.of(
+                "SYNOD_CREDENTIALS", file.toString(), "SYNOD_ENDPOINTS", "a:1,\u00a0[::1] ", "SYNOD_TOKEN", "token");
         Config named = Config.defaults().withEndpoints("b");
         assertEquals("[file:7400] ann ANY", summary(Config.defaults(), Map.of("SYNOD_CREDENTIALS", file.toString())));
         assertEquals("[a:1, [::1]:7400] token ANY", summary(Config.defaults(), variables));
