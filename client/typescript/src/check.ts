@@ -23,7 +23,7 @@ export type Check = {
   /** The consecutive failures that cause `critical`; 3 by default. */
   fall?: number;
 } & (
-  | /** Passes if a GET request gets the status 2xx, and warns for 429. */ { http: string }
+  | /** Passes if a GET request gets the status 2xx within five redirects, and warns for 429. */ { http: string }
   | /** Passes if HOST:PORT accepts a connection. */ { tcp: string }
   | { run: (signal: AbortSignal) => CheckOutcome | Promise<CheckOutcome> }
 );
@@ -40,25 +40,33 @@ export interface CheckResult {
 type Probe = (scope: Scope, signal: AbortSignal) => CheckOutcome | Promise<CheckOutcome>;
 
 const REASON_INTERVAL_MS = 10_000; // between writes that change only a check's message
+const MAX_REDIRECTS = 5;
+
+const isHttp = (url: URL) => /^https?:$/.test(url.protocol);
+
+/** Returns the head of the response, and closes the connection. */
+async function httpGet(url: URL, scope: Scope, signal: AbortSignal): Promise<http.IncomingMessage> {
+  const isSecure = url.protocol === 'https:';
+  const socket = await serviceNames.dial(scope, `${url.hostname}:${url.port || (isSecure ? 443 : 80)}`, Infinity);
+  const createConnection = () => (isSecure ? startTls(socket, unbracket(url.hostname)) : socket);
+  const options = { protocol: 'http:', signal, createConnection, headers: { host: url.host } };
+  return new Promise<http.IncomingMessage>((resolve, reject) => {
+    http.get(url, options, resolve).on('upgrade', resolve).on('error', reject);
+  }).finally(() => socket.destroy());
+}
 
 function httpProbe(target: string): Probe {
-  const url = URL.canParse(target) ? new URL(target) : undefined;
-  if (!url || !/^https?:$/.test(url.protocol))
+  if (!URL.canParse(target) || !isHttp(new URL(target))) {
     throw badArgument('an HTTP check needs a URL such as http://127.0.0.1:8080/health');
-  const isSecure = url.protocol === 'https:';
+  }
   return async (scope, signal) => {
-    const socket = await serviceNames.dial(scope, `${url.hostname}:${url.port || (isSecure ? 443 : 80)}`, Infinity);
-    try {
-      const createConnection = () => (isSecure ? startTls(socket, unbracket(url.hostname)) : socket);
-      const options = { protocol: 'http:', signal, createConnection, headers: { host: url.host } };
-      const { statusCode = 0 } = await new Promise<http.IncomingMessage>((resolve, reject) => {
-        http.get(url, options, resolve).on('error', reject);
-      });
-      if (statusCode === 429) return { warning: 'HTTP 429' };
-      if (statusCode < 200 || statusCode > 299) throw new Error(`HTTP ${statusCode}`);
-      return true;
-    } finally {
-      socket.destroy();
+    for (let url = new URL(target), redirects = 0; ; redirects++) {
+      const { statusCode: status = 0, headers } = await httpGet(url, scope, signal);
+      if (status >= 200 && status <= 299) return true;
+      if (status === 429) return { warning: 'HTTP 429' };
+      const next = status >= 300 && status <= 399 && headers.location && new URL(headers.location, url);
+      if (!next || !isHttp(next) || redirects === MAX_REDIRECTS) throw new Error(`HTTP ${status}`);
+      url = next;
     }
   };
 }

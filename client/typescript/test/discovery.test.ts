@@ -176,3 +176,26 @@ test('an instance that hangs is avoided after an ordinary abort too', async (t) 
   for (let count = 0; count < 6; count++) await get(AbortSignal.timeout(10_000));
   assert.equal(hung, 1);
 });
+
+test('an HTTP check follows five redirects, and recovers from any response', async (t) => {
+  const client = await (await startMember(t)).connect();
+  let first: [number, http.OutgoingHttpHeaders] = [302, { location: '/4' }];
+  const server = http.createServer(({ url = '' }, response) => {
+    const left = Number(url.slice(1));
+    if (url === '/') response.writeHead(...first).end();
+    else response.writeHead(left ? 307 : 200, { location: `${left - 1}` }).end();
+  });
+  const port = await listen(t, server);
+  const checks = [{ http: `http://127.0.0.1:${port}/`, intervalMs: 5, fall: 1 }];
+  const registration = await client.register('web', { port }, { checks });
+  const failures: (typeof first)[] = [
+    [302, { location: '/5' }],
+    [302, {}],
+    [302, { location: `ftp://127.0.0.1:${port}/0` }],
+    [101, { connection: 'upgrade', upgrade: 'websocket' }],
+  ];
+  for (const next of [first, ...failures.flatMap((failure) => [failure, first])]) {
+    first = next;
+    await until(() => registration.instance.health === (failures.includes(next) ? 'critical' : 'passing'));
+  }
+});
