@@ -99,15 +99,19 @@ class Router {
 }
 
 export function createFetch(service: Service, tls: ConnectionOptions): typeof fetch {
+  const base = fetch; // the program may replace the global one with the result
   let agent: Promise<Agent> | undefined;
   return async (input, init) => {
     const [url, ownSignal] = input instanceof Request ? [input.url, input.signal] : [input];
-    if (new URL(url).hostname !== service.name) return fetch(input, init);
+    if (new URL(url).hostname !== service.name) return base(input, init);
     service.targets(); // fetch would hide NO_INSTANCE in a TypeError
     const signal = init?.signal === undefined ? ownSignal : init.signal;
     const router = new Router(service, tls.servername ?? service.name, signal);
     const dispatcher: unknown = (await (agent ??= createAgent(service.life, tls))).compose(router.intercept);
-    return fetch(input, { ...init, dispatcher } as RequestInit).catch((error: unknown) => {
+    // A copy would lose the method, headers and body of a Request that is passed as `init`.
+    const get = (target: object, key: string): unknown =>
+      key === 'dispatcher' ? dispatcher : Reflect.get(target, key);
+    return base(input, new Proxy(init ?? {}, { get })).catch((error: unknown) => {
       router.onFailure();
       throw error;
     });

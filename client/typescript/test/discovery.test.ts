@@ -199,3 +199,17 @@ test('an HTTP check follows five redirects, and recovers from any response', asy
     await until(() => registration.instance.health === (failures.includes(next) ? 'critical' : 'passing'));
   }
 });
+
+test('fetch takes its options from a Request', async (t) => {
+  const web = await serve(t, echo);
+  const incoming = new Request('http://front/', { method: 'POST', body: 'data' });
+  assert.equal(await (await web.fetch('http://web/x', incoming)).text(), 'POST web /x data');
+});
+
+test('fetch can replace the global one', async (t) => {
+  const elsewhere = `127.0.0.1:${await listen(t, http.createServer(echo))}`;
+  const [web, original] = [await serve(t, echo), fetch];
+  t.after(() => (globalThis.fetch = original));
+  globalThis.fetch = web.fetch;
+  for (const host of [elsewhere, 'web']) assert.equal(await (await fetch(`http://${host}/`)).text(), `GET ${host} / `);
+});
