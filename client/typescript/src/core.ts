@@ -167,8 +167,8 @@ export class Core {
 
   /** Waits for a submitted write that cleans up, at most until a deadline. It never abandons the write. */
   async confirm(call: Call, { timeoutMs = this.settings.requestTimeoutMs }: CleanupOptions, deadline: number) {
-    const finished = new Notifier();
-    call.onFinish = () => finished.notify();
+    const [finished, { onFinish }] = [new Notifier(), call];
+    call.onFinish = (response) => (onFinish?.(response), finished.notify()); // several callers may wait
     if (!call.response) await new Scope().sleep(Math.min(timeoutMs, deadline - now()), finished);
     if (!call.response) throw this.#interruption(new SynodError('TIMEOUT'), call.retries?.refusal);
     if (call.response.error) throw call.response.error;

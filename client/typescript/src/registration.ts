@@ -100,7 +100,8 @@ export class Registration implements AsyncDisposable {
     const publisher = this.#publisher;
     return publisher.core.run({ name: 'update' }, this.#name, options, async (scope) => {
       checkKeys(fields, MUTABLE_KEYS);
-      publisher.setInstance(completeInstance({ ...publisher.observer.instance, ...fields }));
+      const given = Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+      publisher.setInstance(completeInstance({ ...publisher.observer.instance, ...given }));
       const { edits } = publisher;
       await publisher.core.until(scope, publisher.changed, () => {
         const isAttempted = publisher.published.edits >= edits;

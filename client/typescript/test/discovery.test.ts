@@ -213,3 +213,19 @@ test('fetch can replace the global one', async (t) => {
   globalThis.fetch = web.fetch;
   for (const host of [elsewhere, 'web']) assert.equal(await (await fetch(`http://${host}/`)).text(), `GET ${host} / `);
 });
+
+test('an update keeps the fields that are undefined', async (t) => {
+  const registration = await (await (await startMember(t)).connect()).register('web', { port: 1, health: 'critical' });
+  await registration.update({ health: undefined, weight: 5 });
+  assert.deepEqual([registration.instance.health, registration.instance.weight], ['critical', 5]);
+});
+
+test('concurrent calls of deregister end together', async (t) => {
+  const client = await (await startMember(t)).connect({ sessionTimeoutMs: 60_000 });
+  const registration = await client.register('web', { port: 1 });
+  let hasEnded = false;
+  void registration.deregister().then(() => (hasEnded = true));
+  await registration.deregister();
+  await client.get('/');
+  assert.ok(hasEnded);
+});
