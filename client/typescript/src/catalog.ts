@@ -1,6 +1,6 @@
 // The local copy of one service, and the rules of "Discovering" in docs/reference/protocol.md.
 
-import { setImmediate } from 'node:timers/promises';
+import { TimeSlice } from './clock';
 import { type Instance, takesTraffic } from './instance';
 import { baseName, type Node } from './node';
 import { decodeRecord, type ServiceRecord } from './record';
@@ -8,7 +8,6 @@ import type { Change, WatchEvent } from './watch';
 
 const DEFAULT_BRAKE = 50;
 const MIN_SUSPECTS = 3;
-const SLICE_MS = 10; // of work, before keepalives get their turn
 
 /** A child of the service, classified once when its node changes. */
 interface Entry {
@@ -31,7 +30,7 @@ export class Catalog {
   ) {}
 
   async apply(events: WatchEvent[]): Promise<void> {
-    let began = performance.now();
+    const slice = new TimeSlice();
     for (const { isState, nodes, changes } of events) {
       if (isState) this.#entries.clear();
       if (isState) [this.service, this.needsStat] = [undefined, false];
@@ -39,7 +38,7 @@ export class Catalog {
         if ('cause' in item) this.#applyChange(item);
         else if (item.path === this.path) this.service = item;
         else this.#put(baseName(item.path), decodeRecord(baseName(item.path), item.data), item.kind === 'suspect');
-        if (performance.now() - began > SLICE_MS) began = await setImmediate().then(() => performance.now());
+        if (slice.isOver) await slice.next();
       }
     }
   }

@@ -2,9 +2,12 @@
 
 import os from 'node:os';
 import { performance } from 'node:perf_hooks';
+import { setImmediate } from 'node:timers/promises';
 
 const NOISE_MS = 10; // two clocks are not read at the same instant
-const bootLead = os.uptime() * 1000 - performance.now();
+const SLICE_MS = 10;
+const readBootLead = () => os.uptime() * 1000 - performance.now();
+const bootLead = readBootLead();
 let wallLead = Date.now() - performance.now();
 let suspended = 0;
 
@@ -17,7 +20,7 @@ export function now(): number {
   const jump = Date.now() - monotonic - wallLead;
   wallLead += jump;
   if (Math.abs(jump) > NOISE_MS) {
-    const total = process.platform === 'linux' ? os.uptime() * 1000 - monotonic - bootLead : suspended + jump;
+    const total = process.platform === 'linux' ? readBootLead() - bootLead : suspended + jump;
     suspended = Math.max(suspended, total);
   }
   return monotonic + suspended;
@@ -42,6 +45,20 @@ export class Stopwatch {
 
   exceeds(ms: number): boolean {
     return now() - this.since > ms;
+  }
+}
+
+/** Interrupts long work so that keepalives get their turn. Awaiting a promise that has resolved does not. */
+export class TimeSlice {
+  #began = performance.now();
+
+  get isOver(): boolean {
+    return performance.now() - this.#began > SLICE_MS;
+  }
+
+  async next(): Promise<void> {
+    await setImmediate();
+    this.#began = performance.now();
   }
 }
 

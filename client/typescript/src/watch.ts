@@ -2,6 +2,7 @@
 
 import { badArgument, type CallOptions, checkInteger, checkPath } from './arguments';
 import { Backlog } from './backlog';
+import { TimeSlice } from './clock';
 import type { Core } from './core';
 import { is } from './errors';
 import type { Node } from './node';
@@ -56,6 +57,7 @@ export interface WatchOptions extends CallOptions {
 export class Watch<T = WatchEvent> implements AsyncIterableIterator<T>, Disposable {
   readonly #backlog: Backlog;
   readonly #read: (scope: Scope) => Promise<T>;
+  readonly #slice = new TimeSlice();
 
   /** @internal */
   constructor(backlog: Backlog, read: (scope: Scope) => Promise<T>) {
@@ -69,11 +71,10 @@ export class Watch<T = WatchEvent> implements AsyncIterableIterator<T>, Disposab
    */
   async next(options: CallOptions = {}): Promise<IteratorResult<T, undefined>> {
     const { core, stream } = this.#backlog;
+    if (this.#slice.isOver) await this.#slice.next();
     try {
-      return {
-        done: false,
-        value: await core.run({ name: 'watch', waits: true }, stream.options.path, options, this.#read),
-      };
+      const value = await core.run({ name: 'watch', waits: true }, stream.options.path, options, this.#read);
+      return { done: false, value };
     } catch (error) {
       if (!is(error, 'CLOSED')) throw error;
       return { done: true, value: undefined };

@@ -7,10 +7,13 @@ import net from 'node:net';
 import os from 'node:os';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { now } from '../dist/clock';
 import type { Client, SynodError, Term } from '../dist/index';
 import { NameTable } from '../dist/names';
 import { Scope } from '../dist/scope';
 import { countChildren, listen, run, startMember, until } from './support';
+
+const block = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
 /** Returns tests that each notice a loss by themselves, at their first use. */
 async function holdAll(client: Client): Promise<(() => unknown)[]> {
@@ -33,8 +36,15 @@ async function holdAll(client: Client): Promise<(() => unknown)[]> {
 
 test('after a blocked event loop, a loss shows before any timer has run', async (t) => {
   const checks = await holdAll(await (await startMember(t)).connect({ sessionTimeoutMs: 2000 }));
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2000);
+  block(2000);
   assert.deepEqual(checks.filter((isLost) => !isLost()).map(String), []);
+});
+
+test('a pause between the readings of the two clocks is not a suspension', (t) => {
+  const [wall, lead] = [Date.now, now() - performance.now()];
+  t.mock.method(Date, 'now', () => (block(1000), wall()), { times: 1 });
+  now();
+  assert.ok(now() - performance.now() - lead < 500);
 });
 
 test('suspended time counts, but setting the clock does not', async (t) => {
@@ -183,4 +193,15 @@ test('a process lives until its client is closed, whatever promises it ignores',
   await member.restart(); // no socket keeps the process alive meanwhile
   running.child.kill('SIGUSR2');
   assert.deepEqual({ ...(await running) }, { stdout: 'closed\n', stderr: '' });
+});
+
+test('a loop over the backlog of a watch lets keepalives through', async (t) => {
+  const client = await (await startMember(t)).connect({ sessionTimeoutMs: 2000 });
+  const [lock, watch, probe] = [await client.lock('/lock'), await client.watch('/a'), await client.watch('/a')];
+  for (let count = 0; count < 100; count++) await Promise.all([client.put('/a', ''), probe.next()]);
+  for await (const { changes } of watch) {
+    block(25);
+    if (changes.some(({ version }) => version === 99)) break;
+  }
+  assert.equal(lock.error, undefined);
 });
