@@ -20,13 +20,18 @@ export function badArgument(detail: string): SynodError {
   return new SynodError('BAD_ARGUMENT', detail);
 }
 
+/** The options for which a wrong type would show only later, or never. */
+const TYPES: Record<string, string> = { log: 'function', filter: 'function', onRefusal: 'function', tag: 'string' };
+
 /** Refuses unknown keys: a misspelled option could leave a write without its condition. */
 export function checkKeys(options: object, ...known: (readonly string[])[]): void {
-  if (typeof options !== 'object' || options instanceof AbortSignal || Array.isArray(options)) {
+  if (!options || typeof options !== 'object' || options instanceof AbortSignal || Array.isArray(options)) {
     throw badArgument('expected an object of options');
   }
   for (const key of Object.keys(options)) {
     if (!known.some((keys) => keys.includes(key))) throw badArgument(`the option "${key}" does not apply here`);
+    const [type, value] = [TYPES[key], (options as Record<string, unknown>)[key]];
+    if (type && value !== undefined && typeof value !== type) throw badArgument(`${key} must be a ${type}`);
   }
 }
 

@@ -57,8 +57,9 @@ export class Client implements AsyncDisposable {
   }
 
   /** Returns a client that is connected and logged in. It keeps trying, unless its settings or login are refused. */
-  static async connect({ signal, timeoutMs, ...options }: ClientOptions & CallOptions = {}): Promise<Client> {
-    const client = new Client(options);
+  static async connect(options: ClientOptions & CallOptions = {}): Promise<Client> {
+    const { signal, timeoutMs, ...settings } = options;
+    const client = new Client(typeof options === 'object' ? settings : options);
     const core = client.#core;
     try {
       await core.run({ name: 'connect' }, '', { signal, timeoutMs }, (scope) => {

@@ -45,6 +45,7 @@ function encode(condition: Condition): Value[] {
     return [kind, relation, path, value];
   };
   if ('token' in condition) return row(['token'], TOKEN, checkInteger('token', condition.token));
+  if ('exists' in condition && typeof condition.exists !== 'boolean') throw badArgument('exists must be a boolean');
   if ('exists' in condition) return row(['exists'], EXISTS, condition.exists ? 1 : 0);
   if ('data' in condition) return row(['data'], DATA, toBytes(condition.data));
   const { field, is = '==', value } = condition;

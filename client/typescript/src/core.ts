@@ -1,6 +1,6 @@
 // The state of a client, and the path of a request: queueing, sending, retrying and giving up.
 
-import { type CallOptions, checkDuration, checkKeys, type CleanupOptions } from './arguments';
+import { badArgument, type CallOptions, checkDuration, checkKeys, type CleanupOptions } from './arguments';
 import { Call, decodeRefusal, decodeResponse, Op, type Response } from './call';
 import { Backoff, clamp, now } from './clock';
 import type { Connection } from './connection';
@@ -83,6 +83,7 @@ export class Core {
     try {
       checkKeys(options, ['signal', 'timeoutMs'], call.keys ?? []);
       const { signal, timeoutMs = call.waits ? Infinity : this.settings.requestTimeoutMs } = options;
+      if (signal && signal.aborted === undefined) throw badArgument('signal must be an AbortSignal');
       scope = new Scope(signal, checkDuration('timeoutMs', timeoutMs));
       scope.check();
       return await work(scope);

@@ -19,6 +19,7 @@ export function isFile(name: string): boolean {
 
 /** Reads a small file in UTF-8, or in UTF-16 with a byte order mark. It may be a pipe. */
 export function readText(name: string): string {
+  if (fs.statSync(name).isDirectory()) throw new Error(`${name} is a directory, not a file`);
   const file = fs.openSync(name, 'r');
   const buffer = Buffer.alloc(MAX_FILE_BYTES + 1);
   let size = 0;

@@ -1,5 +1,7 @@
 // The errors of the protocol and of this package.
 
+import { types } from 'node:util';
+
 const CODES = {
   NOT_FOUND: [1, 'no such node'],
   EXISTS: [2, 'the node already exists'],
@@ -20,7 +22,7 @@ const CODES = {
   BAD_PATH: [20, 'the path is not valid'],
   RESERVED: [21, '/synod is reserved for system nodes'],
   TOO_LARGE: [22, 'the data or message exceeds the size limit'],
-  BAD_ARGUMENT: [23, 'an argument is out of range or conflicts with another'],
+  BAD_ARGUMENT: [23, 'an argument is not valid'],
   BAD_MESSAGE: [24, 'the message is malformed'],
   UNSUPPORTED: [25, 'the server does not support this operation'],
   BAD_CONFIG: [26, 'the configuration is not valid'],
@@ -66,7 +68,7 @@ export class SynodError extends Error {
 
   constructor(code: Exclude<ErrorCode, 'OTHER'> | number, detail = '', cause?: unknown) {
     const name = typeof code === 'number' ? NAMES.get(code) : code;
-    const parts = [name ? CODES[name][1] : `error ${code}`, detail, cause instanceof Error && cause.message];
+    const parts = [name ? CODES[name][1] : `error ${code}`, detail, isError(cause) && cause.message];
     super(parts.filter(Boolean).join(': '), cause === undefined ? {} : { cause });
     this.code = name ?? 'OTHER';
     this.errno = typeof code === 'number' ? code : CODES[code][0];
@@ -89,8 +91,13 @@ export function about<E>(call: string, path: string, error: E): E | SynodError {
   return error instanceof SynodError ? reword(error, `${call} ${path}`.trim() + `: ${error.message}`) : error;
 }
 
+/** Under Jest, Node's own errors come from another realm. */
+function isError(value: unknown): value is Error {
+  return value instanceof Error || types.isNativeError(value);
+}
+
 export function toError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(typeof error === 'string' ? error : 'no Error was thrown');
+  return isError(error) ? error : new Error(typeof error === 'string' ? error : 'no Error was thrown');
 }
 
 /** Tests the error and its causes, except for the reason of a caller's signal. */

@@ -2,7 +2,7 @@
 
 import { now, Stopwatch } from './clock';
 import type { Connection } from './connection';
-import { is, SynodError } from './errors';
+import { is, reword, SynodError } from './errors';
 import type { Fields } from './pack';
 import type { Attempt } from './search';
 
@@ -117,7 +117,7 @@ export class Route {
   misconfiguration(): SynodError | undefined {
     for (const [address, error] of this.haveAllFailed ? this.problems : []) {
       if (this.historyOf(address).failures >= this.#samples(address) && is(error, 'UNTRUSTED', 'WRONG_PROTOCOL')) {
-        return new SynodError((error as SynodError).errno, this.describe());
+        return reword(new SynodError((error as SynodError).errno), this.describe());
       }
     }
     return undefined;

@@ -6,6 +6,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { splitAddress } from './address';
 import { checkDuration, checkKeys, isPrintable } from './arguments';
 import { fromEnvironment } from './credentials';
+import { toError } from './errors';
 import { IdentitySource } from './identity';
 
 /** A missing field is taken from its `SYNOD_*` variable or else from the credentials file, as by the `synod` command. */
@@ -67,6 +68,10 @@ function defaultName(): string {
   return `${program.slice(0, 48)}[${process.pid}]@${os.hostname().slice(0, 64)}`.toWellFormed();
 }
 
+function warnOfLog(error: unknown): void {
+  process.emitWarning(`synod: the function in the option log has failed: ${toError(error).message}`);
+}
+
 export type Settings = ReturnType<typeof readSettings>;
 
 export function readSettings(options: ClientOptions) {
@@ -92,7 +97,7 @@ export function readSettings(options: ClientOptions) {
     name: name ?? defaultName(),
     site,
     moves,
-    // The function runs later, so that it cannot disturb the client by throwing or by calling it.
-    log: (line: string) => log && queueMicrotask(() => log(`synod: ${line}`)),
+    // The function runs later, so that it cannot disturb the client by calling it.
+    log: (line: string) => log && void Promise.resolve(`synod: ${line}`).then(log).catch(warnOfLog),
   };
 }

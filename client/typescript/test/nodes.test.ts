@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
+import vm from 'node:vm';
 import { Backlog } from '../dist/backlog';
 import { Call, Op } from '../dist/call';
 import { Core } from '../dist/core';
-import type { Condition } from '../dist/index';
+import { Client, type Condition } from '../dist/index';
 import { Scope } from '../dist/scope';
 import { readSettings } from '../dist/settings';
 import { startMember, until } from './support';
@@ -160,4 +161,27 @@ test('a watch that is not read pauses, and then misses nothing', async (t) => {
     changes.map(({ revision }) => revision),
     expected,
   );
+});
+
+test('mistakes that only a type checker would find are refused at once', async (t) => {
+  const member = await startMember(t);
+  const client = await member.connect();
+  const mistakes: [() => Promise<unknown>, RegExp][] = [
+    [() => Client.connect(member.endpoint as never), /expected an object of options/],
+    [() => member.connect({ log: console as never }), /log must be a function/],
+    [() => member.connect({ credentialsFile: __dirname }), /dist-test is a directory/],
+    [() => client.get('/', { signal: new AbortController() as never }), /signal must be an AbortSignal/],
+    [() => client.get('/', null as never), /expected an object of options/],
+    [() => client.put('/a', '', { if: { exists: undefined as never } }), /exists must be a boolean/],
+    [() => client.resolve('web', { tag: ['a'] as never }), /tag must be a string/],
+    [() => client.resolve('web', { filter: 'a' as never }), /filter must be a function/],
+  ];
+  for (const [call, message] of mistakes) await assert.rejects(call, { name: 'SynodError', message });
+});
+
+test('a log function that throws causes only a warning, with the message of an error from any realm', async (t) => {
+  const warn = t.mock.method(process, 'emitWarning', () => {});
+  const client = await (await startMember(t)).connect({ log: () => void vm.runInNewContext('throw Error("full")') });
+  await client.put('/a', '');
+  assert.match(String(warn.mock.calls[0]?.arguments[0]), /has failed: full$/);
 });
