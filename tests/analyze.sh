@@ -5,6 +5,7 @@
 #     make analyze FILES="a.c b.py" these files, exempt or not
 #     make analyze ANALYZED=COMMIT  repeat the slow path-sensitive checks only for files that differ from COMMIT
 #
+# `make lint-java` checks the Java client, whose syntax is too new for Debian's Checkstyle.
 # The Makefile passes the compiler's flags in ANALYZE_FLAGS.
 set -u
 cd "$(dirname "$0")/.." || exit 1
@@ -16,7 +17,7 @@ trap 'rm -rf "$cache"' EXIT
 
 sources() {
 	find shared server client tests examples etc -type f \( -name '*.[ch]' -o -name '*.py' -o -name '*.java' \) \
-		! -path 'tests/data/*' ! -path 'tests/fuzz/corpus/*' | sort
+		! -path 'tests/data/*' ! -path 'tests/fuzz/corpus/*' ! -path 'client/java/*' ! -path 'tests/conformance/adapters/java/*' | sort
 }
 
 # An entry that outlives its file would exempt a new file of the same name.

@@ -7,11 +7,11 @@ $(eval $(call dependency_rule,lint,deps-all))
 SOURCES = $(shell find shared server client examples tests -name '*.[ch]')
 
 .PHONY: format
-format: deps-lint ## format all C sources
+format: deps-lint format-java format-typescript ## format the C sources, and the Java and TypeScript clients
 	clang-format -i $(SOURCES)
 
 .PHONY: lint
-lint: analyze ## check includes, formatting, scripts and man pages, and run the static analysis
+lint: analyze lint-java lint-typescript ## check includes, formatting, scripts and man pages, and run the static analysis
 	+$(Q)VERSION=$(VERSION) tests/lint.sh
 
 .PHONY: analyze

@@ -9,8 +9,8 @@ from typing import Iterator
 
 FOLDERS = (".github", "client", "docs", "etc", "examples", "server", "shared", "tests")
 SUFFIXES = (".md", ".c", ".h", ".def", ".sh", ".py", ".conf", ".json", ".yml", ".1", ".5", ".8", ".js", ".html",
-            ".go")
-PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(?:c|h|def|sql|sh|py|md|go)\b")
+            ".go", ".java", ".ts")
+PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(?:c|h|def|sql|sh|py|md|go|java|ts)\b")
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 MANUAL = ("docs/", "etc/man/", "etc/synod.conf")
 MAY_NAME_RELEASES = ("docs/reference/versions.md", "docs/operating/upgrades.md", "docs/internals/benchmarks.md")
