@@ -28,4 +28,4 @@ git -C "$repository" -c user.name=test -c user.email=test@example.org commit -qm
 rm -rf "$GOPATH"/pkg/mod/{example.org,cache/vcs,cache/download/example.org}
 mkdir "$ENSEMBLE_DIR/project"
 SYNODD=$SYNOD_BIN/synodd TMPDIR=$ENSEMBLE_DIR \
-	python3 -B tests/system/go/outside.py "$GO_MODULE" "$ENSEMBLE_SYNOD" "$ENSEMBLE_DIR/project"
+	python3 -B tests/system/go/outside.py "$ENSEMBLE_SYNOD" "$GO_MODULE" "$ENSEMBLE_DIR/project"
