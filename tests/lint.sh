@@ -179,7 +179,7 @@ check_names() {
 }
 
 check_version() {
-	local major minor patch newest
+	local major minor patch newest file
 	[ -n "${VERSION:-}" ] || VERSION=$(sed -n 's/^VERSION *:= *//p' Makefile)
 	IFS=. read -r major minor patch <<<"$VERSION"
 	grep -q "#define SYNOD_VERSION \"$VERSION\"" client/synod.h ||
@@ -192,6 +192,9 @@ check_version() {
 		complain "server/namespace/level.c names release $newest, but this is $VERSION"
 	! grep -rE '(synod:|newTag: |image.version=")[0-9]+\.' etc/container etc/kubernetes docs/operating/containers.md | grep -vF "$VERSION" ||
 		complain "these lines name an image that is not of version $VERSION"
+	for file in client/java/pom.xml client/java/*/pom.xml client/typescript/package{,-lock}.json; do
+		grep -m 1 -E '<version>|"version"' "$file" | grep -qF "$VERSION" || complain "$file is not of version $VERSION"
+	done
 	grep -q "^## $VERSION" CHANGELOG.md || complain "CHANGELOG.md has no section $VERSION"
 }
 

@@ -22,7 +22,8 @@ ABOUT_TIMING    = failover brake.sh limits.sh fleet.sh discovery/partition.sh co
                   histories.sh discovery_upgrade.sh
 ABOUT_LOAD      = history_held.sh consul_concurrent.sh zookeeper_concurrent.sh http_large.sh large_dump.sh large_listing.sh \
                   consul.sh daemon/memory.sh large_history_and_paths.sh catalog_index.sh ca_rotation.sh
-ABOUT_CLIENTS   = lookup_cases.sh go/module.sh go/grpc.sh go/outside.sh console.sh role_presets.sh cli_discovery.sh python_learners.sh
+ABOUT_CLIENTS   = lookup_cases.sh go/module.sh go/grpc.sh go/outside.sh console.sh role_presets.sh cli_discovery.sh python_learners.sh \
+                  $(foreach name,java typescript,$(name)/unit.sh $(name)/outside.sh)
 CONFORMANCE     = $(addprefix conformance/,sessions.sh watches.sh services.sh mixed.sh)
 ABOUT_MEMORY    = zookeeper_filter.sh hostile forks inherited
 ASAN_PROCEDURES = lifecycle_restart.sh recover.sh members.sh snapshot_released.sh damage_alone.sh failed_sync.sh doctor.sh top.sh

@@ -2,13 +2,18 @@ import js from '@eslint/js';
 import { defineConfig } from 'eslint/config';
 import typescript from 'typescript-eslint';
 
-export default defineConfig(js.configs.recommended, typescript.configs.recommendedTypeChecked, {
-  languageOptions: { parserOptions: { projectService: true } },
-  rules: {
-    eqeqeq: 'error',
-    '@typescript-eslint/no-floating-promises': [
-      'error',
-      { allowForKnownSafeCalls: [{ from: 'package', package: 'node:test', name: 'test' }] },
-    ],
+export default defineConfig(
+  js.configs.recommended,
+  typescript.configs.recommendedTypeChecked,
+  {
+    languageOptions: { parserOptions: { projectService: true } },
+    rules: {
+      eqeqeq: 'error',
+      '@typescript-eslint/no-floating-promises': [
+        'error',
+        { allowForKnownSafeCalls: [{ from: 'package', package: 'node:test', name: 'test' }] },
+      ],
+    },
   },
-});
+  { files: ['*.mjs'], extends: [typescript.configs.disableTypeChecked] },
+);

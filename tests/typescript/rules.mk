@@ -3,18 +3,19 @@
 TS_BUILD   := $(abspath $(BUILD))/typescript
 TS_PACKAGE := $(TS_BUILD)/package
 TS_ADAPTER := tests/conformance/adapters/typescript/adapter.ts
+TS_BENCH   := tests/bench/clients/load.mjs
 TS_SOURCES := $(addprefix client/typescript/,src test tsconfig.json eslint.config.mjs .prettierrc.json)
 TS_PINS    := $(addprefix client/typescript/,package.json package-lock.json .npmrc)
 TS_ENV     := export PATH="$(TS_BUILD)/node/bin:$(TS_PACKAGE)/node_modules/.bin:$$PATH" npm_config_cache=$(TS_BUILD)/cache \
               npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false npm_config_loglevel=error;
-TS_FORMAT   = $(TS_ENV) prettier --config client/typescript/.prettierrc.json --log-level warn $(1) $(TS_SOURCES) $(TS_ADAPTER)
+TS_FORMAT   = $(TS_ENV) prettier --config client/typescript/.prettierrc.json --log-level warn $(1) $(TS_SOURCES) $(TS_ADAPTER) $(TS_BENCH)
 
 # The linter needs Node 20.19.  Debian 12 has 18, and no npm beside it.
 $(TS_BUILD)/node/complete:
 	$(call conda_install,nodejs=20)
 	$(Q)touch $@
 
-$(TS_PACKAGE)/installed: $(TS_PINS)
+$(TS_PACKAGE)/installed: $(TS_PINS) tests/typescript/rules.mk
 	+$(Q)$(TS_ENV) { command -v npm && node --version | { echo v20.19; cat; } | sort -CV; } >/dev/null 2>&1 || \
 		$(MAKE) $(TS_BUILD)/node/complete
 	@echo "  NPM  client/typescript"
@@ -42,6 +43,7 @@ typescript-package: typescript-client ## build the npm package of the TypeScript
 lint-typescript: typescript-client ## check the TypeScript client with Prettier and ESLint; building it checks the types
 	$(Q)$(call TS_FORMAT,--check)
 	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && eslint --max-warnings 0 src test
+	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && eslint --max-warnings 0 --stdin --stdin-filename load.mjs <$(CURDIR)/$(TS_BENCH)
 
 format-typescript: $(TS_PACKAGE)/installed ## format the TypeScript client
 	$(Q)$(call TS_FORMAT,--write)

@@ -1,17 +1,21 @@
 // The load of tests/bench/typescript.sh. See turns.sh for its input and output.
-import { Buffer } from "node:buffer";
-import { cpuUsage, stdin, stdout } from "node:process";
-import { createInterface } from "node:readline";
-import { setTimeout } from "node:timers/promises";
-import { Etcd3, EtcdLockFailedError } from "etcd3";
-import { Client } from "synod-client";
+import { Buffer } from 'node:buffer';
+import { cpuUsage, stdin, stdout } from 'node:process';
+import { createInterface } from 'node:readline';
+import { setTimeout } from 'node:timers/promises';
+import { Etcd3, EtcdLockFailedError } from 'etcd3';
+import { Client } from 'synod-client';
 
-const value = Buffer.alloc(256, "x");
+const value = Buffer.alloc(256, 'x');
 const keys = Array.from({ length: 1024 }, (_, i) => `/key-${i}`);
 
 function etcd(endpoints, acquire) {
   const client = new Etcd3({ hosts: endpoints });
-  return { put: (key) => client.put(key).value(value).exec(), lock: () => acquire(client), close: () => client.close() };
+  return {
+    put: (key) => client.put(key).value(value).exec(),
+    lock: () => acquire(client),
+    close: () => client.close(),
+  };
 }
 
 // Each `lock` resolves to the function that releases it.
@@ -21,7 +25,7 @@ const libraries = {
     return {
       put: (key) => client.put(key, value),
       async lock() {
-        const lock = await client.lock("/lock");
+        const lock = await client.lock('/lock');
         return () => lock.release();
       },
       close: () => client.close(),
@@ -32,7 +36,7 @@ const libraries = {
     etcd(endpoints, async (client) => {
       for (;;) {
         try {
-          const lock = await client.lock("/lock").acquire();
+          const lock = await client.lock('/lock').acquire();
           return () => lock.release();
         } catch (error) {
           if (!(error instanceof EtcdLockFailedError)) throw error;
@@ -40,9 +44,9 @@ const libraries = {
       }
     }),
   // Its election is a lock with a queue.
-  "etcd3-election": (endpoints) =>
+  'etcd3-election': (endpoints) =>
     etcd(endpoints, async (client) => {
-      const campaign = await client.election("lock").campaign("").wait();
+      const campaign = await client.election('lock').campaign('').wait();
       return () => campaign.resign();
     }),
 };
@@ -68,8 +72,8 @@ async function measure(count, seconds, step) {
 }
 
 async function turn(library, endpoints, workload, seconds) {
-  const open = () => libraries[library](endpoints.split(","));
-  const clients = await Promise.all(Array.from({ length: workload === "writes" ? 1 : 8 }, open));
+  const open = () => libraries[library](endpoints.split(','));
+  const clients = await Promise.all(Array.from({ length: workload === 'writes' ? 1 : 8 }, open));
   let holder;
   async function handOff(loop) {
     const release = await clients[loop].lock();
@@ -79,11 +83,13 @@ async function turn(library, endpoints, workload, seconds) {
     return previous !== loop;
   }
   const write = (loop, round) => clients[0].put(keys[(round * 64 + loop) % keys.length]);
-  const result = await (workload === "writes" ? measure(64, seconds, write) : measure(clients.length, seconds, handOff));
+  const result = await (workload === 'writes'
+    ? measure(64, seconds, write)
+    : measure(clients.length, seconds, handOff));
   await Promise.all(clients.map((client) => client.close()));
   return result;
 }
 
 for await (const line of createInterface({ input: stdin })) {
-  stdout.write(`${await turn(...line.split(" "))}\n`);
+  stdout.write(`${await turn(...line.split(' '))}\n`);
 }
