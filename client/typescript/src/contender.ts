@@ -71,7 +71,7 @@ export class Contender implements StreamListener {
     // Version 0.1.0 would ignore the lease.
     if (turns.size > 0 && (shared || holders > 1) && core.route.level > 0) {
       this.#owner = await grant(core, scope, core.settings.sessionTimeoutMs);
-      core.keepalive.leases.add(this.#owner);
+      core.keepalive.keep(this.#owner);
     } else {
       if (turns.size > 0 && isTry) throw new SynodError('HELD');
       core.turns.set(path, turns.add(this));
@@ -157,7 +157,7 @@ export class Contender implements StreamListener {
     if (core.contenders.delete(this) && owner && !owner.error) {
       if (!lease || this.node)
         call = core.submit(Call.cleanup(Op.RELEASE, [path, 0, null, [], 0, lease], this.#session));
-      if (core.keepalive.leases.delete(owner)) revoke(core, lease);
+      if (core.keepalive.drop(owner)) revoke(core, lease);
     }
     this.#stream?.end(RELEASED);
     const turns = core.turns.get(path);

@@ -23,8 +23,26 @@ export interface Renewal {
 export class Keepalive {
   readonly leases = new Set<Owner>();
   readonly holds = new Set<Hold>();
+  /** Each call of `keepLease` has its own owner. */
+  readonly #byId = new Map<bigint, Set<Owner>>();
 
   constructor(readonly core: Core) {}
+
+  keep(lease: Owner): void {
+    this.leases.add(lease);
+    this.#byId.set(lease.id, (this.#byId.get(lease.id) ?? new Set<Owner>()).add(lease));
+  }
+
+  /** Stops renewing a lease, and reports whether it was being renewed. */
+  drop(lease: Owner): boolean {
+    const same = this.#byId.get(lease.id);
+    if (same?.delete(lease) && same.size === 0) this.#byId.delete(lease.id);
+    return this.leases.delete(lease);
+  }
+
+  endLease(id: bigint, code: 'NO_LEASE' | 'CLOSED'): void {
+    for (const lease of this.#byId.get(id) ?? []) this.end(lease, new SynodError(code));
+  }
 
   hold(...parts: ConstructorParameters<typeof Hold>): Hold {
     const hold = new Hold(...parts);
@@ -96,13 +114,13 @@ export class Keepalive {
     const ended = new Set(fields.items.map(() => fields.bigint()));
     // ENDED can overtake the responses to the last writes, which `close` waits for.
     if (session?.id && ended.has(session.id) && !isClosed) session.end(new SynodError('SESSION_ENDED'));
-    for (const lease of this.leases) if (ended.has(lease.id)) this.end(lease, new SynodError('NO_LEASE'));
+    for (const id of ended) this.endLease(id, 'NO_LEASE');
   }
 
   end(owner: Owner, reason: SynodError): void {
     if (owner.error) return;
     owner.error = reason;
-    this.leases.delete(owner);
+    this.drop(owner);
     owner.endDependents(reason);
     owner.onEnd?.();
     this.core.changed.notify();

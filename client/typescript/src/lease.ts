@@ -57,7 +57,7 @@ export class Lease implements AsyncDisposable {
   static async keep(core: Core, scope: Scope, owner: Owner): Promise<Lease> {
     if (!owner.id) throw new SynodError('NO_LEASE');
     const lease = new Lease(core, owner);
-    core.keepalive.leases.add(owner);
+    core.keepalive.keep(owner);
     if (!owner.isSafe()) core.wake();
     try {
       await core.until(scope, core.changed, () => {
@@ -94,8 +94,7 @@ export class Lease implements AsyncDisposable {
 
   /** Stops renewing the lease. It then expires, unless another client keeps it. */
   detach(): void {
-    const { keepalive } = this.#core;
-    for (const owner of keepalive.leases) if (owner.id === this.id) keepalive.end(owner, new SynodError('CLOSED'));
+    this.#core.keepalive.endLease(this.id, 'CLOSED');
   }
 
   /** Ends the lease and deletes its nodes. */

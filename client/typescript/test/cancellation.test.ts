@@ -205,3 +205,13 @@ test('a loop over the backlog of a watch lets keepalives through', async (t) => 
   }
   assert.equal(lock.error, undefined);
 });
+
+test('ending a lease ends all its keepers, and does not visit the other leases', async (t) => {
+  const client = await (await startMember(t)).connect();
+  const leases = await Promise.all(Array.from({ length: 10 }, () => client.grantLease(60_000)));
+  const [first, second] = [leases[0]!, await client.keepLease(leases[0]!.id)];
+  let reads = 0;
+  Object.defineProperty(first, 'id', { get: () => (reads++, second.id) });
+  first.detach();
+  assert.deepEqual([reads, second.error?.code, leases[1]!.error], [1, 'CLOSED', undefined]);
+});
