@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import tls from 'node:tls';
+import * as tls from 'node:tls';
 import { type Credentials, isFile, merge, readCredentials, readText } from './credentials';
 import { toError } from './errors';
 import type { Value } from './pack';

@@ -1,8 +1,8 @@
 // Opens sockets without depending on a slow or failing name server.
 
 import dns from 'node:dns/promises';
-import net from 'node:net';
-import tls from 'node:tls';
+import * as net from 'node:net';
+import * as tls from 'node:tls';
 import { splitAddress } from './address';
 import { now } from './clock';
 import { toError } from './errors';

@@ -141,3 +141,10 @@ test('a mutated record is malformed, or survives being written again', () => {
   }
   assert.ok(valid > 100);
 });
+
+test('the declarations need no esModuleInterop', () => {
+  const dist = `${__dirname}/../dist`;
+  for (const name of fs.readdirSync(dist).filter((each) => each.endsWith('.d.ts'))) {
+    assert.doesNotMatch(fs.readFileSync(`${dist}/${name}`, 'utf8'), /^import (type )?\w+ from/m, name);
+  }
+});
