@@ -29,13 +29,11 @@ export interface Leader {
 
 /** One period of leadership. */
 export class Term extends Grant {
-  readonly #contender: Contender;
   readonly #signal?: AbortSignal;
 
   /** @internal */
   constructor(contender: Contender, signal?: AbortSignal) {
     super(contender);
-    this.#contender = contender;
     this.#signal = signal && this.bind(signal);
   }
 
@@ -46,12 +44,12 @@ export class Term extends Grant {
 
   /** Ends the term, like `Lock.release`. */
   resign(options: CleanupOptions = {}): Promise<void> {
-    return this.#contender.unlock('resign', options);
+    return this.contender.unlock('resign', options);
   }
 
   /** Changes the leader's value. After the term it fails with `FENCED`. */
   proclaim(value: Data, options: CallOptions = {}): Promise<void> {
-    const { core, path, node } = this.#contender;
+    const { core, path, node } = this.contender;
     return core.run({ name: 'proclaim' }, path, options, async (scope) => {
       await write(core, scope, Op.SET, encodeBody(node, value, { if: this.guard })).catch((error) => {
         throw is(error, 'NOT_FOUND') ? new SynodError('FENCED') : error;

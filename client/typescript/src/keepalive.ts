@@ -111,9 +111,9 @@ export class Keepalive {
 
   onEnded(fields: Fields): void {
     const { session, isClosed } = this.core;
-    const ended = new Set(fields.items.map(() => fields.bigint()));
+    const ended = fields.items.map(() => fields.bigint());
     // ENDED can overtake the responses to the last writes, which `close` waits for.
-    if (session?.id && ended.has(session.id) && !isClosed) session.end(new SynodError('SESSION_ENDED'));
+    if (session?.id && ended.includes(session.id) && !isClosed) session.end(new SynodError('SESSION_ENDED'));
     for (const id of ended) this.endLease(id, 'NO_LEASE');
   }
 

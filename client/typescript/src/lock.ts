@@ -33,6 +33,11 @@ export abstract class Grant implements AsyncDisposable {
     this.guard = { path: contender.path, token: contender.token };
   }
 
+  /** @internal A field would be printed with the grant, and leads to the credentials. */
+  protected get contender(): Contender {
+    return this.#contender;
+  }
+
   /**
    * Aborts when the grant is given up or lost. If the client is cut off, that happens before the ensemble can grant
    * the lock to another. `aborted`, `reason` and `throwIfAborted` read the clock, so they need no timer to have run.
@@ -67,19 +72,11 @@ export abstract class Grant implements AsyncDisposable {
 
 /** One grant of a distributed lock. */
 export class Lock extends Grant {
-  readonly #contender: Contender;
-
-  /** @internal */
-  constructor(contender: Contender) {
-    super(contender);
-    this.#contender = contender;
-  }
-
   /**
    * Aborts the signal and releases the lock. It waits for the confirmation at most until the session's deadline, and
    * fails with `NOT_HELD` if the lock was lost or released before.
    */
   release(options: CleanupOptions = {}): Promise<void> {
-    return this.#contender.unlock('release', options);
+    return this.contender.unlock('release', options);
   }
 }
