@@ -60,6 +60,7 @@ type Client struct {
 	session    *session      // nil until a write needs one
 	profile    profile
 	leases     set[*owner]
+	leasesByID map[uint64][]*owner
 	holds      set[*hold]
 	streams    set[*stream]
 	locks      set[*Lock]
@@ -98,7 +99,7 @@ func newClient(settings *settings) *Client {
 	c := &Client{
 		settings: settings, uptime: uptime, wake: newSignal(), route: newRoute(settings.Endpoints),
 		leases: set[*owner]{}, holds: set[*hold]{}, streams: set[*stream]{}, locks: set[*Lock]{},
-		turns: map[string]*turn{}, registered: map[string]*Registration{},
+		leasesByID: map[uint64][]*owner{}, turns: map[string]*turn{}, registered: map[string]*Registration{},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.names = newNameTable(c.ctx, true)

@@ -23,6 +23,34 @@ type owner struct {
 	deadline atomic.Int64 // until when the client may rely on it; read without mu
 	err      error        // why it has ended
 	onEnd    func()       // may be nil
+
+	dependents map[any]func(reason error) // how to end each hold and lock that relies on it
+}
+
+func (o *owner) addDependent(key any, end func(error)) {
+	if o.dependents == nil {
+		o.dependents = map[any]func(error){}
+	}
+	o.dependents[key] = end
+}
+
+func (c *Client) addLease(o *owner) {
+	c.leases[o], c.leasesByID[o.id] = true, append(c.leasesByID[o.id], o)
+}
+
+func (c *Client) dropLease(o *owner) {
+	delete(c.leases, o)
+	others := filter(c.leasesByID[o.id], func(other *owner) bool { return other != o })
+	if c.leasesByID[o.id] = others; others == nil {
+		delete(c.leasesByID, o.id)
+	}
+}
+
+// endLease ends all values that KeepLease has returned for one lease.
+func (c *Client) endLease(id uint64, reason error) {
+	for _, o := range c.leasesByID[id] {
+		c.endOwner(o, reason)
+	}
 }
 
 // margin allows for clock drift and for stopping work.
@@ -124,18 +152,13 @@ func (c *Client) onAlive(f *wire.Fields) {
 }
 
 func (c *Client) onEnded(f *wire.Fields) {
-	ended := set[uint64]{}
 	for f.More() {
-		ended[f.Uint()] = true
-	}
-	// ENDED can overtake the responses to the last writes, which Close waits for.
-	if s := c.session; s != nil && s.id != 0 && ended[s.id] && !c.isClosed {
-		c.endSession(ErrSessionEnded)
-	}
-	for lease := range c.leases {
-		if ended[lease.id] {
-			c.endOwner(lease, ErrNoLease)
+		id := f.Uint()
+		// ENDED can overtake the responses to the last writes, which Close waits for.
+		if s := c.session; s != nil && s.id != 0 && s.id == id && !c.isClosed {
+			c.endSession(ErrSessionEnded)
 		}
+		c.endLease(id, ErrNoLease)
 	}
 }
 
@@ -144,7 +167,7 @@ func (c *Client) endOwner(o *owner, reason error) {
 		return
 	}
 	o.err = reason
-	delete(c.leases, o)
+	c.dropLease(o)
 	c.endHolds(o, reason)
 	if o.onEnd != nil {
 		o.onEnd()
@@ -153,15 +176,8 @@ func (c *Client) endOwner(o *owner, reason error) {
 
 // endHolds ends the contexts and locks that rely on o.
 func (c *Client) endHolds(o *owner, reason error) {
-	for h := range c.holds {
-		if h.owner == o {
-			h.end(reason)
-		}
-	}
-	for l := range c.locks {
-		if l.owner == o {
-			l.lose(reason)
-		}
+	for _, end := range o.dependents {
+		end(reason)
 	}
 	c.changed.notify()
 }
@@ -183,10 +199,16 @@ func (c *Client) newHold(o *owner, cleanup func()) *hold {
 	h := &hold{owner: o, uptime: c.uptime, cleanup: cleanup}
 	h.Context, h.cancel = context.WithCancel(context.Background())
 	c.holds[h] = true
+	o.addDependent(h, h.end)
 	if o.remaining(c.uptime()) < o.timeout/3 {
 		c.wake.notify()
 	}
 	return h
+}
+
+func (c *Client) dropHold(h *hold) {
+	delete(c.holds, h)
+	delete(h.owner.dependents, h)
 }
 
 func (h *hold) end(reason error) {
@@ -224,7 +246,7 @@ func (c *Client) expireHolds(now, pause time.Duration) time.Duration {
 		}
 		h.cleanupAt = orDefault(h.cleanupAt, now+h.owner.margin())
 		if now >= h.cleanupAt {
-			delete(c.holds, h)
+			c.dropHold(h)
 			h.cleanup()
 		}
 	}

@@ -52,7 +52,7 @@ func (c *Client) keep(ctx context.Context, o *owner) (*Lease, error) {
 	defer cancel()
 	l := &Lease{client: c, owner: o, done: make(chan struct{})}
 	o.onEnd = func() { close(l.done) }
-	c.locked(func() { c.leases[o] = true })
+	c.locked(func() { c.addLease(o) })
 	err := c.await(ctx, &c.changed, func() (bool, error) {
 		if l.currentHold() == nil {
 			c.wake.notify()
@@ -100,23 +100,14 @@ func (l *Lease) Err() (err error) {
 }
 
 // Detach stops renewing the lease. It then expires, unless another client keeps it.
-func (l *Lease) Detach() { l.client.locked(l.stopRenewing) }
-
-// stopRenewing also ends the other values that KeepLease has returned for this lease.
-func (l *Lease) stopRenewing() {
-	for o := range l.client.leases {
-		if o.id == l.owner.id {
-			l.client.endOwner(o, ErrClosed)
-		}
-	}
-}
+func (l *Lease) Detach() { l.client.locked(func() { l.client.endLease(l.ID(), ErrClosed) }) }
 
 // Revoke ends the lease and deletes its nodes. Like [Lock.Unlock], it takes effect even if ctx has
 // ended.
 func (l *Lease) Revoke(ctx context.Context) error {
 	c, request := l.client, revocation(l.ID())
 	ctx = c.giveUp(ctx, func() {
-		l.stopRenewing()
+		c.endLease(l.ID(), ErrClosed)
 		c.submit(request)
 	})
 	return opError("revoke lease", "", c.confirm(ctx, request, math.MaxInt64))

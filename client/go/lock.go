@@ -178,13 +178,25 @@ func (l *Lock) leaveTurn(t *turn) {
 func (l *Lock) findOwner(ctx context.Context) error {
 	c := l.client
 	if l.turn != nil {
-		return c.withSession(ctx, func(s *session) { l.session, l.owner, c.locks[l] = s, &s.owner, true })
+		return c.withSession(ctx, func(s *session) {
+			l.session = s
+			l.relyOn(&s.owner)
+		})
 	}
 	lease, err := c.grant(ctx, c.settings.SessionTimeout)
 	if err == nil {
-		c.locked(func() { l.lease, l.owner, c.leases[lease], c.locks[l] = lease.id, lease, true, true })
+		c.locked(func() {
+			l.lease = lease.id
+			c.addLease(lease)
+			l.relyOn(lease)
+		})
 	}
 	return err
+}
+
+func (l *Lock) relyOn(o *owner) {
+	l.owner, l.client.locks[l] = o, true
+	o.addDependent(l, l.lose)
 }
 
 func (l *Lock) onQueued(r *response, err error) {
@@ -249,14 +261,19 @@ func (l *Lock) lose(reason error) {
 func (l *Lock) release() (request *call) {
 	c := l.client
 	l.lose(errReleased)
-	delete(c.holds, l.hold)
+	if l.hold != nil {
+		c.dropHold(l.hold)
+	}
+	if l.owner != nil {
+		delete(l.owner.dependents, l)
+	}
 	if c.locks[l] && l.owner.err == nil {
 		body := wire.Array(6).Str(l.path).Uint(0).Nil().Array(0).Uint(0).Uint(l.lease)
 		if l.lease == 0 || l.contender != "" {
 			request = c.submit(&call{op: opRelease, body: body, isWrite: true, isCleanup: true, session: l.session})
 		}
 		if l.lease != 0 {
-			delete(c.leases, l.owner)
+			c.dropLease(l.owner)
 			c.submit(revocation(l.lease))
 		}
 	}

@@ -151,8 +151,9 @@ func busyClient() *Client {
 	c := newClient(&settings{})
 	c.locked(func() {
 		c.adopt(&conn{})
-		l := &Lock{client: c, owner: &c.needSession().owner}
-		c.locks[l], c.leases[&owner{id: 21}] = true, true
+		l := &Lock{client: c}
+		l.relyOn(&c.needSession().owner)
+		c.addLease(&owner{id: 21})
 		for i := 0; i < 8; i++ {
 			c.submit(&call{op: opAcquire, isWrite: true, onFinish: l.onQueued})
 			c.submit(&call{op: opGet, isLinearizable: true})
@@ -285,5 +286,18 @@ func TestUptimeIncludesSuspendedTime(t *testing.T) {
 	kernel, _ := time.ParseDuration(strings.Fields(string(text))[0] + "s")
 	if uptime() < kernel-time.Second { // a container may report less than the host's uptime
 		t.Error(uptime(), kernel)
+	}
+}
+
+// A scan for each lease would take so long with thousands that the client would lose its locks.
+func TestEndingALeaseVisitsNoOtherLease(t *testing.T) {
+	c := newClient(&settings{})
+	lease := &Lease{client: c, owner: &owner{id: 21}}
+	c.addLease(lease.owner)
+	held := c.newHold(lease.owner, func() {})
+	c.leases[nil], c.holds[nil], c.locks[nil] = true, true, true // a visit panics
+	lease.Detach()
+	if cause := held.cause(); cause != ErrClosed || len(c.leasesByID) != 0 {
+		t.Fatalf("the lease has ended with %v, and %d remain", cause, len(c.leasesByID))
 	}
 }
