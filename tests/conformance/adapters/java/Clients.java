@@ -130,7 +130,7 @@ final class Clients {
                         : client.keepLeaseAsync(HexFormat.fromHexDigitsToLong(id)));
         request.define(next -> switch (next.text("op")) {
             case "state" -> {
-                boolean hasEnded = lease.hasEnded();
+                boolean hasEnded = lease.whenEnded().isDone();
                 Optional<SynodException> problem = lease.problem();
                 yield Adapter.state(problem.isEmpty(), hasEnded, problem);
             }

@@ -61,7 +61,7 @@ final class Discovery {
     }
 
     private static Map<String, Object> state(Registration registration) {
-        boolean isDrained = registration.isDrained();
+        boolean isDrained = registration.whenDrained().isDone();
         Registration.State current = registration.state();
         Map<String, Object> state = Adapter.state(
                 current == Registration.State.REGISTERED, current == Registration.State.ENDED, registration.problem());

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.Authenticator;
 import java.net.ConnectException;
 import java.net.CookieHandler;
+import java.net.InetAddress;
 import java.net.ProxySelector;
 import java.net.URI;
 import java.net.UnknownHostException;
@@ -150,22 +151,17 @@ final class BalancingHttpClient extends HttpClient {
             if (Endpoint.literal(target.address()) != null) {
                 return CompletableFuture.completedFuture(target.endpoint());
             }
-            return CompletableFuture.supplyAsync(
-                    () -> {
-                        try {
-                            long timeout = Math.min(Balancer.CONNECT_TIMEOUT, deadline - Clock.monotonic());
-                            return new Endpoint(
-                                    resolver.core
-                                            .serviceNames
-                                            .resolve(target.address(), timeout)
-                                            .get(0)
-                                            .getHostAddress(),
-                                    target.port());
-                        } catch (IOException e) {
-                            throw new CompletionException(e);
-                        }
-                    },
-                    resolver.core.threads::start);
+            return CompletableFuture.supplyAsync(() -> lookUp(target), resolver.core.threads::start);
+        }
+
+        private Endpoint lookUp(Instance target) {
+            long timeout = Math.min(Balancer.CONNECT_TIMEOUT, deadline - Clock.monotonic());
+            try {
+                List<InetAddress> addresses = resolver.core.serviceNames.resolve(target.address(), timeout);
+                return new Endpoint(addresses.get(0).getHostAddress(), target.port());
+            } catch (IOException e) {
+                throw new CompletionException(e);
+            }
         }
 
         private CompletableFuture<HttpResponse<T>> sendTo(Endpoint address) {

@@ -35,6 +35,10 @@ public final class Candidate implements AutoCloseable {
         this.path = Text.checkPath(path);
         this.options = options;
         this.work = work;
+        options.onQueued = () -> {
+            wasQueued = true;
+            problem = null;
+        };
         life = new Scope(core);
         changed = new Signal(core);
         ended = new Notice<>(
@@ -47,25 +51,19 @@ public final class Candidate implements AutoCloseable {
     }
 
     private void campaign() {
-        Contender.lock(core, life, path, options, () -> {
-                    wasQueued = true;
-                    problem = null;
-                })
-                .onDone((contender, error) -> {
-                    if (error == null) {
-                        retries.reset();
-                        serve(contender);
-                    } else if (life.isCancelled()
-                            || core.isClosed
-                            || !wasQueued
-                                    && !SynodException.has(
-                                            error, ErrorCode.QUOTA, ErrorCode.LIMIT, ErrorCode.NO_SPACE)) {
-                        end(error);
-                    } else {
-                        problem = error.named("campaign", path);
-                        life.sleep(retries.after(problem, core.threads)).onDone((slept, cancelled) -> campaign());
-                    }
-                });
+        Contender.lock(core, life, path, options).onDone((contender, error) -> {
+            boolean isTemporary =
+                    wasQueued || SynodException.has(error, ErrorCode.QUOTA, ErrorCode.LIMIT, ErrorCode.NO_SPACE);
+            if (error == null) {
+                retries.reset();
+                serve(contender);
+            } else if (life.isCancelled() || core.isClosed || !isTemporary) {
+                end(error);
+            } else {
+                problem = error.named("campaign", path);
+                life.sleep(retries.after(problem, core.threads)).onDone((slept, cancelled) -> campaign());
+            }
+        });
     }
 
     private void serve(Contender contender) {
@@ -77,7 +75,11 @@ public final class Candidate implements AutoCloseable {
                 },
                 (done, failure) -> resign(contender, failure == null ? null : SynodException.of(failure)));
         job = current;
-        life.await(contender.hold.changed, contender.hold::cause).onDone((cause, cancelled) -> current.interrupt());
+        life.await(contender.hold.changed, contender.hold::cause).onDone((cause, cancelled) -> {
+            if (cause != Contender.RELEASED || !current.isCurrentThread()) { // work that resigns waits for the release
+                current.interrupt();
+            }
+        });
     }
 
     private void resign(Contender contender, SynodException failure) {
@@ -116,10 +118,6 @@ public final class Candidate implements AutoCloseable {
     /** Returns the refusal that it is retrying, or the failure that has ended it. */
     public Optional<SynodException> problem() {
         return Optional.ofNullable(core.read(() -> problem));
-    }
-
-    public boolean hasEnded() {
-        return core.read(() -> hasEnded);
     }
 
     /** Waits until the candidate has ended. It throws a refusal, or the work's exception as the cause of its own. */

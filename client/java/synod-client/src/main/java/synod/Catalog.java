@@ -19,11 +19,13 @@ final class Catalog {
     /** That node has changed, and a change has no stat. */
     boolean needsStat;
 
+    private final Threads threads;
     private final String path;
     private final Predicate<Instance> filter;
     private final Map<String, Entry> entries = new TreeMap<>();
 
-    Catalog(String path, Predicate<Instance> filter) {
+    Catalog(Threads threads, String path, Predicate<Instance> filter) {
+        this.threads = threads;
         this.path = path;
         this.filter = filter;
     }
@@ -73,7 +75,17 @@ final class Catalog {
         Instance result = !stored.takesTraffic()
                 ? null
                 : isSuspect || stored.isProtected ? stored.instance.asSilent() : stored.instance;
-        entries.put(id, new Entry(stored, isSuspect, result != null && filter.test(result) ? result : null));
+        entries.put(id, new Entry(stored, isSuspect, result != null && matches(result) ? result : null));
+    }
+
+    /** A filter that fails for one instance must not keep the others, or their removal, from the application. */
+    private boolean matches(Instance instance) {
+        try {
+            return filter.test(instance);
+        } catch (RuntimeException e) {
+            threads.warn("skipping " + path + "/" + instance.id() + ", because the filter has thrown " + e);
+            return false;
+        }
     }
 
     /** Reports whether lookups return the silent instances. It must agree with client/record/usable.c. */

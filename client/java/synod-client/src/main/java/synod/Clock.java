@@ -61,8 +61,12 @@ final class Clock {
     private synchronized void adjust() {
         long latest = measureLead();
         long estimate = slept + Math.max(latest - lead, 0);
-        long before = monotonic.getAsLong();
-        long sinceBoot = estimate == slept ? -1 : uptime.getAsLong();
+        long before;
+        long sinceBoot;
+        do { // a pause between the two readings would count as a suspension, and hide the next real one
+            before = monotonic.getAsLong();
+            sinceBoot = estimate == slept ? -1 : uptime.getAsLong();
+        } while (monotonic.getAsLong() - before > NOISE);
         // The order of the readings and the added resolution make the confirmed time too long, if anything.
         slept = sinceBoot < 0 ? estimate : clamp(sinceBoot + NOISE - before - uptimeLead, slept, estimate);
         lead = latest;

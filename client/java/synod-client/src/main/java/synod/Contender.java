@@ -39,14 +39,14 @@ final class Contender {
     }
 
     /** Waits for a lock, also through outages and lost sessions. After a failure, it is neither held nor awaited. */
-    static Step<Contender> lock(Core core, Scope scope, String path, LockOption.Values options, Runnable onQueued) {
+    static Step<Contender> lock(Core core, Scope scope, String path, LockOption.Values options) {
         Text.checkPath(path);
         scope.limit(options.timeout);
         Backoff pauses = new Backoff();
         return Step.repeat(() -> {
             core.checkOpen();
             Contender contender = new Contender(core, path, options);
-            return contender.acquire(scope, onQueued).handle((done, error) -> {
+            return contender.acquire(scope).handle((done, error) -> {
                 if (error == null) {
                     return Step.of(contender);
                 }
@@ -60,12 +60,12 @@ final class Contender {
         });
     }
 
-    private Step<Void> acquire(Scope scope, Runnable onQueued) {
+    private Step<Void> acquire(Scope scope) {
         return findOwner(scope)
                 .then(found -> enqueue(scope))
                 .then(queued -> until(scope, changed, () -> isWatched))
                 .then(watched -> {
-                    onQueued.run();
+                    options.onQueued.run();
                     return until(scope, changed, () -> token != 0);
                 })
                 // A grant that arrives after the deadline counts only after the next renewal.
@@ -88,7 +88,7 @@ final class Contender {
         boolean isTaken = core.turns.containsKey(path);
         if (isTaken && !options.isExclusive() && core.route.level > 0) { // version 0.1.0 would ignore the lease
             return core.keepalives.grant(scope, core.settings.sessionTimeout).map(lease -> {
-                core.keepalives.leases.add(lease);
+                core.keepalives.keep(lease);
                 return adopt(lease);
             });
         }
@@ -108,7 +108,13 @@ final class Contender {
     private Void adopt(Owner found) {
         owner = found;
         core.contenders.add(this);
+        owner.contenders.add(this);
         return null;
+    }
+
+    /** Reports whether it had an owner until now. */
+    private boolean disown() {
+        return core.contenders.remove(this) && owner.contenders.remove(this);
     }
 
     private long leaseId() {
@@ -126,7 +132,7 @@ final class Contender {
                 leaseId());
         return scope.send(Call.write(Wire.ACQUIRE, body, session)).handle((response, error) -> {
             if (session != null && SynodException.has(error, ErrorCode.HELD)) {
-                core.contenders.remove(this); // there is nothing to release
+                disown(); // there is nothing to release
             }
             SynodException.throwIfAny(error);
             token = response.result().number(0);
@@ -187,16 +193,18 @@ final class Contender {
      */
     Call release() {
         lose(RELEASED);
-        core.keepalives.holds.remove(hold);
+        if (hold != null) {
+            hold.forget();
+        }
         Call call = null;
-        if (core.contenders.remove(this) && owner.ended == null) {
+        if (disown() && owner.ended == null) {
             if (session != null || !node.isEmpty()) {
                 byte[] body = Wire.encode(path, 0, null, List.of(), 0, leaseId());
                 call = core.requests.submit(
                         Call.write(Wire.RELEASE, body, session).asCleanup());
             }
             if (session == null) {
-                core.keepalives.leases.remove(owner);
+                core.keepalives.end(owner, RELEASED);
                 core.keepalives.revoke(owner.id);
             }
         }

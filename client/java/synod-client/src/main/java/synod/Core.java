@@ -161,25 +161,22 @@ final class Core {
         forgetEnsemble(false);
     }
 
-    /** Hands shared instances over, ends the session, and stops. */
+    /** Hands shared instances over, and ends the session. The caller must stop the client afterwards. */
     Step<Void> close() {
-        Step<Void> handovers = Step.of(null);
-        for (Publisher publisher : List.copyOf(publishers.values())) {
-            Step<Void> handover = publisher.leaveIfShared();
-            handovers = handovers.then(done -> handover);
-        }
-        return handovers.handle((done, ignored) -> closeSession()).handle((done, error) -> {
-            stop();
-            return error == null ? Step.of(null) : Step.failed(error);
-        });
+        List<Publisher> shared =
+                publishers.values().stream().filter(Publisher::mayHaveStandby).toList();
+        shared.forEach(Publisher::leave);
+        return new Scope(this)
+                .until(changed, () -> shared.stream().allMatch(publisher -> publisher.ended != null))
+                .then(handedOver -> closeSession());
     }
 
     private Step<Void> closeSession() {
         SynodException closed = ErrorCode.CLOSED.error();
-        keepalives.endHolds(closed);
+        keepalives.holds.forEach(hold -> hold.end(closed));
         List.copyOf(subscriptions).forEach(subscription -> subscription.end(closed));
         List.copyOf(contenders).forEach(Contender::release);
-        keepalives.endLeases(closed);
+        keepalives.allLeases().forEach(lease -> keepalives.end(lease, closed));
         Call last = sessions.close();
         isClosed = true;
         changed.fire();

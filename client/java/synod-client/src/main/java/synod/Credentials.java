@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Matcher;
@@ -21,7 +22,7 @@ import java.util.stream.Stream;
 /** The values of a credentials file or of the environment, by key. Errors never quote a line, which may have a secret. */
 final class Credentials {
     private static final int MAX_FILE = 64 << 10;
-    private static final Set<String> PATH_KEYS = Set.of("authority", "certificate", "key", "access_key");
+    static final List<String> PATH_KEYS = List.of("authority", "certificate", "key", "access_key");
     private static final Set<String> OTHER_KEYS =
             Set.of("endpoints", "user", "password", "token", "digest", "site", "moves");
     private static final Pattern QUOTED = Pattern.compile("(?:\"([^\"]*)\"|'([^']*)')[ \\t]*(?:#.*)?");

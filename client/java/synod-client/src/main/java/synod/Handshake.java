@@ -89,7 +89,9 @@ final class Handshake {
         }
         boolean isUntrusted =
                 error.getCause() instanceof CertificateException || message.contains("Received fatal alert");
-        return isUntrusted ? ErrorCode.UNTRUSTED.causedBy(error) : SynodException.of(error);
+        return isUntrusted
+                ? ErrorCode.UNTRUSTED.error("check the host name, the port and the credentials file", error)
+                : SynodException.of(error);
     }
 
     void logIn() throws IOException {

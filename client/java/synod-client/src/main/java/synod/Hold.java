@@ -1,5 +1,6 @@
 package synod;
 
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 
 /** A period in which the application may rely on a session or lease. It ends at the owner's deadline at the latest. */
@@ -12,6 +13,7 @@ final class Hold {
 
     long cleanupAt;
 
+    private final Set<Hold> all;
     private final AtomicReference<SynodException> reason = new AtomicReference<>();
 
     Hold(Core core, Owner owner, Runnable cleanup) {
@@ -21,8 +23,15 @@ final class Hold {
         changed = new Signal(core);
         ended = new Notice<>(
                 core, "wait", "", scope -> scope.await(changed, this::cause).map(shared -> shared.named("", "")));
-        core.keepalives.holds.add(this);
+        all = core.keepalives.holds;
+        all.add(this);
+        owner.holds.add(this);
         core.timers.wakeAt(owner.deadline);
+    }
+
+    void forget() {
+        all.remove(this);
+        owner.holds.remove(this);
     }
 
     void end(SynodException cause) {

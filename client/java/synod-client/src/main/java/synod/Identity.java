@@ -155,8 +155,7 @@ record Identity(SSLContext tls, byte[] login, String digest, boolean usesAccessK
 
         private void reloadIdentity() {
             Credentials values = values();
-            for (String key :
-                    List.of("authority", "certificate", "key", "access_key")) { // opening a pipe again could block
+            for (String key : Credentials.PATH_KEYS) { // opening a pipe again could block
                 ErrorCode.BAD_CONFIG.require(
                         !values.hasAny(key) || new File(values.get(key)).isFile(),
                         values.get(key) + " cannot be read again");

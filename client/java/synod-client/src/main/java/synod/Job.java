@@ -37,9 +37,8 @@ final class Job<T> {
         return thread == Thread.currentThread();
     }
 
-    /** Interrupts the work, unless the work itself is the caller. */
     void interrupt() {
-        if (!isInterrupted && !isCurrentThread()) {
+        if (!isInterrupted) {
             isInterrupted = true;
             if (thread != null) {
                 core.threads.start(this::interruptThread);

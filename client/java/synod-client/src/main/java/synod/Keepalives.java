@@ -1,10 +1,12 @@
 package synod;
 
 import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
-import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -18,7 +20,9 @@ final class Keepalives {
     private static final int MAX_LEASES = 1024; // in one KEEPALIVE
     private static final int MAX_UNANSWERED = 1024;
 
-    final Set<Owner> leases = new LinkedHashSet<>();
+    /** By ID. The application can keep a lease several times. */
+    final Map<Long, Set<Owner>> leases = new LinkedHashMap<>();
+
     final Set<Hold> holds = new LinkedHashSet<>();
 
     private final Core core;
@@ -29,11 +33,19 @@ final class Keepalives {
 
     /** Returns the least value of a property among the session and the leases that are safe, or NEVER. */
     long least(ToLongFunction<Owner> property) {
-        return Stream.concat(Stream.ofNullable(core.sessions.current), leases.stream())
+        return Stream.concat(Stream.ofNullable(core.sessions.current), allLeases().stream())
                 .filter(Owner::isSafe)
                 .mapToLong(property)
                 .min()
                 .orElse(Clock.NEVER);
+    }
+
+    List<Owner> allLeases() {
+        return leases.values().stream().flatMap(Set::stream).toList();
+    }
+
+    void keep(Owner lease) {
+        leases.computeIfAbsent(lease.id, id -> new HashSet<>()).add(lease);
     }
 
     Step<Owner> grant(Scope scope, long ttl) {
@@ -59,7 +71,7 @@ final class Keepalives {
                 ? core.sessions.current
                 : null;
         List<Owner> due = new ArrayList<>();
-        for (Owner lease : leases) {
+        for (Owner lease : allLeases()) {
             if (lease.claimRenewal(connection, now)) {
                 due.add(lease);
             }
@@ -125,22 +137,18 @@ final class Keepalives {
         if (session != null && session.id != 0 && ids.contains(session.id) && !core.isClosed) {
             core.sessions.end(ErrorCode.SESSION_ENDED.error());
         }
-        endLeases(lease -> ids.contains(lease.id), ErrorCode.NO_LEASE.error());
+        ids.forEach(id -> endLease(id, ErrorCode.NO_LEASE.error()));
     }
 
-    void endLeases(Predicate<Owner> selection, SynodException reason) {
-        leases.stream().filter(selection).toList().forEach(lease -> end(lease, reason));
-    }
-
-    void endLeases(SynodException reason) {
-        endLeases(lease -> true, reason);
+    void endLease(long id, SynodException reason) {
+        List.copyOf(leases.getOrDefault(id, Set.of())).forEach(lease -> end(lease, reason));
     }
 
     void forgetLeases(boolean maySurvive, SynodException reason) {
         if (!maySurvive) {
-            endLeases(ErrorCode.NO_LEASE.causedBy(reason));
+            allLeases().forEach(lease -> end(lease, ErrorCode.NO_LEASE.causedBy(reason)));
         }
-        for (Owner lease : leases) { // the next renewal shows whether the backup had it
+        for (Owner lease : allLeases()) { // the next renewal shows whether the backup had it
             lease.deadline = 0;
             endDependents(lease, ErrorCode.NOT_RENEWED.causedBy(reason));
         }
@@ -149,21 +157,15 @@ final class Keepalives {
     void end(Owner owner, SynodException reason) {
         if (owner.ended == null) {
             owner.ended = reason;
-            leases.remove(owner);
+            leases.computeIfPresent(owner.id, (id, same) -> same.remove(owner) && same.isEmpty() ? null : same);
             endDependents(owner, reason);
         }
     }
 
     private void endDependents(Owner owner, SynodException reason) {
-        holds.stream().filter(hold -> hold.owner == owner).forEach(hold -> hold.end(reason));
-        core.contenders.stream()
-                .filter(contender -> contender.owner == owner)
-                .forEach(contender -> contender.lose(reason));
+        owner.holds.forEach(hold -> hold.end(reason));
+        owner.contenders.forEach(contender -> contender.lose(reason));
         core.changed.fire();
-    }
-
-    void endHolds(SynodException reason) {
-        holds.forEach(hold -> hold.end(reason));
     }
 
     void expireHolds(long now) {
@@ -174,7 +176,7 @@ final class Keepalives {
                 hold.cleanupAt = now + hold.owner.margin();
                 hold.changed.fire();
             } else if (now >= hold.cleanupAt) {
-                holds.remove(hold);
+                hold.forget();
                 hold.cleanup.run();
             }
         }

@@ -13,6 +13,14 @@ import java.util.Map;
 public record Leader(byte[] value, long token) {
     static final Leader NONE = new Leader(null, 0);
 
+    static Step<Leader> read(Reads reads, String path) {
+        return reads.list(path).ignore(ErrorCode.NOT_FOUND).map(listing -> {
+            Leader leader = listing == null ? NONE : among(candidates(listing.children()));
+            ErrorCode.NO_LEADER.require(leader.token != 0, "");
+            return leader;
+        });
+    }
+
     /** Returns the candidates among the children of an election, by path. */
     static Map<String, Leader> candidates(List<Node> nodes) {
         Map<String, Leader> candidates = new HashMap<>();

@@ -28,7 +28,7 @@ public final class Lease implements AutoCloseable {
             throw ErrorCode.NO_LEASE.error();
         }
         Lease lease = new Lease(core, owner);
-        core.keepalives.leases.add(owner);
+        core.keepalives.keep(owner);
         core.timers.wake();
         return scope.await(core.changed, () -> {
                     SynodException.throwIfAny(owner.ended);
@@ -64,11 +64,6 @@ public final class Lease implements AutoCloseable {
         return core.read(this::currentHold).ended.future();
     }
 
-    /** Reports whether the client has stopped renewing the lease. */
-    public boolean hasEnded() {
-        return core.read(() -> owner.ended != null);
-    }
-
     /** Returns a future that completes with the reason when the client stops renewing the lease. */
     public CompletableFuture<SynodException> whenEnded() {
         return ended.future();
@@ -82,7 +77,7 @@ public final class Lease implements AutoCloseable {
     /** Also ends the other objects that keepLease has returned for this lease. */
     private void release() {
         isReleased = true;
-        core.keepalives.endLeases(lease -> lease.id == owner.id, ErrorCode.CLOSED.error());
+        core.keepalives.endLease(owner.id, ErrorCode.CLOSED.error());
     }
 
     private Operation<Void> closeCall() {

@@ -17,7 +17,7 @@ public sealed class Lock implements AutoCloseable permits Term {
         this.contender = contender;
     }
 
-    public final String path() {
+    final String path() {
         return contender.path;
     }
 

@@ -6,34 +6,27 @@ import java.util.stream.Stream;
 
 /** Modifies {@link SynodClient#lock}. An election takes only a delay and a timeout. */
 public final class LockOption {
-    static final LockOption TRY = new LockOption(values -> values.flags |= Wire.TRY);
-
     static final class Values {
         int flags;
         long holders;
         long delay;
         long timeout = Clock.NEVER;
         byte[] value;
+        Runnable onQueued = () -> {};
 
         Values(LockOption... options) {
-            Stream.of(options).forEach(this::with);
-        }
-
-        Values with(LockOption option) {
-            option.change.accept(this);
-            return this;
+            Stream.of(options).forEach(option -> option.change.accept(this));
         }
 
         boolean isExclusive() {
             return (flags & Wire.SHARED) == 0 && holders <= 1;
         }
 
-        static Values forElection(byte[] value, LockOption... options) {
-            Values values = new Values(options);
-            if (!values.isExclusive() || values.value != null) {
-                throw ErrorCode.BAD_ARGUMENT.error("an election takes only the options delay and timeout");
-            }
-            return values.with(value(value));
+        Values forElection(byte[] candidate) {
+            ErrorCode.BAD_ARGUMENT.require(
+                    isExclusive() && value == null, "an election takes only the options delay and timeout");
+            value(candidate).change.accept(this);
+            return this;
         }
     }
 

@@ -1,7 +1,6 @@
 package synod;
 
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -11,6 +10,7 @@ import java.util.function.Supplier;
  */
 final class Notice<T> {
     private final Supplier<Operation<T>> newWait;
+    private Operation<T> latest;
     private Shared<T> pending;
 
     Notice(Core core, String name, String path, Function<Scope, Step<T>> wait) {
@@ -22,19 +22,15 @@ final class Notice<T> {
     }
 
     synchronized CompletableFuture<T> future() {
-        if (pending == null || pending.isDone()) {
+        if (latest == null || latest.isDone()) { // its future may be behind, and a new one is not
             pending = new Shared<>();
-            newWait.get().unlimited().urgent().future().whenComplete(pending::settle);
+            latest = newWait.get().unlimited().urgent();
+            latest.future().whenComplete(pending::settle);
         }
         return pending;
     }
 
-    private static final class Shared<T> extends Operation.Settable<T> {
-        @Override
-        public boolean cancel(boolean mayInterruptIfRunning) {
-            return false;
-        }
-
+    private static final class Shared<T> extends Settable<T> {
         @Override
         public boolean complete(T result) {
             return false;
@@ -46,20 +42,8 @@ final class Notice<T> {
         }
 
         @Override
-        public CompletableFuture<T> orTimeout(long timeout, TimeUnit unit) {
-            return race(new CompletableFuture<T>().orTimeout(timeout, unit));
-        }
-
-        @Override
-        public CompletableFuture<T> completeOnTimeout(T result, long timeout, TimeUnit unit) {
-            return race(new CompletableFuture<T>().completeOnTimeout(result, timeout, unit));
-        }
-
-        /** Unlike a copy, this stage is unlinked when the timer wins. */
-        private CompletableFuture<T> race(CompletableFuture<T> timer) {
-            CompletableFuture<T> first = applyToEither(timer, result -> result);
-            first.whenComplete((result, error) -> timer.cancel(false));
-            return first;
+        boolean mayOutlastTimeout() {
+            return true;
         }
     }
 }

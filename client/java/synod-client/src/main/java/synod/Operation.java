@@ -52,6 +52,10 @@ final class Operation<T> {
         return this;
     }
 
+    boolean isDone() {
+        return isDone;
+    }
+
     private void begin(boolean isInterrupted) {
         scope = new Scope(core).limitByDefault(timeout);
         if (isInterrupted) {
@@ -130,13 +134,23 @@ final class Operation<T> {
     }
 
     /**
-     * Cancels the steps before the application completes a future itself. A result, such as a granted lock, and an
-     * unknown outcome must not be lost, so they take precedence.
+     * Cancels the steps before the application completes a future itself. A result that must be closed or cannot be read
+     * again is never dropped, and Java would skip a stage that is already complete, so none is completed then.
      */
     private boolean stop(Throwable cause, BooleanSupplier completion) {
-        if (future.isDone()) {
-            return completion.getAsBoolean();
+        if (!future.isDone()) {
+            giveUp(cause);
         }
+        if (value instanceof AutoCloseable || value instanceof Event || value instanceof Leader) {
+            return false;
+        }
+        boolean hasCompleted = completion.getAsBoolean();
+        future.settle(null, cause);
+        return hasCompleted;
+    }
+
+    /** A result and an unknown outcome take precedence over the cause. */
+    private void giveUp(Throwable cause) {
         boolean wasRunning = core.read(() -> {
             if (isDone) {
                 return false;
@@ -149,20 +163,6 @@ final class Operation<T> {
             deliver();
         } else {
             cause.addSuppressed(error.named(name, path));
-        }
-        boolean hasCompleted = completion.getAsBoolean();
-        future.settle(null, cause);
-        return hasCompleted;
-    }
-
-    /** A future that the library can complete, whatever its public methods do. */
-    static class Settable<U> extends CompletableFuture<U> {
-        void settle(U result, Throwable failure) {
-            if (failure == null) {
-                super.complete(result);
-            } else {
-                super.completeExceptionally(failure);
-            }
         }
     }
 
@@ -193,13 +193,13 @@ final class Operation<T> {
         }
 
         @Override
-        public <V> CompletableFuture<V> newIncompleteFuture() {
+        public <V> Settable<V> newIncompleteFuture() {
             return new Cancellable<>(operation);
         }
 
         @Override
-        public boolean cancel(boolean mayInterruptIfRunning) {
-            return completeExceptionally(new CancellationException()) || isCancelled();
+        boolean mayOutlastTimeout() {
+            return this != operation.future;
         }
 
         @Override

@@ -3,8 +3,14 @@ package synod;
 import static synod.Clock.MILLISECOND;
 import static synod.Clock.SECOND;
 
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.Set;
+
 /** A session or a lease that the client renews. Its times are those of Clock.now(). */
 class Owner {
+    final Set<Hold> holds = new HashSet<>();
+    final Set<Contender> contenders = new LinkedHashSet<>();
     long id;
     long timeout;
     /** When the latest confirmed renewal was sent. */

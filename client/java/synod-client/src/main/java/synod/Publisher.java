@@ -172,13 +172,8 @@ final class Publisher {
         pause.then(slept -> life.until(changed, () -> isDirty)).onDone((woken, cancelled) -> run());
     }
 
-    /** Ends a registration that may have a standby, before the session's end deletes its record. */
-    Step<Void> leaveIfShared() {
-        if (!seen.isShared || !reconciler.hasWritten()) {
-            return Step.of(null);
-        }
-        leave();
-        return new Scope(core).until(changed, () -> ended != null);
+    boolean mayHaveStandby() {
+        return seen.isShared && reconciler.hasWritten();
     }
 
     /** Offers the record to a standby, which would take an unannounced deletion for an operator's, and then ends. */
@@ -219,6 +214,7 @@ final class Publisher {
             }
             removal = submitIfOwner(isOwner -> Op.delete(name(), isOwner));
             changed.fire();
+            core.changed.fire();
         }
     }
 

@@ -112,16 +112,14 @@ public final class Registration implements AutoCloseable {
         update(instance -> instance.withHealth(Health.DRAINING));
     }
 
-    /** Reports whether the instance gets no new traffic: an operator or drain() has drained it, or it has ended. */
-    public boolean isDrained() {
-        return core.read(this::getsNoTraffic);
-    }
-
     private boolean getsNoTraffic() {
         return seen.isSelfDrained || seen.isOperatorDrained || publisher.ended != null;
     }
 
-    /** Waits until the instance {@link #isDrained}. The program should then finish its requests and exit. */
+    /**
+     * Waits until the instance gets no new traffic: an operator or drain() has drained it, or it has ended. The program
+     * should then finish its requests and exit. If an operator ends the drain, later calls wait again.
+     */
     public void awaitDrained() {
         drained.await(Clock.NEVER);
     }

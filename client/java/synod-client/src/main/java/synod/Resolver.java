@@ -74,7 +74,7 @@ public final class Resolver implements AutoCloseable {
                             WatchOption.MAY_BE_LOCAL)
                     .then(opened -> {
                         watch = opened;
-                        catalog = new Catalog(path, filter);
+                        catalog = new Catalog(core.threads, path, filter);
                         return update(scope);
                     });
         }
@@ -221,7 +221,8 @@ public final class Resolver implements AutoCloseable {
      * has the settings of base, but uses no proxy and follows no redirect. It passes other requests to base, so the
      * clients of several services can be nested. Create one and keep it.
      *
-     * <p>A request goes to another instance only if connecting fails. After any error except a cancellation, the resolver
+     * <p>A request goes to another instance only if connecting fails, which includes Java's own second attempt at a GET or
+     * HEAD. After any error except a cancellation, the resolver
      * avoids the instance for ten seconds, and then until a single request to it succeeds. Give requests a timeout, so
      * that an instance that hangs causes an error. With HTTPS, the certificate must be valid for the service's name.
      *

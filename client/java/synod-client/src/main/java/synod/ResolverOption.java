@@ -13,7 +13,7 @@ public final class ResolverOption {
         this.filter = Objects.requireNonNull(filter);
     }
 
-    /** Keeps only the usable instances that match. The result must depend only on the instance. */
+    /** Keeps only the usable instances that match. The result must depend only on the instance. An exception means no. */
     public static ResolverOption filter(Predicate<Instance> matches) {
         return new ResolverOption(matches);
     }

@@ -172,7 +172,8 @@ final class Route {
             if (haveAllFailed()
                     && isSampled
                     && SynodException.has(problem.getValue(), ErrorCode.UNTRUSTED, ErrorCode.WRONG_PROTOCOL)) {
-                return problem.getValue().code().error(describe());
+                ErrorCode code = problem.getValue().code();
+                return code.error(describe().replace(code.text + ": ", ""));
             }
         }
         return null;

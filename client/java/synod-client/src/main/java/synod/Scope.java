@@ -75,8 +75,8 @@ final class Scope {
         timers.forEach(core.timers::cancel);
     }
 
-    private <T> Step<T> newWait(Runnable cleanup) {
-        Step<T> step = new Step<>();
+    /** Makes a cancellation clean up, and fail the step. */
+    private <T> Step<T> waitFor(Step<T> step, Runnable cleanup) {
         onCancel = () -> {
             cleanup.run();
             core.later(() -> step.finish(null, cancellation));
@@ -84,6 +84,13 @@ final class Scope {
         if (cancellation != null) {
             onCancel.run();
         }
+        return step;
+    }
+
+    private Step<Response> resultOf(Call call) {
+        Step<Response> step = new Step<>();
+        call.onFinish((response, error) -> core.later(() -> step.finish(response, error)));
+        lastCall = call;
         return step;
     }
 
@@ -95,30 +102,30 @@ final class Scope {
         if (core.scopes.size() > MAX_OPEN) {
             return Step.failed(ErrorCode.LIMIT.error("this client has " + MAX_OPEN + " unfinished calls"));
         }
-        Step<Response> step = new Step<>();
-        call.onFinish((response, error) -> core.later(() -> step.finish(response, error)));
         call.scope = this;
-        lastCall = call;
         onCancel = () -> call.abandon(cancellation);
-        core.requests.submit(call);
-        return step;
+        return resultOf(core.requests.submit(call));
     }
 
     /** Waits for a submitted write that cleans up. Unlike send(), it never gives the write up. */
     Step<Response> confirm(Call call) {
-        lastCall = call;
-        Step<Response> step = newWait(() -> {});
-        call.onFinish((response, error) -> core.later(() -> step.finish(response, error)));
-        return step;
+        return waitFor(resultOf(call), () -> {});
     }
 
     /** Calls check, at first and after each signal, until it throws or returns something other than null. */
     <T> Step<T> await(Signal signal, Supplier<T> check) {
-        Waiter<T> waiter = new Waiter<>(signal, check);
-        signal.waiters.add(waiter);
-        waiter.step = newWait(() -> signal.waiters.remove(waiter));
-        waiter.run();
-        return waiter.step;
+        Step<T> step = new Step<>();
+        signal.waiters.put(
+                step,
+                () -> Step.attempt(() -> Step.of(check.get())).onDone((result, error) -> {
+                    if (result != null || error != null || core.isStopped) {
+                        signal.waiters.remove(step);
+                        step.finish(result, result == null && error == null ? ErrorCode.CLOSED.error() : error);
+                    }
+                }));
+        waitFor(step, () -> signal.waiters.remove(step));
+        signal.test(step);
+        return step;
     }
 
     Step<Void> until(Signal signal, BooleanSupplier condition) {
@@ -126,11 +133,9 @@ final class Scope {
     }
 
     Step<Void> sleep(long duration) {
-        Step<Void> elapsed = new Step<>();
-        Timers.Timer alarm = core.timers.at(Clock.now() + duration, () -> elapsed.finish(null, null));
-        Step<Void> step = newWait(() -> core.timers.cancel(alarm));
-        elapsed.onDone(step::finish);
-        return step;
+        Step<Void> step = new Step<>();
+        Timers.Timer alarm = core.timers.at(Clock.now() + duration, () -> step.finish(null, null));
+        return waitFor(step, () -> core.timers.cancel(alarm));
     }
 
     /** Runs slow work, or the application's code, on another thread and without the lock. */
@@ -138,34 +143,8 @@ final class Scope {
         if (cancellation != null) {
             return Step.failed(cancellation);
         }
-        Step<T> finished = new Step<>();
-        Job<T> job =
-                new Job<>(core, work, (result, e) -> finished.finish(result, e == null ? null : SynodException.of(e)));
-        Step<T> step = newWait(job::interrupt);
-        finished.onDone(step::finish);
-        return step;
-    }
-
-    private final class Waiter<T> implements Runnable {
-        private final Signal signal;
-        private final Supplier<T> check;
-        private Step<T> step;
-
-        Waiter(Signal signal, Supplier<T> check) {
-            this.signal = signal;
-            this.check = check;
-        }
-
-        @Override
-        public void run() {
-            if (signal.waiters.contains(this)) {
-                Step.attempt(() -> Step.of(check.get())).onDone((result, error) -> {
-                    if (result != null || error != null || core.isStopped) {
-                        signal.waiters.remove(this);
-                        step.finish(result, result == null && error == null ? ErrorCode.CLOSED.error() : error);
-                    }
-                });
-            }
-        }
+        Step<T> step = new Step<>();
+        Job<T> job = new Job<>(core, work, (result, e) -> step.finish(result, e == null ? null : SynodException.of(e)));
+        return waitFor(step, job::interrupt);
     }
 }

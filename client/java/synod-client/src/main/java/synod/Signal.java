@@ -1,18 +1,33 @@
 package synod;
 
-import java.util.LinkedHashSet;
-import java.util.Set;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 
 /** Makes the steps that wait for a condition test it again. */
 final class Signal {
-    final Set<Runnable> waiters = new LinkedHashSet<>();
+    /** The test of each step that waits. */
+    final Map<Step<?>, Runnable> waiters = new LinkedHashMap<>();
+
     private final Core core;
+    private boolean isFired;
 
     Signal(Core core) {
         this.core = core;
     }
 
+    /** Any number of calls in one change of state cause one test. */
     void fire() {
-        waiters.forEach(core::later);
+        if (!isFired && !waiters.isEmpty()) {
+            isFired = true;
+            core.later(() -> {
+                isFired = false;
+                List.copyOf(waiters.keySet()).forEach(this::test);
+            });
+        }
+    }
+
+    void test(Step<?> step) {
+        waiters.getOrDefault(step, () -> {}).run();
     }
 }

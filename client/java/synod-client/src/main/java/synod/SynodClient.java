@@ -20,8 +20,9 @@ import java.util.function.Function;
  * UNKNOWN_OUTCOME, and the thread stays interrupted. Each method whose name ends in Async is the same call as a future.
  * Cancelling that, also by orTimeout, gives the call up in the same way. Dependent stages may block, and may call the client.
  *
- * <p>A method whose name begins with "when" returns one future to all its callers, which cannot cancel or complete it. Its
- * orTimeout and completeOnTimeout return a new future.
+ * <p>A method whose name begins with "when" returns one future to all its callers, which cannot cancel or complete it. Nor
+ * can they cancel or complete a stage once its call has produced an event or an object to close. So orTimeout and
+ * completeOnTimeout may return a new future.
  */
 public final class SynodClient implements AutoCloseable {
     /**
@@ -226,11 +227,11 @@ public final class SynodClient implements AutoCloseable {
         return keepCall(id).future();
     }
 
-    private Operation<Lock> lockCall(String path, LockOption.Values options) {
+    private Operation<Lock> lockCall(String path, int flags, LockOption[] options) {
+        LockOption.Values values = new LockOption.Values(options);
+        values.flags |= flags;
         return call(
-                "lock",
-                path,
-                scope -> Contender.lock(core, scope, path, options, () -> {}).map(Lock::new));
+                "lock", path, scope -> Contender.lock(core, scope, path, values).map(Lock::new));
     }
 
     /**
@@ -239,41 +240,38 @@ public final class SynodClient implements AutoCloseable {
      * neither held nor awaited. Each lock uses a watch to notice its loss, and fails with LIMIT if it cannot have one.
      */
     public Lock lock(String path, LockOption... options) {
-        return lockCall(path, new LockOption.Values(options)).unlimited().join();
+        return lockCall(path, 0, options).unlimited().join();
     }
 
     public CompletableFuture<Lock> lockAsync(String path, LockOption... options) {
-        return lockCall(path, new LockOption.Values(options)).unlimited().future();
+        return lockCall(path, 0, options).unlimited().future();
     }
 
     /** Like {@link #lock}, but fails with HELD instead of waiting for another holder. */
     public Lock tryLock(String path, LockOption... options) {
-        return lockCall(path, new LockOption.Values(options).with(LockOption.TRY))
-                .join();
+        return lockCall(path, Wire.TRY, options).join();
     }
 
     public CompletableFuture<Lock> tryLockAsync(String path, LockOption... options) {
-        return lockCall(path, new LockOption.Values(options).with(LockOption.TRY))
-                .future();
+        return lockCall(path, Wire.TRY, options).future();
     }
 
     private Operation<Term> campaignCall(String path, byte[] value, LockOption[] options) {
+        LockOption.Values values = new LockOption.Values(options);
         return call(
-                        "campaign",
-                        path,
-                        scope -> Contender.lock(
-                                        core, scope, path, LockOption.Values.forElection(value, options), () -> {})
-                                .map(Term::new))
-                .unlimited();
+                "campaign",
+                path,
+                scope -> Contender.lock(core, scope, path, values.forElection(value))
+                        .map(Term::new));
     }
 
     /** Waits until the caller leads the election, as {@link #lock} waits for a lock. */
     public Term campaign(String path, byte[] value, LockOption... options) {
-        return campaignCall(path, value, options).join();
+        return campaignCall(path, value, options).unlimited().join();
     }
 
     public CompletableFuture<Term> campaignAsync(String path, byte[] value, LockOption... options) {
-        return campaignCall(path, value, options).future();
+        return campaignCall(path, value, options).unlimited().future();
     }
 
     /**
@@ -285,26 +283,13 @@ public final class SynodClient implements AutoCloseable {
      */
     public Candidate lead(String path, byte[] value, Candidate.Work work, LockOption... options) {
         Objects.requireNonNull(work);
-        return call(
-                        "lead",
-                        path,
-                        scope ->
-                                Step.of(new Candidate(core, path, LockOption.Values.forElection(value, options), work)))
+        LockOption.Values values = new LockOption.Values(options);
+        return call("lead", path, scope -> Step.of(new Candidate(core, path, values.forElection(value), work)))
                 .join();
     }
 
     private Operation<Leader> leaderCall(String path, ReadOption[] options) {
-        return call(
-                "leader",
-                path,
-                scope -> new Reads(core, scope, options)
-                        .list(path)
-                        .ignore(ErrorCode.NOT_FOUND)
-                        .then(listing -> {
-                            Leader leader =
-                                    listing == null ? Leader.NONE : Leader.among(Leader.candidates(listing.children()));
-                            return leader.token() == 0 ? Step.failed(ErrorCode.NO_LEADER.error()) : Step.of(leader);
-                        }));
+        return call("leader", path, scope -> Leader.read(new Reads(core, scope, options), path));
     }
 
     /** Returns the leader of an election, or fails with NO_LEADER. */
@@ -383,7 +368,10 @@ public final class SynodClient implements AutoCloseable {
     public void close() {
         boolean isFirst = !isClosing.getAndSet(true);
         if (isFirst) {
-            core.locked(() -> core.close().onDone((done, error) -> closed.complete(error)));
+            core.locked(() -> core.close().onDone((done, error) -> {
+                core.stop();
+                closed.complete(error);
+            }));
         }
         SynodException error = closed.join();
         if (isFirst && error != null) {

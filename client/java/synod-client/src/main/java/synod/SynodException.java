@@ -3,6 +3,8 @@ package synod;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.Optional;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -39,7 +41,7 @@ public final class SynodException extends RuntimeException {
     @Override
     public String getMessage() {
         String cause = getCause() == null ? "" : describe(getCause());
-        return Stream.of(call, code.text, cause, detail)
+        return Stream.of(call, code.text, detail, cause)
                 .filter(part -> !part.isEmpty())
                 .collect(Collectors.joining(": "));
     }
@@ -57,6 +59,9 @@ public final class SynodException extends RuntimeException {
     static SynodException of(Throwable error) {
         if (error instanceof SynodException known) {
             return known;
+        }
+        if ((error instanceof CompletionException || error instanceof ExecutionException) && error.getCause() != null) {
+            return of(error.getCause());
         }
         return (error instanceof IOException ? ErrorCode.IO : ErrorCode.OTHER).causedBy(error);
     }

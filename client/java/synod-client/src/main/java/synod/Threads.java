@@ -102,10 +102,8 @@ final class Threads {
                         && Clock.monotonic() - lastTaken < TAKEOVER_MILLIS * MILLISECOND) {
             if (running == MAX_BLOCKED && !hasWarned) {
                 hasWarned = true;
-                start(() -> System.getLogger("synod")
-                        .log(
-                                System.Logger.Level.WARNING,
-                                MAX_BLOCKED + " stages are blocked, so further futures wait: give them an executor"));
+                String advice = MAX_BLOCKED + " stages are blocked, so further futures wait: give them an executor";
+                start(() -> System.getLogger("synod").log(System.Logger.Level.WARNING, advice));
             }
             try {
                 wait(running == MAX_BLOCKED ? 0 : TAKEOVER_MILLIS);

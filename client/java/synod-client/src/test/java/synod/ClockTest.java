@@ -55,6 +55,17 @@ class ClockTest {
     }
 
     @Test
+    void aPauseBeforeReadingTheUptimeIsNoSuspension() {
+        Queue<Long> delays = new ArrayDeque<>(List.of(0L, 4 * SECOND));
+        Clock clock = new Clock(() -> monotonic, this::readWall, () -> {
+            monotonic += delays.isEmpty() ? 0 : delays.remove();
+            return monotonic;
+        });
+        wall += 3600 * SECOND;
+        assertEquals(4 * SECOND, clock.read(), 20.0 * MILLISECOND);
+    }
+
+    @Test
     @EnabledOnOs(OS.LINUX)
     void linuxHasAnUptime() {
         assertTrue(Clock.readUptime() > 0);

@@ -47,6 +47,12 @@ class SettingsTest {
     }
 
     @Test
+    void aMessageSaysWhatFailedBeforeItsCause() {
+        assertTrue(refusal(Config.defaults().withCredentials(directory.resolve("none")))
+                .matches(".*: cannot read .*: java.nio.file.NoSuchFileException.*"));
+    }
+
+    @Test
     void aFileIsReadAsPeopleSaveIt() throws IOException {
         for (Charset charset : List.of(UTF_8, UTF_16LE, UTF_16BE)) {
             for (String end : List.of("\n", "\r\n", "\r")) {

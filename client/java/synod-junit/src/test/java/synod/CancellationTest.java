@@ -2,6 +2,7 @@ package synod;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static synod.Clock.MILLISECOND;
 import static synod.Support.WAIT;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -110,6 +112,39 @@ class CancellationTest {
                         + core.contenders.size()
                         + core.subscriptions.size()
                         + core.keepalives.leases.size()));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"cancel", "orTimeout", "completeOnTimeout"})
+    void theStageThatClosesAGrantedLockIsNotSkipped(String how, SynodClient client) {
+        CompletableFuture<Runnable> queued = new CompletableFuture<>();
+        CompletableFuture<Void> stage = client.lockAsync("/lock").thenAcceptAsync(Lock::close, queued::complete);
+        queued.join();
+        switch (how) {
+            case "cancel" -> assertFalse(stage.cancel(true));
+            case "orTimeout" -> assertTimesOut(stage);
+            default -> stage.completeOnTimeout(null, 1, TimeUnit.MILLISECONDS).join();
+        }
+        queued.join().run();
+        assertEquals(0, children(client, "/lock"));
+    }
+
+    @Test
+    void otherStagesTimeOutAsUsual(SynodClient client) {
+        CompletableFuture<Node> read = client.getAsync("/");
+        read.join();
+        CompletableFuture<Void> stage = read.thenCompose(node -> new CompletableFuture<>());
+        assertTimesOut(stage);
+        assertTrue(stage.isCompletedExceptionally());
+        assertTimesOut(client.lock("/lock").whenLost());
+    }
+
+    private static void assertTimesOut(CompletableFuture<?> future) {
+        assertInstanceOf(
+                TimeoutException.class,
+                future.orTimeout(1, TimeUnit.MILLISECONDS)
+                        .handle((result, error) -> error)
+                        .join());
     }
 
     @Test

@@ -8,6 +8,8 @@ import static synod.Support.bytes;
 import static synod.Support.until;
 
 import com.sun.net.httpserver.HttpServer;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -15,6 +17,8 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.security.KeyStore;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,10 +30,15 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLHandshakeException;
+import javax.net.ssl.TrustManagerFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
 import synod.junit.SynodExtension;
 
 /** The balancing HTTP client and the HTTP check, against servers on loopback. */
@@ -49,7 +58,11 @@ class HttpTest {
 
     /** Starts a server that echoes the request. At /drop it closes the connection, and at /hang it never responds. */
     private int serve() throws IOException {
-        HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        return serve(HttpServer.create());
+    }
+
+    private int serve(HttpServer server) throws IOException {
+        server.bind(new InetSocketAddress("127.0.0.1", 0), 0);
         server.createContext("/", exchange -> {
             byte[] echo = bytes(exchange.getRequestURI() + " "
                     + new String(exchange.getRequestBody().readAllBytes(), UTF_8));
@@ -99,6 +112,48 @@ class HttpTest {
             assertThrows(IOException.class, () -> http.send(post("http://web/drop"), TEXT));
             assertEquals(7, received.get());
         }
+    }
+
+    /** Returns a context that presents and trusts one certificate, which keytool makes for these names. */
+    private static SSLContext selfSigned(Path directory, String names) throws Exception {
+        Path file = directory.resolve("keys");
+        String keytool =
+                Path.of(System.getProperty("java.home"), "bin", "keytool").toString();
+        List<String> command = new ArrayList<>(List.of(keytool, "-keystore", file.toString(), "-ext", "san=" + names));
+        command.addAll(List.of(
+                "-genkeypair -keyalg EC -dname CN=test -storepass secret -J-XX:TieredStopAtLevel=1".split(" ")));
+        assertEquals(0, new ProcessBuilder(command).start().waitFor());
+        KeyStore store = KeyStore.getInstance(file.toFile(), "secret".toCharArray());
+        KeyManagerFactory keys = KeyManagerFactory.getInstance("PKIX");
+        keys.init(store, "secret".toCharArray());
+        TrustManagerFactory trust = TrustManagerFactory.getInstance("PKIX");
+        trust.init(store);
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
+        return context;
+    }
+
+    /** The conformance suite covers only a JVM that may set the header Host. */
+    @Test
+    void httpsVerifiesTheServiceWithoutTheHostOption(SynodClient client, @TempDir Path directory) throws Exception {
+        assertThrows(
+                IllegalArgumentException.class, () -> HttpRequest.newBuilder().header("Host", "web"));
+        SSLContext context = selfSigned(directory, "dns:web,dns:localhost,ip:127.0.0.1");
+        HttpsServer server = HttpsServer.create();
+        server.setHttpsConfigurator(new HttpsConfigurator(context));
+        Instance instance = Instance.onPort(serve(server)).withId("a");
+        HttpClient base = HttpClient.newBuilder().sslContext(context).build();
+        for (String address : List.of("127.0.0.1", "localhost")) {
+            List<Registration> both = Stream.of("web", "other")
+                    .map(name -> client.register(name, instance.withAddress(address)))
+                    .toList();
+            HttpClient http =
+                    client.resolve("other").httpClient(client.resolve("web").httpClient(base));
+            assertEquals("/ body", http.send(post("https://web/"), TEXT).body());
+            assertThrows(SSLHandshakeException.class, () -> http.send(post("https://other/"), TEXT));
+            both.forEach(Registration::close);
+        }
+        assertEquals(2, received.get());
     }
 
     @Test

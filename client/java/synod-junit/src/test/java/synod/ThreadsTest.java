@@ -18,6 +18,7 @@ import java.net.InetAddress;
 import java.nio.channels.spi.AbstractInterruptibleChannel;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -182,6 +183,40 @@ class ThreadsTest {
     }
 
     @Test
+    void aHandoverAmongManyInstancesDoesNotOverflowTheStack(SynodMember member, SynodClient standby) {
+        Instance instance = Instance.onPort(80).withAddress("127.0.0.1");
+        // This ID comes first in a hash table.
+        Registration successor = standby.register("web", instance.withId("a3229"));
+        SynodClient client = SynodClient.connect(member.config());
+        client.register("web", instance.withId("a3229"));
+        IntStream.range(0, 4000)
+                .mapToObj(i -> client.registerAsync("web", instance.withId("i" + i)))
+                .toList()
+                .forEach(CompletableFuture::join);
+        // A slow machine may not confirm it in time, but close() must return.
+        CompletableFuture<Void> closed = CompletableFuture.runAsync(client::close);
+        until(closed::isDone);
+        until(() -> successor.state() == Registration.State.REGISTERED);
+    }
+
+    @Test
+    void endingALeaseDoesNotScanTheOthers(SynodClient client) {
+        Core core = client.core;
+        core.locked(
+                () -> { // a scan would exceed the timeout
+                    SynodException reason = ErrorCode.CLOSED.error();
+                    for (int id = 1; id <= 100_000; id++) {
+                        Owner lease = new Owner();
+                        lease.id = id;
+                        core.keepalives.keep(lease);
+                        new Hold(core, lease, () -> {});
+                    }
+                    IntStream.rangeClosed(1, 100_000).forEach(id -> core.keepalives.endLease(id, reason));
+                    assertTrue(core.keepalives.leases.isEmpty());
+                });
+    }
+
+    @Test
     void aCandidateEndsWithTheExceptionOfItsWork(SynodClient client) {
         Exception mistake = new Exception("mistake");
         Candidate candidate = client.lead("/election", null, term -> {
@@ -189,6 +224,32 @@ class ThreadsTest {
         });
         assertSame(mistake, fails(ErrorCode.OTHER, candidate::await).getCause());
         fails(ErrorCode.NO_LEADER, () -> client.leader("/election"));
+        // The code decides whether a term may have been lost, so a future must not hide it.
+        fails(
+                ErrorCode.NOT_FOUND,
+                client.lead("/election", null, term -> client.getAsync("/none").join())::await);
+    }
+
+    @Test
+    void aFilterThatThrowsSkipsOnlyThatInstance(SynodClient client) {
+        Registration first = client.register("web", Instance.onPort(1).withMetadata(Map.of("tier", "gold")));
+        Resolver resolver = client.resolve(
+                "web",
+                ResolverOption.filter(
+                        instance -> instance.metadata().get("tier").equals("gold")));
+        assertEquals(1, resolver.pick().port());
+        client.register("web", Instance.onPort(2));
+        first.close();
+        until(() -> resolver.instances().isEmpty());
+    }
+
+    @Test
+    void manyChangesAtOnceTestAWaiterOnce(SynodClient client) {
+        Signal signal = new Signal(client.core);
+        AtomicInteger tests = new AtomicInteger();
+        signal.waiters.put(new Step<>(), tests::incrementAndGet);
+        client.core.locked(() -> IntStream.range(0, 100).forEach(i -> signal.fire()));
+        assertEquals(1, tests.get());
     }
 
     @Test
@@ -206,8 +267,11 @@ class ThreadsTest {
         fails(ErrorCode.NO_LEADER, () -> client.leader("/election"));
 
         CompletableFuture<Candidate> own = new CompletableFuture<>();
-        own.complete(client.lead("/election", null, term -> own.join().close()));
-        own.join().await();
+        own.complete(client.lead("/election", null, term -> {
+            own.join().close();
+            new CountDownLatch(1).await();
+        }));
+        own.join().whenEnded().orTimeout(WAIT.toSeconds(), TimeUnit.SECONDS).join();
     }
 
     @Test
