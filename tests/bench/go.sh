@@ -12,11 +12,12 @@ cd "$(dirname "$0")/../.."
 . tests/support/go.sh
 
 # Debian ships etcd's client for GOPATH mode.
+load=$GOPATH/bench
 mkdir -p "$GOPATH/src/${GO_MODULE%/*}"
 ln -sfn "$PWD/client/go" "$GOPATH/src/$GO_MODULE"
-GO111MODULE=off GOFLAGS='' GOPATH=$GOPATH:$ETCD_GOPATH go build -o "$GOPATH/bench" tests/bench/clients/load.go
+GO111MODULE=off GOFLAGS='' GOPATH=$GOPATH:$ETCD_GOPATH go build -o "$load" tests/bench/clients/load.go
 
-start_systems etcd "$GOPATH/bench"
+start_systems etcd "$load"
 echo "$(go version), $(etcd --version | sed -n 1p)"
 compare writes etcd
 compare locks etcd

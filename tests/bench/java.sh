@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../.."
 . tests/support/java.sh
 
 use_current_zookeeper
-class_path=$JAVA_BUILD/bench:$JAVA_BUILD/jars/*:$ZOOKEEPER_JARS
+class_path="$JAVA_BUILD/bench:$JAVA_BUILD/jars/*:$ZOOKEEPER_JARS"
 javac -cp "$class_path" -d "$JAVA_BUILD/bench" tests/bench/clients/Load.java
 
 start_systems zookeeper java -cp "$class_path" Load
