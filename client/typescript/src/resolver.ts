@@ -8,7 +8,7 @@ import { addressOf, Balancer, DIAL_TIMEOUT_MS, Targets } from './balancer';
 import { Consistency } from './call';
 import { Catalog } from './catalog';
 import type { Core } from './core';
-import { about, ignoring, is, SynodError } from './errors';
+import { about, ignoring, is, SynodError, toError } from './errors';
 import { createFetch } from './fetch';
 import { type Instance, servicePath } from './instance';
 import { serviceNames } from './names';
@@ -18,7 +18,10 @@ import { Latch, Notifier, Scope } from './scope';
 export interface ResolveOptions extends CallOptions {
   /** Keeps only the instances that have this tag. */
   tag?: string;
-  /** Keeps only the instances that match. It is called when one appears or changes, and must depend only on that. */
+  /**
+   * Keeps only the instances that match. It is called when one appears or changes, and must depend only on that.
+   * If it throws, the error is logged and that instance is left out.
+   */
   filter?: (instance: Instance) => boolean;
   /** Returns without waiting for the ensemble. `error` reports what happens next. */
   background?: boolean;
@@ -46,7 +49,14 @@ export class Resolver implements Disposable {
   #error?: SynodError = new SynodError('NO_QUORUM', 'the service has not been loaded yet');
 
   private constructor(core: Core, service: string, { tag, filter = () => true }: ResolveOptions) {
-    const matches = (instance: Instance) => (tag === undefined || instance.tags.includes(tag)) && filter(instance);
+    const matches = (instance: Instance) => {
+      try {
+        return (tag === undefined || instance.tags.includes(tag)) && filter(instance);
+      } catch (error) {
+        core.settings.log(`the filter has failed for ${service}/${instance.id}: ${toError(error).message}`);
+        return false;
+      }
+    };
     this.#core = core;
     this.#service = service;
     this.#catalog = new Catalog(servicePath(service), matches);
@@ -83,7 +93,7 @@ export class Resolver implements Disposable {
       } catch (cause) {
         backlog.close();
         if (this.#life.error || is(cause, 'CLOSED')) return this.close();
-        const error = cause instanceof SynodError ? cause : new SynodError('BAD_ARGUMENT', 'the filter failed', cause);
+        const error = cause instanceof SynodError ? cause : new SynodError('BAD_MESSAGE', '', cause);
         if (error.message !== this.#error?.message) this.#publish(this.instances, error);
         if (!(await this.#life.sleep(retry(about('resolve', this.#service, error))))) return;
       }

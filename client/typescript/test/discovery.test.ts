@@ -229,3 +229,16 @@ test('concurrent calls of deregister end together', async (t) => {
   await client.get('/');
   assert.ok(hasEnded);
 });
+
+test('a filter that throws excludes only that instance', async (t) => {
+  const lines: string[] = [];
+  const client = await (await startMember(t)).connect({ log: (line) => lines.push(line) });
+  const leaving = await client.register('web', { id: 'old', port: 1, metadata: { zone: 'a' } });
+  const web = await client.resolve('web', { filter: ({ metadata }) => metadata.zone!.startsWith('a') });
+  await client.register('web', { id: 'bare', port: 2 });
+  await leaving.deregister();
+  await client.register('web', { id: 'new', port: 3, metadata: { zone: 'a' } });
+  await until(() => web.error ?? web.instances[0]?.id === 'new');
+  assert.deepEqual([web.error, web.instances.length], [undefined, 1]);
+  assert.match(lines.join('\n'), /filter has failed for web\/bare: .*startsWith/);
+});
