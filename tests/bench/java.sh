@@ -2,7 +2,7 @@
 # The Java client on Synod beside Curator on ZooKeeper: `make bench-java`.  clients/turns.sh has the method and the settings.
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
-: "${BENCH_WARMUP:=20}"
+: "${BENCH_WARMUP:=45}"
 # shellcheck source=tests/bench/clients/turns.sh
 . tests/bench/clients/turns.sh
 # shellcheck source=tests/support/java.sh
