@@ -27,8 +27,12 @@ for name in rsa p256 p521; do openssl pkey -in "$KEYS/$name.key" -traditional -o
 openssl pkey -in "$KEYS/p256.key" -aes256 -passout pass:secret -out "$KEYS/encrypted.key"
 echo "127.0.0.1 localhost other.test" >"$ENSEMBLE_DIR/hosts"
 
+# The counts get the form that tests/run.sh reads.
+set -o pipefail
 classes=("$JAVA_BUILD"/synod-{client,junit}/test-classes)
 "${JAVA[@]}" -Djava.io.tmpdir="$ENSEMBLE_DIR" -Djdk.net.hosts.file="$ENSEMBLE_DIR/hosts" \
 	-cp "$JAVA_BUILD/runner/*:$JAVA_BUILD/jars/*:${classes[0]}:${classes[1]}" org.junit.platform.console.ConsoleLauncher \
 	execute --disable-banner --disable-ansi-colors --fail-if-no-tests --select-package synod \
-	--include-classname ".*(${JAVA_TESTS:-Test}).*"
+	--include-classname ".*(${JAVA_TESTS:-Test}).*" |
+	sed -E 's/^\[ *([0-9]+) tests successful.*/[  PASSED  ] \1 test(s)./; s/^\[ *([1-9][0-9]*) tests failed.*/[  FAILED  ] \1 test(s)./
+		s/^\[ *([1-9][0-9]*) tests (skipped|aborted).*/[  SKIPPED ] \1 test(s)./'
