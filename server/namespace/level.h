@@ -17,6 +17,7 @@
  *     4    0.5.0   error messages are not replicated state; the lock delay follows every grant
  *                  that the holder did not end; a released lock blocks no other path;
  *                  suspects are kept only in an outage of their whole service
+ *     5    0.6.0   the same behaviour as level 4
  *
  * The leader proposes a higher level (RECORD_LEVEL in command.h) once every voter
  * is linked with it and has said in its HELLO that it knows that level.  Whoever
@@ -41,7 +42,7 @@
 
 #include "server/namespace/command.h"
 
-#define LEVEL_NEWEST       4 /* that this version knows */
+#define LEVEL_NEWEST       5 /* that this version knows */
 #define LEVEL_RELEASE_SIZE 16
 #define RECORD_LATER_LEVEL (RECORD_LEVEL + 24) /* has the fields of RECORD_LEVEL */
 
