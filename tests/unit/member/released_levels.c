@@ -32,6 +32,7 @@ static const char *const added[][2] = {
          " REVISION_RAISE ",
          " GET_ACL SET_ACL "},
 	{"", " SET_STAT "},
+	{"", ""},
 };
 
 #define RELEASED_LEVELS (sizeof added / sizeof added[0])
