@@ -32,6 +32,7 @@ arguments=()
 if [ "$server" = consul ]; then
 	need_tool consul
 else
+	ENSEMBLE_STEADY=no
 	# shellcheck source=tests/support/ensemble.sh
 	. tests/support/ensemble.sh
 	ENSEMBLE_GATEWAYS=yes

@@ -3,7 +3,6 @@
 # reads the other's snapshots, data directories and backups.  B is the arm64 build, and SYNOD_BIN the native one.
 set -eu
 : "${B:?}" "${TEST_EMULATOR:?run this with make check-arm64}"
-ENSEMBLE_STEADY=yes
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh
 need_namespaces --net

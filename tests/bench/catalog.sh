@@ -5,7 +5,7 @@
 set -eu
 cd "$(dirname "$0")/../.."
 : "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_INSTANCES:=100000}"
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # the published results are those of an open ensemble

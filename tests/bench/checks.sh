@@ -53,6 +53,7 @@ measure() {
 		jq -r '[.ops_per_second, .p50_us, .p99_us] | @tsv' | xargs printf ' %9.0f %7.0f %7.0f\n'
 }
 
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 if [ "${1:-}" = --measure ]; then

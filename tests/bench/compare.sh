@@ -44,6 +44,7 @@ measure() {
 }
 
 if [ "${1:-}" = --measure ]; then
+	ENSEMBLE_STEADY=no
 	# shellcheck source=tests/support/ensemble.sh
 	. tests/support/ensemble.sh
 	measure "$2"

@@ -17,6 +17,7 @@ cd "$(dirname "$0")/../.."
 : "${BENCH_ROWS:=storm deploy push locks handoffs children load writes storm-tls}" "${BENCH_CLIENTS:=go c zookeeper consul stream}"
 : "${BENCH_PEERS=zookeeper etcd consul}" "${BENCH_RUNS:=3}" "${BENCH_SECONDS:=3}" "${BENCH_PERCENT:=100}" "${BENCH_WARMUP:=60}"
 : "${ETCD_GOPATH:=/usr/share/gocode}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/skip.sh

@@ -22,7 +22,7 @@ echo 4096 32768 1048576 >/proc/sys/net/ipv4/tcp_rmem # or the sockets would take
 echo 16384 >/proc/sys/net/core/somaxconn
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
-ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_STEADY=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes
 MEMBER_OPTIONS=(--zookeeper-timeout-max-ms 600000) # the clients send no pings
 ensemble_start a
 export ENSEMBLE_PKI SYNOD_ENDPOINTS=$ENDPOINTS

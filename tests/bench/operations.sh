@@ -8,6 +8,7 @@
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
 : "${BENCH_PARTS:=pause data}" "${BENCH_SECONDS:=5}" "${BENCH_RUNS:=5}" "${BENCH_NODES:=1000000}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/bench/statistics.sh

@@ -16,6 +16,7 @@ read -r BENCH_PARTS <<<"${BENCH_PARTS/loads/}"
 [ -n "$BENCH_PARTS" ] || exit 0
 : "${BENCH_SECONDS:=5}" "${BENCH_RUNS:=5}" "${BENCH_WARMUP:=60}" "${BENCH_NODES:=1000000}"
 : "${BENCH_TUNING:=--cache-bytes 768M --cache-nodes 1100000 --write-buffer-bytes 256M}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/bench/reference.sh

@@ -8,6 +8,7 @@
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
 : "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_SECONDS:=5}" "${BENCH_RUNS:=5}" "${BENCH_WARMUP:=12}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/bench/reference.sh

@@ -9,6 +9,7 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 : "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_SECONDS:=10}" "${REPLAY_MB:=400}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # the published results are those of an open ensemble

@@ -21,6 +21,7 @@ elif [ "${1:-}" = --inside ]; then
 	echo 1024 65535 >/proc/sys/net/ipv4/ip_local_port_range
 fi
 
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 

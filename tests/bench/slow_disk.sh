@@ -9,6 +9,7 @@
 set -u -o pipefail
 cd "$(dirname "$0")/../.." || exit 1
 : "${BENCH_CASES:=0:0 1000:2 1000:1 2000:2}" "${BENCH_RUNS:=5}" "${BENCH_SECONDS:=60}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/bench/reference.sh

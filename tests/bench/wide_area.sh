@@ -8,6 +8,7 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 : "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_ROUND_TRIP_MS:=80}" "${BENCH_SECONDS:=5}"
 : "${BENCH_PLACES:=leader follower}" "${BENCH_PARTS:=large small}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # the published results are those of an open ensemble

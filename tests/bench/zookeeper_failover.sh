@@ -6,6 +6,7 @@
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
 : "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_KILLS:=20}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/bench/reference.sh

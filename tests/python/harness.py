@@ -11,8 +11,8 @@ import time
 
 WAIT = 60  # seconds; only a failing test waits this long
 
-# Settings for a sole voter, which otherwise steps down and disconnects its clients after a pause of 500 ms.
-STEADY = {"election_timeout_min_ms": 10000, "election_timeout_max_ms": 15000}
+# For tests that cause no election.  Otherwise a leader steps down and disconnects its clients after a pause of 500 ms.
+STEADY = {"election_timeout_min_ms": 10000, "election_timeout_max_ms": 15000, "link_silence_ms": 10000}
 
 
 def _pauses(condition, timeout):

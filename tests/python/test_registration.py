@@ -12,8 +12,9 @@ import weakref
 
 import pytest
 import synod
-from harness import WAIT, async_until, run_python, until
+from harness import STEADY, WAIT, async_until, run_python, until
 
+ENSEMBLE = {"settings": STEADY}
 ADDRESS, PORT, ID = "10.0.0.7", 8080, "10.0.0.7-8080"
 FAST = {"interval": 0.1, "timeout": WAIT, "fall": 1}
 

@@ -127,6 +127,7 @@ ensemble_init_open(struct ensemble *ensemble, unsigned size)
 	unsetenv("SYNOD_CREDENTIALS");
 	memset(ensemble, 0, sizeof *ensemble);
 	ensemble->size = size;
+	ensemble->is_steady = size == 1;
 	snprintf(directory, sizeof directory, "%s/synod-test-XXXXXX", base ? base : "/tmp");
 	if (!mkdtemp(directory))
 		abort();
@@ -198,6 +199,11 @@ ensemble_start(struct ensemble *ensemble, unsigned index)
 		         member->name);
 		arguments[count++] = "-f";
 		arguments[count++] = configuration;
+	}
+	if (ensemble->is_steady) {
+		arguments[count++] = "--election-timeout-min-ms=10000";
+		arguments[count++] = "--election-timeout-max-ms=15000";
+		arguments[count++] = "--link-silence-ms=10000";
 	}
 	for (unsigned i = 0; ensemble->extra[i]; i++)
 		arguments[count++] = ensemble->extra[i];

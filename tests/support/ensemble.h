@@ -31,6 +31,7 @@ struct ensemble {
 		pid_t pid; /* 0: not running */
 	} members[ENSEMBLE_MAX];
 	char pki[300];        /* the directory of `synod init`; empty for an open ensemble */
+	bool is_steady;       /* a pause of seconds causes no election; set for a sole voter */
 	const char *extra[8]; /* further arguments of every member, NULL at the end */
 };
 

@@ -16,7 +16,8 @@
 #     ENSEMBLE_GATEWAYS=yes     every member serves HTTP at MEMBER_HTTP[name] and DNS at MEMBER_DNS[name]
 #     ENSEMBLE_ZOOKEEPER=yes    every member serves ZooKeeper clients at MEMBER_ZOOKEEPER[name]; `ensemble_zookeeper`
 #                               prints the connect string
-#     ENSEMBLE_STEADY=yes       a pause of a few seconds causes no election.  A failover takes 10 s or more.
+#     ENSEMBLE_STEADY=no        the product's election timeouts, for benchmarks and for tests that cause elections.
+#                               Otherwise they are 10 s or more, so that a pause on a busy machine causes none.
 #     ENSEMBLE_HOST=ADDRESS     where the members listen, instead of 127.0.0.1; hosts.sh sets it
 #     ENSEMBLE_SAN=NAME         another name in the certificates of the first members
 #     MEMBER_EXTRA[name]="..."  more options for one member
@@ -58,7 +59,7 @@ unset "${!CONSUL_@}"
 declare -A MEMBER_PID=() MEMBER_CLIENTS=() MEMBER_JOIN=() MEMBER_HTTP=() MEMBER_DNS=() MEMBER_ZOOKEEPER=() MEMBER_EXTRA=()
 declare -A PROCESS_PORTS=() # by process id: the ports on which a member will serve clients
 MEMBER_OPTIONS=()
-: "${ENSEMBLE_SECURE:=yes}" "${ENSEMBLE_GATEWAYS:=no}" "${ENSEMBLE_ZOOKEEPER:=no}" "${ENSEMBLE_STEADY:=no}"
+: "${ENSEMBLE_SECURE:=yes}" "${ENSEMBLE_GATEWAYS:=no}" "${ENSEMBLE_ZOOKEEPER:=no}" "${ENSEMBLE_STEADY:=yes}"
 ENSEMBLE_BIN=$SYNOD_BIN # this build, also while SYNOD_BIN names an older release
 ENSEMBLE_SYNOD=${SYNOD_SETUP_CLI:-$SYNOD_BIN/synod}
 : "${ENSEMBLE_HOST:=127.0.0.1}"

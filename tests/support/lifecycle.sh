@@ -8,6 +8,7 @@
 #
 # To cover a new feature in every event, add it to the fixture, the model and the checker.
 
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

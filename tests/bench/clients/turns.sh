@@ -12,6 +12,7 @@
 # shellcheck shell=bash
 
 : "${BENCH_SECONDS:=5}" "${BENCH_RUNS:=5}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/skip.sh

@@ -12,10 +12,12 @@ import pytest
 import synod
 from backends import Backend, issue_certificate
 from cluster import Cluster
+from harness import STEADY
 from hosts import ENSEMBLE_HOST
 from program import Program, until
 from protocol import Failure, Remote, fails
 
+ENSEMBLE = {"settings": STEADY}
 CASES = json.loads(Path("tests/system/discovery/lookup_cases.json").read_text())
 REQUESTS, FAILURES_MAX = 90, 12  # without avoidance, a third of the requests fails
 

@@ -2,9 +2,12 @@
 
 import synod
 from cluster import Cluster
+from harness import STEADY
 from program import Program
 from protocol import fails
 from steps import await_contenders, contenders, next_leader, owner_of, session_of
+
+ENSEMBLE = {"settings": STEADY}
 
 
 def test_candidates_take_turns_and_are_observed(program: Program, ensemble: Cluster) -> None:

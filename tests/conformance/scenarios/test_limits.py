@@ -2,10 +2,12 @@
 
 import synod
 from cluster import Cluster
+from harness import STEADY
 from program import Program, until
 from protocol import Failure, Remote
 from steps import await_contenders, changes, contenders, throughout
 
+ENSEMBLE = {"settings": STEADY}
 WATCHES = 3
 
 

@@ -7,10 +7,13 @@ from typing import Any
 
 import synod
 from cluster import Cluster
+from harness import STEADY
 from hosts import ENSEMBLE_HOST
 from program import SHORT_SESSION, Program, until
 from protocol import Failure, fails
 from steps import instance_owner, owner_of, register, session_of, throughout
+
+ENSEMBLE = {"settings": STEADY}
 
 
 def record(ensemble: Cluster, program: Program) -> dict[str, Any]:

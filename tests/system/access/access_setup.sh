@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A member with `owner` set serves nobody until access control is on, and says why.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

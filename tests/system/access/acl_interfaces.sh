@@ -20,7 +20,7 @@ learner_serves() {
 for secure in no yes; do
 	(
 		ENSEMBLE_SECURE=$secure # ACLs must also bind an ensemble without access control
-		ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=yes
+		ENSEMBLE_GATEWAYS=yes
 		# shellcheck source=tests/support/ensemble.sh
 		. tests/support/ensemble.sh
 		# shellcheck source=tests/support/cli.sh

@@ -2,7 +2,7 @@
 # The user, address, name and age behind sessions, leases and locks, and the reasons of an instance's own checks:
 # through every interface, with access control, and after a failover and a restart.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 ENSEMBLE_ZOOKEEPER=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

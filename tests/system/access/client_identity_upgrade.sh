@@ -2,6 +2,7 @@
 # The clients behind sessions and leases, and the reasons of checks, across a rolling upgrade from 0.2.0.
 set -eu
 ENSEMBLE_SECURE=no # client_identity.sh covers access control
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

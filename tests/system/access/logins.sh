@@ -2,6 +2,7 @@
 # The end of a login on real members: what was opened with it ends everywhere, and says why; what was opened with
 # another one goes on; and nobody comes back under the name of a user who was removed.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # it enables access control itself, for passwords and tokens without TLS

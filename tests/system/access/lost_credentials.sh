@@ -3,6 +3,7 @@
 # voters with certificates from elsewhere cannot be revoked one right after the other; a quota on a service
 # holds for Consul registrations.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -2,6 +2,7 @@
 # Permissions on leases, watches and history, through the command line, HTTP and Consul requests, at a
 # follower and across a change of leader.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

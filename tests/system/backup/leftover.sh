@@ -2,6 +2,7 @@
 # Two members are restored while the third still runs with the old data.  New clients use the ensemble that has a
 # quorum, and `synod status` and `synod doctor` report the other one.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -4,6 +4,7 @@
 set -eu
 # --recover runs here with --data alone, and as another user; recover_learner.sh covers a secured ensemble.
 ENSEMBLE_SECURE=no
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 

@@ -3,6 +3,7 @@
 # its data directory, becomes a new ensemble.
 set -eu
 ENSEMBLE_SECURE=yes
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

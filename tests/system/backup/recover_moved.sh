@@ -5,6 +5,7 @@ set -eu
 . tests/support/skip.sh
 need_namespaces --net
 ENSEMBLE_SECURE=no # certificates would have to be issued for each address
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -3,7 +3,7 @@
 # that start at different times agree, and clients keep exactly the leases that the backup has.
 set -eu
 ENSEMBLE_SECURE=yes
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `synod restore` survives the loss of the leader.  Without a quorum it fails, and a second run completes it.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -2,7 +2,7 @@
 # Fencing tokens grow through raises of the revision and restores in any order, also after a restore by 0.3.0.
 set -eu
 ENSEMBLE_SECURE=yes
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

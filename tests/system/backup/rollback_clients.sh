@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Watches, caches, resolvers, event streams and blocking queries converge after a member goes back to a copy of its disk.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

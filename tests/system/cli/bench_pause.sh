@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `synod bench pause` measures beside every load, leaves nothing behind, and touches nothing of others.
 set -u
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -2,6 +2,7 @@
 # What lives as long as its owner, from the command line: watches, leases, sessions, locks, elections.
 # shellcheck disable=SC2317 # the parts are called by their names
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `synod doctor` finds what is wrong with real members, their machine and certificates, and says what to do.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -7,6 +7,7 @@ ENSEMBLE_SECURE=no # 0.1.0 has neither TLS nor access control
 . tests/support/released.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -2,7 +2,7 @@
 # While TLS is being introduced, /v1/status and /v1/members reach the members that do not speak it yet.
 set -eu
 ENSEMBLE_SECURE=no # the ensemble begins without TLS
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -2,6 +2,7 @@
 # /metrics and /v1/status reveal nothing to a client whose password the member has not verified in time.
 # They still serve a valid password or token without a quorum.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -2,7 +2,7 @@
 # Consul's catalog and health reads from the catalog index, with TLS and access control: see
 # tests/system/consul/catalog_index.py.  Then members restart, get a snapshot and lose their quorum.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

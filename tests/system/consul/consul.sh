@@ -4,6 +4,7 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_module consul python3-consul
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # it observes blocking queries on plain sockets; lifecycle_*.sh use Consul with TLS

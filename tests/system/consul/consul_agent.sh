@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Consul's agent and catalog registrations, through any of three members.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 

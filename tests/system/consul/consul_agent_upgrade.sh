@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Consul registrations of release 0.2.0 work during a rolling upgrade, and are then migrated.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/released.sh

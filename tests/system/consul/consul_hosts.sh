@@ -2,7 +2,7 @@
 # Consul registrations follow their hosts through an upgrade from 0.3.0, and the loss and removal of a member.
 # Each member has a host of its own, which its peers know by name.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/released.sh

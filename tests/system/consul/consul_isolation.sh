@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # One Consul client's records and earlier requests do not change the meaning of another request.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 

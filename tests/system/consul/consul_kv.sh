@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Consul's KV store on three members, as a user whose only grants are on its keys.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

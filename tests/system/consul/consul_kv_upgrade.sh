@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Keys, flags and locks of 0.2.0 keep working during and after a rolling upgrade, with the grants that it needed.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -2,6 +2,7 @@
 # What all routes of the Consul API have in common: parameters, errors, redirects and the Host header; and the
 # routes with which a member describes itself.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

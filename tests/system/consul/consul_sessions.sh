@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Consul sessions: their lifetime, their checks and their permissions, also across a member's death and a restart.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

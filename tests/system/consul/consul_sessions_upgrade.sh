@@ -2,7 +2,7 @@
 # Consul sessions of old and new members work on both during a rolling upgrade from 0.2.0, and afterwards.
 set -eu
 ENSEMBLE_SECURE=no # 0.2.0 needs permission on /consul
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Members receive from their links directly.  One whose self-test of nng fails says so, and works with the others.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

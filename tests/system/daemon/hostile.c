@@ -28,6 +28,7 @@ start(void **state)
 {
 	(void)state;
 	ensemble_init_open(&ensemble, 3); /* the raw frames must reach the protocol's parser */
+	ensemble.is_steady = true;
 	assert_true(ensemble_start_all(&ensemble));
 	assert_true(ensemble_leader(&ensemble, 30000) >= 0);
 	return 0;

@@ -3,7 +3,7 @@
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
-ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_STEADY=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes
 MEMBER_OPTIONS=(--connection-memory-bytes 4M)
 ensemble_start a
 export ENSEMBLE_PKI

@@ -10,7 +10,7 @@ echo 4096 1048576 1048576 >/proc/sys/net/ipv4/tcp_wmem
 echo 16384 >/proc/sys/net/ipv4/tcp_notsent_lowat
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
-ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_STEADY=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes
 MEMBER_OPTIONS=(--connection-memory-bytes 4M)
 ensemble_start a
 export ENSEMBLE_PKI

@@ -2,6 +2,7 @@
 # Discovery from the command line: instances that commands are, what finds them, and what befalls them.
 # shellcheck disable=SC2317 # the parts are called by their names
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -4,6 +4,7 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_tool drill ldnsutils
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # DNS of an open ensemble; dns_names.sh and discovery_access.sh use a secure one

@@ -3,6 +3,7 @@
 # were not looked up before, after a restart, and with TLS and access control.
 set -eu
 ENSEMBLE_SECURE=yes ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -7,6 +7,7 @@ set -eu
 . tests/support/skip.sh
 # shellcheck source=tests/support/hosts.sh
 . tests/support/hosts.sh
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 need_tool drill ldnsutils

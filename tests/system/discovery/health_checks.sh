@@ -11,6 +11,7 @@ set -eu
 need_tool ip iproute2
 need_namespaces --net --mount-proc --pid --fork --kill-child
 
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 

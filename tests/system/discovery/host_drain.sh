@@ -2,7 +2,7 @@
 # A host's state reaches its native, Consul and Curator instances on every interface, with TLS and access control.
 # Host N has the address 127.0.0.N, and the members are on host 1.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 ENSEMBLE_ZOOKEEPER=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

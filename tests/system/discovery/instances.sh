@@ -3,6 +3,7 @@
 # shellcheck disable=SC2317 # parts_start calls the parts
 set -eu
 : "${CC:=cc}" "${CXX:=c++}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `synod service add` during an upgrade from 0.2.0: what needs no check nodes works, and the rest is refused clearly.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

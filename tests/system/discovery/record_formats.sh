@@ -4,7 +4,6 @@ set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_GATEWAYS=yes
-ENSEMBLE_STEADY=yes
 
 ensemble_start a
 export ENSEMBLE_PKI SYNOD_ENDPOINTS=$ENDPOINTS

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # No interface publishes a wildcard address, whether it is registered from another host, over loopback, or stored.
 set -eu
-ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=yes
+ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/skip.sh

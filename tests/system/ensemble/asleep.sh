@@ -4,6 +4,7 @@
 # shellcheck disable=SC2030,SC2031 # each part is a shell of its own, and ends what it has spawned
 set -eu
 : "${CC:=cc}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

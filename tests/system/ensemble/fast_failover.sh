@@ -2,6 +2,7 @@
 # A killed leader is replaced without an election timeout, with TLS, five voters and two failures in a row.  The timeout
 # is longer than a write may take here.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 MEMBER_OPTIONS=(--election-timeout-min-ms 20000 --election-timeout-max-ms 25000 --link-silence-ms 10000)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # One of the first members is removed and revoked, and returns under its name by following what the commands print.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Members come, learn, vote, move and go; and what is refused says what to do instead.
 set -u
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

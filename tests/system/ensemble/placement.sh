@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Planned moves of real clients, with TLS, a password and a digest: to their site and back, and to the leader.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

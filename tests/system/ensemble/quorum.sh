@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Who takes part: what status, the log and the list of members say while members come and go.
 set -u
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

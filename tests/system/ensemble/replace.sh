@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A member has lost its disk: another takes its place, and then the ensemble bears the next failure.
 set -u
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

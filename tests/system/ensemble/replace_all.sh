@@ -2,6 +2,7 @@
 # All three members are replaced, one after the other, while clients write, watch and lock: nothing that
 # they were told is lost, though in the end nobody is left of those that they began with.
 set -u
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

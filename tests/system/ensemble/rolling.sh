@@ -2,6 +2,7 @@
 # A rolling restart: whichever member is stopped in good order, clients of all members go on writing.  An
 # election timeout is ten seconds and more here, so that waiting for one shows as a gap.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 MEMBER_OPTIONS=(--election-timeout-min-ms 10000 --election-timeout-max-ms 15000)

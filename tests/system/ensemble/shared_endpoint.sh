@@ -4,6 +4,7 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_namespaces --net --mount
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -6,6 +6,7 @@
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 

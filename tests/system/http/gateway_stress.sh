@@ -4,6 +4,7 @@
 #
 #     SEED=7 STRESS_STEPS=100 SYNOD_BIN=$PWD/build/asan bash tests/system/http/gateway_stress.sh
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

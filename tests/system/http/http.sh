@@ -3,6 +3,7 @@
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # it tests plain HTTP, partly with raw sockets; http_tls.sh has HTTPS

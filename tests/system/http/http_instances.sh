@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The REST routes that register, report, drain and stream instances, with TLS, access control and a failover.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

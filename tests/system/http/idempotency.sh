@@ -3,6 +3,7 @@
 # without history, after its lease has ended, and after a restart.
 set -eu
 ENSEMBLE_SECURE=yes ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -2,7 +2,7 @@
 # An Idempotency-Key makes one node across a rolling upgrade from 0.2.0, at old and new members.
 set -eu
 ENSEMBLE_SECURE=no # 0.2.0 needs permission on /idempotency
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

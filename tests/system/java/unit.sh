@@ -9,7 +9,6 @@ set -eu
 . tests/support/java.sh
 
 MEMBER_EXTRA[b]="--site east"
-ENSEMBLE_STEADY=yes
 ensemble_start a b
 export KEYS=$ENSEMBLE_DIR/keys FIRST_MEMBER=${MEMBER_CLIENTS[a]} EAST_MEMBER=${MEMBER_CLIENTS[b]} SYNODD=$SYNOD_BIN/synodd
 

@@ -6,7 +6,6 @@ set -eu
 . tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
-ENSEMBLE_STEADY=yes # the program expects exact sequences of callbacks
 
 compilers=(g++)
 # A program has one sanitizer runtime, which must be that of the library's compiler.

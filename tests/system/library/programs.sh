@@ -6,6 +6,7 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 pkg-config --exists libuv || skip_without libuv libuv1-dev
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # one of the programs uses the library of 0.1.0, which has no TLS

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A member that is killed under load rebuilds its recent change history from the journal.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

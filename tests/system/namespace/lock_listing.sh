@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # `synod locks` and /v1/locks list the keys that Consul sessions hold, to the users that may read them.
 set -eu
-ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=yes
+ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

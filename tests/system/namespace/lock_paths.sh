@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Native, REST and Consul clients lock one path and keep a value there, with access control and a failover.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

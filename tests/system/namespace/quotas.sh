@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # synod quota: limits that hold, for single writes and for transactions, also after a restart; and who is told.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

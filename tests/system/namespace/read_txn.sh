@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A read-only transaction fails clearly at members of 0.2.0, and works at a new member while the others are still old.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/released.sh

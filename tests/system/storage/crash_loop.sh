@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A command crashes some members, which repair themselves, and then all, which need --skip-slot.
 set -eux
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Bits flip in the files of a stopped and of a running member: the ensemble heals, and nothing is lost.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -6,6 +6,7 @@ set -eu
 . tests/support/skip.sh
 need_tool mkfs.btrfs btrfs-progs
 need_namespaces --mount
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

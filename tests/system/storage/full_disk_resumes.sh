@@ -5,6 +5,7 @@ set -eu
 . tests/support/skip.sh
 need_namespaces --mount
 ENSEMBLE_SECURE=yes
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

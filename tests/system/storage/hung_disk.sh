@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A member whose disk hangs reports it and sheds its clients, and serves them again when the disk responds.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

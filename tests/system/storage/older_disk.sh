@@ -2,6 +2,7 @@
 # A follower's disk is put back to an earlier state while the leader it had is away and the third member
 # was restarted: that one must know better, though the follower never told it anything.
 set -u
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -3,6 +3,7 @@
 # succeeds, and other writes are still refused.
 set -eu
 : "${CC:=cc}"
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -2,6 +2,7 @@
 # Under writes, a member loses its database, or is away for longer than anybody keeps the journal: it gets
 # the database of another one.  Both of them are killed while it is on its way.
 set -u
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -2,6 +2,7 @@
 # Years of overwrites in fast motion: small segments, and a margin that is soon used up.  The disks stay as
 # they are, whoever is killed meanwhile; and who was away for longer than the margin lasts comes back.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

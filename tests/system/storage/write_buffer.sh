@@ -2,6 +2,7 @@
 # Rows in the write buffer survive a kill, a full disk and a hung disk, as does the held history.
 # The rows are part of snapshots, backups and a recovered database.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

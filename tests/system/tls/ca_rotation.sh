@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Both CAs are rotated under continuous writes, and no request fails.  Steps that come too early are refused.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `synod cert ls` shows every certificate that was issued, and a name can be issued again.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

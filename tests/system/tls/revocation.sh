@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Revocation covers all certificates of a name, counts at a member that has missed it, and keeps the quorum.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # With only a root in tls_members, a client certificate from a CA below it that is listed nowhere is not a member's.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

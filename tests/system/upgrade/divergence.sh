@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # One member's state diverges: first beside members of 0.4.0, which trust their leader's hash, then without a majority.
 set -eux
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -2,6 +2,7 @@
 # During an upgrade, each version catches up with a snapshot of the other.
 set -eu
 ENSEMBLE_SECURE=no # snapshots do not depend on it, and members start faster
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

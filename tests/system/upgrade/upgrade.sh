@@ -10,6 +10,7 @@ set -eu
 released_build 0.1.0 || skip "the git history does not contain 0.1.0"
 
 current=$SYNOD_BIN
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # 0.1.0 has neither TLS nor access control

@@ -3,7 +3,7 @@
 # and keep their data.
 set -eu
 ENSEMBLE_SECURE=yes
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The ZooKeeper port with TLS and access control: users, limits, logs, metrics, certificates and a learner.
 set -eu
-ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=yes
+ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

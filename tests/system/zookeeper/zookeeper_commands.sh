@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # ZooKeeper's four-letter commands with true values, read by ZooKeeper's own tools; and a port that is taken.
 set -eu
-ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_STEADY=yes
+ENSEMBLE_ZOOKEEPER=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # the tools connect in plain text; zookeeper_access.sh has TLS and access control

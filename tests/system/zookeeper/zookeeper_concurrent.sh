@@ -3,6 +3,7 @@
 # never lost, while members are killed and restarted.  SEED selects the clients' requests; their interleaving differs
 # from run to run.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/concurrent_clients.sh

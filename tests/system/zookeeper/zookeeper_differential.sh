@@ -14,7 +14,7 @@ need_tool /usr/share/zookeeper/bin/zkServer.sh zookeeper
 . tests/support/ensemble.sh
 
 read -ra options <<<"${DIFFERENTIAL:-}"
-ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_STEADY=yes
+ENSEMBLE_ZOOKEEPER=yes
 
 compare() {
 	python3 tests/system/zookeeper/differential/main.py --zookeeper "$ZOOKEEPER" "$@" "${options[@]}"

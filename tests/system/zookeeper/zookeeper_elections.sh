@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # ZooKeeper clients of the surviving members notice no election, and get large responses.
 set -eu
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/concurrent_clients.sh

@@ -8,7 +8,7 @@ set -eu
 export PYTHONDONTWRITEBYTECODE=1
 
 ENSEMBLE_SECURE=no # the bad bytes must reach the filter, and not the TLS handshake
-ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_STEADY=yes
+ENSEMBLE_ZOOKEEPER=yes
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
 

@@ -8,7 +8,7 @@ set -eu
 released_build 0.2.0 || skip "the git history does not contain 0.2.0"
 need_tool curl curl
 current=$SYNOD_BIN
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # the test enables access control later, without TLS

@@ -6,6 +6,7 @@
 #     test_on_zookeeper PROGRAM                      a standalone server
 #     test_on_zookeeper_ensemble PROGRAM             three members, which the test cannot crash
 
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/bench/reference.sh

@@ -3,6 +3,7 @@
 #
 # The driver prints a step, which is a function with its arguments, and waits until it is done.
 
+ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
