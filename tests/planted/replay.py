@@ -14,6 +14,8 @@ from checks import Outcome, Runner
 from search import Search
 from table import Row
 
+ADVICE = "`make sim-planted UPDATE=1` searches for another"
+
 
 def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__)
@@ -22,7 +24,9 @@ def parse_arguments():
     parser.add_argument("--make", default="true", help="a command that builds the programs in $PLANTED_PROGRAMS")
     parser.add_argument("--build-only", action="store_true", help="build the recorded checks without running them")
     parser.add_argument("--seeds", type=int, default=3000, help="the number of seeds that a search tries")
-    parser.add_argument("--update", action="store_true", help="write what the search finds to the table and the cases")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--update", action="store_true", help="write what the search finds to the table and the cases")
+    mode.add_argument("--no-search", action="store_true", help="skip an outdated seed, and fail on any other miss")
     return parser.parse_args()
 
 
@@ -82,6 +86,24 @@ def failures_of(runner, missed, replacements, is_updated):
     return failures
 
 
+def is_outdated_seed(runner, row):
+    """Any change of the code can change what a seed does, so only a search shows whether the bug is still detected."""
+    return bool({"--seed", "--seeds"} & set(row.check)) and runner.control(row.check).outcome == Outcome.PASSED
+
+
+def search_for(missed, search, rows, is_updated):
+    """Search for checks that replace the MISSED rows, and map the bugs that fail to the reasons."""
+    replacements = search.nearby(missed)
+    replacements.update(search.anywhere([row for row in missed if row not in replacements and not is_case(row)]))
+    for row, check in replacements.items():
+        print(f"found {Row(row.bug, check)}")
+    if is_updated:
+        save(rows, replacements)
+    elif replacements:
+        print("`make sim-planted UPDATE=1` records what was found")
+    return failures_of(search.runner, missed, replacements, is_updated)
+
+
 def main():
     arguments = parse_arguments()
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
@@ -98,21 +120,21 @@ def main():
         return 0
     with ThreadPoolExecutor(int(os.environ.get("TEST_JOBS") or len(os.sched_getaffinity(0)))) as pool:
         missed = missed_rows(runner, pool, replayed)
-        search = Search(runner, pool, build_programs, arguments.seeds)
-        replacements = search.nearby(missed)
-        replacements.update(search.anywhere([row for row in missed if row not in replacements and not is_case(row)]))
+        if arguments.no_search:
+            failures = {row.bug: f"its row misses; {ADVICE}" for row in missed if not is_outdated_seed(runner, row)}
+            skipped = {row.bug for row in missed} - set(failures)
+        else:
+            failures = search_for(missed, Search(runner, pool, build_programs, arguments.seeds), rows, arguments.update)
+            skipped = set()
 
-    for row, check in replacements.items():
-        print(f"found {Row(row.bug, check)}")
-    if arguments.update:
-        save(rows, replacements)
-    elif replacements:
-        print("`make sim-planted UPDATE=1` records what was found")
-    failures = dict.fromkeys(selected - bugs, f"it is not in {table.BUGS}")
-    failures.update(failures_of(runner, missed, replacements, arguments.update))
+    failures.update(dict.fromkeys(selected - bugs, f"it is not in {table.BUGS}"))
+    for bug in sorted(skipped):
+        print(f"skip  {bug}: its seed is outdated; {ADVICE}")
     for bug, reason in sorted(failures.items()):
         print(f"FAIL  {bug}: {reason}")
-    print(f"{len(selected) - len(failures)} passed, {len(failures)} failed")
+    if skipped:
+        print(f"{len(skipped)} skipped")
+    print(f"{len(selected) - len(failures) - len(skipped)} passed, {len(failures)} failed")
     return 1 if failures else 0
 
 

@@ -14,9 +14,10 @@ endif
 planted-programs: $(PLANTED_PROGRAMS:%=$(BUILD)/release/%)
 	+$(Q)$(MAKE) FLAVOUR=planted $(PLANTED_PROGRAMS:%=$(BUILD)/planted/%)
 
-# RUN=no only builds.  README.md describes BUGS, N and UPDATE.
+# RUN=no only builds.  README.md describes BUGS, N, SEARCH and UPDATE.
 .PHONY: sim-planted
 sim-planted: deps-test ## check that the tests catch the injected bugs, or BUGS="ADOPT_OWN ..."
 	$(Q)[ "$(RUN)" = no ] || python3 -B tests/planted/test_replay.py
 	+$(Q)python3 -B tests/planted/replay.py --make "$(MAKE) -s FLAVOUR=release planted-programs" $(N:%=--seeds %) \
-		$(if $(filter no,$(RUN)),--build-only) $(if $(filter 1,$(UPDATE)),--update) $(BUILD)/planted $(BUGS)
+		$(if $(filter no,$(RUN)),--build-only) $(if $(filter 1,$(UPDATE)),--update) $(if $(filter no,$(SEARCH)),--no-search) \
+		$(BUILD)/planted $(BUGS)

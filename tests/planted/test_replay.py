@@ -84,6 +84,19 @@ class Replay(unittest.TestCase):
         self.program("synod-sim", '[ "$2" != 9 ] && ! has A')
         self.expect(0, 1, "A synod-sim --seed 9")
 
+    def test_without_a_search_an_outdated_seed_is_skipped(self):
+        self.program("synod-sim", f'echo "$2" >>seeds; {SEED_3_DETECTS_A}')
+        self.assertIn("skip A", self.expect(0, 0, "A synod-sim --seed 9", "--no-search"))
+        self.assertEqual(set((self.root / "seeds").read_text().split()), {"9"})
+        self.expect(1, 0, "A synod-sim --seed 3", "--no-search")
+
+    def test_without_a_search_any_other_miss_fails(self):
+        self.program("synod-sim", '[ "$2" != 9 ]')
+        self.program("check", "true")
+        for rows in "", "A check", "A synod-sim --case a.case", "A synod-sim --seed 9":
+            with self.subTest(rows):
+                self.expect(0, 1, rows, "--no-search")
+
     def test_search_is_bounded(self):
         self.program("synod-sim", SEED_3_DETECTS_A)
         self.expect(0, 1, "A synod-sim --seed 9", "--seeds", "2")
