@@ -1,6 +1,6 @@
 """Report Markdown links, and paths of sources and pages, that lead nowhere.  Run by tests/lint.sh.
 
-Also report pages of the manual that name a release or a feature level, which only the upgrade pages may do.
+Also report pages of the manual that name a release or a feature level, which only upgrade and release pages may do.
 """
 import os
 import re
@@ -13,7 +13,8 @@ SUFFIXES = (".md", ".c", ".h", ".def", ".sh", ".py", ".conf", ".json", ".yml", "
 PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(?:c|h|def|sql|sh|py|md|go|java|ts)\b")
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 MANUAL = ("docs/", "etc/man/", "etc/synod.conf")
-MAY_NAME_RELEASES = ("docs/reference/versions.md", "docs/operating/upgrades.md", "docs/internals/benchmarks.md")
+MAY_NAME_RELEASES = ("docs/reference/versions.md", "docs/operating/upgrades.md", "docs/internals/benchmarks.md",
+                     "docs/releases/")
 
 
 def read(path):
@@ -48,13 +49,18 @@ def broken(path):
             yield target + ("#" + anchor if anchor else "")
 
 
+def release_numbers() -> Iterator[str]:
+    yield from re.findall(r"^## (\d+\.\d+\.\d+)", read("CHANGELOG.md"), re.M)
+    yield from (name.removesuffix(".md") for name in os.listdir("docs/releases") if name[0].isdigit())
+
+
 def named_releases(path: str) -> Iterator[str]:
-    if not path.startswith(MANUAL) or path in MAY_NAME_RELEASES:
+    if not path.startswith(MANUAL) or path.startswith(MAY_NAME_RELEASES):
         return
     text = read(path)
     if path == "docs/reference/protocol.md":
         text = re.sub(r"^## Compatibility\n.*?^## ", "", text, flags=re.M | re.S)
-    releases = "|".join(map(re.escape, re.findall(r"^## (\d+\.\d+\.\d+)", read("CHANGELOG.md"), re.M)))
+    releases = "|".join(map(re.escape, release_numbers()))
     # Not in an IP address, an image tag or a Maven dependency.
     yield from re.findall(rf"(?<![\w.:])(?<!<version>)(?:{releases})(?!\.?\d)", text)
     yield from (f"level {number}" for number in re.findall(r"\b[Ll]evel(?:\]\(\S+\))?\s+(\d+)\b", text))
