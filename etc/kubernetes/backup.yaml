@@ -5,6 +5,7 @@ metadata:
   name: synod-backups
   labels: {app.kubernetes.io/name: synod, app.kubernetes.io/component: backup-volume}
   annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     kustomize.toolkit.fluxcd.io/prune: disabled
 spec:

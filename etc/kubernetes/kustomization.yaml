@@ -13,9 +13,10 @@ replicas:
   - name: synod
     count: 3
 
-# A new installation enables this line, so that `kubectl delete -k` keeps the namespace and the backups.  Do not
-# enable it later if a tool that prunes (Argo CD, Flux, `kubectl apply --prune`) manages them.
-#components: [optional/keep-data]
+# Omits the namespace and the claim for backups, so that `kubectl delete -k` keeps all data.
+# WARNING: before you add this line to an existing installation, read "Argo CD, Flux and pruning" in
+# docs/operating/kubernetes.md.  A tool that prunes can otherwise delete both objects, with all data.
+components: [optional/keep-data]
 
 resources:
   - namespace.yaml

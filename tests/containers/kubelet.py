@@ -96,8 +96,8 @@ class Pod:
             values[variable["name"]] = value
         return values
 
-    def _get(self, kind, name):
-        return self._cluster.api.request("GET", f"{self._prefix}/{kind}/{name}")
+    def _get(self, kind, name, tolerated=()):
+        return self._cluster.api.request("GET", f"{self._prefix}/{kind}/{name}", tolerated=tolerated)
 
     def _prepare_volume(self, volume):
         if source := volume.get("persistentVolumeClaim"):
@@ -112,7 +112,9 @@ class Pod:
         if "emptyDir" in volume:
             return path
         if source := volume.get("secret"):
-            data, decode = self._get("secrets", source["secretName"])["data"], base64.b64decode
+            # A running pod keeps its files when the Secret is deleted.
+            secret = self._get("secrets", source["secretName"], [404] if path in self._projected else [])
+            data, decode = secret["data"] if secret else self._projected[path], base64.b64decode
         else:
             source = volume["configMap"]
             data, decode = self._get("configmaps", source["name"])["data"], str.encode

@@ -33,6 +33,8 @@ def test_manifests_own_neither_the_namespace_nor_a_volume(site: Installation) ->
     assert "statefulset.apps" in kinds and kinds.isdisjoint({"namespace", "persistentvolumeclaim"})
     claims = site.cluster.api.items(f"{NAMESPACE}/persistentvolumeclaims")
     assert len(claims) == 4 and not any(claim["metadata"].get("ownerReferences") for claim in claims)
+    # `kubectl apply --prune` deletes only objects that have this annotation.
+    assert "last-applied-configuration" not in json.dumps(claims)
 
 
 def test_rolling_update_keeps_the_locks(site):
@@ -158,6 +160,17 @@ def test_prometheus_scrapes_every_member(site, tmp_path):
             until(lambda: scraped() == [f"{name}.synod.synod.svc:7480" for name in FOUNDERS])
         finally:
             prometheus.kill()
+
+
+def test_uninstalling_keeps_the_data_and_the_backups(site: Installation) -> None:
+    voters = site.voters()
+    site.follow("Backups")
+    site.follow("Uninstalling")
+    until(lambda: not site.cluster.api.items(f"{NAMESPACE}/pods"))
+    site.follow("Uninstalling", 1)
+    assert site.voters() == voters
+    assert site.synod("get", "/kept") == "value"
+    site.follow("Backups", 1)
 
 
 def assert_alive_but_waiting(site, name):

@@ -1,4 +1,5 @@
 # Omits the namespace and the claim for backups from the output, so that Kustomize neither changes nor deletes them.
+# They stay in namespace.yaml and backup.yaml: a user's kustomization.yaml without this component must still render them.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
