@@ -306,7 +306,7 @@ start_single_member() {
 # The ensemble of docs/operating/deployment.md.
 deploy() {
 	local page=$PAGE edit='s/ --rejoin//' # it delays the first start, and the other pages do not depend on it
-	[ "$page" != deployment ] || edit=
+	[[ $page != deployment && $page != rejoining ]] || edit=
 	open_page deployment
 	run '1. Generate certificates and configuration files' "$edit"
 	run '2. Install the files on each member'
