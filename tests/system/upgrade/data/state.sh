@@ -133,6 +133,39 @@ queries_level_3() {
 	END
 }
 
+CURATOR_RECORD='{"name":"curated","address":"192.0.2.6","port":80,"serviceType":"DYNAMIC","registrationTimeUTC":1}'
+
+write_level_4() {
+	local name holder
+	synod -q service add cache --id drained --address 192.0.2.5 --port 80 --check ttl:24h --initial-status passing
+	synod -q host drain 192.0.2.5 --reason 'new disk'
+	http agent/service/register -X PUT --interface 127.0.0.2 -H 'X-Synod-Machine: web-1 first-boot' \
+		-d '{"Name": "proxied", "Port": 80, "Check": {"TTL": "24h", "Status": "passing"}}'
+	# The drain of Curator's instance outlives an update, and is stored apart after a delete.
+	for name in updated deleted; do
+		synod -q put -p "/services/curated/$name" "$CURATOR_RECORD"
+		synod -q service drain curated "$name" --reason 'bad build'
+	done
+	synod -q put /services/curated/updated "$CURATOR_RECORD"
+	synod -q delete /services/curated/deleted
+	# A lock's delay follows a revocation, and outlives the lock's node.
+	holder=$(synod lease grant "$WEEK_S")
+	for name in revoked deleted; do http "locks/delayed/$name?lease=$holder&delay=600" -X PUT -d holder; done
+	synod -q delete -r /delayed/deleted
+	synod -q lease revoke "$holder"
+}
+
+queries_level_4() {
+	cat <<-'END'
+		synod --json host list
+		synod --json resolve cache --all
+		synod --json dump /services/proxied
+		synod get /services/curated/updated
+		synod --json dump /synod/drains
+		for name in revoked deleted free; do synod -q lock --wait 0 /delayed/$name -- echo granted 2>/dev/null || echo "status $?"; done
+	END
+}
+
 # hold COUNT COMMAND PATH [OPTION...]: a session becomes contender number COUNT.
 hold() {
 	start_client "${@:2}" -- sleep 3600
