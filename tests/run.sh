@@ -7,7 +7,7 @@
 # Exit status 77 means skipped; tests/support/skip.sh has the functions for scripts.
 # Unit tests, stories and fuzz replays run side by side.  So do tests of real processes where each can
 # have a network of its own (as root), or their ports could meet; else one by one, as all the rest.
-# Tests start in the given order.  LEFT_OUT describes the tests that the caller omits.
+# Tests start in the given order, but those in HEAVY_TESTS run last and alone.  LEFT_OUT describes the tests that the caller omits.
 # TEST_EMULATOR names a program that runs the test programs of another architecture.
 # The last line is "N passed, M failed"; the exit status says the same.
 set -u
@@ -120,11 +120,12 @@ mkdir -p "$B/log"
 rm -f "$B"/log/*.result "$B"/log/*.result.text
 together=()
 apart=()
+heavy=()
 alone=()
 for name in "$@"; do
 	case $name in
 	unit/* | scenario | fuzz/* | synod-exhaustive | tests/property/*) together+=("$name") ;;
-	system/* | tests/system/*) apart+=("$name") ;;
+	system/* | tests/system/*) if [[ " ${HEAVY_TESTS:-} " == *" $name "* ]]; then heavy+=("$name"); else apart+=("$name"); fi ;;
 	*) alone+=("$name") ;;
 	esac
 done
@@ -145,8 +146,9 @@ side_by_side "$(nproc)" "${together[@]}" -- bash "$0" --one
 if unshare --net ip link set lo up 2>/dev/null; then
 	# These tests spend much of their time waiting.
 	side_by_side $(($(nproc) * 2)) "${apart[@]}" -- unshare --net bash "$0" --apart
+	TEST_JOBS=1 side_by_side 1 "${heavy[@]}" -- unshare --net bash "$0" --apart
 else
-	alone=("${apart[@]}" "${alone[@]}")
+	alone=("${apart[@]}" "${heavy[@]}" "${alone[@]}")
 fi
 for name in "${alone[@]}"; do
 	run_one "$name"

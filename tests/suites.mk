@@ -37,9 +37,12 @@ GATE_OF_release = synod-exhaustive tests/property/released.sh $(RELEASE_TESTS) $
 GATE_OF_asan    = $(filter-out $(RELEASE_TESTS) $(LONG_SEARCHES),$(TESTS_OF_asan))
 GATE_OF_tsan    = $(filter-out $(call system_tests,storm crowd),$(TESTS_OF_tsan))
 
+# Each of these keeps two processors busy and has deadlines, so it runs alone.
+HEAVY_TESTS = $(call system_tests,partial_faults.sh histories.sh storm)
+
 # These start first, so that no processor is idle at the end.
-SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECYCLE_TESTS) $(call system_tests,partial_faults.sh manual.sh \
-             daemon/memory.sh name_server.sh fleet.sh discovery/partition.sh consul_proxy.sh go/module.sh histories.sh discovery_upgrade.sh \
+SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECYCLE_TESTS) $(call system_tests,manual.sh \
+             daemon/memory.sh name_server.sh fleet.sh discovery/partition.sh consul_proxy.sh go/module.sh discovery_upgrade.sh \
              write_buffer.sh python_stress.sh cli_words.sh console.sh snapshots.sh trimming.sh http.sh damage.sh crowd backup.sh \
              rejoin.sh consul_differential.sh zookeeper_differential.sh upgrade.sh)
 
@@ -73,8 +76,8 @@ SIM_SEEDS = $(if $(filter asan,$(FLAVOUR)),60,1000)
 define run_suite
 $(foreach pattern,$(ONLY),$(if $(filter $(pattern),$(ALL_TESTS)),,$(error no test matches ONLY=$(pattern))))
 +$(Q)$(MAKE) -k $(if $(Q),-s) $(call prerequisites,$(CHOSEN))
-+$(Q)[ "$(RUN)" = no ] || $(RUN_ENV) SIM_SEEDS=$(or $(N),$(SIM_SEEDS)) LEFT_OUT='$(LEFT_OUT)' tests/run.sh \
-	$(filter $(CHOSEN),$(SLOW_TESTS)) $(filter-out $(SLOW_TESTS),$(CHOSEN))
++$(Q)[ "$(RUN)" = no ] || $(RUN_ENV) SIM_SEEDS=$(or $(N),$(SIM_SEEDS)) LEFT_OUT='$(LEFT_OUT)' HEAVY_TESTS='$(HEAVY_TESTS)' \
+	tests/run.sh $(filter $(CHOSEN),$(SLOW_TESTS)) $(filter-out $(SLOW_TESTS),$(CHOSEN))
 endef
 
 .PHONY: check check-all check-gate system scenario
