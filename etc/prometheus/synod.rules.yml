@@ -7,6 +7,7 @@
 #           - targets: [10.0.0.1:7480, 10.0.0.2:7480, 10.0.0.3:7480]
 #     rule_files: [synod.rules.yml]
 #
+# docs/operating/alerts.md says what to do for each alert.
 # synod.test.yml tests every alert: promtool test rules synod.test.yml
 groups:
   - name: synod

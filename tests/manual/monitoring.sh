@@ -27,7 +27,3 @@ run 'Inspecting activity'
 # The benchmark fails if no write completes in its one second.
 eventually try 'Measuring performance' 1
 exits 3 synod stat /bench
-
-# The page lists exactly the alerts that are shipped.
-diff <(grep -o 'alert: Synod[A-Za-z]*' "$TOP/etc/prometheus/synod.rules.yml" | cut -c8- | sort) \
-	<(grep -o '^| .Synod[A-Za-z]*' "$TOP/docs/operating/monitoring.md" | cut -c4- | sort)

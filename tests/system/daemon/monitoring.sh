@@ -92,6 +92,13 @@ locks_are_counted() {
 	kill "${lockers[@]}"
 }
 
+every_alert_has_a_section() {
+	diff <(sed -n 's/^ *- alert: //p' etc/prometheus/synod.rules.yml | sort) \
+		<(sed -n 's/^## //p' docs/operating/alerts.md | sort) ||
+		fail "docs/operating/alerts.md must have one section for each shipped alert"
+}
+
+every_alert_has_a_section
 start_member
 figures_exist
 locks_are_counted
