@@ -34,7 +34,8 @@ run_page() {
 }
 
 for page in ${MANUAL_PAGES:-deployment backup security libraries certificates upgrades monitoring troubleshooting comparison \
-	getting-started service-discovery leader-election locks configuration limits zookeeper python python-testing README}; do
+	getting-started service-discovery rolling-deployments leader-election locks configuration limits zookeeper \
+	python python-testing README}; do
 	if [ "$page" = comparison ]; then
 		have_tool etcd etcd-server || continue
 		have_tool etcdctl etcd-client || continue
