@@ -319,6 +319,7 @@ charges_are_as_recorded_whatever_is_cached(void **state)
 	static const uint64_t recorded[LEVEL_NEWEST + 1][8] = {
 		[3] = {790865, 7750, 61335, 9270, 8765, 63825, 227850, 15090},
 		[4] = {790865, 7750, 61335, 9270, 8765, 63825, 227898, 15090},
+		[5] = {790865, 7750, 61335, 9270, 8765, 63825, 227898, 15090},
 	};
 	struct fixture *warm = *state, cold;
 	unsigned level = namespace_level(warm->namespace);
@@ -353,6 +354,7 @@ main(void)
 		TEST(large_values_expire_in_slices),
 		TEST(many_readers_get_their_lock_in_slices),
 		TEST_AT_LEVEL(charges_are_as_recorded_whatever_is_cached, 3),
+		TEST_AT_LEVEL(charges_are_as_recorded_whatever_is_cached, 4),
 		TEST(charges_are_as_recorded_whatever_is_cached),
 	};
 
