@@ -35,7 +35,7 @@ run_page() {
 
 for page in ${MANUAL_PAGES:-deployment backup security libraries certificates upgrades monitoring troubleshooting comparison \
 	getting-started service-discovery rolling-deployments leader-election locks configuration limits zookeeper \
-	python python-testing README}; do
+	rejoining python python-testing README}; do
 	if [ "$page" = comparison ]; then
 		have_tool etcd etcd-server || continue
 		have_tool etcdctl etcd-client || continue
