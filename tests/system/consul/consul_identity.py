@@ -15,7 +15,8 @@ from typing import Any, NamedTuple
 from hosts import Host, run_ip
 from waiting import wait_until
 
-SYNODD, RELEASED_SYNODD = (str(Path(directory, "synodd").resolve()) for directory in sys.argv[1:])
+SYNODD, RELEASED_SYNODD = (str(Path(directory, "synodd").resolve()) for directory in sys.argv[1:3])
+CURRENT_LEVEL = int(sys.argv[3])
 HTTP_PORT, PORT = 7480, 8080
 TTL = {"TTL": "1h", "Status": "passing"}
 CONTAINER, NEIGHBOUR = "172.17.0.2", "172.17.0.3"
@@ -137,7 +138,7 @@ def owners_keep_their_records_through_an_upgrade(cluster: Cluster) -> None:
         for name in cluster.hosts:
             cluster.wait_for(name)
         report()
-    cluster.wait_for_level(4)
+    cluster.wait_for_level(CURRENT_LEVEL)
     wait_until(lambda: cluster.reader.instances("loopback") == [("c", c.address)], "an IP address replaces the name")
     report()
     for name, client in owners.items():
