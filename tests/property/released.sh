@@ -8,7 +8,7 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 
-for version in "${RELEASED_VERSIONS[@]}"; do
+for version in $(tested_releases "${RELEASED_VERSIONS[@]}"); do
 	level=${RELEASED_LEVEL[$version]} build=${RELEASED_BIN[$version]} library=$B/property-$version.so
 	[ "$level" -ge 2 ] || continue # tests/system/upgrade/released_state.sh compares the earlier levels
 	released_build "$version" || skip "the git history does not contain $version"

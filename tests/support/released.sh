@@ -6,6 +6,7 @@
 #     RELEASED_VERSIONS         all releases, oldest first; the last one is LATEST_RELEASE
 #     RELEASED_LEVEL[VERSION]   its feature level; that of this tree is CURRENT_LEVEL
 #     $RELEASES/VERSION         its sources
+#     tested_releases VERSION...   prints these, or only the latest release if OLD_RELEASES=no, as in the gate
 #
 # Each release is built once, without sanitizers or optimization, and all build flavours share it.  SYNOD_RELEASES may
 # name another directory for these builds.  tests/data/README.md has the steps for a new release.
@@ -32,9 +33,17 @@ declare_release 0.3.0 2 d1ad446f2534604a7b3c0797d0baf2a4a5f6c320
 declare_release 0.4.0 3 590b70eed437c29ec47ec0889880faca6f65035a
 declare_release 0.5.0 4 ae90d739e46137b13b81c56f88e00d626555ddf3
 
+tested_releases() {
+	if [ "${OLD_RELEASES:-}" = no ]; then echo "$LATEST_RELEASE"; else echo "$@"; fi
+}
+
 # Several tests may need a release at the same time: the first one builds it.
 released_build() {
 	local commit=${RELEASED_COMMITS[$1]} tree=$RELEASES/$1
+	if [ "$(tested_releases "$1")" != "$1" ]; then
+		echo "the gate does not build $1: use tested_releases, or add this test to NIGHTLY_TESTS in tests/gate.mk" >&2
+		exit 1
+	fi
 	git rev-parse -q --verify "$commit^{commit}" >/dev/null 2>&1 || return
 	mkdir -p "$RELEASES"
 	(

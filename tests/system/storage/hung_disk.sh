@@ -19,8 +19,9 @@ clients=()
 trap 'rm -rf "$out"' EXIT
 "${CC:-cc}" -D_GNU_SOURCE -shared -fPIC -o "$out/hang.so" tests/preload/hang.c -ldl
 programs=("$SYNOD_BIN")
-if released_build 0.2.0; then
-	programs+=("${RELEASED_BIN[0.2.0]}")
+version=$(tested_releases 0.2.0)
+if released_build "$version"; then
+	programs+=("${RELEASED_BIN[$version]}")
 else
 	skip_part "the history has no earlier release"
 fi

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# One member's state diverges: first beside members of 0.4.0, which trust their leader's hash, then without a majority.
+# One member's state diverges: first beside members of an earlier release, then without a majority.
 set -eux
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
@@ -12,9 +12,10 @@ ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 . tests/support/released.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-released_build 0.4.0 || skip "the git history does not contain 0.4.0"
+version=$(tested_releases 0.4.0) # its members trust their leader's hash
+released_build "$version" || skip "the git history does not contain $version"
 
-SYNOD_BIN=${RELEASED_BIN[0.4.0]} ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[$version]} ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
 synod put /poison

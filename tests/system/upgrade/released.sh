@@ -12,7 +12,7 @@ set -eu
 # shellcheck source=tests/support/sanitizer.sh
 . tests/support/sanitizer.sh
 ! is_sanitized || skip "it tests source and binary compatibility; examples.sh runs the examples under sanitizers"
-for version in "${RELEASED_VERSIONS[@]}"; do
+for version in $(tested_releases "${RELEASED_VERSIONS[@]}"); do
 	released_build "$version" || skip "the git history does not contain $version"
 done
 work=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
@@ -41,10 +41,11 @@ start_mixture() {
 	mixtures[$1]=$!
 }
 
-for version in "${RELEASED_VERSIONS[@]}"; do
+for version in $(tested_releases "${RELEASED_VERSIONS[@]}"); do
 	start_mixture "clients-of-$version" "$version" "${RELEASED_BIN[$version]}" "${RELEASED_BIN[$version]}" "$SYNOD_BIN"
 done
-start_mixture sources-of-0.1.0 0.1.0 "$SYNOD_BIN" "$SYNOD_BIN" "$SYNOD_BIN"
+oldest=$(tested_releases 0.1.0)
+start_mixture "sources-of-$oldest" "$oldest" "$SYNOD_BIN" "$SYNOD_BIN" "$SYNOD_BIN"
 # Only the client package is upgraded: compiled programs load today's library, which talks to the release's members.
 latest=${RELEASED_BIN[$LATEST_RELEASE]}
 start_mixture "binaries-and-members-of-$LATEST_RELEASE" "$LATEST_RELEASE" "$latest" "$SYNOD_BIN" "$latest"

@@ -45,7 +45,7 @@ compare() {
 	[ "$(grep -c ' OK ' "$work/found")" -gt $((level == 0 ? 2000 : 1000)) ] || fail "$1, seed $2: too few commands succeed"
 }
 
-for version in "${RELEASED_VERSIONS[@]}"; do
+for version in $(tested_releases "${RELEASED_VERSIONS[@]}"); do
 	released_build "$version" || skip "the git history does not contain $version"
 	build "$version" "$RELEASES/$version" "${RELEASED_BIN[$version]}" "$work/apply.c"
 	# tests/property/released.sh also compares the levels from 2 on, so they need fewer seeds.

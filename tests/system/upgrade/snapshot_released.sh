@@ -43,7 +43,7 @@ is_trimmed() {
 
 MEMBER_OPTIONS=(--segment-bytes 1M --journal-keep 1M)
 # The schema of 0.2.0 differs most from today's.
-for version in 0.2.0 "$LATEST_RELEASE"; do
+for version in $(tested_releases 0.2.0 "$LATEST_RELEASE"); do
 	released_build "$version" || skip "the git history does not contain $version"
 	echo "snapshots from and to $version"
 	old=${RELEASED_BIN[$version]}
