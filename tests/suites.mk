@@ -13,29 +13,7 @@ SHORT_TESTS = $(IN_PROCESS) tests/sim/check.sh $(call system_tests,cli_files.sh 
               gateway_requests.sh consul_kv.sh dns_names.sh zookeeper_access.sh fast_failover.sh restore.sh failure_report.sh \
               record_formats.sh dependencies.sh callbacks refusals)
 
-# The gate runs each other system test in one flavour, and `.ci/run --release` in both.  Tests of protocols and libraries run
-# under ASan.  Those that ASan skips, distorts or makes very slow run in the release build, as do most operating procedures.
 LIFECYCLE_TESTS = $(filter tests/system/lifecycle/%,$(SYSTEM_SCRIPTS))
-PROCEDURES      = $(filter $(patsubst %,tests/system/%/%,backup cli ensemble harness lifecycle storage upgrade),$(SYSTEM_SCRIPTS))
-REDUCED_BY_ASAN = abi.sh symbols.sh valgrind.sh cplusplus.sh consul_differential.sh python_stress.sh storm crowd discovery living
-ABOUT_TIMING    = failover brake.sh limits.sh fleet.sh discovery/partition.sh consul_proxy.sh consul_machines.sh \
-                  histories.sh discovery_upgrade.sh
-ABOUT_LOAD      = history_held.sh consul_concurrent.sh zookeeper_concurrent.sh http_large.sh large_dump.sh large_listing.sh \
-                  consul.sh daemon/memory.sh large_history_and_paths.sh catalog_index.sh ca_rotation.sh
-ABOUT_CLIENTS   = lookup_cases.sh go/module.sh go/grpc.sh go/outside.sh console.sh role_presets.sh cli_discovery.sh python_learners.sh \
-                  $(foreach name,java typescript,$(name)/unit.sh $(name)/outside.sh)
-CONFORMANCE     = $(addprefix conformance/,sessions.sh watches.sh services.sh mixed.sh)
-ABOUT_MEMORY    = zookeeper_filter.sh hostile forks inherited
-ASAN_PROCEDURES = lifecycle_restart.sh recover.sh members.sh snapshot_released.sh damage_alone.sh failed_sync.sh doctor.sh top.sh
-RELEASE_TESTS   = $(filter-out $(SHORT_TESTS) $(call system_tests,$(ASAN_PROCEDURES)),$(PROCEDURES)) \
-                  $(call system_tests,$(REDUCED_BY_ASAN) $(ABOUT_TIMING) $(ABOUT_LOAD) $(ABOUT_CLIENTS) $(CONFORMANCE))
-
-# `make check` runs these long searches, and shorter tests run the same code under ASan.
-LONG_SEARCHES = tests/sim/check.sh unit/paxos/ensemble unit/namespace/determinism unit/storage/journal_crash
-
-GATE_OF_release = synod-exhaustive tests/property/released.sh $(RELEASE_TESTS) $(call system_tests,$(ABOUT_MEMORY))
-GATE_OF_asan    = $(filter-out $(RELEASE_TESTS) $(LONG_SEARCHES),$(TESTS_OF_asan))
-GATE_OF_tsan    = $(filter-out $(call system_tests,storm crowd),$(TESTS_OF_tsan))
 
 # Each of these keeps two processors busy and has deadlines, so it runs alone.
 HEAVY_TESTS = $(call system_tests,partial_faults.sh histories.sh storm)
@@ -80,8 +58,8 @@ $(foreach pattern,$(ONLY),$(if $(filter $(pattern),$(ALL_TESTS)),,$(error no tes
 	tests/run.sh $(filter $(CHOSEN),$(SLOW_TESTS)) $(filter-out $(SLOW_TESTS),$(CHOSEN))
 endef
 
-.PHONY: check check-all check-gate system scenario
-check check-all check-gate system scenario: deps-test
+.PHONY: check check-all system scenario
+check check-all system scenario: deps-test
 	$(run_suite)
 
 check: ## run the short suite, or ONLY="unit/storage/% %/dns.sh"
@@ -95,9 +73,6 @@ endif
 
 check-all: ## run all unit, system and simulator tests
 check-all: SUITE = %
-
-check-gate: ## run the tests that the gate runs in this FLAVOUR, beyond `make check`
-check-gate: SUITE = $(GATE_OF_$(FLAVOUR))
 
 system: ## run the tests of real processes
 system: SUITE = $(SYSTEM_TESTS)
@@ -137,4 +112,4 @@ check-newest: deps-all $(NEWEST)/prefix/complete ## run the storage, TLS and hea
 # history lacks.
 .PHONY: releases
 releases: deps-build
-	$(Q)B=$(B) bash -c '. tests/support/released.sh; for version in "$${!RELEASED_COMMITS[@]}"; do released_build $$version || true; done'
+	$(Q)B=$(B) bash -c '. tests/support/released.sh; for version in $$(tested_releases "$${RELEASED_VERSIONS[@]}"); do released_build $$version || true; done'

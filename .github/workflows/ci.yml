@@ -1,16 +1,19 @@
-# Runs each section of .ci/run as its own job.
+# Runs each section of .ci/run as its own job: the gate for each change, and `.ci/run --release` every night.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
@@ -21,13 +24,16 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - id: list
-        run: echo "sections=$(.ci/run --list | jq -cRn '[inputs]')" >>"$GITHUB_OUTPUT"
+        env:
+          NIGHTLY: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'yes' || '' }}
+        # A single section sets itself up, and "minimal" has its own job.
+        run: echo "sections=$(.ci/run ${NIGHTLY:+--release} --list | jq -cRn '[inputs] - ["setup", "minimal"]')" >>"$GITHUB_OUTPUT"
 
   section:
     needs: list
     name: ${{ matrix.section }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:

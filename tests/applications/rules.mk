@@ -44,6 +44,11 @@ check-programs: programs deps-all $(foreach program,$(PROGRAMS),$(NEEDED_BY_$(pr
 	+$(Q)$(RUN_ENV) PATH="$(subst $() ,,$(CONDA_PREFIXES:%=%/bin:))$(dir $(GO_CLIENT)):$$PATH" SPRING_JAR=$(SPRING_JAR) \
 		tests/applications/all.sh "$(PROGRAMS)" "$(SERVERS)"
 
+.PHONY: check-consul-clients
+check-consul-clients: ## run Patroni with and without the proxy, and Spring Cloud Consul (as root)
+	+$(Q)$(MAKE) check-programs PROGRAMS=patroni SERVERS="secured proxied"
+	+$(Q)$(MAKE) check-programs PROGRAMS=spring SERVERS=proxied
+
 # One after another, also with -j, because each starts several JVMs.  Locks need the proxy.
 .PHONY: check-applications
 check-applications: ## run Spring Cloud, Consul's Go client and the ZooKeeper applications through failures, with controls (as root)

@@ -1,0 +1,97 @@
+# The sections of .ci/run: sourced, not run.
+# shellcheck shell=bash
+#
+# A section is a row below and a function run_NAME.  An optional build_NAME is the part that can be done in advance.
+# The budget is in seconds of CPU time, with the build, in a whole run from a clean clone.  Those of the gate add up to 4,000.
+#
+# The stage decides what shares the machine:
+#
+#     first      runs before anything else is installed
+#     waits      mostly waits for other programs, so builds and "computes" run beside it, at the lowest priority
+#     computes   has no deadlines
+#     alone      keeps the machine busy and has deadlines, so nothing runs beside it
+
+#       name            stage     budget
+gate    check           first     750
+gate    setup           first     100
+gate    containers      waits     100
+gate    install         waits     300
+gate    lint            computes  450
+gate    simulation      computes  100
+gate    planted         alone     200
+gate    release         alone     1100
+gate    asan            alone     800
+gate    tsan            alone     100
+
+nightly clients         waits     400
+nightly more-containers waits     500
+nightly more-lint       computes  800
+nightly more-simulation computes  700
+nightly more-planted    alone     200
+nightly fuzz            alone     1200
+nightly more-release    alone     2000
+nightly more-asan       alone     5000
+nightly more-tsan       alone     600
+nightly newest          alone     1000
+nightly minimal         alone     4000
+
+# Debian's Go is the oldest that the module supports.  The section "newest" tests the newest.
+PATH=/usr/lib/go/bin:$PATH
+export CFLAGS=-g1 # line tables are enough for stack traces, and compile faster
+export TEST_TIMEOUT_S=600 # the first Go test also compiles the standard library
+
+# With -Og, which compiles faster, gcc warns about variables that are initialized.
+make_quickly() { make CFLAGS='-Og -g1 -Wno-maybe-uninitialized' WERROR= "$@"; }
+
+run_check() { make check && make demo; }
+
+# After this section, the background changes neither the installed packages nor build/release.
+run_setup() { make deps-{containers,fuzz,install,java,lint} && .ci/tools.sh && make all build/release/synod-{sim,exhaustive}; }
+
+run_clients() { make programs && make -j1 -k check-zookeeper-clients check-consul-clients; }
+
+run_containers() { PYTEST_ADDOPTS="-k 'test_image or test_manifests or test_uninstalling'" make check-containers CLUSTERS=4; }
+run_more-containers() { make check-containers; }
+
+run_install() { make installcheck; }
+
+build_release() { OLD_RELEASES=no make releases java-client typescript-client; }
+run_release() { make check-gate; }
+build_more-release() { make releases; }
+run_more-release() { make check-nightly; }
+
+make_asan() { make programs && SYNOD_SETUP_CLI=$PWD/build/release/synod make FLAVOUR=asan "$@"; }
+build_asan() { make_asan RUN=no check-gate; }
+run_asan() { make_asan check-gate; }
+build_more-asan() { make build/release/synod-sim && make_asan RUN=no check-nightly; }
+run_more-asan() { make_asan check-nightly && tests/sim/same.sh build/release build/asan; }
+
+build_tsan() { make_quickly FLAVOUR=tsan RUN=no check-gate; }
+run_tsan() { make_quickly FLAVOUR=tsan check-gate; }
+build_more-tsan() { make_quickly FLAVOUR=tsan RUN=no check-nightly; }
+run_more-tsan() { make_quickly FLAVOUR=tsan check-nightly; }
+
+build_newest() { make_quickly RUN=no check-newest; }
+run_newest() { make_quickly check-newest && make -j1 check-go-newest check-go-platforms check-typescript-newest; }
+
+run_minimal() { make check-minimal; }
+
+build_planted() { make RUN=no sim-planted; }
+run_planted() { make sim-planted SEARCH=no; }
+run_more-planted() { make sim-planted; }
+
+# The seed is fixed, so that a failure comes from the change; `make fuzz` searches further.
+build_fuzz() { make deps-fuzz && make FLAVOUR=fuzz CC=clang fuzz-build; }
+run_fuzz() { make FUZZ_SECONDS="${FUZZ_SECONDS:-30}" FUZZ_SEED=1 fuzz; }
+
+run_lint() {
+	# shellcheck source=tests/support/released.sh
+	B=build/release . tests/support/released.sh
+	build/ci/actionlint/bin/actionlint && make lint ANALYZED="${RELEASED_COMMITS[$LATEST_RELEASE]}"
+}
+run_more-lint() { make analyze; }
+
+# simulate FIRST COUNT: `make check` has run the saved cases and the first 100 seeds.
+simulate() { make build/release/synod-sim && B=build/release SIM_CASES=no SIM_FIRST=$1 SIM_SEEDS=$2 tests/sim/check.sh; }
+run_simulation() { simulate 101 200; }
+run_more-simulation() { simulate 301 1800; }

@@ -1,0 +1,48 @@
+# Divides the tests of `make check-all` between the gate and the nightly run, `.ci/run --release`.  In each flavour,
+# check-nightly runs whatever the gate omits, so these lists cannot drop a test.
+#
+# A new test runs in the gate, in the release flavour.  If its section then exceeds its budget, move a test to NIGHTLY_TESTS.
+# Keep a system test of every feature and client library in the gate.
+
+NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
+	tokens.sh backup/backup.sh bench_pause.sh cli_words.sh \
+	$(addprefix conformance/,endpoints.sh outages.sh services.sh sessions.sh watches.sh) \
+	consul.sh consul_concurrent.sh consul_machines.sh daemon/memory.sh storm fleet.sh histories.sh \
+	crowd partial_faults.sh replace_all.sh demo.sh gateway_stress.sh \
+	$(foreach name,go java typescript,$(name)/outside.sh) python_learners.sh python_stress.sh \
+	$(patsubst %,lifecycle_%.sh,backup full_disk members recover restart shrink) \
+	damage.sh snapshots.sh encryption.sh queue_released.sh)
+
+# These run under ASan instead: parsers, protocols and the library.
+SANITIZED_TESTS = $(call system_tests, \
+	acl_clients.sh audit.sh logins.sh recover.sh doctor.sh hostile members.sh failed_sync.sh damage_alone.sh \
+	consul_agent.sh consul_isolation.sh consul_requests.sh dns.sh health_checks.sh lookups.sh sharing \
+	http_instances.sh http_protocol.sh http_tls.sh candidates forks inherited examples.sh large_requests.sh lock_paths.sh \
+	python_objects.sh python_registration.sh zookeeper_commands.sh zookeeper_filter.sh zookeeper_kazoo.sh)
+
+# The gate builds only the latest release.  It omits the scripts that name another, and runs a part of those that choose.
+LATEST_RELEASE  = $(shell sed -n 's/^declare_release \([0-9.]*\) .*/\1/p' tests/support/released.sh | tail -n 1)
+OF_OLD_RELEASES = $(shell grep -lP '(released_build|use_release) (?!$(LATEST_RELEASE))\d' $(SYSTEM_SCRIPTS))
+OF_ANY_RELEASE  = $(shell grep -l tested_releases $(SYSTEM_SCRIPTS) tests/property/*.sh)
+
+# `make check` runs these long searches, and shorter tests run the same code under ASan.
+LONG_SEARCHES = unit/paxos/ensemble unit/namespace/determinism unit/storage/journal_crash
+
+GATE_OF_release = $(filter-out $(SHORT_TESTS) $(NIGHTLY_TESTS) $(SANITIZED_TESTS),$(TESTS_OF_release))
+GATE_OF_asan    = $(filter-out $(LONG_SEARCHES),$(IN_PROCESS)) $(SANITIZED_TESTS)
+GATE_OF_tsan    = $(filter unit/client/% unit/binding/%,$(TESTS_OF_tsan))
+
+DONE_IN_release = $(SHORT_TESTS) $(filter-out $(OF_ANY_RELEASE),$(GATE_OF_release))
+DONE_IN_asan    = $(GATE_OF_asan)
+DONE_IN_tsan    = $(GATE_OF_tsan)
+
+.PHONY: check-gate check-nightly
+check-gate check-nightly: deps-test
+	$(run_suite)
+
+check-gate: ## run the tests that the gate runs in this FLAVOUR, beyond `make check`
+check-gate: SUITE = $(GATE_OF_$(FLAVOUR))
+check-gate: export OLD_RELEASES = no
+
+check-nightly: ## run the tests that the gate omits in this FLAVOUR
+check-nightly: SUITE = $(filter-out $(DONE_IN_$(FLAVOUR)),$(ALL_TESTS))
