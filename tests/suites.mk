@@ -16,12 +16,12 @@ SHORT_TESTS = $(IN_PROCESS) tests/sim/check.sh $(call system_tests,cli_files.sh 
 LIFECYCLE_TESTS = $(filter tests/system/lifecycle/%,$(SYSTEM_SCRIPTS))
 
 # Each of these keeps two processors busy and has deadlines, so it runs alone.
-HEAVY_TESTS = $(call system_tests,partial_faults.sh histories.sh storm)
+HEAVY_TESTS = $(call system_tests,partial_faults.sh histories.sh storm crowd)
 
 # These start first, so that no processor is idle at the end.
 SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECYCLE_TESTS) $(call system_tests,manual.sh \
              daemon/memory.sh name_server.sh fleet.sh discovery/partition.sh consul_proxy.sh go/module.sh discovery_upgrade.sh \
-             write_buffer.sh python_stress.sh cli_words.sh console.sh snapshots.sh trimming.sh http.sh damage.sh crowd backup.sh \
+             write_buffer.sh python_stress.sh cli_words.sh console.sh snapshots.sh trimming.sh http.sh damage.sh backup.sh \
              rejoin.sh consul_differential.sh zookeeper_differential.sh upgrade.sh)
 
 # ThreadSanitizer needs threads, and few tests of these layers start any.  Neither do the slow tests listed after them.
