@@ -93,5 +93,5 @@ run_more-lint() { make analyze; }
 
 # simulate FIRST COUNT: `make check` has run the saved cases and the first 100 seeds.
 simulate() { make build/release/synod-sim && B=build/release SIM_CASES=no SIM_FIRST=$1 SIM_SEEDS=$2 tests/sim/check.sh; }
-run_simulation() { simulate 101 200; }
-run_more-simulation() { simulate 301 1800; }
+run_simulation() { simulate 101 100; }
+run_more-simulation() { simulate 201 1900; }

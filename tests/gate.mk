@@ -6,12 +6,12 @@
 
 NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	tokens.sh backup/backup.sh bench_pause.sh cli_words.sh \
-	$(addprefix conformance/,endpoints.sh outages.sh services.sh sessions.sh watches.sh) \
-	consul.sh consul_concurrent.sh consul_machines.sh daemon/memory.sh storm fleet.sh histories.sh \
+	$(addprefix conformance/,endpoints.sh mixed.sh outages.sh services.sh sessions.sh watches.sh) \
+	catalog_index.sh consul.sh consul_concurrent.sh consul_machines.sh daemon/memory.sh storm fleet.sh histories.sh \
 	crowd partial_faults.sh replace_all.sh demo.sh gateway_stress.sh \
-	$(foreach name,go java typescript,$(name)/outside.sh) python_learners.sh python_stress.sh \
+	$(foreach name,go java typescript,$(name)/outside.sh) python_learners.sh python_recipes.sh python_stress.sh \
 	$(patsubst %,lifecycle_%.sh,backup full_disk members recover restart shrink) \
-	damage.sh snapshots.sh encryption.sh queue_released.sh)
+	damage.sh snapshots.sh trimming.sh encryption.sh queue_released.sh zookeeper_differential.sh)
 
 # These run under ASan instead: parsers, protocols and the library.
 SANITIZED_TESTS = $(call system_tests, \
@@ -25,11 +25,12 @@ LATEST_RELEASE  = $(shell sed -n 's/^declare_release \([0-9.]*\) .*/\1/p' tests/
 OF_OLD_RELEASES = $(shell grep -lP '(released_build|use_release) (?!$(LATEST_RELEASE))\d' $(SYSTEM_SCRIPTS))
 OF_ANY_RELEASE  = $(shell grep -l tested_releases $(SYSTEM_SCRIPTS) tests/property/*.sh)
 
-# `make check` runs these long searches, and shorter tests run the same code under ASan.
-LONG_SEARCHES = unit/paxos/ensemble unit/namespace/determinism unit/storage/journal_crash
+# `make check` runs these, and shorter tests run the same code under ASan.
+SLOW_UNIT_TESTS = $(addprefix unit/,discovery/picker paxos/ensemble watch/large_state $(addprefix member/,member snapshots trimming) \
+	$(addprefix namespace/,brake determinism kv_model meter model quotas) $(addprefix storage/,backup database journal_crash))
 
 GATE_OF_release = $(filter-out $(SHORT_TESTS) $(NIGHTLY_TESTS) $(SANITIZED_TESTS),$(TESTS_OF_release))
-GATE_OF_asan    = $(filter-out $(LONG_SEARCHES),$(IN_PROCESS)) $(SANITIZED_TESTS)
+GATE_OF_asan    = $(filter-out $(SLOW_UNIT_TESTS),$(IN_PROCESS)) $(SANITIZED_TESTS)
 GATE_OF_tsan    = $(filter unit/client/% unit/binding/%,$(TESTS_OF_tsan))
 
 DONE_IN_release = $(SHORT_TESTS) $(filter-out $(OF_ANY_RELEASE),$(GATE_OF_release))
