@@ -12,19 +12,19 @@
 #     alone      keeps the machine busy and has deadlines, so nothing runs beside it
 
 #       name            stage     budget
-gate    check           first     750
-gate    setup           first     100
-gate    containers      waits     100
-gate    install         waits     300
-gate    lint            computes  450
-gate    simulation      computes  100
-gate    planted         alone     200
-gate    release         alone     1100
-gate    asan            alone     800
-gate    tsan            alone     100
+gate    check           first     660
+gate    setup           first     30
+gate    containers      waits     60
+gate    install         waits     210
+gate    lint            computes  510
+gate    simulation      computes  40
+gate    planted         alone     160
+gate    release         alone     1320
+gate    asan            alone     920
+gate    tsan            alone     90
 
-nightly clients         waits     400
-nightly more-containers waits     500
+nightly clients         waits     250
+nightly more-containers waits     300
 nightly more-lint       computes  800
 nightly more-simulation computes  700
 nightly more-planted    alone     200
