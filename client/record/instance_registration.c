@@ -124,7 +124,8 @@ register_fields(struct instance_record *record, const cJSON *object, struct slic
 			return instance_error(why, SYNOD_BAD_ARGUMENT,
 			                      "%s: a registration cannot set this field",
 			                      item->string);
-		if (strcmp(item->string, "state") != 0)
+		if (strcmp(item->string, "state") != 0 &&
+		    strcmp(item->string, RECORD_UNDRAINED_STATE) != 0)
 			instance_record_set_field(record, item->string,
 			                          cJSON_IsNull(item) ? absent : value);
 	}
