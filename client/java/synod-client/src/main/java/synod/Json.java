@@ -21,11 +21,7 @@ final class Json {
 
     private static final JsonFactory FACTORY = JsonFactory.builder()
             .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
-            .streamReadConstraints(StreamReadConstraints.builder()
-                    .maxNestingDepth(32)
-                    .maxNumberLength(MAX_BYTES)
-                    .maxNameLength(MAX_BYTES)
-                    .build())
+            .streamReadConstraints(limits())
             .build();
 
     /** A number as it was written. */
@@ -35,6 +31,16 @@ final class Json {
     record Duplicate(Object last) {}
 
     private Json() {}
+
+    private static StreamReadConstraints limits() {
+        StreamReadConstraints.Builder limits =
+                StreamReadConstraints.builder().maxNestingDepth(32).maxNumberLength(MAX_BYTES);
+        try {
+            return limits.maxNameLength(MAX_BYTES).build();
+        } catch (NoSuchMethodError e) { // Jackson 2.15, which Spring Boot 3.2 imposes, does not limit names
+            return limits.build();
+        }
+    }
 
     /** Throws IOException unless the data is one object within the limits. */
     static Map<String, Object> parseObject(byte[] data) throws IOException {
