@@ -5,11 +5,17 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import synod.Condition;
 import synod.Config;
 import synod.Event;
 import synod.Lease;
 import synod.Node;
+import synod.StatusChange;
+import synod.StatusSubscription;
 import synod.SynodClient;
 import synod.SynodException;
 import synod.Watch;
@@ -38,8 +44,26 @@ final class Clients {
             case "observe" -> Locks.observe(client, next);
             case "register" -> Discovery.register(client, next);
             case "resolve" -> Discovery.resolve(client, next);
+            case "notifications" -> notifications(client, next);
             case "state" -> Adapter.state(client.status().problem());
             case "close" -> Adapter.closed(client);
+            default -> next.unknown();
+        });
+        return Adapter.NOTHING;
+    }
+
+    private static Map<String, Object> notifications(SynodClient client, Adapter.Request request) {
+        BlockingQueue<StatusChange> changes = new LinkedBlockingQueue<>();
+        StatusSubscription subscription = client.onStatusChange(changes::add);
+        request.define(next -> switch (next.text("op")) {
+            case "next" -> {
+                StatusChange change = changes.poll(next.number("timeout_ms"), TimeUnit.MILLISECONDS);
+                if (change == null) {
+                    throw new TimeoutException();
+                }
+                yield Map.of("event", change.kind().name().toLowerCase(Locale.ROOT));
+            }
+            case "close" -> Adapter.closed(subscription);
             default -> next.unknown();
         });
         return Adapter.NOTHING;

@@ -31,6 +31,7 @@ final class Core {
     final Requests requests = new Requests(this);
     final Sessions sessions = new Sessions(this);
     final Keepalives keepalives = new Keepalives(this);
+    final Notifications notifications = new Notifications(this);
     /** Fires when the connection, the session or a deadline changes. */
     final Signal changed = new Signal(this);
 
@@ -98,6 +99,7 @@ final class Core {
             requests.send();
             sessions.send();
         }
+        notifications.update();
     }
 
     /** Runs a continuation before the lock is released, once the current change of state is complete. */

@@ -164,6 +164,9 @@ final class Sessions {
                 ? cause
                 : ErrorCode.SESSION_ENDED.causedBy(cause);
         core.keepalives.end(session, reason);
+        if (session.id != 0) {
+            core.notifications.onSessionEnded(reason);
+        }
         if (core.connection != null) {
             core.connection.forget(session.numbered);
         }

@@ -6,6 +6,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
@@ -93,6 +94,17 @@ public final class SynodClient implements AutoCloseable {
                 core.connection == null ? "" : core.connection.endpoint.toString(),
                 core.sessions.current == null ? 0 : core.sessions.current.id,
                 Optional.ofNullable(core.problem())));
+    }
+
+    /**
+     * Calls a listener when the connection is lost or restored, and when the session ends. If the client is connected, the
+     * first call reports that. Closing the client is not reported. The listener gets one change at a time, in order, on a
+     * thread of the client. It may block, and may call the client.
+     */
+    public StatusSubscription onStatusChange(Consumer<StatusChange> listener) {
+        Objects.requireNonNull(listener);
+        return call("subscribe", "", scope -> Step.of(core.notifications.subscribe(listener)))
+                .join();
     }
 
     private Operation<Node> getCall(String path, ReadOption[] options) {

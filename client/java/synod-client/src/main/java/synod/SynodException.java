@@ -2,6 +2,7 @@ package synod;
 
 import java.io.IOException;
 import java.util.Arrays;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -17,6 +18,11 @@ public final class SynodException extends RuntimeException {
     private String call = "";
     private long revision;
     private transient Op failedOp;
+
+    /** Creates an error, for example for a test double. The detail may be empty. */
+    public SynodException(ErrorCode code, String detail) {
+        this(Objects.requireNonNull(code), Objects.requireNonNull(detail), null);
+    }
 
     SynodException(ErrorCode code, String detail, Throwable cause) {
         super(null, cause);
