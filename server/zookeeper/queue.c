@@ -351,7 +351,10 @@ zk_response_end(struct zk_stream *stream, struct zk_call *call)
 void
 zk_respond(struct zk_stream *stream, struct zk_call *call, int error)
 {
-	begin_response(stream, call, error);
+	struct buffer *out = begin_response(stream, call, error);
+
+	if (call->opcode == ZK_OP_SASL) /* the Java client reads a token even from a refusal */
+		jute_write_bytes(out, (struct slice){NULL, 0});
 	zk_response_end(stream, call);
 }
 

@@ -48,7 +48,7 @@ void zk_call_note_response(struct zk_stream *stream, struct zk_call *call, uint6
 struct buffer *zk_response_begin(struct zk_stream *stream, struct zk_call *call);
 void zk_response_end(struct zk_stream *stream, struct zk_call *call);
 
-/* Respond without a record. */
+/* Respond without a record, or to a SASL request with a null token. */
 void zk_respond(struct zk_stream *stream, struct zk_call *call, int error);
 
 /* The same, and close afterwards.  Further requests are discarded, and WHY is logged. */

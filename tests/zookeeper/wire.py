@@ -185,6 +185,11 @@ def auth(credentials, scheme="digest"):
     return Request(AUTH, pack_int(0) + pack_buffer(scheme) + pack_buffer(credentials), text="auth", xid=AUTH_XID)
 
 
+def sasl(token):
+    """The body is the server's token, which a refusal has too."""
+    return Request(SASL, pack_buffer(token), Reader.buffer, "sasl")
+
+
 def who_am_i():
     return Request(WHO_AM_I, b"", lambda r: r.vector(lambda: (r.string(), r.string())), "whoAmI")
 
@@ -375,7 +380,8 @@ class Client:
             pass
         xid, zxid, error, reader = message
         request = self._take_request(xid)
-        has_body = error == OK or (request.opcode in (MULTI, MULTI_READ) and reader.offset < len(reader.data))
+        has_body = (error == OK or request.opcode == SASL
+                    or (request.opcode in (MULTI, MULTI_READ) and reader.offset < len(reader.data)))
         body = request.read(reader) if has_body else None
         reader.finish()
         self.zxid = max(self.zxid, zxid)

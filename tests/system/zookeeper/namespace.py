@@ -73,8 +73,7 @@ def listings_of_several_pages_are_complete(client):
 
 def reconfig_and_sasl_are_refused(client):
     reconfig = wire.Request(wire.RECONFIG, wire.pack_buffer(None) * 3 + wire.pack_int(-1, -1))
-    sasl = wire.Request(wire.SASL, wire.pack_buffer(b""))
-    assert errors(client, reconfig, sasl) == [wire.RECONFIG_DISABLED, wire.AUTH_FAILED]
+    assert errors(client, reconfig, wire.sasl(b"")) == [wire.RECONFIG_DISABLED, wire.AUTH_FAILED]
     client.wait_closed()
 
 
