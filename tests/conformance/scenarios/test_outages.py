@@ -1,16 +1,14 @@
 """Background objects keep trying through outages, restores and changes of credentials, and report their state."""
 
 import contextlib
-import json
-import os
 import time
-from pathlib import Path
 from typing import Callable
 
 import pytest
 
 import synod
 from cluster import Cluster
+from credentials import Certificate, Token, replace_file
 from program import SHORT_SESSION, Program, until
 from protocol import WAIT, Failure, Remote, fails
 from steps import changes, instance_owner, next_leader, register, state_of, throughout
@@ -79,54 +77,6 @@ def test_objects_that_were_closed_in_an_outage_do_not_return(program: Program, e
         ensemble.admin.lock(path, wait=WAIT).release()
     until(lambda: not instance_owner(ensemble, program), "the instance is removed")
     until(lambda: all(call.is_done() for call in calls), "closing ends")
-
-
-def replace_file(path: Path, text: str) -> None:
-    new = path.with_suffix(".new")
-    new.touch(0o600)
-    new.write_text(text)
-    os.replace(new, path)
-
-
-class Token:
-    def __init__(self, program: Program, ensemble: Cluster) -> None:
-        self._user, self._ensemble, self._ids = program.name, ensemble, []
-        self.credentials = Path(program.add_user()).with_name("token-credentials")
-        ensemble.run("user", "add", program.name, input="a long password\n")
-        self.replace()
-
-    def replace(self) -> None:
-        token = self._ensemble.run("user", "token", self._user).strip()
-        listed = json.loads(self._ensemble.run("--json", "user", "tokens", self._user))
-        self._ids += [row["id"] for row in listed if row["id"] not in self._ids]
-        replace_file(self.credentials, f"authority = members.crt\ntoken = {token}\n")
-
-    def revoke_oldest(self) -> None:
-        self._ensemble.run("user", "revoke", self._ids.pop(0))
-
-
-class Certificate:
-    """Each one has files of its own, so the credentials file itself must be read again."""
-
-    def __init__(self, program: Program, ensemble: Cluster) -> None:
-        self._user, self._ensemble, self._files, self._count = program.name, ensemble, [], 0
-        self.credentials = Path(program.add_user()).with_name("certificate-credentials")
-        self._install()
-
-    def replace(self) -> None:
-        self._ensemble.cert("issue", self._user, "--force")
-        self._install()
-
-    def revoke_oldest(self) -> None:
-        self._ensemble.cert("revoke", str(self._files.pop(0)))
-
-    def _install(self) -> None:
-        self._count += 1
-        for suffix in ".key", ".crt":
-            copy = self.credentials.with_name(f"copy{self._count}{suffix}")
-            replace_file(copy, self.credentials.with_name(self._user + suffix).read_text())
-        self._files.append(copy)
-        replace_file(self.credentials, f"authority = members.crt\ncertificate = {copy.name}\nkey = {copy.stem}.key\n")
 
 
 @pytest.mark.parametrize("kind", [Token, Certificate])

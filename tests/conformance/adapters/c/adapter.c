@@ -128,6 +128,25 @@ adapter_await(const struct request *request, struct object *object)
 	return error;
 }
 
+int
+adapter_await_state(const struct request *request, enum synod_state *state)
+{
+	struct object *object = request->on;
+	int error = SYNOD_OK;
+
+	pthread_mutex_lock(&mutex);
+	while (object->next_state == object->client->state_count && error == SYNOD_OK) {
+		if (object->is_closed || object->client->is_closed)
+			error = SYNOD_CLOSED;
+		else if (pthread_cond_timedwait(&changed, &mutex, &request->deadline) != 0)
+			error = SYNOD_TIMEOUT;
+	}
+	if (error == SYNOD_OK)
+		*state = object->client->states[object->next_state++ % STATES_MAX];
+	pthread_mutex_unlock(&mutex);
+	return error;
+}
+
 void
 adapter_await_reader(struct object *object)
 {

@@ -7,6 +7,8 @@
 #include <synod/discovery.h>
 #include <time.h>
 
+#define STATES_MAX 256
+
 enum kind {
 	KIND_NONE,
 	KIND_CLIENT,
@@ -17,6 +19,7 @@ enum kind {
 	KIND_OBSERVER,
 	KIND_REGISTRATION,
 	KIND_RESOLVER,
+	KIND_NOTIFICATIONS,
 };
 
 /* Objects are never freed, so callbacks and waiting threads can always use them. */
@@ -28,7 +31,7 @@ struct object {
 	struct synod *synod;
 	void *handle; /* the library's object */
 	uint64_t lease;
-	cJSON *arguments; /* with which a resolver was opened */
+	cJSON *arguments; /* with which a resolver or a candidate was opened */
 
 	/* Call adapter_notify() after changing one of these. */
 	atomic_bool is_closed;
@@ -45,6 +48,12 @@ struct object {
 
 	/* An observer: the latest report that `next` has not returned. */
 	cJSON *_Atomic leader;
+
+	/* A client: the states that the library has reported.  A subscription has an index in them.
+	 */
+	enum synod_state states[STATES_MAX];
+	atomic_uint state_count;
+	atomic_uint next_state;
 };
 
 struct request {
@@ -95,6 +104,9 @@ void adapter_signal(struct object *object);
 
 /* Wait for `has_news`.  Returns SYNOD_OK, SYNOD_TIMEOUT or SYNOD_CLOSED. */
 int adapter_await(const struct request *request, struct object *object);
+
+/* Wait for a state that the subscription has not returned yet.  Returns as adapter_await(). */
+int adapter_await_state(const struct request *request, enum synod_state *state);
 
 /* Wait until no thread is reading OBJECT. */
 void adapter_await_reader(struct object *object);

@@ -1,4 +1,10 @@
 /* Operations on locks, candidates and observers. */
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
 #include "tests/conformance/adapters/c/adapter.h"
 
 /* ---- locks ---- */
@@ -63,26 +69,91 @@ lock_close(struct request *request)
 
 /* ---- candidates ---- */
 
+/* The part of a term's work that follows the request to stop. */
+struct stopping {
+	struct request request; /* only its arguments */
+	struct synod_candidate *candidate;
+	uint64_t token;
+};
+
+static void
+append_line(const struct request *request, const char *word, uint64_t token)
+{
+	FILE *journal = fopen(argument_text(request, "journal"), "a");
+
+	if (journal == NULL)
+		abort();
+	fprintf(journal, "%s %" PRIu64 "\n", word, token);
+	fclose(journal);
+}
+
+/* A closing handle keeps the candidate valid until the yield, unless the work outlasts its wait. */
+static void *
+stop_work(void *context)
+{
+	struct stopping *stopping = context;
+
+	usleep((useconds_t)argument_number(&stopping->request, "stop_ms") * 1000);
+	append_line(&stopping->request, "end", stopping->token);
+	synod_candidate_yield(stopping->candidate, stopping->token);
+	free(stopping);
+	return NULL;
+}
+
+static void
+on_deposed(void *context, struct synod_candidate *handle, const struct synod_term *term, int reason)
+{
+	const struct object *candidate = context;
+	struct stopping *stopping = calloc(1, sizeof *stopping);
+	pthread_t thread;
+
+	(void)reason;
+	if (stopping == NULL)
+		abort();
+	stopping->request.arguments = candidate->arguments;
+	stopping->candidate = handle;
+	stopping->token = term->token;
+	if (pthread_create(&thread, NULL, stop_work, stopping) != 0)
+		abort();
+	pthread_detach(thread);
+}
+
 static void
 on_elected(void *context, struct synod_candidate *handle, const struct synod_term *term)
 {
 	struct object *candidate = context;
+	const struct request request = {.arguments = candidate->arguments};
 
 	(void)handle;
-	(void)term;
 	candidate->terms++;
+	if (argument_text(&request, "journal") == NULL)
+		return;
+	append_line(&request, "begin", term->token);
+	if (argument_flag(&request, "close_client")) {
+		candidate->client->is_closed = true;
+		synod_close(candidate->synod);
+		append_line(&request, "closed", term->token);
+	}
 }
 
 static int
 candidate_open(struct request *request)
 {
-	const struct synod_candidate_options options = {.on_elected = on_elected,
-	                                                .context = request->created};
+	bool has_work = argument_text(request, "journal") != NULL;
+	const struct synod_candidate_options options = {
+		.delay_ms = (unsigned)argument_number(request, "delay_ms"),
+		.wait_for_yield = has_work,
+		.on_elected = on_elected,
+		.on_deposed = has_work ? on_deposed : NULL,
+		.context = request->created,
+	};
 	struct synod_candidate *candidate = NULL;
-	int error = synod_candidate_open(request->on->synod, argument_text(request, "path"),
-	                                 argument_text(request, "value"),
-	                                 argument_size(request, "value"), &options, &candidate);
+	int error;
 
+	request->created->arguments = cJSON_Duplicate(request->arguments, true);
+	error = synod_candidate_open(request->on->synod, argument_text(request, "path"),
+	                             argument_text(request, "value"),
+	                             argument_size(request, "value"), &options, &candidate);
 	request->created->handle = candidate;
 	return error;
 }

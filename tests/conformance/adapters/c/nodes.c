@@ -20,6 +20,9 @@ on_state(void *context, enum synod_state state, unsigned remaining_ms)
 
 	(void)remaining_ms;
 	client->error = state == SYNOD_SUSPENDED ? SYNOD_TIMEOUT : SYNOD_OK;
+	client->states[client->state_count % STATES_MAX] = state;
+	client->state_count++;
+	adapter_notify();
 }
 
 /* A read returns once the handle is logged in and its earlier watches have started. */
@@ -76,6 +79,39 @@ client_close(struct request *request)
 	request->on->is_closed = true;
 	adapter_notify();
 	synod_close(request->on->synod);
+	return SYNOD_OK;
+}
+
+/* ---- notifications ---- */
+
+static int
+notifications_open(struct request *request)
+{
+	request->created->next_state = request->on->state_count;
+	return SYNOD_OK;
+}
+
+static int
+notifications_next(struct request *request)
+{
+	static const char *const events[] = {
+		[SYNOD_CONNECTED] = "connected",
+		[SYNOD_SUSPENDED] = "disconnected",
+		[SYNOD_EXPIRED] = "session_ended",
+	};
+	enum synod_state state;
+	int error = adapter_await_state(request, &state);
+
+	if (error == SYNOD_OK)
+		add_text(request->response, "event", events[state]);
+	return error;
+}
+
+static int
+notifications_close(struct request *request)
+{
+	request->on->is_closed = true;
+	adapter_notify();
 	return SYNOD_OK;
 }
 
@@ -328,6 +364,9 @@ const struct operation node_operations[] = {
 	{"connect", KIND_NONE, KIND_CLIENT, client_open},
 	{"state", KIND_CLIENT, KIND_NONE, client_state},
 	{"close", KIND_CLIENT, KIND_NONE, client_close},
+	{"notifications", KIND_CLIENT, KIND_NOTIFICATIONS, notifications_open},
+	{"next", KIND_NOTIFICATIONS, KIND_NONE, notifications_next},
+	{"close", KIND_NOTIFICATIONS, KIND_NONE, notifications_close},
 	{"get", KIND_CLIENT, KIND_NONE, node_get},
 	{"put", KIND_CLIENT, KIND_NONE, node_put},
 	{"watch", KIND_CLIENT, KIND_WATCH, watch_open},

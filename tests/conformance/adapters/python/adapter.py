@@ -7,11 +7,12 @@ import contextlib
 import json
 import logging
 import os
+import queue
 import socket
 import sys
 import threading
 import time
-from typing import Any, Optional
+from typing import Any, Optional, Union
 
 import synod
 
@@ -27,6 +28,7 @@ class Request:
     def __init__(self, line: str) -> None:
         self.fields = json.loads(line)
         self.timeout = self.fields["timeout_ms"] / 1000
+        self.delay = self.fields.get("delay_ms", 0) / 1000 or None
 
     def __getattr__(self, name: str) -> Any:
         return self.fields.get(name)
@@ -136,10 +138,59 @@ class Lock:
         self.lock.release(request.timeout)
 
 
+def run_work(client: synod.Client, request: Request, grant: Union[synod.Lock, synod.Term]) -> None:
+    def note(word: str) -> None:
+        with open(request.journal, "a") as journal:
+            journal.write(f"{word} {grant.guard[1]}\n")
+
+    note("begin")
+    if request.close_client:
+        client.close()
+        note("closed")
+    grant.wait_lost()
+    time.sleep((request.stop_ms or 0) / 1000)
+    note("end")
+
+
+class Work:
+    def __init__(self, client: synod.Client, request: Request) -> None:
+        def run() -> None:
+            with contextlib.suppress(synod.Closed, synod.NotHeld):
+                with client.lock(request.path, delay=request.delay) as lock:
+                    run_work(client, request, lock)
+        threading.Thread(target=run, daemon=True).start()
+
+
+class Notifications:
+    EVENTS = {"connected": "connected", "suspended": "disconnected", "expired": "session_ended"}
+
+    def __init__(self, client: synod.Client, _: Request) -> None:
+        self.client = client
+        self.states: queue.SimpleQueue[synod.State] = queue.SimpleQueue()
+        client.add_state_listener(self.states.put)
+
+    def next(self, request: Request) -> Fields:
+        try:
+            return {"event": self.EVENTS[self.states.get(timeout=request.timeout).state]}
+        except queue.Empty:
+            raise synod.Timeout() from None
+
+    def close(self, _: Request) -> None:
+        self.client.remove_state_listener(self.states.put)
+
+
 class Candidate:
     def __init__(self, client: synod.Client, request: Request) -> None:
         self.terms: list[synod.Term] = []
-        self.candidate = client.candidate(request.path, request.value or "", on_elected=self.terms.append)
+        self.candidate = client.candidate(request.path, request.value or "", delay=request.delay,
+                                          on_elected=None if request.journal else self.terms.append)
+        if request.journal:
+            threading.Thread(target=self._work_in_each_term, args=(client, request), daemon=True).start()
+
+    def _work_in_each_term(self, client: synod.Client, request: Request) -> None:
+        for term in self.candidate:
+            self.terms.append(term)
+            run_work(client, request, term)
 
     def state(self, _: Request) -> Fields:
         term = self.candidate.term
@@ -221,7 +272,7 @@ class Resolver:
 
 
 CONSTRUCTORS = {"watch": Watch, "lease": Lease, "lock": Lock, "campaign": Candidate, "observe": Observer,
-                "register": Registration, "resolve": Resolver}
+                "register": Registration, "resolve": Resolver, "work": Work, "notifications": Notifications}
 
 
 def execute(request: Request) -> Optional[Fields]:

@@ -1,0 +1,58 @@
+"""A program hears of outages and of its session's end, and a rejected new login causes neither."""
+
+import contextlib
+
+from cluster import Cluster
+from credentials import Token
+from program import Program
+from protocol import Failure, Remote
+from steps import session_of
+
+
+def await_event(notifications: Remote, wanted: str) -> None:
+    """Skip changes of the connection, which may come and go while members start."""
+    while (event := notifications.next()["event"]) != wanted:
+        assert event in ("connected", "disconnected"), f"{event} instead of {wanted}"
+
+
+def test_outages_and_the_end_of_a_session_are_notified(program: Program, ensemble: Cluster) -> None:
+    client = program.connect()
+    notifications, session = client.notifications(), session_of(client, program)
+
+    def notifies_an_outage() -> None:
+        with program.during(ensemble.down):
+            await_event(notifications, "disconnected")
+        await_event(notifications, "connected")
+
+    notifies_an_outage()
+    assert session_of(client, program) == session
+    ensemble.admin.end_session(session)
+    await_event(notifications, "session_ended")
+    notifies_an_outage()  # without a session
+
+
+def test_closing_is_not_notified_as_the_end_of_the_session(program: Program) -> None:
+    client = program.connect()
+    notifications = client.notifications()
+    session_of(client, program)
+    calls = [notifications.start("next", timeout=1) for _ in range(3)]
+    with contextlib.suppress(Failure):
+        client.close()
+    for call in calls:
+        with contextlib.suppress(Failure):
+            assert call.result()["event"] != "session_ended"
+
+
+def test_a_rejected_new_token_costs_no_lock_and_no_call(program: Program, ensemble: Cluster) -> None:
+    token = Token(program, ensemble)
+    client = program.connect(credentials=str(token.credentials))
+    lock, session = client.lock(path=program.path + "/lock"), session_of(client, program)
+    guarded = {"path": program.path + "/data", "guard_path": program.path + "/lock", "guard_token": lock["token"]}
+    token.mistype()
+    for version in range(2):  # a later connection may try the new token again
+        with program.during(ensemble.down):
+            client.until(active=False)
+            write = client.start("put", **guarded)
+        assert write.result()["version"] == version
+        lock.has(active=True)
+    assert session_of(client, program) == session

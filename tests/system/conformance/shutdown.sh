@@ -1,0 +1,3 @@
+#!/usr/bin/env bash
+# Conformance of all clients: the order of shutdown, and notifications.
+exec bash tests/conformance/run.sh tests/conformance/scenarios/test_{shutdown,notifications}.py
