@@ -83,17 +83,17 @@ tree = $(wildcard $(foreach folder,$(1),$(folder)/$(2) $(folder)/*/$(2) $(folder
 # Each layer is one archive.  tests/lint.sh checks which layers may include which.
 SERVER_FOLDERS := daemon config member executor worker auth watch network zookeeper storage namespace paxos base
 CLIENT_FOLDERS := cli json binding discovery record
-LAYERS         := gateway $(SERVER_FOLDERS) $(CLIENT_FOLDERS) client jute shared
-SERVER_LAYERS  := $(SERVER_FOLDERS) jute shared
+LAYERS         := gateway $(SERVER_FOLDERS) $(CLIENT_FOLDERS) client jute consul shared
+SERVER_LAYERS  := $(SERVER_FOLDERS) jute consul shared
 LIBRARY_LAYERS := discovery record client
 
 sources = $(filter-out %/main.c,$(call tree,$(1),*.c))
 $(foreach layer,gateway $(SERVER_FOLDERS),$(eval SRC_$(layer) := $(call sources,server/$(layer))))
 $(foreach layer,$(CLIENT_FOLDERS),$(eval SRC_$(layer) := $(call sources,client/$(layer))))
-SRC_cli    += server/gateway/consul_format/record_format.c # `synod host` names node records
 SRC_client := $(call sources,client/base client/session client/api client/recipes)
 SRC_jute   := $(call sources,shared/zookeeper)
-SRC_shared := $(filter-out $(SRC_jute),$(call sources,shared))
+SRC_consul := $(call sources,shared/consul)
+SRC_shared := $(filter-out $(SRC_jute) $(SRC_consul),$(call sources,shared))
 
 objects  = $(patsubst %.c,$(B)/obj/%.o,$(1))
 archive  = $(B)/lib/$(1).a
@@ -131,7 +131,7 @@ $(B)/synodd $(B)/synodd-crashing: $(B)/obj/server/daemon/main.o $(call archives,
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_server) $(LIBS_client) $(LIBS_shared)
 
 # Backups are checked by what members check their databases with.
-$(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli json $(LIBRARY_LAYERS) storage namespace paxos base jute shared)
+$(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli json $(LIBRARY_LAYERS) storage namespace paxos base jute consul shared)
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_client) $(LIBS_cli) $(LIBS_shared)
 

@@ -34,6 +34,7 @@ declare -A may_include=(
 	[shared/protocol]=shared/base
 	[shared/net]='shared/base shared/protocol'
 	[shared/tls]='shared/base shared/protocol shared/net'
+	[shared/consul]='shared/base shared/protocol shared/net'
 	[shared/zookeeper]='shared/base shared/protocol'
 	[client]=''
 	[client/base]="client $shared"
@@ -44,11 +45,11 @@ declare -A may_include=(
 	[client/record]=$library
 	[client/discovery]="client/record client/recipes $library"
 	[client/binding]="client/discovery client/record client/recipes client/api client/session $library"
-	[client/cli]="client/json client/discovery client/record client/recipes shared/zookeeper $library"
+	[client/cli]="client/json client/discovery client/record client/recipes shared/consul shared/zookeeper $library"
 	[server/base]=$shared
 	[server/zookeeper]="shared/zookeeper server/base $shared"
 	[server/paxos]='shared/base shared/protocol'
-	[server/namespace]='shared/base shared/protocol shared/net' # only net/naming.h, which does no I/O
+	[server/namespace]='shared/base shared/protocol shared/consul shared/net' # only net/naming.h, which does no I/O
 	[server/storage]=$storage
 	[server/network]=$network
 	[server/watch]=$network
@@ -58,7 +59,7 @@ declare -A may_include=(
 	[server/executor]="server/watch $network"
 	[server/member]="server/executor server/worker server/auth server/watch $network"
 	[server/gateway]=$gateway
-	[server/gateway/consul_format]=$shared
+	[server/gateway/consul_format]="shared/consul $shared"
 	[server/gateway/catalog]="server/gateway/consul_format server/gateway/http $gateway"
 	[server/gateway/health]=$catalog
 	[server/gateway/dns]=$catalog
@@ -98,9 +99,6 @@ check_layer() {
 		;;
 	server/storage/backup/reader.h)
 		[[ $file != client/cli/transfer/restore*.c ]] || return # it only reads a backup
-		;;
-	server/gateway/consul_format/record_format.h)
-		[[ $file != client/cli/service/host*.c ]] || return # it only names node records
 		;;
 	server/namespace/rule_set.h)
 		[[ $file != server/gateway/catalog/* ]] || return # it only evaluates access rules
@@ -143,7 +141,7 @@ check_includes() {
 		'<openssl/evp.h>') check_library "$file" "$included" 'shared/tls/*' client/json/node.c ;;
 		'<openssl/'*) check_library "$file" "$included" 'shared/tls/*' ;;
 		'<sqlite3.h>') check_library "$file" "$included" 'server/namespace/*' 'server/storage/*' ;;
-		'<sodium'*) check_library "$file" "$included" 'server/*' 'client/cli/*' ;;
+		'<sodium'*) check_library "$file" "$included" 'server/*' 'client/cli/*' 'shared/consul/*' ;;
 		'<ldns/'*) check_library "$file" "$included" 'server/gateway/dns/*' ;;
 		'<confuse.h>') check_library "$file" "$included" server/config/file.c ;;
 		'<cjson'*) check_library "$file" "$included" 'client/cli/*' 'client/discovery/*' 'client/record/*' 'server/gateway/*' ;;

@@ -24,7 +24,7 @@ endif
 ARCHIVES_FOR_shared    := shared network zookeeper jute base fakes # the transport suite and the fake members use nng
 ARCHIVES_FOR_base      := base shared
 ARCHIVES_FOR_paxos     := paxos shared
-ARCHIVES_FOR_storage   := storage namespace paxos base shared
+ARCHIVES_FOR_storage   := storage namespace paxos base consul shared
 ARCHIVES_FOR_namespace := $(ARCHIVES_FOR_storage)
 ARCHIVES_FOR_network   := network zookeeper jute $(ARCHIVES_FOR_storage)
 ARCHIVES_FOR_watch     := watch $(ARCHIVES_FOR_network) fakes

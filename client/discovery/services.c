@@ -3,10 +3,8 @@
 #include <string.h>
 
 #include "client/base/arena.h"
-#include "client/record/instance_record.h"
-#include "client/record/record.h"
+#include "client/record/service_tally.h"
 #include "shared/base/clock.h"
-#include "shared/protocol/protocol.h"
 
 #define EDITS_MAX 1000 /* others may write at the same time */
 
@@ -18,39 +16,22 @@ struct services_block {
 
 /* ---- summaries ---- */
 
-static void
-count_instance(struct synod_service_summary *summary, const struct synod_node *child)
-{
-	struct record *record;
-
-	summary->instances++;
-	if (child->stat.kind != SYNOD_SUSPECT && child->stat.has_data && child->data == NULL)
-		return; /* its ACL withholds the record */
-	if (child->stat.kind == SYNOD_SUSPECT) {
-		summary->suspects++;
-	} else if (record_read(child->path, child->data, child->size, &record, NULL) == SYNOD_OK) {
-		if (instance_is_dormant(&record->instance))
-			summary->instances--;
-		else
-			summary->health[instance_true_health(&record->instance)]++;
-		record_release(record);
-	} else {
-		summary->malformed++;
-	}
-}
-
-/* As the ensemble judges it. */
-static void
+static int
 summarise(struct synod_service_summary *summary, const struct synod_stat *service,
           const struct synod_result *instances)
 {
-	bool has_percent = service->kind == SYNOD_SERVICE;
+	struct service_tally tally = {0};
 
-	summary->brake_percent = has_percent ? (unsigned)service->mode : BRAKE_PERCENT;
-	for (size_t i = 0; i < instances->child_count; i++)
-		count_instance(summary, &instances->children[i]);
-	summary->brake_holds =
-		brake_holds(summary->suspects, summary->instances, summary->brake_percent);
+	for (size_t i = 0; i < instances->child_count; i++) {
+		struct service_child child;
+
+		if (!service_child_read(&instances->children[i], &child))
+			return SYNOD_NO_MEMORY;
+		service_tally_add(&tally, &child);
+		record_release(child.record);
+	}
+	service_tally_summarize(&tally, service, summary);
+	return SYNOD_OK;
 }
 
 /* ---- asking ---- */
@@ -100,7 +81,7 @@ add_service(struct services_block *block, const struct asking *asking,
 	error = list(asking, path, true, &instances);
 	if (error == SYNOD_OK) {
 		summary->name = arena_copy(&block->arena, slice_of(service->path));
-		summarise(summary, &service->stat, instances);
+		error = summarise(summary, &service->stat, instances);
 		block->services.count++;
 	}
 	synod_result_free(instances);
@@ -167,75 +148,7 @@ synod_services_free(struct synod_services *services)
 	free(block);
 }
 
-/* ---- editing: read, change, write if nobody else has meanwhile ---- */
-
-/* One try, with WITH of its own.  SYNOD_CONFLICT: somebody was faster. */
-typedef int edit_once(struct synod *synod, const char *path, unsigned with);
-
-static int
-edit(struct synod *synod, const char *path, edit_once *once, unsigned with)
-{
-	int error = synod_enter(synod);
-
-	if (error != SYNOD_OK)
-		return error;
-	error = SYNOD_CONFLICT;
-	for (unsigned i = 0; i < EDITS_MAX && error == SYNOD_CONFLICT; i++)
-		error = once(synod, path, with);
-	synod_leave(synod);
-	return error;
-}
-
-static int
-set_if_unchanged(struct synod *synod, const char *path, const struct synod_stat *stat,
-                 const struct buffer *text)
-{
-	const struct synod_condition condition = {.kind = SYNOD_IF_MODIFIED,
-	                                          .number = stat->modified};
-	const struct synod_write_options options = {.conditions = &condition, .condition_count = 1};
-
-	return synod_set(synod, path, text->bytes, text->size, &options, NULL);
-}
-
-/* Append the drained record of NODE to TEXT.  Only a record that lookups accept can be drained. */
-static int
-drain_node(const struct synod_node *node, struct buffer *text)
-{
-	struct instance_record *record = instance_record_new(0);
-	struct record *valid = NULL;
-	int error = record != NULL ? record_read("id", node->data, node->size, &valid, NULL)
-	                           : SYNOD_NO_MEMORY;
-
-	if (error == SYNOD_OK) {
-		record->stat = node->stat;
-		error = instance_record_decode(record, (struct slice){node->data, node->size},
-		                               NULL);
-	}
-	if (error == SYNOD_OK)
-		error = instance_record_drain(record, NULL, NULL);
-	if (error == SYNOD_OK)
-		error = instance_record_encode(record, text, NULL);
-	record_release(valid);
-	instance_record_free(record);
-	return error == SYNOD_BAD_MESSAGE ? SYNOD_BAD_ARGUMENT : error;
-}
-
-static int
-drain_once(struct synod *synod, const char *path, unsigned unused)
-{
-	struct buffer text = BUFFER_EMPTY;
-	struct synod_result *found = NULL;
-	int error = synod_get(synod, path, NULL, &found);
-
-	(void)unused;
-	if (error == SYNOD_OK)
-		error = drain_node(&found->node, &text);
-	if (error == SYNOD_OK)
-		error = set_if_unchanged(synod, path, &found->node.stat, &text);
-	buffer_fini(&text);
-	synod_result_free(found);
-	return error;
-}
+/* ---- instances ---- */
 
 /* What an operator does to an instance begins with its path. */
 static int
@@ -255,7 +168,7 @@ synod_services_drain(struct synod *synod, const char *service, const char *id)
 	char path[SERVICE_PATH_SIZE];
 	int error = instance_path(synod, service, id, path);
 
-	return error == SYNOD_OK ? edit(synod, path, drain_once, 0) : error;
+	return error == SYNOD_OK ? synod_instance_drain(synod, service, id, NULL, NULL) : error;
 }
 
 int
@@ -308,11 +221,19 @@ int
 synod_services_brake(struct synod *synod, const char *service, unsigned percent)
 {
 	char path[SERVICE_PATH_SIZE];
+	int error;
 
 	if (synod == NULL || percent > 100 || synod_in_callback())
 		return SYNOD_BAD_ARGUMENT;
 	if (!record_name_is_valid(service))
 		return SYNOD_BAD_PATH;
 	record_path(path, service, NULL);
-	return edit(synod, path, set_brake_once, percent);
+	error = synod_enter(synod);
+	if (error != SYNOD_OK)
+		return error;
+	error = SYNOD_CONFLICT;
+	for (unsigned i = 0; i < EDITS_MAX && error == SYNOD_CONFLICT; i++)
+		error = set_brake_once(synod, path, percent);
+	synod_leave(synod);
+	return error;
 }

@@ -16,13 +16,12 @@
 #include <string.h>
 
 #include "client/record/check_definition.h"
+#include "shared/protocol/hosts.h"
 
 /* The TTL check that the members renew while they hear the machine of a Consul registration. */
 #define HEARTBEAT_CHECK_ID "_heartbeat"
 
 struct json_writer;
-
-#define HOST_CHECK_ID "_host" /* reserved: see host_check.h */
 
 static inline bool
 check_is_host(const char *id)

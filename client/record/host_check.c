@@ -9,6 +9,7 @@
 #include "client/base/arena.h"
 #include "client/record/instance_error.h"
 #include "client/record/json_text.h"
+#include "client/record/record.h"
 
 #define CHECK_ID_SHOWN_MAX 100
 
@@ -20,12 +21,6 @@ severity(const struct host_check *check)
 	if (check->status == SYNOD_CRITICAL)
 		return check->is_silent ? 2 : 3;
 	return check->status == SYNOD_WARNING;
-}
-
-bool
-host_check_is_worse(const struct host_check *a, const struct host_check *b)
-{
-	return severity(a) > severity(b);
 }
 
 /* Every reader of the instance sees the output, so it has neither the reason for a drain nor the
@@ -51,20 +46,68 @@ from_node_check(const struct synod_instance *node, const struct synod_check_resu
 	return describe(node, check->status, check_result_silence(check) != CHECK_NOT_SILENT, what);
 }
 
+static struct host_check
+drain_of(const char *name)
+{
+	struct host_check check = {.status = SYNOD_CRITICAL};
+
+	snprintf(check.output, sizeof check.output, HOST_DRAINED_OUTPUT, name);
+	return check;
+}
+
 struct host_check
 host_check_wanted(const struct synod_instance *node)
 {
 	struct host_check worst = {.status = SYNOD_PASSING};
 
 	if (node->health == SYNOD_DRAINING)
-		return describe(node, SYNOD_CRITICAL, false, "is drained");
+		return drain_of(node->id);
 	for (size_t i = 0; i < node->check_count; i++) {
 		struct host_check next = from_node_check(node, &node->checks[i]);
 
-		if (host_check_is_worse(&next, &worst))
+		if (severity(&next) > severity(&worst))
 			worst = next;
 	}
 	return worst;
+}
+
+struct host_check
+host_check_for(const struct host_placement *placement, host_node_finder *find, const void *context)
+{
+	struct host_check worst = {.status = SYNOD_PASSING};
+	struct host_names hosts;
+
+	host_names_of(placement, &hosts);
+	for (size_t i = 0; i < hosts.count; i++) {
+		const struct synod_instance *node = find(context, hosts.names[i]);
+		struct host_check next;
+
+		if (node == NULL || (i >= hosts.checked_count && node->health != SYNOD_DRAINING))
+			continue;
+		next = host_check_wanted(node);
+		if (node->health == SYNOD_DRAINING)
+			return next;
+		if (severity(&next) > severity(&worst))
+			worst = next;
+	}
+	return worst;
+}
+
+bool
+host_check_is_drain_of(const struct synod_check_result *check, const char *name)
+{
+	const struct host_check drain = drain_of(name);
+
+	return check != NULL && strcmp(check->output, drain.output) == 0;
+}
+
+bool
+host_check_is_drain(const struct synod_check_result *check)
+{
+	char name[RECORD_NAME_MAX + 1];
+
+	return check != NULL && sscanf(check->output, "host %63s", name) == 1 &&
+	       host_check_is_drain_of(check, name);
 }
 
 const struct synod_check_result *

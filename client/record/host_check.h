@@ -28,8 +28,18 @@ struct host_check {
 /* Return the check that instances must have on the host whose record is NODE. */
 struct host_check host_check_wanted(const struct synod_instance *node);
 
-/* Return true if A takes an instance further out of service than B. */
-bool host_check_is_worse(const struct host_check *a, const struct host_check *b);
+/* Return the record of the node NAME, or NULL. */
+typedef const struct synod_instance *host_node_finder(const void *context, const char *name);
+
+/* Return the check that an instance with PLACEMENT must have: the worst of those of its hosts. */
+struct host_check host_check_for(const struct host_placement *placement, host_node_finder *find,
+                                 const void *context);
+
+/* Return true if CHECK, which may be NULL, says that the node record called NAME is drained. */
+bool host_check_is_drain_of(const struct synod_check_result *check, const char *name);
+
+/* Return true if CHECK, which may be NULL, says that any host is drained. */
+bool host_check_is_drain(const struct synod_check_result *check);
 
 /* Return the check of INSTANCE, or NULL. */
 const struct synod_check_result *host_check_of(const struct synod_instance *instance);

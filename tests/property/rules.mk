@@ -1,7 +1,7 @@
 # The property test of the state machine.
 
 OBJECTS_property := $(call objects,$(filter-out %/main.c %/shrink.c,$(wildcard tests/property/*.c))) \
-                    $(call archives,namespace shared)
+                    $(call archives,namespace consul shared)
 WRAPPED_property := $(addprefix -Wl$(comma)--wrap=,answer_error malloc calloc realloc free)
 
 # The library of a released version calls back into the program, hence -rdynamic.

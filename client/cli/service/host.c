@@ -1,59 +1,32 @@
-/* synod host list, drain and undrain.  A drain is the maintenance mode of the host's node record.
- */
+/* synod host list, drain and undrain. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-#include <cjson/cJSON.h>
-
-#include "client/cli/service/host_list.h"
+#include "client/cli/service/host_reader.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/table.h"
 #include "client/discovery/instance/instance_update.h"
-#include "server/gateway/consul_format/record_format.h"
+#include "client/record/service_tally.h"
+#include "shared/consul/names.h"
 
-#define MAINTENANCE_ID "_node_maintenance"
-#define PAUSE_MIN_MS   20
-#define PAUSE_MAX_MS   1000
+#define PAUSE_MIN_MS 20
+#define PAUSE_MAX_MS 1000
 
 /* ---- showing hosts ---- */
 
-static enum synod_health
-health_of(const struct host *host)
-{
-	return host->node.record != NULL ? host->node.record->instance.health : SYNOD_PASSING;
-}
-
-/* Return the reason for the drain, or else the id of the first check that does not pass. */
-static const char *
-reason_of(const struct host *host)
-{
-	const struct synod_instance *node;
-
-	if (health_of(host) == SYNOD_PASSING)
-		return "";
-	node = &host->node.record->instance;
-	if (node->health == SYNOD_DRAINING)
-		return node->maintenance != NULL ? node->maintenance : "";
-	for (size_t i = 0; i < node->check_count; i++)
-		if (check_result_health(&node->checks[i]) == node->health)
-			return node->checks[i].id;
-	return "";
-}
-
 static void
-write_host(struct json_writer *json, const struct host *host)
+write_host_fields(struct json_writer *json, const struct host *host)
 {
-	json_open(json, NULL, '{');
-	json_string(json, "host", host->name);
-	json_string(json, "address", host->address);
-	json_string(json, "state", synod_health_name(health_of(host)));
-	json_string(json, "reason", reason_of(host));
-	json_number(json, "instances", host->instances);
-	json_close(json, '}');
+	json_string(json, "host", host->identity.name);
+	json_string(json, "address", host->identity.address);
+	json_string(json, "state", host_state_name(host));
+	json_bool(json, "dead", host_is_dead(host));
+	json_string(json, "reason", host_reason(host));
+	json_number(json, "instances", host->instance_count);
 }
 
 static void
@@ -78,41 +51,39 @@ print_table(const struct cli *cli, const struct host_list *list)
 	for (size_t i = 0; i < list->count; i++) {
 		const struct host *host = list->hosts[i];
 
-		add_text(&table, host->name);
-		add_text(&table, host->address);
-		table_add(&table, "%s", synod_health_name(health_of(host)));
-		table_add(&table, "%zu", host->instances);
-		add_text(&table, reason_of(host));
+		add_text(&table, host->identity.name);
+		add_text(&table, host->identity.address);
+		table_add(&table, "%s%s", host_state_name(host),
+		          host_is_drained(host) && host_is_dead(host) ? ",dead" : "");
+		table_add(&table, "%zu", host->instance_count);
+		add_text(&table, host_reason(host));
 	}
 	table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 	table_fini(&table);
 }
 
-static void
-warn_if_partial(const struct host_list *list)
-{
-	if (list->is_partial)
-		cli_warn(SERVICES_PATH, "you may not read all records, so some hosts, states or "
-		                        "instances are not shown");
-}
-
 static int
 list_hosts(struct cli *cli)
 {
-	struct host_list list;
-	int code = host_list_read(cli, &list);
+	struct host_reader reader;
+	int code = host_reader_read(cli, &reader);
 
 	if (code == 0 && cli->json) {
 		struct json_writer json = json_begin('[');
 
-		for (size_t i = 0; i < list.count; i++)
-			write_host(&json, list.hosts[i]);
+		for (size_t i = 0; i < reader.list.count; i++) {
+			json_open(&json, NULL, '{');
+			write_host_fields(&json, reader.list.hosts[i]);
+			json_close(&json, '}');
+		}
 		json_end(&json, ']');
 	} else if (code == 0) {
-		print_table(cli, &list);
+		print_table(cli, &reader.list);
 	}
-	warn_if_partial(&list);
-	host_list_fini(&list);
+	if (reader.is_partial)
+		cli_warn(SERVICES_PATH, "you may not read all records, so some hosts, states or "
+		                        "instances are not shown");
+	host_reader_fini(&reader);
 	return code;
 }
 
@@ -125,85 +96,14 @@ struct change {
 	const struct host *host; /* that is being written */
 };
 
-static void
-set_field(struct instance_record *record, const char *name, const cJSON *value)
-{
-	char *text = must(cJSON_PrintUnformatted(value));
-
-	instance_record_set_field(record, name, slice_of(text));
-	cJSON_free(text);
-}
-
-/* Clients of Consul's API at its address are on such a node, but not on one of /v1/catalog. */
-static bool
-has_agent(const struct host *host)
-{
-	return host->is_member || host_is_ip(host->name);
-}
-
-static int
-create_node(struct instance_record *record, const struct host *host, char *why)
-{
-	cJSON *fields = must(cJSON_CreateObject()), *consul;
-	char *text;
-	int error;
-
-	must(cJSON_AddStringToObject(fields, "address", host->address));
-	consul = must(cJSON_AddObjectToObject(fields, "consul"));
-	must(cJSON_AddStringToObject(consul, "node", host->name));
-	must(cJSON_AddNumberToObject(consul, "format", CONSUL_RECORD_FORMAT));
-	if (has_agent(host))
-		must(cJSON_AddStringToObject(consul, "host", host->address));
-	text = must(cJSON_PrintUnformatted(fields));
-	error = instance_record_register(
-		record, &(struct instance_registration){.fields = slice_of(text)}, why);
-	cJSON_free(text);
-	cJSON_Delete(fields);
-	return error;
-}
-
-/* Store which host's agent owns the maintenance mode, so that it moves with that host when a member
- * joins or leaves there.  ADDRESS may be NULL. */
-static void
-set_maintenance_host(struct instance_record *record, const char *address)
-{
-	cJSON *consul = instance_record_parse_field(record, "consul");
-	cJSON *hosts = cJSON_DetachItemFromObjectCaseSensitive(consul, "check_hosts");
-
-	if (!cJSON_IsObject(hosts)) {
-		cJSON_Delete(hosts);
-		hosts = must(cJSON_CreateObject());
-	}
-	cJSON_DeleteItemFromObjectCaseSensitive(hosts, MAINTENANCE_ID);
-	if (address != NULL)
-		must(cJSON_AddStringToObject(hosts, MAINTENANCE_ID, address));
-	if (hosts->child == NULL || !cJSON_AddItemToObject(consul, "check_hosts", hosts))
-		cJSON_Delete(hosts);
-	if (cJSON_IsObject(consul))
-		set_field(record, "consul", consul);
-	cJSON_Delete(consul);
-}
-
 static int
 edit_node(void *context, struct instance_record *record, char *why)
 {
 	const struct change *change = context;
-	const struct host *host = change->host;
-	int error = SYNOD_OK;
 
-	if (!change->is_drain && !record->is_draining)
-		return SYNOD_OK;
-	if (!change->is_drain) {
-		set_maintenance_host(record, NULL);
-		return instance_record_undrain(record, why);
-	}
-	if (!record->exists)
-		error = create_node(record, host, why);
-	if (error != SYNOD_OK)
-		return error;
-	if (!record->is_draining && has_agent(host))
-		set_maintenance_host(record, host->is_member ? host->address : host->name);
-	return instance_record_drain(record, change->reason, why);
+	return change->is_drain
+	               ? host_record_drain(record, &change->host->identity, change->reason, why)
+	               : host_record_undrain(record, why);
 }
 
 static int
@@ -220,7 +120,7 @@ write_node(struct cli *cli, struct change *change, const struct host *host)
 	int error;
 
 	change->host = host;
-	consul_node_record_name(host->name, name);
+	consul_node_record_name(host->identity.name, name);
 	error = instance_update(cli->synod, CONSUL_NODES_DIRECTORY, name, &options);
 	if (error == SYNOD_OK)
 		return 0;
@@ -263,42 +163,52 @@ require_level(struct cli *cli, const char *subject)
 static bool
 is_meant(const struct host *host, const struct host *named, const char *subject)
 {
-	return host == named || strcasecmp(host->address, subject) == 0 ||
-	       strcasecmp(host->name, subject) == 0;
+	return host == named || strcasecmp(host->identity.address, subject) == 0;
 }
 
 /* A host can be drained before its first instance, but a name that is unknown is likely a typing
  * error. */
 static struct host *
-find_named(struct host_list *list, const char *subject)
+find_named(struct host_reader *reader, const char *subject)
 {
-	struct host *host = host_list_find(list, subject);
-	bool is_known = host_is_ip(subject) || list->is_partial;
+	struct host *host = host_reader_find(reader, subject);
+	char ip[HOST_IP_SIZE];
+	bool is_known = host_format_ip(subject, ip) != NULL || reader->is_partial;
 
-	for (size_t i = 0; i < list->count; i++)
-		is_known |= is_meant(list->hosts[i], NULL, subject);
-	return host == NULL && is_known ? host_list_at(list, subject) : host;
+	for (size_t i = 0; i < reader->list.count; i++)
+		is_known |= is_meant(reader->list.hosts[i], NULL, subject);
+	return host == NULL && is_known ? must(host_list_add_address(&reader->list, subject))
+	                                : host;
 }
 
-/* Read LIST again until the leader has written all instances of the hosts that SUBJECT means. */
+static bool
+is_pending(const struct host *host)
+{
+	for (size_t i = 0; i < host->instance_count; i++)
+		if (host->instances[i]->is_pending)
+			return true;
+	return false;
+}
+
+/* Read again until the leader has written all instances of the hosts that SUBJECT means. */
 static int
-wait_for_instances(struct cli *cli, struct host_list *list, const char *subject)
+wait_for_instances(struct cli *cli, struct host_reader *reader, const char *subject)
 {
 	uint64_t deadline_ns = cli_deadline_ns(cli);
 
 	for (unsigned pause_ms = PAUSE_MIN_MS;; pause_ms *= pause_ms < PAUSE_MAX_MS / 2 ? 2 : 1) {
 		const struct host *named;
-		size_t pending = 0;
+		bool must_wait = false;
 		int code;
 
 		monotonic_sleep_ms(pause_ms);
-		host_list_fini(list);
-		code = host_list_read(cli, list);
-		named = find_named(list, subject);
-		for (size_t i = 0; i < list->count; i++)
-			if (is_meant(list->hosts[i], named, subject))
-				pending += list->hosts[i]->pending;
-		if (code != 0 || pending == 0 || list->is_partial)
+		host_reader_fini(reader);
+		code = host_reader_read(cli, reader);
+		named = find_named(reader, subject);
+		for (size_t i = 0; i < reader->list.count; i++)
+			must_wait |= is_meant(reader->list.hosts[i], named, subject) &&
+			             is_pending(reader->list.hosts[i]);
+		if (code != 0 || !must_wait || reader->is_partial)
 			return code;
 		if (monotonic_ns() >= deadline_ns)
 			return cli_refuse(
@@ -310,66 +220,124 @@ wait_for_instances(struct cli *cli, struct host_list *list, const char *subject)
 	}
 }
 
+/* ---- the report ---- */
+
 static void
-print_change(const struct cli *cli, const struct host *host, const struct change *change,
-             bool is_counted)
+write_change(struct json_writer *json, const struct host *host)
 {
-	if (cli->quiet)
-		return;
-	printf("%s ", change->is_drain ? "draining" : "undrained");
-	cli_print_name(host->name);
-	if (is_counted)
-		printf(": %zu instance%s", host->instances, host->instances == 1 ? "" : "s");
-	putchar('\n');
+	json_open(json, NULL, '{');
+	write_host_fields(json, host);
+	json_open(json, "affected", '[');
+	for (size_t i = 0; i < host->instance_count; i++) {
+		json_open(json, NULL, '{');
+		json_string(json, "service", host->instances[i]->service);
+		json_string(json, "id", host->instances[i]->instance.id);
+		json_close(json, '}');
+	}
+	json_close(json, ']');
+	json_close(json, '}');
 }
 
 static void
-report(const struct cli *cli, struct host_list *list, const struct change *change)
+print_change(const struct host *host, const struct change *change, bool is_counted)
 {
-	const struct host *named = find_named(list, change->subject);
+	printf("%s ", change->is_drain ? "draining" : "undrained");
+	cli_print_name(host->identity.name);
+	if (is_counted)
+		printf(": %zu instance%s", host->instance_count,
+		       host->instance_count == 1 ? "" : "s");
+	putchar('\n');
+	for (size_t i = 0; i < host->instance_count; i++) {
+		printf("  ");
+		cli_print_name(host->instances[i]->service);
+		putchar('/');
+		cli_print_name(host->instances[i]->instance.id);
+		putchar('\n');
+	}
+}
+
+static bool
+has_service(const struct host *host, const char *service)
+{
+	for (size_t i = 0; i < host->instance_count; i++)
+		if (strcmp(host->instances[i]->service, service) == 0)
+			return true;
+	return false;
+}
+
+/* The instances of a service are adjacent in LIST. */
+static void
+warn_of_empty_services(const struct host_list *list, const struct host *named, const char *subject)
+{
+	for (size_t at = 0; at < list->instance_count;) {
+		const char *service = list->instances[at]->service;
+		bool is_empty = true, is_affected = false;
+
+		for (; at < list->instance_count &&
+		       strcmp(list->instances[at]->service, service) == 0;
+		     at++)
+			is_empty &= instance_liveness(&list->instances[at]->instance) ==
+			            LIVENESS_FAILED;
+		for (size_t i = 0; is_empty && i < list->count; i++)
+			is_affected |= is_meant(list->hosts[i], named, subject) &&
+			               has_service(list->hosts[i], service);
+		if (is_affected)
+			cli_warn(service, "the service is now empty: lookups return no instance");
+	}
+}
+
+static void
+report(const struct cli *cli, struct host_reader *reader, const struct change *change)
+{
+	const struct host *named = find_named(reader, change->subject);
 	struct json_writer json = json_begin('[');
 	size_t instances = 0;
 
-	for (size_t i = 0; i < list->count; i++) {
-		if (!is_meant(list->hosts[i], named, change->subject))
+	for (size_t i = 0; i < reader->list.count; i++) {
+		const struct host *host = reader->list.hosts[i];
+
+		if (!is_meant(host, named, change->subject))
 			continue;
-		instances += list->hosts[i]->instances;
-		write_host(&json, list->hosts[i]);
-		if (!cli->json)
-			print_change(cli, list->hosts[i], change, !list->is_partial);
+		instances += host->instance_count;
+		write_change(&json, host);
+		if (!cli->json && !cli->quiet)
+			print_change(host, change, !reader->is_partial);
 	}
 	if (cli->json)
 		json_end(&json, ']');
 	else
 		json_fini(&json);
-	if (list->is_partial)
+	fflush(stdout);
+	if (reader->is_partial)
 		cli_warn(change->subject, "you may not read all records, so the command has not "
 		                          "waited for the instances, and may not count all");
 	else if (change->is_drain && instances == 0)
 		cli_warn(change->subject, "the host has no instances; the drain applies to those "
 		                          "that register later");
+	else if (change->is_drain)
+		warn_of_empty_services(&reader->list, named, change->subject);
 }
 
 static int
 change_host(struct cli *cli, struct change *change)
 {
 	const struct host *named = NULL;
-	struct host_list list;
-	int code = host_list_read(cli, &list);
+	struct host_reader reader;
+	int code = host_reader_read(cli, &reader);
 
 	if (code == 0)
-		named = find_named(&list, change->subject);
+		named = find_named(&reader, change->subject);
 	if (code == 0 && named == NULL)
 		code = cli_refuse(change->subject, SYNOD_NOT_FOUND, "no such host",
 		                  "`synod host list` lists the hosts");
-	for (size_t i = 0; i < list.count && code == 0; i++)
-		if (is_meant(list.hosts[i], named, change->subject))
-			code = write_node(cli, change, list.hosts[i]);
+	for (size_t i = 0; i < reader.list.count && code == 0; i++)
+		if (is_meant(reader.list.hosts[i], named, change->subject))
+			code = write_node(cli, change, reader.list.hosts[i]);
 	if (code == 0)
-		code = wait_for_instances(cli, &list, change->subject);
+		code = wait_for_instances(cli, &reader, change->subject);
 	if (code == 0)
-		report(cli, &list, change);
-	host_list_fini(&list);
+		report(cli, &reader, change);
+	host_reader_fini(&reader);
 	return code;
 }
 

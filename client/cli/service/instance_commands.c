@@ -1,4 +1,4 @@
-/* synod service add, report, drain --reason and undrain. */
+/* synod service add, report, drain and undrain. */
 #include "client/cli/service/instance_commands.h"
 
 #include <stdlib.h>

@@ -18,7 +18,7 @@
 #include "client/cli/util/suggest.h"
 #include "client/json/instance.h"
 #include "client/record/check_result.h"
-#include "client/record/usable.h"
+#include "client/record/service_tally.h"
 #include "shared/protocol/outage.h"
 #include "shared/protocol/protocol.h"
 
@@ -183,69 +183,36 @@ command_services(struct cli *cli)
 
 /* ---- one service ---- */
 
-/* An instance as the ensemble has it. */
-struct sight {
-	const struct synod_node *node; /* its path is the id */
-	struct record *record;         /* NULL: malformed */
-	char why[RECORD_WHY_SIZE];
-};
-
 struct view {
 	const char *service;
 	const struct synod_result *list;
-	struct sight *sights;
+	struct service_child *sights;
 	struct service_counts counts;
 	struct brake_setting brake;
 	bool brake_holds;
 };
-
-static void
-look_at(const struct synod_node *node, struct sight *sight)
-{
-	struct record *read = NULL;
-	bool is_suspect = node->stat.kind == SYNOD_SUSPECT;
-	int error = record_read(node->path, node->data, node->size, &read, sight->why);
-
-	sight->node = node;
-	if (node->stat.has_data && node->data == NULL)
-		snprintf(sight->why, sizeof sight->why, "its ACL does not permit reading");
-	if (error == SYNOD_NO_MEMORY)
-		must(NULL);
-	if (error == SYNOD_OK)
-		sight->record = must(record_with(read, is_suspect, node->stat.owner,
-		                                 node->stat.created, node->stat.modified));
-	record_release(read);
-}
-
-static void
-count_sight(struct view *view, const struct sight *sight)
-{
-	bool is_suspect = sight->node->stat.kind == SYNOD_SUSPECT;
-	enum liveness liveness = sight->record != NULL ? instance_liveness(&sight->record->instance)
-	                                               : LIVENESS_FAILED;
-
-	view->sights[view->counts.instances] = *sight;
-	service_counts_add(&view->counts, liveness, is_suspect, 1);
-}
 
 /* The sights of dormant records follow those of the instances. */
 static void
 view_init(struct view *view, const char *service, const struct synod_result *list)
 {
 	const struct synod_stat *stat = list->node.has_stat ? &list->node.stat : NULL;
+	struct service_tally tally = {0};
 	size_t end = list->child_count;
 
 	*view = (struct view){.service = service, .list = list, .brake = brake_setting_of(stat)};
 	view->sights = must_calloc(end + 1, sizeof *view->sights);
 	for (size_t i = 0; i < list->child_count; i++) {
-		struct sight sight = {0};
+		struct service_child child;
 
-		look_at(&list->children[i], &sight);
-		if (sight.record != NULL && instance_is_dormant(&sight.record->instance))
-			view->sights[--end] = sight;
+		if (!service_child_read(&list->children[i], &child))
+			must(NULL);
+		if (service_tally_add(&tally, &child))
+			view->sights[tally.counts.instances - 1] = child;
 		else
-			count_sight(view, &sight);
+			view->sights[--end] = child;
 	}
+	view->counts = tally.counts;
 	view->brake_holds =
 		brake_holds(view->counts.suspects, view->counts.instances, view->brake.percent);
 }
@@ -277,7 +244,7 @@ add_owner(struct table *table, const struct synod_stat *stat)
 }
 
 static void
-add_sight(struct table *table, const struct sight *sight)
+add_sight(struct table *table, const struct service_child *sight)
 {
 	const struct synod_stat *stat = &sight->node->stat;
 	const struct synod_instance *instance;
@@ -404,7 +371,7 @@ print_view(const struct cli *cli, const struct view *view)
 }
 
 static void
-write_malformed_json(struct json_writer *json, const struct sight *sight)
+write_malformed_json(struct json_writer *json, const struct service_child *sight)
 {
 	json_open(json, NULL, '{');
 	json_string(json, "id", sight->node->path);
@@ -480,34 +447,10 @@ fail_change(struct cli *cli, const char *service, const char *id, int error, uns
 		return fail_missing(cli, service, id);
 	subject = id ? must_format("%s/%s", service, id) : must_copy(service);
 	path = must_format("%s/%s", SERVICES_PATH, subject);
-	if (error == SYNOD_BAD_ARGUMENT && id)
-		code = cli_refuse(
-			subject, error, "the instance record is malformed",
-			"`synod service show` shows why; `synod service remove` removes it");
-	else
-		code = denied_fail(cli, subject, error, rights, path);
+	code = denied_fail(cli, subject, error, rights, path);
 	free(path);
 	free(subject);
 	return code;
-}
-
-static int
-drain(struct cli *cli, const char *service)
-{
-	const char *id = cli->words[2];
-	int error, code;
-
-	if (cli->options.given[OPTION_REASON])
-		return instance_command_drain(cli, service);
-	code = cli_open(cli);
-	if (code)
-		return code;
-	error = synod_services_drain(cli->synod, service, id);
-	if (error)
-		return fail_change(cli, service, id, error, ACCESS_READ | ACCESS_WRITE);
-	if (!cli->quiet)
-		printf("draining %s/%s\n", service, id);
-	return 0;
 }
 
 /* The service itself, with the share of its brake: only without instances. */
@@ -587,7 +530,7 @@ static const struct subcommand {
 	{0, "show", show, NULL, 2, false},
 	{ADD_OPTIONS, "add", instance_command_add, NULL, 2, true},
 	{OPTION_BIT(REASON), "report", instance_command_report, "ID", 5, true},
-	{OPTION_BIT(REASON), "drain", drain, "ID", 3, true},
+	{OPTION_BIT(REASON), "drain", instance_command_drain, "ID", 3, true},
 	{0, "undrain", instance_command_undrain, "ID", 3, true},
 	{0, "remove", remove_instance, "ID", 3, false},
 	{0, "brake", brake, "PERCENT", 3, false},

@@ -284,6 +284,8 @@ add_maintenance_check(struct draft *draft)
 		text_or(draft->consul, "maintenance",
 	                entry->is_node ? DEFAULT_REASON("node") : DEFAULT_REASON("service"));
 
+	if (entry->instance.health != SYNOD_DRAINING)
+		reason = entry->host_check->output;
 	snprintf(draft->maintenance_id, sizeof draft->maintenance_id, "_service_maintenance:%s",
 	         entry->consul_id);
 	add_check(draft, (struct catalog_check){
@@ -298,6 +300,18 @@ add_maintenance_check(struct draft *draft)
 			 });
 }
 
+/* Clients that judge an entry by its checks would see nothing of the drain of another node. */
+static bool
+is_drained_elsewhere(const struct catalog_instance *entry)
+{
+	char own[CONSUL_NAME_SIZE];
+
+	if (!entry->is_consul || entry->is_node || !host_check_is_drain(entry->host_check))
+		return false;
+	consul_node_record_name(entry->node, own);
+	return !host_check_is_drain_of(entry->host_check, own);
+}
+
 static void
 read_checks(struct draft *draft)
 {
@@ -305,7 +319,7 @@ read_checks(struct draft *draft)
 
 	add_stored_checks(draft);
 	add_legacy_check(draft);
-	if (entry->instance.health == SYNOD_DRAINING)
+	if (entry->instance.health == SYNOD_DRAINING || is_drained_elsewhere(entry))
 		add_maintenance_check(draft);
 	else if (!entry->is_consul && (entry->check_count == 0 || entry->host_check != NULL))
 		add_state_check(draft);

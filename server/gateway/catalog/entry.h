@@ -84,8 +84,7 @@ struct catalog_service {
 	 * `valid_counts` also those that resolvers reject. */
 	struct service_counts counts, valid_counts;
 	size_t listed, malformed, restricted;
-	size_t health[SYNOD_DRAINING + 1]; /* without suspects and malformed records */
-	size_t on_worse_node;              /* instances whose liveness is lowered by their node */
+	size_t on_worse_node; /* instances whose liveness is lowered by their node */
 	unsigned brake_percent;
 	bool is_brake_set;
 	bool uses_kept, valid_uses_kept; /* service_uses_kept() of each of the counts */

@@ -3,23 +3,28 @@
 
 #include <strings.h>
 
-#include "server/base/member_hosts.h"
 #include "server/gateway/catalog/tables.h"
 #include "server/gateway/consul_format/record_format.h"
 
 /* ---- from an instance to its nodes ---- */
 
-static void
-consider_node(const struct catalog_view *view, const char *name, struct host_check *worst)
+static const struct synod_instance *
+find_node(const void *view, const char *name)
 {
 	const struct catalog_instance *record = catalog_get_node_record(view, name);
-	struct host_check check;
 
-	if (record == NULL)
-		return;
-	check = host_check_wanted(&record->instance);
-	if (host_check_is_worse(&check, worst))
-		*worst = check;
+	return record != NULL ? &record->instance : NULL;
+}
+
+struct host_placement
+catalog_placement_of(const struct catalog_instance *entry, struct host_node *home)
+{
+	member_hosts_find(entry->instance.address, home);
+	return (struct host_placement){
+		.address = entry->instance.address,
+		.node = entry->is_consul ? entry->node : NULL,
+		.member = strcasecmp(home->name, entry->instance.address) != 0 ? home->name : NULL,
+	};
 }
 
 bool
@@ -27,15 +32,15 @@ catalog_host_check_is_due(const struct catalog_view *view, const struct catalog_
                           struct host_check *wanted)
 {
 	const struct catalog_service *nodes = table_get_directory(view, CONSUL_NODES_DIRECTORY);
-	struct host_node home;
 
 	*wanted = (struct host_check){.status = SYNOD_PASSING};
-	if (entry->is_node || !entry->is_listed || entry->is_legacy)
+	if (entry->is_node || entry->is_legacy || (!entry->is_listed && entry->host_check == NULL))
 		return false;
-	consider_node(view, entry->node, wanted);
-	if (!entry->is_consul && nodes != NULL && nodes->counts.instances > 0) {
-		member_hosts_find(entry->node, &home);
-		consider_node(view, home.name, wanted);
+	if (nodes != NULL && nodes->counts.instances > 0) {
+		struct host_node home;
+		const struct host_placement placement = catalog_placement_of(entry, &home);
+
+		*wanted = host_check_for(&placement, find_node, view);
 	}
 	return !host_check_is_current(&entry->instance, wanted);
 }
@@ -78,8 +83,10 @@ catalog_each_on_host(const struct catalog_view *view, const char *name,
 	struct host_node member;
 
 	catalog_each_on_node(view, name, NULL, visit, context);
-	if (member_hosts_find_member(name, false, &member))
+	if (member_hosts_find_member(name, false, &member)) {
 		catalog_each_node(view, visit_other_name, &search);
-	else if (catalog_address_parse(name, &ip)) /* IPv6 addresses have several spellings */
-		catalog_each_at_address(view, &ip, visit_native, &search);
+		name = member.ip;
+	}
+	if (catalog_address_parse(name, &ip))
+		catalog_each_at_address(view, &ip, visit, context);
 }

@@ -1,16 +1,14 @@
-/*
- * Which node records apply to an instance.
- *
- * A Consul registration belongs to the node that it was registered on.  Any other instance belongs
- * to the node that is named after the address that it publishes, and to the member's node if that
- * is a member's address.  The "address" field of a node record is not used: the permission to write
- * one node record must not reach the instances of other hosts.
- */
+/* Applies the rule of shared/protocol/hosts.h to the catalog. */
 #ifndef SERVER_GATEWAY_CATALOG_HOSTS_H
 #define SERVER_GATEWAY_CATALOG_HOSTS_H
 
 #include "client/record/host_check.h"
+#include "server/base/member_hosts.h"
 #include "server/gateway/catalog/view.h"
+
+/* The result points into ENTRY and HOME. */
+struct host_placement catalog_placement_of(const struct catalog_instance *entry,
+                                           struct host_node *home);
 
 /* Return true if ENTRY lacks the check "_host" that the node records of VIEW ask for, or has
  * another.  Store the right one in WANTED. */
@@ -18,7 +16,8 @@ bool catalog_host_check_is_due(const struct catalog_view *view,
                                const struct catalog_instance *entry, struct host_check *wanted);
 
 /* Visit the instances to which a record of the node NAME applies, some of them twice.  VISIT must
- * return true. */
+ * return true.  No index has the registrations of other nodes that publish NAME as a host name, or
+ * a member's second address: only a drain applies to those. */
 void catalog_each_on_host(const struct catalog_view *view, const char *name,
                           catalog_instance_visitor *visit, void *context);
 

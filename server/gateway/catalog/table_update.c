@@ -89,7 +89,6 @@ copy_service(const struct catalog_view *view, const char *name)
 		.revision = from->revision,
 		.tags = treap_retain(from->tags),
 	};
-	memcpy(service->health, from->health, sizeof service->health);
 	memcpy(service->name, name, size);
 	return service;
 }
@@ -184,8 +183,6 @@ count_instance(struct catalog_service *service, const struct catalog_instance *e
 	service->listed += entry->is_listed ? step : 0;
 	service->restricted += entry->is_restricted ? step : 0;
 	service->malformed += entry->is_valid ? 0 : step;
-	if (entry->is_valid && !entry->instance.is_suspect)
-		service->health[entry->instance.health] += step;
 	for (size_t i = 0; with_tags && entry->is_listed && i < entry->consul_tag_count; i++)
 		count_tag(service, entry->consul_tags[i], step);
 }

@@ -44,18 +44,6 @@
 #ifndef SERVER_GATEWAY_CONSUL_FORMAT_RECORD_FORMAT_H
 #define SERVER_GATEWAY_CONSUL_FORMAT_RECORD_FORMAT_H
 
-#define CONSUL_RECORD_FORMAT   2
-#define CONSUL_NODES_DIRECTORY "@nodes"
-#define CONSUL_NAME_SIZE       64 /* of the names below, including the terminating zero */
-
-/* Store the name of the node below /services that holds SERVICE.  That is SERVICE itself if it has
- * 1 to 63 letters, digits, '.', '_' or '-', and otherwise a readable prefix and a hash. */
-void consul_service_directory(const char *service, char name[CONSUL_NAME_SIZE]);
-
-/* Store the name of the record of the service ID on NODE: a readable prefix and a hash. */
-void consul_instance_name(const char *node, const char *id, char name[CONSUL_NAME_SIZE]);
-
-/* Store the name of the record of NODE.  Node names match in any letter case. */
-void consul_node_record_name(const char *node, char name[CONSUL_NAME_SIZE]);
+#include "shared/consul/names.h"
 
 #endif

@@ -220,28 +220,38 @@ examine_all(struct host_copier *copier)
 	catalog_each_instance(copier->view, NULL, examine, copier);
 }
 
+static bool
+is_drained_node(const struct catalog_instance *entry)
+{
+	return entry != NULL && entry->is_node && entry->is_listed &&
+	       entry->instance.health == SYNOD_DRAINING;
+}
+
 static void
 on_update(void *context, const struct catalog_update *update)
 {
 	struct host_copier *copier = context;
+	bool examines_all = update->is_reset;
 
 	catalog_view_release(copier->view);
 	copier->view = update->view != NULL ? catalog_view_retain(update->view) : NULL;
 	if (copier->view == NULL)
 		return;
-	if (update->is_reset)
-		examine_all(copier);
 	for (size_t i = 0; i < update->transition_count; i++) {
 		const struct catalog_instance *before = update->transitions[i].before;
 		const struct catalog_instance *after = update->transitions[i].after;
 
-		if (after != NULL && after->is_node && after->is_listed)
+		if (is_drained_node(before) != is_drained_node(after))
+			examines_all = true;
+		else if (after != NULL && after->is_node && after->is_listed)
 			catalog_each_on_host(copier->view, after->node, examine, copier);
 		else if (before != NULL && before->is_node && before->is_listed)
 			catalog_each_on_host(copier->view, before->node, examine, copier);
 		else if (after != NULL)
 			examine(copier, after);
 	}
+	if (examines_all)
+		examine_all(copier);
 }
 
 /* A node record that was deleted, also under another leader, may have left checks behind. */

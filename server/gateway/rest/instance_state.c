@@ -6,31 +6,15 @@
 #include <strings.h>
 
 #include "client/json/instance.h"
-#include "client/record/check_result.h"
 #include "client/record/record.h"
-
-static const char *const state_names[INSTANCE_STATES] = {
-	[INSTANCE_CRITICAL] = "critical", [INSTANCE_MALFORMED] = "malformed",
-	[INSTANCE_SUSPECT] = "suspect",   [INSTANCE_WARNING] = "warning",
-	[INSTANCE_STARTING] = "starting", [INSTANCE_DRAINING] = "draining",
-	[INSTANCE_PASSING] = "passing",
-};
 
 /* No resolver can ask for a service whose name is invalid, so its records are of no use either. */
 enum instance_state
 instance_state_of(const struct catalog_instance *entry)
 {
-	if (!entry->is_valid || !record_name_is_valid(entry->service))
-		return INSTANCE_MALFORMED;
-	if (entry->instance.is_suspect)
-		return INSTANCE_SUSPECT;
-	switch (instance_true_health(&entry->instance)) {
-	case SYNOD_PASSING: return INSTANCE_PASSING;
-	case SYNOD_WARNING: return INSTANCE_WARNING;
-	case SYNOD_STARTING: return INSTANCE_STARTING;
-	case SYNOD_DRAINING: return INSTANCE_DRAINING;
-	default: return INSTANCE_CRITICAL;
-	}
+	bool is_valid = entry->is_valid && record_name_is_valid(entry->service);
+
+	return instance_classify(is_valid ? &entry->instance : NULL);
 }
 
 bool
@@ -41,7 +25,8 @@ instance_states_parse(const char *text, unsigned *states)
 		struct slice word = {(const uint8_t *)text, strcspn(text, ",")};
 		unsigned state = 0;
 
-		while (state < INSTANCE_STATES && !slice_equal(word, slice_of(state_names[state])))
+		while (state < INSTANCE_STATES &&
+		       !slice_equal(word, slice_of(instance_state_name(state))))
 			state++;
 		if (state == INSTANCE_STATES)
 			return false;
@@ -56,7 +41,7 @@ instance_counts_write(struct json_writer *json, const size_t counts[INSTANCE_STA
 {
 	json_open(json, "counts", '{');
 	for (unsigned state = 0; state < INSTANCE_STATES; state++)
-		json_number(json, state_names[state], counts[state]);
+		json_number(json, instance_state_name(state), counts[state]);
 	json_close(json, '}');
 }
 
@@ -84,7 +69,7 @@ instance_state_write(struct json_writer *json, const char *key,
 
 	json_open(json, key, '{');
 	json_string(json, "id", entry->instance.id);
-	json_string(json, "state", state_names[state]);
+	json_string(json, "state", instance_state_name(state));
 	if (state == INSTANCE_MALFORMED)
 		write_error(json, entry);
 	else

@@ -2,20 +2,9 @@
 #ifndef SERVER_GATEWAY_REST_INSTANCE_STATE_H
 #define SERVER_GATEWAY_REST_INSTANCE_STATE_H
 
+#include "client/record/service_tally.h"
 #include "server/gateway/catalog/entry.h"
 #include "shared/base/json_writer.h"
-
-/* Every record has exactly one state.  The most urgent comes first. */
-enum instance_state {
-	INSTANCE_CRITICAL,
-	INSTANCE_MALFORMED,
-	INSTANCE_SUSPECT,
-	INSTANCE_WARNING,
-	INSTANCE_STARTING,
-	INSTANCE_DRAINING,
-	INSTANCE_PASSING,
-	INSTANCE_STATES,
-};
 
 enum instance_state instance_state_of(const struct catalog_instance *entry);
 

@@ -86,7 +86,10 @@ synod host list --json | jq -e 'map([.host, .state, .instances]) == [["127.0.0.2
 echo "A drain passes a full quota, changes no owner, and has taken effect when the command returns."
 owners=$(stat_of native/2 owner),$(stat_of curator/127.0.0.2 owner)
 synod -q quota set /services/native --bytes 1
-synod host drain 127.0.0.2 --reason 'kernel upgrade' | grep -x 'draining 127.0.0.2: 6 instances'
+synod host drain 127.0.0.2 --reason 'kernel upgrade' >"$out/report" 2>"$out/warning"
+grep -x 'draining 127.0.0.2: 6 instances' "$out/report"
+grep -x '  native/2' "$out/report"
+[ "$(grep 'is now empty' "$out/warning" | grep -Eo 'shared|slow|native|added' | xargs)" = 'shared slow' ]
 record native/2 '.state == "critical"'
 until_true returns 3 "${all[@]}"
 synod -q quota remove /services/native
@@ -135,6 +138,19 @@ agent 3 check/fail/disk
 until_true returns 2 "${all[@]}"
 synod -q delete /services/@nodes/127.0.0.3
 until_true returns 23 "${all[@]}"
+
+echo "A drain covers a registration that another host has sent."
+agent 9 service/register '{"Name": "remote", "ID": "2", "Address": "127.0.0.2", "Port": 80}'
+agent 9 service/register '{"Name": "remote", "ID": "3", "Address": "127.0.0.3", "Port": 80}'
+synod host drain 127.0.0.2 --json | jq -e '.[0].affected | any(.service == "remote")'
+until_true returns 3 remote
+agent 3 'maintenance?enable=true'
+[ "$(get 'health/service/remote?passing')" = '[]' ]
+synod -q host undrain 127.0.0.2
+agent 3 'maintenance?enable=false'
+until_true returns 23 remote
+agent 9 service/deregister/2
+agent 9 service/deregister/3
 
 echo "A member's host has the name of the first member there."
 register native 1

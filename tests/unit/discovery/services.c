@@ -396,35 +396,23 @@ what_fails_is_returned(void **state)
 
 /* ---- operators ---- */
 
+/* The real one is tested in tests/system/discovery. */
+int
+synod_instance_drain(struct synod *synod, const char *service, const char *id, const char *reason,
+                     const struct synod_update_options *options)
+{
+	(void)synod;
+	(void)options;
+	assert_null(reason);
+	assert_string_equal(service, "web");
+	return strcmp(id, "a") == 0 ? SYNOD_OK : SYNOD_NOT_FOUND;
+}
+
 static void
-draining_keeps_everything_else(void **state)
+a_drain_checks_its_arguments_and_drains_the_instance(void **state)
 {
 	(void)state;
-	put("/services/web/a", SYNOD_EPHEMERAL, "{\"address\":\"h\", \"port\":1, \"x\": 1.50}");
-	world.meddle = 3;
 	assert_int_equal(synod_services_drain(&world.handle, "web", "a"), SYNOD_OK);
-	assert_string_equal(find("/services/web/a")->data,
-	                    "{\"address\":\"h\",\"port\":1,\"x\":1.50,\"state\":\"draining\","
-	                    "\"undrained_state\":\"passing\"}\n");
-	assert_int_equal(find("/services/web/a")->stat.kind, SYNOD_EPHEMERAL);
-}
-
-static void
-draining_gives_up_when_others_are_always_faster(void **state)
-{
-	(void)state;
-	put("/services/web/a", SYNOD_EPHEMERAL, passing);
-	world.meddle = 1000;
-	assert_int_equal(synod_services_drain(&world.handle, "web", "a"), SYNOD_CONFLICT);
-	assert_string_equal(find("/services/web/a")->data, passing);
-}
-
-static void
-what_cannot_be_drained_is_told(void **state)
-{
-	(void)state;
-	put("/services/web/a", SYNOD_EPHEMERAL, "rubbish");
-	assert_int_equal(synod_services_drain(&world.handle, "web", "a"), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(synod_services_drain(&world.handle, "web", "b"), SYNOD_NOT_FOUND);
 	assert_int_equal(synod_services_drain(&world.handle, "w/b", "b"), SYNOD_BAD_PATH);
 	assert_int_equal(synod_services_drain(&world.handle, "web", NULL), SYNOD_BAD_PATH);
@@ -482,9 +470,7 @@ main(void)
 		TEST(the_brake_holds_above_its_share_and_from_three_on),
 		TEST(a_service_that_goes_meanwhile_is_left_out),
 		TEST(what_fails_is_returned),
-		TEST(draining_keeps_everything_else),
-		TEST(draining_gives_up_when_others_are_always_faster),
-		TEST(what_cannot_be_drained_is_told),
+		TEST(a_drain_checks_its_arguments_and_drains_the_instance),
 		TEST(an_instance_is_removed),
 		TEST(the_brake_is_set_and_the_service_made),
 		TEST(a_share_is_between_1_and_100),

@@ -281,8 +281,6 @@ describe_service(void *context, const struct catalog_service *service)
 	        service->listed, service->counts.suspects, service->malformed);
 	fprintf(out, " %zu %zu %zu %zu %d", service->counts.healthy, service->counts.kept,
 	        service->counts.protected, service->on_worse_node, service->uses_kept);
-	for (size_t i = 0; i <= SYNOD_DRAINING; i++)
-		fprintf(out, " %zu", service->health[i]);
 	catalog_each_tag(service, describe_tag, context);
 	return true;
 }

@@ -11,13 +11,13 @@
 #include <cjson/cJSON.h>
 
 #include "client/record/check_definition.h"
+#include "client/record/host_record.h"
 
 #define CONSUL_SERVICE_NAME_MAX 255 /* bytes; also of a node's name */
 #define CONSUL_SERVICE_ID_MAX   480 /* leaves room in the IDs of its checks */
 
 /* The IDs of the checks that stand for maintenance mode. */
 #define SERVICE_MAINTENANCE_PREFIX "_service_maintenance:"
-#define NODE_MAINTENANCE_ID        "_node_maintenance"
 
 /* The response to an invalid definition. */
 struct definition_error {

@@ -66,43 +66,20 @@ register_fields(struct instance_record *record, cJSON *fields,
 
 /* ---- checks ---- */
 
-/* Set or remove the entry for the check ID in the object TABLE of CONSUL. */
-static void
-set_check_entry(cJSON *consul, const char *table, const char *id, cJSON *value)
-{
-	if (!cJSON_IsObject(get(consul, table)))
-		set(consul, table, cJSON_CreateObject());
-	set(get(consul, table), id, value);
-	if (get(consul, table)->child == NULL)
-		set(consul, table, NULL);
-}
-
 void
 agent_record_describe_check(struct instance_record *record, const char *id, const cJSON *definition,
                             const char *host)
 {
-	cJSON *consul = instance_record_parse_field(record, "consul");
-
-	if (cJSON_IsObject(consul)) {
-		set_check_entry(consul, "definitions", id, cJSON_Duplicate(definition, true));
-		set_check_entry(consul, "check_hosts", id,
-		                host != NULL ? cJSON_CreateString(host) : NULL);
-		write_field(record, "consul", consul);
-	}
-	cJSON_Delete(consul);
+	host_record_set_check_entry(record, "definitions", id, cJSON_Duplicate(definition, true));
+	host_record_set_check_entry(record, "check_hosts", id,
+	                            host != NULL ? cJSON_CreateString(host) : NULL);
 }
 
 void
 agent_record_set_former_node(struct instance_record *record, const char *id, const char *node)
 {
-	cJSON *consul = instance_record_parse_field(record, "consul");
-
-	if (cJSON_IsObject(consul)) {
-		set_check_entry(consul, "former_nodes", id,
-		                node != NULL ? cJSON_CreateString(node) : NULL);
-		write_field(record, "consul", consul);
-	}
-	cJSON_Delete(consul);
+	host_record_set_check_entry(record, "former_nodes", id,
+	                            node != NULL ? cJSON_CreateString(node) : NULL);
 }
 
 bool
@@ -488,10 +465,7 @@ int
 agent_record_drain_node(struct instance_record *record, const char *reason, const char *host,
                         char *why)
 {
-	if (record->is_draining)
-		return SYNOD_OK;
-	agent_record_describe_check(record, NODE_MAINTENANCE_ID, NULL, host);
-	return instance_record_drain(record, reason, why);
+	return record->is_draining ? SYNOD_OK : host_record_drain_for(record, host, reason, why);
 }
 
 void

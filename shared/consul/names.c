@@ -1,5 +1,5 @@
 /* Maps the names and IDs of Consul's API, which are arbitrary text, to names of nodes. */
-#include "server/gateway/consul_format/record_format.h"
+#include "shared/consul/names.h"
 
 #include <sodium.h>
 #include <stdbool.h>

@@ -1,0 +1,261 @@
+/* Lists the members and the records, and passes them to client/record/host_list.h. */
+#include "client/cli/service/host_reader.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include <cjson/cJSON.h>
+
+#include "client/cli/util/memory.h"
+#include "shared/consul/names.h"
+#include "shared/net/address.h"
+#include "shared/net/naming.h"
+
+#define PAGE_SIZE   500
+#define NUMBERS_MAX 8 /* addresses of one member's name */
+
+/* ---- members ---- */
+
+static struct host *
+find_alias(const struct host_reader *reader, const char *text)
+{
+	char ip[HOST_IP_SIZE];
+
+	if (host_format_ip(text, ip) != NULL)
+		text = ip;
+	for (size_t i = 0; i < reader->alias_count; i++)
+		if (strcasecmp(reader->aliases[i].text, text) == 0)
+			return reader->aliases[i].host;
+	return NULL;
+}
+
+struct host *
+host_reader_find(const struct host_reader *reader, const char *name)
+{
+	struct host *host = find_alias(reader, name);
+
+	return host != NULL ? host : host_list_find(&reader->list, name);
+}
+
+static void
+add_alias(struct host_reader *reader, const char *text, struct host *host)
+{
+	char ip[HOST_IP_SIZE];
+
+	if (host_format_ip(text, ip) != NULL)
+		text = ip;
+	MUST_RESERVE(reader->aliases, reader->alias_capacity, reader->alias_count + 1);
+	reader->aliases[reader->alias_count++] = (struct host_alias){must_copy(text), host};
+}
+
+static bool
+parse_endpoint(const char *text, struct address *address)
+{
+	return text != NULL && address_parse(text, address) == SYNOD_OK &&
+	       !naming_host_is_any(text);
+}
+
+static void
+add_endpoint(struct host_reader *reader, const struct address *address, struct host *host)
+{
+	struct address_number numbers[NUMBERS_MAX];
+	struct address parts;
+	unsigned count;
+
+	add_alias(reader, address->host, host);
+	if (address_resolve(address, numbers, NUMBERS_MAX, &count) != SYNOD_OK)
+		return;
+	for (unsigned i = 0; i < count; i++)
+		if (address_parse(numbers[i].text, &parts) == SYNOD_OK)
+			add_alias(reader, parts.host, host);
+}
+
+/* A host with several members has the name of the first. */
+static void
+add_member(struct host_reader *reader, const struct synod_member *member)
+{
+	struct address peers, clients;
+	bool has_clients = parse_endpoint(member->client_address, &clients);
+	bool is_public = has_clients && !naming_host_is_loopback(member->client_address);
+	struct host *host;
+
+	if (member->standing == SYNOD_GONE || member->standing == SYNOD_INVITED ||
+	    !parse_endpoint(member->peer_address, &peers))
+		return;
+	host = find_alias(reader, peers.host);
+	if (host == NULL)
+		host = must(host_list_add(
+			&reader->list,
+			(struct host_identity){.name = member->name,
+		                               .address = is_public ? clients.host : peers.host,
+		                               .is_member = true}));
+	add_alias(reader, member->name, host);
+	add_endpoint(reader, &peers, host);
+	if (has_clients)
+		add_endpoint(reader, &clients, host);
+}
+
+static int
+compare_members(const void *a, const void *b)
+{
+	return strcmp(((const struct synod_member *)a)->name,
+	              ((const struct synod_member *)b)->name);
+}
+
+static int
+read_members(struct cli *cli, struct host_reader *reader)
+{
+	struct synod_members *members = NULL;
+	int error = synod_members(cli->synod, cli_timeout_ms(cli), &members);
+
+	if (error != SYNOD_OK)
+		return cli_fail(cli, "the list of members", error, NULL);
+	qsort(members->members, members->member_count, sizeof *members->members, compare_members);
+	for (size_t i = 0; i < members->member_count; i++)
+		add_member(reader, &members->members[i]);
+	synod_members_free(members);
+	return 0;
+}
+
+/* ---- records ---- */
+
+static const char *
+text_or(const cJSON *object, const char *name, const char *otherwise)
+{
+	const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
+
+	return text != NULL && text[0] != '\0' ? text : otherwise;
+}
+
+static const cJSON *
+consul_of(const struct decoded_record *decoded)
+{
+	const cJSON *consul = cJSON_GetObjectItemCaseSensitive(decoded->json, "consul");
+
+	return cJSON_IsObject(consul) ? consul : NULL;
+}
+
+static struct decoded_record
+decode(const struct synod_node *node)
+{
+	struct decoded_record decoded;
+
+	if (!record_decode(node->path, (struct slice){node->data, node->size}, &decoded))
+		must(NULL);
+	return decoded;
+}
+
+typedef int child_visitor(struct cli *cli, struct host_reader *reader, const char *service,
+                          const struct synod_node *child);
+
+/* Visit the children of SERVICE, or the services if it is NULL. */
+static int
+each_child(struct cli *cli, struct host_reader *reader, const char *service, child_visitor *visit)
+{
+	struct synod_read_options options = {
+		.with_stat = true, .with_data = true, .limit = PAGE_SIZE};
+	char *path = service != NULL ? must_format(SERVICES_PATH "/%s", service)
+	                             : must_copy(SERVICES_PATH);
+	struct synod_result *page = NULL;
+	int code = 0;
+
+	do {
+		struct synod_result *previous = page;
+		int error;
+
+		page = NULL;
+		error = synod_list(cli->synod, path, &options, &page);
+		synod_result_free(previous);
+		reader->is_partial |= error == SYNOD_DENIED;
+		if (error != SYNOD_OK && error != SYNOD_DENIED && error != SYNOD_NOT_FOUND)
+			code = cli_fail(cli, path, error, page);
+		if (error != SYNOD_OK || page->child_count == 0)
+			break;
+		for (size_t i = 0; i < page->child_count && code == 0; i++)
+			code = visit(cli, reader, service, &page->children[i]);
+		options.after = page->children[page->child_count - 1].path;
+	} while (page->more && code == 0);
+	synod_result_free(page);
+	free(path);
+	return code;
+}
+
+static int
+visit_node(struct cli *cli, struct host_reader *reader, const char *service,
+           const struct synod_node *child)
+{
+	struct decoded_record decoded = decode(child);
+	const char *node = text_or(consul_of(&decoded), "node", decoded.record->instance.address);
+	char name[CONSUL_NAME_SIZE];
+
+	(void)cli;
+	(void)service;
+	consul_node_record_name(node, name);
+	if (consul_of(&decoded) != NULL && strcmp(name, child->path) == 0)
+		host_list_add_node(&reader->list, node, decoded.record);
+	decoded_record_fini(&decoded);
+	return 0;
+}
+
+static int
+visit_instance(struct cli *cli, struct host_reader *reader, const char *service,
+               const struct synod_node *child)
+{
+	struct decoded_record decoded = decode(child);
+	const cJSON *consul = consul_of(&decoded);
+	struct synod_instance instance = decoded.record->instance;
+	const char *address = instance.address;
+	const struct host *member = find_alias(reader, address);
+	const struct host_placement placement = {
+		.address = address,
+		.node = consul != NULL ? text_or(consul, "node", address) : NULL,
+		.member = member != NULL ? member->identity.name : NULL,
+	};
+
+	(void)cli;
+	instance.is_suspect = child->stat.kind == SYNOD_SUSPECT;
+	instance.owner = child->stat.owner;
+	if (consul != NULL || decoded.is_valid)
+		host_list_add_instance(&reader->list, service, decoded.record, &instance,
+		                       &placement, text_or(consul, "node_address", address));
+	decoded_record_fini(&decoded);
+	return 0;
+}
+
+static int
+visit_service(struct cli *cli, struct host_reader *reader, const char *service,
+              const struct synod_node *child)
+{
+	(void)service;
+	return strcmp(child->path, CONSUL_NODES_DIRECTORY) != 0
+	               ? each_child(cli, reader, child->path, visit_instance)
+	               : 0;
+}
+
+int
+host_reader_read(struct cli *cli, struct host_reader *reader)
+{
+	int code;
+
+	*reader = (struct host_reader){0};
+	code = read_members(cli, reader);
+	if (code == 0)
+		code = each_child(cli, reader, CONSUL_NODES_DIRECTORY, visit_node);
+	if (code == 0)
+		code = each_child(cli, reader, NULL, visit_service);
+	if (reader->list.has_failed)
+		must(NULL);
+	host_list_sort(&reader->list);
+	return code;
+}
+
+void
+host_reader_fini(struct host_reader *reader)
+{
+	host_list_fini(&reader->list);
+	for (size_t i = 0; i < reader->alias_count; i++)
+		free(reader->aliases[i].text);
+	free(reader->aliases);
+	*reader = (struct host_reader){0};
+}

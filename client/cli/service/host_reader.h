@@ -1,0 +1,29 @@
+/* Reads the hosts of an ensemble from its members and the records below /services. */
+#ifndef CLIENT_CLI_HOST_READER_H
+#define CLIENT_CLI_HOST_READER_H
+
+#include "client/cli/cli.h"
+#include "client/record/host_list.h"
+
+/* A name or an address that means a member's host. */
+struct host_alias {
+	char *text;
+	struct host *host;
+};
+
+struct host_reader {
+	struct host_list list;
+	struct host_alias *aliases;
+	size_t alias_count, alias_capacity;
+	bool is_partial; /* the user may not read some records */
+};
+
+/* Read all records that the user may read.  Returns 0 or an exit code; call host_reader_fini() in
+ * either case. */
+int host_reader_read(struct cli *cli, struct host_reader *reader);
+void host_reader_fini(struct host_reader *reader);
+
+/* Return the host with this node name, or that of the member with this name or address; or NULL. */
+struct host *host_reader_find(const struct host_reader *reader, const char *name);
+
+#endif

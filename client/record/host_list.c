@@ -1,0 +1,242 @@
+/* Builds the list of hosts. */
+#include "client/record/host_list.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "shared/base/array.h"
+
+/* ---- hosts ---- */
+
+static uint64_t
+hash_name(const char *name)
+{
+	uint64_t hash = 0;
+
+	for (; *name != '\0'; name++)
+		hash = hash_integer(hash + (unsigned)tolower((unsigned char)*name));
+	return hash;
+}
+
+struct host *
+host_list_find(const struct host_list *list, const char *name)
+{
+	HASH_MAP_EACH_MATCH (entry, &list->by_name, hash_name(name)) {
+		struct host *host = HASH_ITEM(entry, struct host, by_name);
+
+		if (strcasecmp(host->identity.name, name) == 0)
+			return host;
+	}
+	return NULL;
+}
+
+struct host *
+host_list_add(struct host_list *list, struct host_identity identity)
+{
+	struct host *host = host_list_find(list, identity.name);
+
+	if (host != NULL)
+		return host;
+	host = arena_alloc(&list->arena, sizeof *host);
+	identity.name = arena_copy(&list->arena, slice_of(identity.name));
+	identity.address = arena_copy(&list->arena, slice_of(identity.address));
+	if (list->arena.has_failed ||
+	    !ARRAY_TRY_RESERVE(list->hosts, list->capacity, list->count + 1)) {
+		list->has_failed = true;
+		return NULL;
+	}
+	host->identity = identity;
+	hash_map_insert(&list->by_name, &host->by_name, hash_name(identity.name));
+	list->hosts[list->count++] = host;
+	return host;
+}
+
+struct host *
+host_list_add_address(struct host_list *list, const char *address)
+{
+	char ip[HOST_IP_SIZE];
+
+	if (host_format_ip(address, ip) != NULL)
+		address = ip;
+	return host_list_add(list, (struct host_identity){.name = address, .address = address});
+}
+
+void
+host_list_add_node(struct host_list *list, const char *name, struct record *record)
+{
+	struct host *host = host_list_add(
+		list, (struct host_identity){.name = name, .address = record->instance.address});
+
+	if (host == NULL || host->node != NULL)
+		return;
+	record_retain(record);
+	host->node = record;
+}
+
+static int
+compare_hosts(const void *a, const void *b)
+{
+	return strverscmp((*(struct host *const *)a)->identity.name,
+	                  (*(struct host *const *)b)->identity.name);
+}
+
+void
+host_list_sort(struct host_list *list)
+{
+	if (list->count > 0)
+		qsort((void *)list->hosts, list->count, sizeof(struct host *), compare_hosts);
+}
+
+void
+host_list_fini(struct host_list *list)
+{
+	for (size_t i = 0; i < list->count; i++) {
+		record_release(list->hosts[i]->node);
+		free((void *)list->hosts[i]->instances);
+	}
+	for (size_t i = 0; i < list->instance_count; i++)
+		record_release(list->instances[i]->record);
+	free((void *)list->hosts);
+	free((void *)list->instances);
+	hash_map_fini(&list->by_name);
+	arena_fini(&list->arena);
+	*list = (struct host_list){0};
+}
+
+/* ---- instances ---- */
+
+static const struct synod_instance *
+find_node(const void *list, const char *name)
+{
+	const struct host *host = host_list_find(list, name);
+
+	return host != NULL && host->node != NULL ? &host->node->instance : NULL;
+}
+
+/* Note whether INSTANCE is heard or silent; without a session or a check it is neither.  Heartbeats
+ * come from the machine that registered it, so they count only if HOST IS_ITS_NODE. */
+static void
+note_signs_of_life(struct host *host, const struct synod_instance *instance, bool is_its_node)
+{
+	bool is_silent = instance->is_suspect, is_watched = instance->owner != 0;
+
+	for (size_t i = 0; i < instance->check_count; i++) {
+		const struct synod_check_result *check = &instance->checks[i];
+
+		if (check->kind == SYNOD_CHECK_EXTERNAL ||
+		    (!is_its_node && strcmp(check->id, HEARTBEAT_CHECK_ID) == 0))
+			continue;
+		is_watched = true;
+		is_silent |= check_result_silence(check) != CHECK_NOT_SILENT;
+	}
+	host->silent += is_silent;
+	host->heard += is_watched && !is_silent;
+}
+
+static void
+put_on_host(struct host_list *list, struct host *host, const struct host_instance *item,
+            bool is_its_node)
+{
+	if (host == NULL)
+		return;
+	if (!ARRAY_TRY_RESERVE(host->instances, host->instance_capacity,
+	                       host->instance_count + 1)) {
+		list->has_failed = true;
+		return;
+	}
+	host->instances[host->instance_count++] = item;
+	note_signs_of_life(host, &item->instance, is_its_node);
+}
+
+/* The address of an instance gets a host of its own, unless it is that of the instance's node. */
+static void
+place(struct host_list *list, const struct host_instance *item,
+      const struct host_placement *placement, const char *node_address)
+{
+	bool has_own_address =
+		placement->node == NULL || (placement->address[0] != '\0' &&
+	                                    strcasecmp(placement->address, node_address) != 0);
+	struct host_names hosts;
+
+	if (placement->node != NULL)
+		host_list_add(list, (struct host_identity){placement->node, node_address, false});
+	if (has_own_address && placement->member == NULL)
+		host_list_add_address(list, placement->address);
+	host_names_of(placement, &hosts);
+	for (size_t i = 0; i < hosts.count; i++)
+		put_on_host(list, host_list_find(list, hosts.names[i]), item,
+		            i < hosts.checked_count);
+}
+
+void
+host_list_add_instance(struct host_list *list, const char *service, struct record *record,
+                       const struct synod_instance *instance,
+                       const struct host_placement *placement, const char *node_address)
+{
+	const struct host_check wanted = host_check_for(placement, find_node, list);
+	struct host_instance *item;
+
+	if (instance_is_dormant(instance))
+		return;
+	item = arena_alloc(&list->arena, sizeof *item);
+	service = arena_copy(&list->arena, slice_of(service));
+	if (list->arena.has_failed || !ARRAY_TRY_RESERVE(list->instances, list->instance_capacity,
+	                                                 list->instance_count + 1)) {
+		list->has_failed = true;
+		return;
+	}
+	record_retain(record);
+	*item = (struct host_instance){
+		.service = service,
+		.instance = *instance,
+		.is_pending = !host_check_is_current(instance, &wanted),
+		.record = record,
+	};
+	list->instances[list->instance_count++] = item;
+	place(list, item, placement, node_address);
+}
+
+/* ---- states ---- */
+
+static enum synod_health
+health_of(const struct host *host)
+{
+	return host->node != NULL ? host->node->instance.health : SYNOD_PASSING;
+}
+
+bool
+host_is_drained(const struct host *host)
+{
+	return health_of(host) == SYNOD_DRAINING;
+}
+
+bool
+host_is_dead(const struct host *host)
+{
+	return host->silent > 0 && host->heard == 0;
+}
+
+const char *
+host_state_name(const struct host *host)
+{
+	return host_is_dead(host) && !host_is_drained(host) ? "dead"
+	                                                    : synod_health_name(health_of(host));
+}
+
+const char *
+host_reason(const struct host *host)
+{
+	const struct synod_instance *node = host->node != NULL ? &host->node->instance : NULL;
+
+	if (node != NULL && node->health == SYNOD_DRAINING)
+		return node->maintenance != NULL ? node->maintenance : "";
+	if (host_is_dead(host))
+		return "its instances are silent";
+	for (size_t i = 0; node != NULL && node->health != SYNOD_PASSING && i < node->check_count;
+	     i++)
+		if (check_result_health(&node->checks[i]) == node->health)
+			return node->checks[i].id;
+	return "";
+}

@@ -1,0 +1,51 @@
+/* The state that an operator sees for an instance, and the counts of a service by state. */
+#ifndef CLIENT_RECORD_SERVICE_TALLY_H
+#define CLIENT_RECORD_SERVICE_TALLY_H
+
+#include "client/record/record.h"
+#include "client/record/usable.h"
+
+/* Every record has exactly one state.  The most urgent comes first. */
+enum instance_state {
+	INSTANCE_CRITICAL,
+	INSTANCE_MALFORMED,
+	INSTANCE_SUSPECT,
+	INSTANCE_WARNING,
+	INSTANCE_STARTING,
+	INSTANCE_DRAINING,
+	INSTANCE_PASSING,
+	INSTANCE_STATES,
+};
+
+/* INSTANCE is NULL if the record is malformed. */
+enum instance_state instance_classify(const struct synod_instance *instance);
+
+const char *instance_state_name(enum instance_state state);
+
+/* A child of a service's node. */
+struct service_child {
+	const struct synod_node *node; /* its path is the id */
+	struct record *record;         /* NULL: see `why` */
+	bool is_withheld;              /* by its ACL */
+	char why[RECORD_WHY_SIZE];
+};
+
+/* Parse NODE, which was listed with its data and its stat.  Returns false if memory ran out.  The
+ * caller releases the record. */
+bool service_child_read(const struct synod_node *node, struct service_child *child);
+
+/* All zero is empty. */
+struct service_tally {
+	struct service_counts counts;
+	size_t states[INSTANCE_STATES]; /* every suspect as such; other withheld records not at all
+	                                 */
+};
+
+/* Count CHILD, or return false if it is dormant. */
+bool service_tally_add(struct service_tally *tally, const struct service_child *child);
+
+/* Fill in all of SUMMARY but the name.  STAT is that of the service's node, or NULL. */
+void service_tally_summarize(const struct service_tally *tally, const struct synod_stat *stat,
+                             struct synod_service_summary *summary);
+
+#endif

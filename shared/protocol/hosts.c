@@ -1,0 +1,41 @@
+/* Names the nodes that an instance is on. */
+#include "shared/protocol/hosts.h"
+
+#include <arpa/inet.h>
+#include <strings.h>
+
+const char *
+host_format_ip(const char *address, char ip[HOST_IP_SIZE])
+{
+	struct in6_addr bytes;
+
+	if (inet_pton(AF_INET, address, &bytes) == 1)
+		return inet_ntop(AF_INET, &bytes, ip, HOST_IP_SIZE);
+	if (inet_pton(AF_INET6, address, &bytes) != 1)
+		return NULL;
+	if (IN6_IS_ADDR_V4MAPPED(&bytes))
+		return inet_ntop(AF_INET, &bytes.s6_addr[12], ip, HOST_IP_SIZE);
+	return inet_ntop(AF_INET6, &bytes, ip, HOST_IP_SIZE);
+}
+
+static void
+add_name(struct host_names *hosts, const char *name)
+{
+	if (name == NULL || name[0] == '\0')
+		return;
+	for (size_t i = 0; i < hosts->count; i++)
+		if (strcasecmp(hosts->names[i], name) == 0)
+			return;
+	hosts->names[hosts->count++] = name;
+}
+
+void
+host_names_of(const struct host_placement *placement, struct host_names *hosts)
+{
+	hosts->count = 0;
+	add_name(hosts, placement->node);
+	add_name(hosts, placement->address);
+	add_name(hosts, host_format_ip(placement->address, hosts->ip));
+	add_name(hosts, placement->member);
+	hosts->checked_count = placement->node != NULL ? 1 : hosts->count;
+}

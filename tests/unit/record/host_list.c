@@ -1,0 +1,101 @@
+/* Which hosts an instance is listed on, and the states of hosts. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "client/record/host_list.h"
+
+#define CHECK_OF(id, more) "{\"checks\":[{\"id\":\"" id "\",\"kind\":\"ttl\"," more "}]}"
+#define HEARD(id)          CHECK_OF(id, "\"status\":\"passing\",\"source\":\"report\"")
+#define SILENT(id)                                                                                 \
+	CHECK_OF(id, "\"status\":\"critical\",\"source\":\"expiry\",\"since_ms\":5,"               \
+	             "\"silent_since_ms\":5")
+
+static struct host_list list;
+
+static int
+tear_down(void **state)
+{
+	(void)state;
+	host_list_fini(&list);
+	return 0;
+}
+
+static void
+add_node(const char *name, const char *text)
+{
+	struct decoded_record decoded;
+
+	assert_true(record_decode(name, slice_of(text), &decoded));
+	host_list_add_node(&list, name, decoded.record);
+	decoded_record_fini(&decoded);
+}
+
+/* NODE is NULL for a native instance. */
+static const struct host_instance *
+add_instance(const char *node, const char *address, const char *text)
+{
+	struct decoded_record decoded;
+
+	assert_true(record_decode("i", slice_of(text), &decoded));
+	host_list_add_instance(&list, "web", decoded.record, &decoded.record->instance,
+	                       &(struct host_placement){.address = address, .node = node},
+	                       node != NULL ? node : address);
+	decoded_record_fini(&decoded);
+	return list.instances[list.instance_count - 1];
+}
+
+static const char *
+state_of(const char *name)
+{
+	return host_state_name(host_list_find(&list, name));
+}
+
+static void
+only_a_drain_reaches_a_registration_from_another_node(void **state)
+{
+	(void)state;
+	add_node("10.0.0.1", "{\"state\":\"draining\",\"maintenance\":\"why\"}");
+	add_node("10.0.0.2", SILENT("disk"));
+	assert_true(add_instance("10.0.0.9", "::ffff:10.0.0.1", "{}")->is_pending);
+	assert_false(add_instance("10.0.0.9", "10.0.0.2", "{}")->is_pending);
+	assert_true(add_instance(NULL, "10.0.0.2", "{}")->is_pending);
+	assert_int_equal(list.count, 3);
+	assert_int_equal(host_list_find(&list, "10.0.0.1")->instance_count, 1);
+	assert_int_equal(host_list_find(&list, "10.0.0.2")->instance_count, 2);
+	assert_int_equal(host_list_find(&list, "10.0.0.9")->instance_count, 2);
+	assert_string_equal(host_reason(host_list_find(&list, "10.0.0.1")), "why");
+}
+
+static void
+a_host_is_dead_if_nothing_on_it_is_heard(void **state)
+{
+	(void)state;
+	add_node("drained", "{\"state\":\"draining\"}");
+	add_instance("drained", "drained", SILENT("_heartbeat"));
+	add_instance("gone", "gone", SILENT("_heartbeat"));
+	add_instance(NULL, "gone", "{}");
+	add_instance("gone", "served", SILENT("_heartbeat"));
+	add_instance("reused", "reused", SILENT("_heartbeat"));
+	add_instance(NULL, "reused", HEARD("ttl"));
+	assert_string_equal(state_of("gone"), "dead");
+	assert_string_equal(state_of("served"), "passing");
+	assert_string_equal(state_of("reused"), "passing");
+	assert_string_equal(state_of("drained"), "draining");
+	assert_true(host_is_dead(host_list_find(&list, "drained")));
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_teardown(only_a_drain_reaches_a_registration_from_another_node,
+	                                  tear_down),
+		cmocka_unit_test_teardown(a_host_is_dead_if_nothing_on_it_is_heard, tear_down),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
