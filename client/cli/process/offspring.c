@@ -130,12 +130,36 @@ mark_below(struct processes *processes)
 	} while (is_new);
 }
 
+/* The state in /proc/PID/stat is that of the main thread, which may exit before the others. */
 bool
 process_is_stopped(pid_t pid)
 {
-	struct process process;
+	struct process thread = {.state = 'Z'};
+	const struct dirent *entry;
+	char name[32];
+	DIR *threads;
 
-	return process_read(pid, &process) && (process.state == 'T' || process.state == 't');
+	snprintf(name, sizeof name, "/proc/%d/task", (int)pid);
+	threads = opendir(name);
+	if (threads == NULL)
+		return false;
+	while (thread.state == 'Z' && (entry = readdir(threads)) != NULL) {
+		if (isdigit((unsigned char)entry->d_name[0]) &&
+		    !process_read((pid_t)strtol(entry->d_name, NULL, 10), &thread))
+			thread.state = 'Z';
+	}
+	closedir(threads);
+	return thread.state == 'T' || thread.state == 't';
+}
+
+/* True once all threads of a child have exited.  Does not collect it. */
+static bool
+has_exited(pid_t child)
+{
+	siginfo_t info = {.si_pid = 0};
+
+	return waitid(P_PID, (id_t)child, &info, WEXITED | WNOHANG | WNOWAIT) != 0 ||
+	       info.si_pid != 0;
 }
 
 /* ---- acting ---- */
@@ -187,40 +211,50 @@ offspring_remain(enum offspring_which which, pid_t spared)
 	return is_running;
 }
 
-/* Kill our children; those of theirs are ours the next time.  Returns one that still lives, or 0.
- */
+/* Kills our children, and counts those that have exited; their children become ours.  Returns one
+ * that still runs, or 0. */
 static pid_t
-kill_children(enum offspring_which which, int *error)
+kill_children(enum offspring_which which, size_t *exited, int *error)
 {
 	struct processes processes;
 	pid_t living = 0;
 
+	*exited = 0;
 	*error = 0;
 	processes_read(&processes);
 	for (size_t i = 0; i < processes.count; i++) {
 		const struct process *process = &processes.list[i];
 
-		if (process->parent != getpid() || process->state == 'Z' || process->state == 'X')
+		if (process->parent != getpid())
 			continue;
-		if (which == OFFSPRING_OF_SESSION && process->session != session)
-			continue;
-		living = process->pid;
-		if (kill(process->pid, SIGKILL) != 0 && errno == EPERM)
-			*error = EPERM;
+		if (has_exited(process->pid)) {
+			++*exited;
+		} else if (which == OFFSPRING_ALL || process->session == session) {
+			living = process->pid;
+			if (kill(process->pid, SIGKILL) != 0 && errno == EPERM)
+				*error = EPERM;
+		}
 	}
 	free(processes.list);
 	return living;
 }
 
+/* A child that exits during a scan can leave children that the scan missed, so the last scan must
+ * find no new exit. */
 pid_t
 offspring_kill(enum offspring_which which, unsigned wait_ms, int *error)
 {
 	uint64_t deadline_ns = monotonic_ns() + wait_ms * NANOSECONDS_PER_MS;
-	pid_t living;
+	size_t exited = 0;
 
-	while ((living = kill_children(which, error)) != 0 && monotonic_ns() < deadline_ns)
+	for (;;) {
+		size_t exited_before = exited;
+		pid_t living = kill_children(which, &exited, error);
+
+		if ((living == 0 && exited == exited_before) || monotonic_ns() >= deadline_ns)
+			return living;
 		monotonic_sleep_ms(LOOK_MS);
-	return living;
+	}
 }
 
 void

@@ -30,8 +30,25 @@ start() {
 await_go() { until [ -e go ] || [ ! -e command ]; do sleep 0.1; done; }
 export -f await_go
 
-# has_exited FILE: the process whose ID is in FILE is gone or a zombie.
-has_exited() { ! grep -qs '^State:.[^Z]' "/proc/$(cat "$1")/status"; }
+# has_exited FILE: no thread is left of the process whose ID is in FILE.
+has_exited() { ! grep -qs '^State:.[^Z]' "/proc/$(cat "$1")"/task/*/status; }
+
+# Ignores SIGTERM, and works in a second thread after the main one has exited.
+threaded_job() {
+	exec python3 -c 'import ctypes, os, pathlib, signal, threading, time
+def work():
+    while "State:\tZ" not in pathlib.Path("/proc/self/status").read_text():
+        time.sleep(0.02)
+    pathlib.Path("worker").write_text(str(os.getpid()))
+    pathlib.Path("ready").touch()
+    while os.path.exists("command"):
+        time.sleep(0.1)
+    os._exit(0)
+signal.signal(signal.SIGTERM, signal.SIG_IGN)
+threading.Thread(target=work).start()
+ctypes.CDLL(None).pthread_exit(None)'
+}
+export -f threaded_job
 
 is_still_held() {
 	case $1 in
@@ -119,6 +136,39 @@ lost_lock_stops_all_descendants() {
 	has_exited daemon
 }
 
+lost_lock_stops_all_threads() {
+	for kind in lock elect; do
+		use "$kind"
+		start threaded_job
+		synod delete -r "/$name"
+		until_true has log 'were killed'
+		has_exited worker
+		ends 6 "$pid"
+	done
+}
+
+threads_of_descendants_are_killed() {
+	for kind in lock run; do
+		use "$kind" --kill-after 0.2
+		start 'threaded_job & until [ -e ready ]; do sleep 0.1; done'
+		ends 137 "$pid"
+		[ "$kind" != run ] || until_true has_exited worker
+		has_exited worker
+	done
+}
+
+# A wrapper that is stopped without its command gives up the lock after the session timeout.
+stopped_threads_keep_the_lock() {
+	use lock
+	wrapper=("${wrapper[@]/#60/5}")
+	start threaded_job
+	kill -STOP "$(cat worker)" "$pid"
+	exits 4 synod lock --wait 6 "/$name" -- true
+	kill -CONT "$(cat worker)" "$pid"
+	rm command
+	ends 0 "$pid"
+}
+
 # A new session has no job control, so its process group is orphaned.
 stopped_process_of_the_caller_gets_no_hangup() {
 	for kind in flock lock run watch; do
@@ -140,6 +190,7 @@ base=$ENSEMBLE_DIR
 revision=$(synod put /watched 1 | awk '{ print $2 }')
 parts_start compressor_finishes_under_the_lock worker_completes_its_shutdown reload_reaches_only_the_command \
 	killed_descendants_are_reported interrupted_descendants_are_no_success lost_lock_stops_all_descendants \
+	lost_lock_stops_all_threads threads_of_descendants_are_killed stopped_threads_keep_the_lock \
 	stopped_process_of_the_caller_gets_no_hangup
 parts_wait || fail "see above"
 
