@@ -230,23 +230,25 @@ static int
 set_data(struct catalog *catalog, struct instance *instance, const void *data, size_t size,
          const struct said *said, uint64_t now_ms)
 {
-	char why[RECORD_WHY_SIZE];
-	struct record *read = NULL;
-	int error = record_read(instance->id, data, size, &read, why);
+	struct decoded_record decoded;
+	int error = record_decode(instance->id, (struct slice){data, size}, &decoded)
+	                    ? SYNOD_OK
+	                    : SYNOD_NO_MEMORY;
 
-	if (error == SYNOD_OK && instance_is_dormant(&read->instance)) {
-		record_release(read);
+	if (error == SYNOD_OK && decoded.is_well_formed &&
+	    instance_is_dormant(&decoded.record->instance)) {
+		decoded_record_fini(&decoded);
 		remove_instance(catalog, instance, now_ms);
 		return SYNOD_OK;
 	}
-	if (error == SYNOD_OK)
-		error = set_record(catalog, instance, read, said);
-	record_release(read);
-	if (error == SYNOD_BAD_MESSAGE) {
+	if (error == SYNOD_OK && decoded.is_valid) {
+		error = set_record(catalog, instance, decoded.record, said);
+	} else if (error == SYNOD_OK) {
 		instance_clear(instance);
-		instance->why = strdup(why);
-		error = SYNOD_OK;
+		instance->is_foreign = decoded.is_well_formed;
+		instance->why = strdup(decoded.why);
 	}
+	decoded_record_fini(&decoded);
 	if (error == SYNOD_OK)
 		set_presence(catalog, instance, said);
 	return error;
@@ -390,7 +392,7 @@ recount(struct catalog *catalog, const struct instance *instance)
 	if (instance->is_present)
 		service_counts_add(&catalog->counts, liveness_of(instance), instance->is_suspect,
 		                   1);
-	catalog->malformed += instance->is_present && instance->record == NULL;
+	catalog->malformed += instance_is_malformed(instance);
 	catalog->match_counts[is_silent(instance)] += instance->is_match;
 }
 
@@ -412,7 +414,7 @@ describe(struct instance *instance, uint32_t suspect_epoch)
 	instance->was_silent = is_silent(instance);
 	instance->last_liveness = liveness_of(instance);
 	instance->was_match = instance->is_match;
-	instance->was_malformed = instance->is_present && instance->record == NULL;
+	instance->was_malformed = instance_is_malformed(instance);
 	instance->change.health = instance->health;
 	instance->change.target = instance->is_match ? instance->target : NULL;
 	instance->change.suspect_epoch = instance->was_silent ? suspect_epoch : 0;

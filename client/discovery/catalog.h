@@ -25,7 +25,7 @@
 #define CATALOG_ABSENCE_MAX 10000
 
 struct instance {
-	struct record *record; /* NULL: malformed, or gone */
+	struct record *record; /* NULL: gone, malformed, or only for other protocols */
 	struct target *target; /* of the record */
 	struct health *health;
 	char *why;        /* malformed: the reason; may be NULL */
@@ -34,6 +34,7 @@ struct instance {
 	uint64_t created; /* revision */
 	bool is_present;  /* false: gone, and only its health is kept */
 	bool is_suspect;
+	bool is_foreign;    /* without a record, but not malformed */
 	bool is_match;      /* satisfies the filter */
 	bool is_changed;    /* CHANGE is in the catalog's update */
 	bool was_malformed; /* this and the next four: as of the last catalog_choose() */
@@ -46,6 +47,12 @@ struct instance {
 	struct ordered_node by_id;
 	char id[];
 };
+
+static inline bool
+instance_is_malformed(const struct instance *instance)
+{
+	return instance->is_present && instance->record == NULL && !instance->is_foreign;
+}
 
 struct catalog {
 	char path[SERVICE_PATH_SIZE];

@@ -192,7 +192,7 @@ report_if_malformed(void *context, struct instance *instance)
 {
 	const struct malformed_report *report = context;
 
-	if (instance->is_present && instance->record == NULL)
+	if (instance_is_malformed(instance))
 		report->each(report->context, instance->id,
 		             instance->why != NULL ? instance->why : "");
 }

@@ -12,6 +12,7 @@
 #include "client/record/json_text.h"
 #include "client/record/record.h"
 #include "shared/base/json_writer.h"
+#include "shared/protocol/protocol.h"
 
 #define EXACT_INTEGER_MAX 9007199254740992.0 /* 2^53 */
 
@@ -39,6 +40,7 @@ check_result_has_field(const char *name)
 	                                    "source",
 	                                    "since_ms",
 	                                    "ttl_ms",
+	                                    "extra_ttl_ms",
 	                                    "lease",
 	                                    "protected",
 	                                    "deregister_after_ms",
@@ -130,6 +132,8 @@ read_result(const cJSON *object, struct synod_check_result *result)
 		.lease = lease_of(object),
 	};
 	check_result_set_silence(result, silence_of(object, result));
+	if (result->ttl_ms == LEASE_TTL_MAX_MS)
+		check_result_set_extra_ttl(result, number_of(object, "extra_ttl_ms"));
 	if (check_is_host(result->id) && result->kind == SYNOD_CHECK_TCP)
 		result->kind = SYNOD_CHECK_EXTERNAL;
 	check_result_set_unproven(result,
@@ -192,6 +196,7 @@ check_result_write(struct json_writer *json, const struct synod_check_result *re
 	write_number(json, "since_ms", result->since_ms);
 	write_number(json, "deregister_after_ms", result->deregister_after_ms);
 	write_number(json, "ttl_ms", result->ttl_ms);
+	write_number(json, "extra_ttl_ms", check_result_extra_ttl_ms(result));
 	if (result->lease != 0) {
 		snprintf(lease, sizeof lease, "%" PRIu64, result->lease);
 		json_string(json, "lease", lease);

@@ -9,6 +9,9 @@
  * Empty, zero and false fields are left out.  The last two count only while "silent_since_ms"
  * equals "since_ms", because release 0.3.0 preserves them when it changes the status.  The same
  * holds for "unproven_since_ms", which marks a check that has yet to pass for the first time.
+ *
+ * "ttl_ms" is at most the longest TTL of a lease.  If it is exactly that, "extra_ttl_ms" may have
+ * the rest of a longer TTL.
  */
 #ifndef CLIENT_RECORD_CHECK_RESULT_H
 #define CLIENT_RECORD_CHECK_RESULT_H
@@ -61,6 +64,19 @@ static inline void
 check_result_set_unproven(struct synod_check_result *result, bool is_unproven)
 {
 	result->reserved[3] = is_unproven;
+}
+
+/* Return how long a TTL check keeps its status after its lease has ended. */
+static inline uint64_t
+check_result_extra_ttl_ms(const struct synod_check_result *result)
+{
+	return result->reserved[1];
+}
+
+static inline void
+check_result_set_extra_ttl(struct synod_check_result *result, uint64_t extra_ms)
+{
+	result->reserved[1] = extra_ms;
 }
 
 /* Return whether INSTANCE has a dormant check.  It then counts as deregistered and is not listed,

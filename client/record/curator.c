@@ -89,12 +89,18 @@ is_disabled(const cJSON *object)
 	       (status != NULL && strcmp(status, "OUT_OF_SERVICE") == 0);
 }
 
+bool
+record_is_of_curator(const cJSON *object)
+{
+	return cJSON_IsString(field(object, "serviceType")) &&
+	       cJSON_IsNumber(field(object, "registrationTimeUTC"));
+}
+
 void
 record_read_curator(const cJSON *object, struct synod_instance *instance,
                     struct curator_fields *fields)
 {
-	if (!cJSON_IsString(field(object, "serviceType")) ||
-	    !cJSON_IsNumber(field(object, "registrationTimeUTC")))
+	if (!record_is_of_curator(object))
 		return;
 	if (instance->port == 0)
 		instance->port = port_of(field(object, "sslPort"));

@@ -12,6 +12,8 @@ struct curator_fields {
 	struct synod_pair metadata[RECORD_LIST_MAX];
 };
 
+bool record_is_of_curator(const cJSON *object);
+
 /*
  * If OBJECT is in Curator's format, fill in the port, health and metadata of INSTANCE that its
  * native fields have not set.  What has no native equivalent is ignored.

@@ -7,6 +7,7 @@
 #include "client/record/instance_record.h"
 #include "shared/base/utf8.h"
 #include "shared/protocol/check_nodes.h"
+#include "shared/protocol/protocol.h"
 
 /* Copy at most MAX bytes of TEXT, which may be NULL, as valid UTF-8. */
 static const char *
@@ -360,6 +361,7 @@ redefine_check(struct instance_record *record, size_t index,
 	check->name = copy_text(record, definition->name);
 	check->notes = copy_text(record, definition->notes);
 	check->ttl_ms = definition->ttl_ms;
+	check_result_set_extra_ttl(check, 0);
 	check->deregister_after_ms = definition->deregister_after_ms;
 	if (check->kind == SYNOD_CHECK_EXTERNAL && definition->has_status)
 		set_status(record, index, definition->status, SYNOD_SOURCE_REPORT,
@@ -386,6 +388,15 @@ put_check(struct instance_record *record, const struct synod_check_definition *d
 	record->health = SYNOD_PASSING;
 	record->has_new_checks = record->needs_room = true;
 	return store_definition(record, index, definition, why);
+}
+
+void
+instance_record_extend_ttl(struct instance_record *record, const char *id, uint64_t extra_ms)
+{
+	const struct synod_check_result *check = instance_record_check(record, id);
+
+	if (check != NULL && check->ttl_ms == LEASE_TTL_MAX_MS)
+		check_result_set_extra_ttl(&record->checks[check - record->checks], extra_ms);
 }
 
 int

@@ -120,6 +120,9 @@ int instance_record_put_check(struct instance_record *record,
                               const struct synod_check_definition *definition, char *why);
 int instance_record_remove_check(struct instance_record *record, const char *id, char *why);
 
+/* Add EXTRA_MS to the TTL of the check ID, which was just put with the longest TTL of a lease. */
+void instance_record_extend_ttl(struct instance_record *record, const char *id, uint64_t extra_ms);
+
 /* Apply a client's report to a TTL or EXTERNAL check; a NULL ID selects the only such check. */
 int instance_record_report(struct instance_record *record, const char *id, enum synod_health status,
                            const char *output, char *why);

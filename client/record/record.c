@@ -209,7 +209,7 @@ read_fields(struct reading *reading, const char *id, const cJSON *json, const ch
 		cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(json, "maintenance"));
 }
 
-/* Make the INSTANCE that resolvers see, unless a field has a problem or is missing. */
+/* Make the INSTANCE that resolvers see, unless a field has a problem. */
 static int
 complete(struct reading *reading, const cJSON *json, struct synod_instance *instance, char *why)
 {
@@ -217,12 +217,8 @@ complete(struct reading *reading, const cJSON *json, struct synod_instance *inst
 		return malformed(why, reading->field, reading->problem);
 	*instance = reading->instance;
 	record_read_curator(json, instance, &reading->curator);
-	if (instance->address == NULL)
-		return malformed(why, "address", "missing");
-	if (address_is_wildcard(instance->address))
+	if (instance->address != NULL && address_is_wildcard(instance->address))
 		return malformed(why, "address", "a wildcard, which callers cannot connect to");
-	if (instance->port == 0)
-		return malformed(why, "port", "missing");
 	if (instance->health != SYNOD_PASSING &&
 	    (instance->check_count == 0 ||
 	     (instance->check_count == 1 && check_is_host(reading->checks[0].id))))
@@ -240,9 +236,55 @@ validate(struct reading *reading, const cJSON *json, struct record **record, cha
 	int error = complete(reading, json, &instance, why);
 
 	*record = NULL;
+	if (error == SYNOD_OK && (instance.address == NULL || instance.port == 0))
+		error = malformed(why, instance.address == NULL ? "address" : "port", "missing");
 	if (error == SYNOD_OK)
 		error = record_new_with_results(&instance, record, why);
 	return error == SYNOD_BAD_ARGUMENT || error == SYNOD_BAD_PATH ? SYNOD_BAD_MESSAGE : error;
+}
+
+/* Return why resolvers skip INSTANCE, if another protocol allows what it lacks; or else NULL. */
+static const char *
+foreign_problem(const struct synod_instance *instance)
+{
+	if (instance->address[0] == '\0')
+		return "it has no address";
+	if (!record_address_is_valid(instance->address))
+		return "its address is not a host name or IP address";
+	if (instance->port == 0)
+		return "it has no port";
+	return record_name_is_valid(instance->id) ? NULL : "its ID is not a valid name";
+}
+
+/* Read a record that resolvers reject as an instance of Consul's API or of Curator's format.
+ * Returns SYNOD_BAD_MESSAGE if it is malformed for those too. */
+static int
+read_foreign(struct reading *reading, const cJSON *json, struct decoded_record *decoded)
+{
+	const cJSON *consul = cJSON_GetObjectItemCaseSensitive(json, "consul");
+	const char *text =
+		cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(consul, "address"));
+	struct synod_instance instance, others;
+	struct record *checked;
+	const char *problem;
+	int error;
+
+	if ((!cJSON_IsObject(consul) && !record_is_of_curator(json)) ||
+	    complete(reading, json, &instance, NULL) != SYNOD_OK)
+		return SYNOD_BAD_MESSAGE;
+	if (instance.address == NULL)
+		instance.address = text != NULL ? text : "";
+	problem = foreign_problem(&instance);
+	others = instance;
+	others.id = others.address = "a";
+	others.port = 1;
+	error = problem != NULL ? record_new(&others, &checked, decoded->why) : SYNOD_BAD_MESSAGE;
+	if (error != SYNOD_OK)
+		return error == SYNOD_NO_MEMORY ? error : SYNOD_BAD_MESSAGE;
+	record_release(checked);
+	snprintf(decoded->why, sizeof decoded->why, "%s", problem);
+	decoded->record = record_copy(&instance);
+	return SYNOD_OK;
 }
 
 cJSON *
@@ -285,13 +327,17 @@ record_decode(const char *id, struct slice text, struct decoded_record *decoded)
 	if (json == NULL && text.size > 0 && text.size <= RECORD_DECODE_SIZE_MAX)
 		json = cJSON_ParseWithLength((const char *)text.bytes, text.size);
 	read_fields(&reading, id, json, problem);
-	error = validate(&reading, json, &decoded->record, NULL);
+	decoded->why[0] = '\0';
+	error = validate(&reading, json, &decoded->record, decoded->why);
+	decoded->is_valid = error == SYNOD_OK;
+	if (error == SYNOD_BAD_MESSAGE)
+		error = read_foreign(&reading, json, decoded);
+	decoded->is_well_formed = error == SYNOD_OK;
 	if (error == SYNOD_BAD_MESSAGE) {
 		if (reading.instance.maintenance != NULL && reading.instance.maintenance[0] == '\0')
 			reading.instance.maintenance = NULL;
 		decoded->record = record_copy(&reading.instance);
 	}
-	decoded->is_valid = error == SYNOD_OK;
 	decoded->stored_check_count = reading.instance.check_count;
 	decoded->json = json;
 	return decoded->record != NULL;

@@ -43,6 +43,11 @@ int record_read(const char *id, const void *text, size_t size, struct record **r
 
 struct decoded_record {
 	bool is_valid; /* record_read() accepts the text, and gives the same record */
+	/* The record is not malformed.  That also holds for an instance of Consul's API or of
+	 * Curator's format that resolvers skip, because it has no port, its address is no host, or
+	 * its id is no valid name.  Its port is then 0, or its address any text. */
+	bool is_well_formed;
+	char why[RECORD_WHY_SIZE]; /* unless it is valid: why resolvers skip it */
 	/* Of a malformed text, this has the values of the right type and range, and defaults for
 	 * the others.  An unknown state is critical.  Curator's fields and "failed_checks" are
 	 * ignored. */
@@ -51,9 +56,8 @@ struct decoded_record {
 	struct cJSON *json;        /* the whole text, for other fields; NULL if it is not JSON */
 };
 
-/* Like record_read(), but also return what can be used of a malformed record, such as a Consul
- * service without a port.  Returns false if memory ran out.  Call decoded_record_fini() in any
- * case. */
+/* Like record_read(), but also return what can be used of a record that it rejects.  Returns false
+ * if memory ran out.  Call decoded_record_fini() in any case. */
 bool record_decode(const char *id, struct slice text, struct decoded_record *decoded);
 void decoded_record_fini(struct decoded_record *decoded);
 
@@ -94,6 +98,12 @@ struct synod_filter *filter_copy(const struct synod_filter *filter);
 
 /* Names of services and instances. */
 bool record_name_is_valid(const char *name);
+
+/* Return true if the field "address" can hold ADDRESS: it is a host name or an IP address. */
+bool record_address_is_valid(const char *address);
+
+/* Return true if TEXT can be a tag or a metadata key. */
+bool record_tag_is_valid(const char *text);
 
 /* PATH (SERVICE_PATH_SIZE bytes) of a service (ID NULL) or an instance.  The names are valid. */
 void record_path(char *path, const char *service, const char *id);

@@ -141,6 +141,12 @@ check_address(const char *address, char *why)
 	return refuse(why, "address", "not a host name or IP address (without a port)");
 }
 
+bool
+record_address_is_valid(const char *address)
+{
+	return check_address(address, NULL) == SYNOD_OK;
+}
+
 /* A text that may be absent, in which other programs look for what they know. */
 static int
 check_word(const char *field, const char *word, char *why)
@@ -159,6 +165,12 @@ check_name(const char *field, const char *name, char *why)
 	if (name == NULL || name[0] == '\0')
 		return refuse(why, field, "empty");
 	return check_word(field, name, why);
+}
+
+bool
+record_tag_is_valid(const char *text)
+{
+	return check_name("tags", text, NULL) == SYNOD_OK;
 }
 
 static int

@@ -144,8 +144,8 @@ open_dns(const struct config *config, const struct gateway_options *options, voi
 
 	if (config->dns[0] == '\0' || strcmp(config->dns, "off") == 0)
 		return SYNOD_OK;
-	error = dns_open(config->dns, config->dns_domain, (unsigned)config->dns_ttl, options, &dns,
-	                 why, size);
+	error = dns_open(config->dns, config->dns_domain, (unsigned)config->dns_ttl,
+	                 (unsigned)config->dns_addresses_max, options, &dns, why, size);
 	if (error != SYNOD_OK)
 		return error;
 	log_info("DNS on %s for %s", dns_address(dns), config->dns_domain);
@@ -216,6 +216,7 @@ gateways_open(struct gateways *gateways, const struct config *config,
 		complete.member = config->advertise;
 	complete.dns = config->dns;
 	complete.datacenter = config->datacenter;
+	complete.session_ttl_min_s = (unsigned)config->consul_session_ttl_min;
 	error = catalog_index_open(&complete, &gateways->catalog);
 	if (error != SYNOD_OK)
 		snprintf(why, size,

@@ -42,6 +42,7 @@ struct gateway_options {
 	const char *peers;      /* HOST:PORT where the member listens for other members */
 	const char *dns;        /* the setting of that name */
 	const char *datacenter; /* the name that Consul's API reports */
+	unsigned session_ttl_min_s; /* of that API; 0: Consul's default */
 	/* PEM files for queries to other members: their CA, and this member's certificate and key.
 	 * NULL without TLS. */
 	const char *authority, *certificate, *key;

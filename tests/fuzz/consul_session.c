@@ -55,7 +55,7 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 
 	if (cJSON_IsObject(json)) {
 		write_response(json);
-		session = session_from_request(json, "a", &refusal);
+		session = session_from_request(json, "a", 0, &refusal);
 	}
 	if (session != NULL)
 		write_response(session);

@@ -18,7 +18,7 @@
 #include "shared/net/wildcard.h"
 
 #define CHECKS_MAX    (INSTANCE_CHECKS_MAX + 2) /* with a check of 0.2.0 and maintenance mode */
-#define STRINGS_MAX   (8 + RECORD_LIST_MAX + 6 * CHECKS_MAX)
+#define STRINGS_MAX   (8 + 6 * CHECKS_MAX)
 
 #define NAME_PART_MAX 280 /* of a service or an instance, in the names of its derived check */
 
@@ -30,7 +30,7 @@
 struct draft {
 	struct catalog_instance entry;
 	const cJSON *json, *consul;
-	const char *consul_tags[RECORD_LIST_MAX];
+	const char **consul_tags; /* allocated, or NULL if they are those of the instance */
 	struct catalog_check checks[CHECKS_MAX];
 	char check_id[NAME_PART_MAX + 20], check_name[NAME_PART_MAX + 20], maintenance_id[600];
 	char *printed[CHECKS_MAX + 1]; /* JSON texts, freed with the draft */
@@ -95,16 +95,31 @@ print_object(struct draft *draft, cJSON *object)
 	return utf8_is_valid(slice_of(text)) ? text : "";
 }
 
-static size_t
-read_tags(const cJSON *array, const char *tags[RECORD_LIST_MAX])
+static void
+append_tags(struct draft *draft, const cJSON *array)
 {
-	size_t count = 0;
-
-	for (const cJSON *tag = cJSON_IsArray(array) ? array->child : NULL;
-	     tag != NULL && count < RECORD_LIST_MAX; tag = tag->next)
+	for (const cJSON *tag = cJSON_IsArray(array) ? array->child : NULL; tag != NULL;
+	     tag = tag->next)
 		if (cJSON_IsString(tag))
-			tags[count++] = tag->valuestring;
-	return count;
+			draft->consul_tags[draft->entry.consul_tag_count++] = tag->valuestring;
+}
+
+static void
+read_tags(struct draft *draft)
+{
+	const cJSON *first = field(draft->consul, "tags"),
+		    *more = field(draft->consul, "more_tags");
+
+	draft->consul_tags = NULL;
+	if (first == NULL && more == NULL)
+		return;
+	if (first == NULL)
+		first = field(draft->json, "tags");
+	draft->consul_tags = (const char **)check_calloc(
+		(size_t)cJSON_GetArraySize(first) + (size_t)cJSON_GetArraySize(more) + 1,
+		sizeof(char *));
+	append_tags(draft, first);
+	append_tags(draft, more);
 }
 
 /* A record cannot claim the name of a service other than the one that it is stored in. */
@@ -147,8 +162,7 @@ read_consul_fields(struct draft *draft)
 	entry->consul_service = consul_service_of(draft);
 	entry->consul_id = text_or(consul, "id", instance->id);
 	entry->host = text_or(consul, "host", "");
-	entry->consul_tags = draft->consul_tags;
-	entry->consul_tag_count = read_tags(field(consul, "tags"), draft->consul_tags);
+	read_tags(draft);
 	entry->tagged_addresses =
 		tagged != NULL ? print_object(draft, consul_typed_addresses(tagged, entry->is_node))
 			       : "";
@@ -357,8 +371,6 @@ keep_strings(struct draft *draft)
 
 	for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++)
 		keep(draft, strings[i]);
-	for (size_t i = 0; i < entry->consul_tag_count; i++)
-		keep(draft, &draft->consul_tags[i]);
 	for (size_t i = 0; i < entry->check_count; i++) {
 		keep(draft, &draft->checks[i].id);
 		keep(draft, &draft->checks[i].name);
@@ -404,6 +416,8 @@ pack(struct draft *draft, struct slice text)
 	keep_strings(draft);
 	for (size_t i = 0; i < draft->string_count; i++)
 		size += strlen(*draft->strings[i]) + 1;
+	for (size_t i = 0; i < entry->consul_tag_count; i++)
+		size += strlen(draft->consul_tags[i]) + 1;
 	block = check_malloc(size);
 	end = (char *)block + head_size;
 	entry->text = append(&end, text.bytes, text.size);
@@ -412,6 +426,9 @@ pack(struct draft *draft, struct slice text)
 	for (size_t i = 0; i < draft->string_count; i++)
 		*draft->strings[i] =
 			append(&end, *draft->strings[i], strlen(*draft->strings[i]) + 1);
+	for (size_t i = 0; i < entry->consul_tag_count; i++)
+		draft->consul_tags[i] =
+			append(&end, draft->consul_tags[i], strlen(draft->consul_tags[i]) + 1);
 	for (size_t i = 0; i < entry->check_count; i++)
 		draft->checks[i].owner = block;
 	end = (char *)(block + 1);
@@ -468,6 +485,7 @@ take_record(struct draft *draft, const struct decoded_record *decoded,
 	record_retain(decoded->record);
 	entry->record = decoded->record;
 	entry->is_valid = decoded->is_valid;
+	entry->is_well_formed = decoded->is_well_formed;
 	entry->instance = decoded->record->instance;
 	entry->instance.is_suspect = node->stat.kind == SYNOD_SUSPECT;
 	entry->liveness = instance_liveness(&entry->instance);
@@ -507,6 +525,7 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 	entry = pack(draft, text);
 	while (draft->printed_count > 0)
 		cJSON_free(draft->printed[--draft->printed_count]);
+	free((void *)draft->consul_tags);
 	decoded_record_fini(&decoded);
 	return entry;
 }

@@ -44,9 +44,10 @@ struct catalog_instance {
 	size_t size;
 	/* libsynod accepts the record.  If not, `instance` has the fields that could be read. */
 	bool is_valid;
-	bool is_consul; /* the record has a "consul" object */
-	bool is_listed; /* Consul's API shows it: it is valid, or has a "consul" object */
-	bool is_node;   /* it describes a node and its checks, and is no instance of a service */
+	bool is_well_formed; /* see struct decoded_record */
+	bool is_consul;      /* the record has a "consul" object */
+	bool is_listed;      /* Consul's API shows it: it is valid, or has a "consul" object */
+	bool is_node; /* it describes a node and its checks, and is no instance of a service */
 	/* It was deregistered, but may return.  It is counted nowhere, and only lookups by its path
 	 * or by an ID find it. */
 	bool is_dormant;

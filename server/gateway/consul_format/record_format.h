@@ -17,7 +17,9 @@
  *     "host": "10.0.0.9",           the client that registered through /v1/agent
  *     "catalog": true,              registered through /v1/catalog
  *     "address_omitted": true,      the client sent no Address, and "address" is the default
- *     "tags": ["", "a"],            all tags, if the record's "tags" cannot hold them
+ *     "address": "https://a/b",     an address that is no host; the record then has no "address"
+ *     "tags": ["", "a"],            the first 64 tags, if the record's "tags" lacks one of them
+ *     "more_tags": ["b"],           the tags after those
  *     "tagged_addresses": {"grpc": {"Address": "grpc://10.0.0.9:9000", "Port": 9000}},
  *     "weight_warning": 3,          Weights.Warning; 1 by default
  *     "enable_tag_override": true,

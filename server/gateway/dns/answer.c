@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/record/record.h"
 #include "server/base/log.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/dns/response.h"
@@ -63,11 +64,15 @@ static void
 add_addresses(struct lookup *lookup, struct question *question, enum dns_pool_form form)
 {
 	struct dns_pool *pool = get_pool(lookup, question, form);
+	unsigned count = 0;
 	const struct dns_target *target;
 
 	while ((target = draw(lookup, pool)) != NULL && target->ip.size > 0 &&
-	       question->type != LDNS_RR_TYPE_CNAME)
+	       question->type != LDNS_RR_TYPE_CNAME) {
 		dns_add_address(&lookup->response, &target->ip, question->type);
+		if (++count == lookup->source.zone->addresses_max)
+			break;
+	}
 	/* A CNAME must be the only record of its name: caches apply it to all types. */
 	if (target != NULL && target->ip.size == 0 && question->type != LDNS_RR_TYPE_ANY &&
 	    !has_addresses(lookup, question, form == DNS_POOL_IPV4 ? DNS_POOL_IPV6 : DNS_POOL_IPV4))
@@ -234,7 +239,8 @@ answer_node(struct lookup *lookup, struct question *question)
 	                      : dns_ip_parse(node->node_address);
 	second = node->is_node ? dns_ip_of(node, node->node_address, 16) : (struct dns_ip){0};
 	if (first.size == 0 && second.size == 0 && question->type != LDNS_RR_TYPE_TXT) {
-		question->alias = node->node_address;
+		question->alias =
+			record_address_is_valid(node->node_address) ? node->node_address : NULL;
 		return LDNS_RCODE_NOERROR;
 	}
 	dns_add_address(&lookup->response, &first, question->type);
@@ -248,6 +254,16 @@ answer_node(struct lookup *lookup, struct question *question)
 /* ---- reverse lookups ---- */
 
 static bool
+is_usable(const struct catalog_view *view, const struct catalog_instance *entry)
+{
+	static const struct synod_filter usable;
+	const struct catalog_service *service = catalog_get_service(view, entry->service);
+	const struct instance_query query = dns_query_of(view, service, &usable);
+
+	return catalog_returns(view, service, &query, entry);
+}
+
+static bool
 add_instance_name(void *context, const struct catalog_instance *entry)
 {
 	struct lookup *lookup = context;
@@ -256,7 +272,7 @@ add_instance_name(void *context, const struct catalog_instance *entry)
 	/* A service with a dot has no DNS name. */
 	if (!entry->is_node && strchr(entry->service, '.') == NULL &&
 	    naming_check_name(entry->service) == NULL && dns_is_visible(&lookup->source, entry) &&
-	    catalog_is_usable(view, catalog_get_service(view, entry->service), entry))
+	    is_usable(view, entry))
 		add_ptr(lookup, entry->service, entry);
 	return !lookup->response.is_full;
 }

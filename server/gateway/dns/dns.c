@@ -105,7 +105,7 @@ set_domain(struct dns *dns, const char *domain)
 }
 
 int
-dns_open(const char *address, const char *domain, unsigned ttl_s,
+dns_open(const char *address, const char *domain, unsigned ttl_s, unsigned addresses_max,
          const struct gateway_options *options, struct dns **result, char *reason, size_t size)
 {
 	struct dns *dns = check_calloc(1, sizeof *dns);
@@ -123,6 +123,7 @@ dns_open(const char *address, const char *domain, unsigned ttl_s,
 	dns->zone = (struct dns_zone){
 		.domain = dns->domain,
 		.ttl_s = ttl_s,
+		.addresses_max = addresses_max,
 		.datacenter = options->datacenter != NULL ? options->datacenter : "dc1"};
 	if (error == SYNOD_OK)
 		error = listen_and_start(dns, address);

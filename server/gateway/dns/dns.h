@@ -14,10 +14,11 @@ struct dns;
 /* Request metrics, by query type and response code. */
 extern const struct gateway_counters dns_counters;
 
-/* Serve DOMAIN on ADDRESS, with TTL_S in every record.  With port 0, the system chooses a port.
- * On failure, return SYNOD_IN_USE, SYNOD_BAD_ARGUMENT, SYNOD_IO or SYNOD_NO_MEMORY, and write a
- * message to REASON, which has SIZE bytes. */
-int dns_open(const char *address, const char *domain, unsigned ttl_s,
+/* Serve DOMAIN on ADDRESS, with TTL_S in every record, and at most ADDRESSES_MAX addresses of each
+ * family for a service unless it is 0.  With port 0, the system chooses a port. On failure, return
+ * SYNOD_IN_USE, SYNOD_BAD_ARGUMENT, SYNOD_IO or SYNOD_NO_MEMORY, and write a message to REASON,
+ * which has SIZE bytes. */
+int dns_open(const char *address, const char *domain, unsigned ttl_s, unsigned addresses_max,
              const struct gateway_options *options, struct dns **result, char *reason, size_t size);
 
 /* Return the HOST:PORT that the gateway listens on. */

@@ -24,6 +24,7 @@ struct dns_zone {
 	const char *address; /* the gateway's HOST:PORT, for ns.DOMAIN */
 	uint32_t ttl_s;
 	const char *datacenter;
+	unsigned addresses_max; /* A or AAAA records of one service in a response; 0: all */
 };
 
 enum dns_name_kind {

@@ -17,6 +17,7 @@ struct build {
 	const struct dns_name *name;
 	enum dns_pool_form form;
 	struct dns_pool *pool;
+	struct instance_query query;
 };
 
 /* ---- selecting instances ---- */
@@ -44,22 +45,25 @@ add_target(const struct build *build, const struct catalog_instance *entry)
 	pool->targets[pool->count++] = (struct dns_target){.entry = entry, .host = host, .ip = ip};
 }
 
+/* Consul's tags include those that a record cannot have. */
+static bool
+has_tag(const struct catalog_instance *entry, const char *tag)
+{
+	for (size_t i = 0; i < entry->consul_tag_count; i++)
+		if (strcasecmp(entry->consul_tags[i], tag) == 0)
+			return true;
+	return false;
+}
+
 /* An instance's own name exists in any state. */
 static bool
 is_selected(const struct build *build, const struct catalog_instance *entry)
 {
-	const struct catalog_service *service = build->pool->service;
 	const char *tag = build->name->key;
-	const struct synod_filter filter = {
-		.health = build->form == DNS_POOL_IDS ? CATALOG_ANY_HEALTH : 0,
-		.tags = &tag,
-		.tag_count = tag[0] != '\0',
-	};
-	const struct instance_query query = catalog_listed_query(service, &filter);
 
-	return build->form == DNS_POOL_IDS
-	               ? query_matches(&query, &entry->instance)
-	               : catalog_returns(build->source->view, service, &query, entry);
+	return dns_can_use(entry) && (tag[0] == '\0' || has_tag(entry, tag)) &&
+	       (build->form == DNS_POOL_IDS ||
+	        catalog_returns(build->source->view, build->pool->service, &build->query, entry));
 }
 
 static bool
@@ -85,8 +89,10 @@ is_serving(const struct catalog_view *view, const struct catalog_member *member)
 static void
 select_from_service(struct build *build)
 {
+	static const struct synod_filter usable;
 	const struct catalog_members *members = build->pool->members;
 
+	build->query = dns_query_of(build->source->view, build->pool->service, &usable);
 	if (build->pool->service != NULL)
 		catalog_each_instance(build->source->view, build->pool->service->name,
 		                      select_instance, build);
@@ -353,7 +359,8 @@ dns_pool_get(struct dns_pools *pools, const struct dns_source *source,
 	if (pool != NULL)
 		TAILQ_REMOVE(&pools->by_use, pool, by_use);
 	else
-		pool = pool_new(pools, key, service, &(struct build){source, name, form, NULL});
+		pool = pool_new(pools, key, service,
+		                &(struct build){.source = source, .name = name, .form = form});
 	TAILQ_INSERT_TAIL(&pools->by_use, pool, by_use);
 	pool->query = pools->query;
 	shuffle_reset(&pool->shuffle);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/record/record.h"
 #include "shared/net/wildcard.h"
 
 bool
@@ -164,6 +165,49 @@ dns_host_of(const struct dns_source *source, const struct dns_name *name,
 		return entry->instance.address;
 	record = entry->is_consul ? record_of_node(source, entry->node) : NULL;
 	return (record != NULL && record->has_ip ? record : entry)->node_address;
+}
+
+bool
+dns_can_use(const struct catalog_instance *entry)
+{
+	return entry->is_listed &&
+	       (entry->has_ip || record_address_is_valid(entry->instance.address));
+}
+
+struct tally_of_service {
+	const struct catalog_view *view;
+	struct service_counts counts;
+};
+
+static bool
+count_instance(void *context, const struct catalog_instance *entry)
+{
+	struct tally_of_service *tally = context;
+
+	service_counts_add(&tally->counts,
+	                   dns_can_use(entry) ? catalog_liveness(entry, catalog_node_record_of(
+										tally->view, entry))
+	                                      : LIVENESS_FAILED,
+	                   entry->instance.is_suspect, 1);
+	return true;
+}
+
+struct instance_query
+dns_query_of(const struct catalog_view *view, const struct catalog_service *service,
+             const struct synod_filter *filter)
+{
+	struct instance_query query = catalog_listed_query(service, filter);
+	struct tally_of_service tally = {.view = view};
+
+	/* DNS can use all instances that resolvers can, and none that Consul's API does not list.
+	 */
+	if (query.uses_kept || !service->valid_uses_kept || service->counts.kept == 0)
+		return query;
+	catalog_each_instance(view, service->name, count_instance, &tally);
+	query.uses_kept =
+		service_uses_kept(tally.counts, (struct brake_setting){service->brake_percent,
+	                                                               service->is_brake_set});
+	return query;
 }
 
 struct dns_ip

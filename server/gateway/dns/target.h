@@ -39,4 +39,13 @@ struct dns_ip dns_ip_of(const struct catalog_instance *entry, const char *host, 
 unsigned dns_weight_of(const struct dns_source *source, const struct catalog_instance *entry,
                        bool is_beside_native);
 
+/* Return true if ENTRY has an address that a record can hold. */
+bool dns_can_use(const struct catalog_instance *entry);
+
+/* Return the query for SERVICE, which may be NULL.  An instance that DNS cannot use does not count
+ * as healthy. */
+struct instance_query dns_query_of(const struct catalog_view *view,
+                                   const struct catalog_service *service,
+                                   const struct synod_filter *filter);
+
 #endif

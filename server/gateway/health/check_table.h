@@ -47,8 +47,9 @@ struct tracked_check {
 	uint64_t hash; /* of the service, the instance and the id */
 
 	enum check_node_state node;
-	uint64_t node_created, node_modified;      /* revisions */
-	struct hash_entry by_key;                  /* the key covers `hash` and node_modified */
+	uint64_t node_created, node_modified; /* revisions */
+	uint64_t expiry_ms;       /* the uptime at which a TTL ends, once its node is missing */
+	struct hash_entry by_key; /* the key covers `hash` and node_modified */
 	struct synod_check_definition *definition; /* NULL: none, or it is invalid */
 	char *origin_host;
 	char *origin_member; /* NULL unless it was registered on a member's host */

@@ -105,6 +105,8 @@ put_node(struct check_table *table, struct tracked_check *check, const struct sy
 	if (node != NULL && check->node == CHECK_NODE_PRESENT &&
 	    check->node_modified == node->stat.modified)
 		return;
+	if (node == NULL && check->node != CHECK_NODE_MISSING)
+		check->expiry_ms = table->uptime_ms + check_result_extra_ttl_ms(&check->stored);
 	check_table_drop_node(table, check);
 	check->node = node != NULL ? CHECK_NODE_PRESENT : CHECK_NODE_MISSING;
 	if (node != NULL) {

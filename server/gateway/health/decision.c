@@ -159,14 +159,17 @@ probe_action(const struct check_table *table, const struct tracked_check *check,
 }
 
 static enum check_action
-missing_node_action(const struct tracked_check *check)
+missing_node_action(const struct check_table *table, const struct tracked_check *check,
+                    uint64_t *wake_ms)
 {
 	if (check->node != CHECK_NODE_MISSING)
 		return CHECK_ACTION_NONE;
 	if (check_kind_is_probe(check->stored.kind) && !tracked_check_has_failed(check))
 		return CHECK_ACTION_REPORT_UNDEFINED;
 	if (check->stored.kind == SYNOD_CHECK_TTL &&
-	    (check->stored.lease != 0 || check->stored.status != SYNOD_CRITICAL))
+	    (check->stored.lease != 0 || check->stored.status != SYNOD_CRITICAL) &&
+	    (check_result_extra_ttl_ms(&check->stored) == 0 ||
+	     is_due(table, check->expiry_ms, wake_ms)))
 		return CHECK_ACTION_EXPIRE;
 	return CHECK_ACTION_NONE;
 }
@@ -201,7 +204,7 @@ action_of(const struct check_table *table, const struct tracked_check *check, ui
 	enum check_action action = probe_action(table, check, wake_ms);
 
 	if (action == CHECK_ACTION_NONE && check->is_first)
-		action = missing_node_action(check);
+		action = missing_node_action(table, check, wake_ms);
 	if (action == CHECK_ACTION_NONE && check->is_first &&
 	    check->stored.status == SYNOD_CRITICAL)
 		action = critical_action(table, check, wake_ms);

@@ -46,7 +46,7 @@ is_failing(const struct check_table *table, const struct tracked_instance *insta
 	for (const struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
 	     check = LIST_NEXT(check, link))
 		if ((check->stored.ttl_ms > 0 && check->stored.lease != 0 &&
-		     check->node == CHECK_NODE_MISSING) ||
+		     check->node == CHECK_NODE_MISSING && table->uptime_ms >= check->expiry_ms) ||
 		    check->voter != 0 || (check->output != NULL && check->is_result_failure))
 			return true;
 	return table->uptime_ms < instance->suspected_until_ms;

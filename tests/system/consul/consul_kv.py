@@ -140,7 +140,7 @@ def bad_requests_are_refused():
             (("PUT", "/v1/txn", [op("set", f"team/x{i}", large[:800000]) for i in range(3)]), 413, "too large"),
             (("PUT", "/v1/txn", [op("get", "team/x")] * 129), 413, "too many operations"),
             (("PUT", "/v1/txn", [op("set", "team/x", Flags=2**64)]), 400, "Flags"),
-            (("PUT", "/v1/txn", [op("set", "team/x"), {"Node": {"Verb": "set"}}]), 409, "only KV operations"),
+            (("PUT", "/v1/txn", [op("set", "team/x"), {"Node": {"Verb": "set"}}]), 409, "Must provide node"),
             (("PUT", "/v1/txn", [op("set", "team/x"), op("get", "team/y")]), 409, "doesn't exist"),
             (("PUT", "/v1/txn", [op("set", "team/x"), op("get", "other")]), 403, "/other"),
             (("PUT", "/v1/kv/team/x?cas=0&acquire=a"), 400, "Conflicting flags: acquire=a&cas=0"),

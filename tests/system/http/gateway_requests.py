@@ -128,14 +128,12 @@ def rest_transactions():
 def consul_invalid_registrations():
     for fields, message in (
             ({"Name": ""}, "Missing service name"),
-            ({"Address": "10.0.0.1:80"},
-             "invalid Address '10.0.0.1:80': must be a host name or an IP address, without a port"),
             ({"ID": "i" * 481}, "the service ID is longer than 480 bytes"),
             ({"Port": 65536}, "Port must be a number between 0 and 65535"),
             ({"Weights": {"Passing": 0}}, "Invalid Weights: Passing must be greater than 0"),
             ({"Tags": {"a": "b"}}, "Request decode failed: Tags must be an array"),
             ({"Meta": {"a": 1}}, "Request decode failed: Meta must contain only strings"),
-            ({"Tags": [f"t{i}" for i in range(65)]}, "Tags can have at most 64 entries"),
+            ({"Meta": {f"k{i}": "" for i in range(65)}}, "Meta can have at most 64 entries"),
             ({"Check": {"Name": "c"}}, "Invalid check: TTL must be > 0 for TTL checks"),
             ({"Check": {"TTL": "1h", "DeregisterCriticalServiceAfter": "soon"}},
              'Request decode failed: DeregisterCriticalServiceAfter must be a duration such as "10s"'),
@@ -186,7 +184,7 @@ def consul_services():
     consul_error("PUT", register_check, {"TTL": "1h"}, "Missing check name")
     consul_error("PUT", register_check, {"Name": "c", "ServiceID": "no", "TTL": "1h"},
                  'ServiceID "no" does not exist', 500)
-    equal(ADMIN.status("PUT", register_check, {"Name": "alive", "ServiceID": "web/100%", "TTL": "1ms"}), 400)
+    equal(ADMIN.status("PUT", register_check, {"Name": "alive", "ServiceID": "web/100%", "TTL": "-1s"}), 400)
     equal(check_of("web")["Status"], "passing")
 
     # Long output is truncated at a character boundary.  One of the two offsets puts the limit inside a character.

@@ -656,6 +656,24 @@ expiries_are_protected_and_reports_are_not(void **state)
 }
 
 static void
+a_long_ttl_outlasts_its_lease(void **state)
+{
+	struct instance *instance =
+		add(1, (struct synod_check_definition){.kind = SYNOD_CHECK_TTL,
+	                                               .ttl_ms = LEASE_TTL_MAX_MS});
+
+	(void)state;
+	check_result_set_extra_ttl(&instance->check, 60000);
+	publish(instance);
+	settle();
+	expire(0, 1);
+	run(58000);
+	assert_int_equal(instance->check.status, SYNOD_PASSING);
+	run(3000);
+	assert_int_equal(instance->check.source, SYNOD_SOURCE_EXPIRY);
+}
+
+static void
 an_outage_does_not_count_as_a_critical_period(void **state)
 {
 	struct instance *instance =
@@ -1085,6 +1103,7 @@ main(void)
 		TEST(only_usable_instances_count_and_are_protected),
 		TEST(protection_for_failures_that_are_never_confirmed_ends),
 		TEST(expiries_are_protected_and_reports_are_not),
+		TEST(a_long_ttl_outlasts_its_lease),
 		TEST(an_outage_does_not_count_as_a_critical_period),
 		TEST(checks_that_cannot_run_turn_critical),
 		TEST(a_definite_failure_is_never_protected_and_ends_protection),

@@ -26,7 +26,8 @@
 static cJSON *
 describe(const char *body, struct session_refusal *refusal)
 {
-	cJSON *request = cJSON_Parse(body), *session = session_from_request(request, "a", refusal);
+	cJSON *request = cJSON_Parse(body),
+	      *session = session_from_request(request, "a", 0, refusal);
 
 	cJSON_Delete(request);
 	return session;

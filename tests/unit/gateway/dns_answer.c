@@ -12,7 +12,7 @@
 #define ON_NODE(name, address) "'consul':{'format':2,'node':'" name "','node_address':'" address "'"
 #define ON_HOST                ON_NODE("10.9.0.1", "10.9.0.1")
 
-static const struct dns_zone zone = {"consul", "127.0.0.1:8600", 0, "east"};
+static struct dns_zone zone = {"consul", "127.0.0.1:8600", 0, "east", 0};
 static struct dns_rig rig;
 
 static int
@@ -20,6 +20,7 @@ set_up(void **state)
 {
 	(void)state;
 	dns_rig_init(&rig);
+	zone.addresses_max = 0;
 	return 0;
 }
 
@@ -364,6 +365,45 @@ targets_beyond_the_reach_of_a_pointer_get_their_addresses(void **state)
 	ldns_pkt_free(response);
 }
 
+static void
+limited_responses_follow_the_weights_and_are_not_truncated(void **state)
+{
+	unsigned counts[4] = {0};
+
+	(void)state;
+	zone.addresses_max = 1;
+	put("web/a", "10.0.0.1", "'port':80,'weight':300");
+	put("web/b", "10.0.0.2", "'port':80,'weight':100");
+	put("web/c", "fd00::3", "'port':80");
+	for (unsigned i = 0; i < 400; i++) {
+		ldns_pkt *response = ask("web.service.consul", "A", i % 2 == 0);
+
+		assert_int_equal(ldns_pkt_ancount(response), 1);
+		assert_false(ldns_pkt_tc(response));
+		counts[host_at(response, 0)]++;
+		ldns_pkt_free(response);
+	}
+	assert_in_range(counts[2], 60, 140);
+	expect("web.service.consul", "AAAA", "NOERROR, fd00::3");
+}
+
+static void
+an_address_that_is_no_host_is_left_out_and_not_healthy(void **state)
+{
+	(void)state;
+	dns_rig_write(&rig, "/services/web/url",
+	              "{'port':80," ON_HOST ",'address':'https://shop.test/'}}");
+	expect("web.service.consul", "A", "NOERROR SOA");
+	expect("web.service.consul", "SRV", "NOERROR SOA");
+	put("web/kept", "10.0.0.1",
+	    "'port':80,'state':'warning','checks':[{'id':'c','kind':'ttl','status':'critical',"
+	    "'source':'expiry','protected':true}]");
+	expect("web.service.consul", "A", "NOERROR, 10.0.0.1");
+	expect("1.0.0.10.in-addr.arpa", "PTR", "NOERROR, kept.web.instance.consul.");
+	put("web/portless", "10.0.0.2", ON_HOST "}");
+	expect("web.service.consul", "A", "NOERROR, 10.0.0.2");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
@@ -379,6 +419,8 @@ main(void)
 		TEST(pool_is_rebuilt_only_when_its_service_changes),
 		TEST(cache_stays_within_its_limit),
 		TEST(order_follows_the_weights),
+		TEST(limited_responses_follow_the_weights_and_are_not_truncated),
+		TEST(an_address_that_is_no_host_is_left_out_and_not_healthy),
 		TEST(truncated_responses_cover_the_service_evenly),
 		TEST(targets_beyond_the_reach_of_a_pointer_get_their_addresses),
 	};

@@ -4,12 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/consul_format/typed_objects.h"
 #include "shared/base/array.h"
 #include "shared/base/error.h"
+#include "shared/protocol/legacy_limits.h"
+#include "shared/protocol/protocol.h"
 
 #define DEREGISTER_MIN_MS  60000 /* Consul raises shorter periods to this */
 #define REQUEST_CHECKS_MAX 1024
@@ -58,6 +61,12 @@ optional_string(const cJSON *json, const char *name, struct definition_error *er
 	const char *text = definition_string(json, name, error);
 
 	return text[0] != '\0' ? text : NULL;
+}
+
+static uint64_t
+clamp(uint64_t value, uint64_t low, uint64_t high)
+{
+	return MIN(MAX(value, low), high);
 }
 
 /* ---- probes ---- */
@@ -194,7 +203,7 @@ parse_http(const cJSON *json, struct consul_check *check, struct definition_erro
 			add_header(check, header->string, cJSON_GetStringValue(header), error);
 		cJSON_ArrayForEach(value, header)
 		{
-			add_header(check, header->string, cJSON_GetStringValue(value), error);
+			add_header(check, header->string, definition_text(value), error);
 		}
 	}
 	move_credentials(check, error);
@@ -205,10 +214,7 @@ parse_threshold(const cJSON *json, const char *name, struct definition_error *er
 {
 	int64_t count = definition_integer(json, name, error);
 
-	if (count > CHECK_THRESHOLD_MAX)
-		definition_fail(error, 400, "Invalid check: %s must be at most %d", name,
-		                CHECK_THRESHOLD_MAX);
-	return count > 0 && count <= CHECK_THRESHOLD_MAX ? (unsigned)count : 0;
+	return count > 0 ? (unsigned)MIN(count, CHECK_THRESHOLD_MAX) : 0;
 }
 
 /* Options of other kinds of check have no effect, in Consul too. */
@@ -220,9 +226,9 @@ parse_probe(const cJSON *json, uint64_t interval_ms, struct consul_check *check,
 
 	check->target = normalize_target(definition);
 	definition->target = check->target;
-	definition->interval_ms =
-		interval_ms > CHECK_INTERVAL_MIN_MS ? interval_ms : CHECK_INTERVAL_MIN_MS;
-	definition->timeout_ms = definition_duration_ms(json, "Timeout", error);
+	definition->interval_ms = clamp(interval_ms, CHECK_INTERVAL_MIN_MS, CHECK_INTERVAL_MAX_MS);
+	definition->timeout_ms =
+		clamp(definition_duration_ms(json, "Timeout", error), 0, CHECK_INTERVAL_MAX_MS);
 	definition->successes_before_passing = parse_threshold(json, "SuccessBeforePassing", error);
 	definition->failures_before_warning = parse_threshold(json, "FailuresBeforeWarning", error);
 	definition->failures_before_critical =
@@ -279,7 +285,7 @@ parse_kind(const cJSON *json, struct consul_check *check, struct definition_erro
 	parse_target(json, definition, error);
 	if (after_ms > 0 && check->service_id[0] != '\0')
 		definition->deregister_after_ms =
-			after_ms > DEREGISTER_MIN_MS ? after_ms : DEREGISTER_MIN_MS;
+			clamp(after_ms, DEREGISTER_MIN_MS, NODE_TTL_LEGACY_MAX_MS);
 	if (interval_ms > 0 && ttl_ms > 0) {
 		definition_fail(error, 400,
 		                "Invalid check: Interval and TTL cannot both be specified");
@@ -291,7 +297,8 @@ parse_kind(const cJSON *json, struct consul_check *check, struct definition_erro
 		parse_probe(json, interval_ms, check, error);
 	} else if (ttl_ms > 0) {
 		definition->kind = SYNOD_CHECK_TTL;
-		definition->ttl_ms = ttl_ms;
+		definition->ttl_ms = clamp(ttl_ms, LEASE_TTL_MIN_MS, LEASE_TTL_MAX_MS);
+		check->extra_ttl_ms = ttl_ms - MIN(ttl_ms, definition->ttl_ms);
 	} else if (definition->has_status) {
 		/* Consul refuses this, but release 0.2.0 stored the status. */
 		definition->kind = SYNOD_CHECK_EXTERNAL;

@@ -38,20 +38,6 @@ consul_is_host(const char *text)
 }
 
 static bool
-check_address(const char *address, struct definition_error *error)
-{
-	if (address_is_wildcard(address))
-		return definition_fail(
-			error, 400,
-			"invalid Address '%.100s': clients cannot connect to a wildcard", address);
-	return consul_is_host(address) ||
-	       definition_fail(error, 400,
-	                       "invalid Address '%.100s': must be a host name or an IP address, "
-	                       "without a port",
-	                       address);
-}
-
-static bool
 check_name(const char *what, const char *name, struct definition_error *error)
 {
 	return (consul_is_printable(name) && strlen(name) <= CONSUL_SERVICE_NAME_MAX) ||
@@ -60,20 +46,15 @@ check_name(const char *what, const char *name, struct definition_error *error)
 	                       what, CONSUL_SERVICE_NAME_MAX);
 }
 
-/* Return LIST, an array or object of at most 64 strings, or NULL after an error. */
+/* Return LIST, an array or object of strings and nulls, or NULL after an error. */
 static const cJSON *
 check_strings(const cJSON *list, const char *name, struct definition_error *error)
 {
 	const cJSON *item;
 
-	if (cJSON_GetArraySize(list) > RECORD_LIST_MAX) {
-		definition_fail(error, 400, "%s can have at most %d entries", name,
-		                RECORD_LIST_MAX);
-		return NULL;
-	}
 	cJSON_ArrayForEach(item, list)
 	{
-		if (!cJSON_IsString(item))
+		if (!cJSON_IsString(item) && !cJSON_IsNull(item))
 			definition_fail(error, 400,
 			                "Request decode failed: %s must contain only strings",
 			                name);
@@ -90,19 +71,29 @@ parse_map(const cJSON *json, const char *name, const char *title, unsigned statu
 
 	cJSON_ArrayForEach(item, map)
 	{
-		const char *problem = item->string[0] == '\0' ? "Key cannot be blank"
-		                      : !consul_is_printable(item->string)
-		                              ? "Key contains invalid characters"
-		                      : cJSON_GetObjectItemCaseSensitive(map, item->string) != item
-		                              ? "Key is repeated"
-		                              : NULL;
-
-		if (problem != NULL)
-			definition_fail(error, status,
-			                "Invalid %s: Couldn't load metadata pair ('%.128s', "
-			                "'%.128s'): %s",
-			                title, item->string, item->valuestring, problem);
+		if (!record_tag_is_valid(item->string))
+			definition_fail(
+				error, status,
+				"Invalid %s: Couldn't load metadata pair ('%.128s', "
+				"'%.128s'): %s",
+				title, consul_is_printable(item->string) ? item->string : "",
+				consul_is_printable(definition_text(item)) ? item->valuestring : "",
+				item->string[0] == '\0' ? "Key cannot be blank"
+							: "Key contains invalid characters");
 	}
+	return map;
+}
+
+/* Consul has the same limit as a record. */
+static const cJSON *
+parse_meta(const cJSON *json, const char *name, const char *title, unsigned status,
+           struct definition_error *error)
+{
+	const cJSON *map = parse_map(json, name, title, status, error);
+
+	if (cJSON_GetArraySize(map) > RECORD_LIST_MAX)
+		definition_fail(error, 400, "%s can have at most %d entries", name,
+		                RECORD_LIST_MAX);
 	return map;
 }
 
@@ -122,11 +113,6 @@ parse_tagged_addresses(const cJSON *json, struct definition_error *error)
 {
 	const cJSON *addresses = definition_object(json, "TaggedAddresses", error), *item;
 
-	if (cJSON_GetArraySize(addresses) > RECORD_LIST_MAX) {
-		definition_fail(error, 400, "TaggedAddresses can have at most %d entries",
-		                RECORD_LIST_MAX);
-		return NULL;
-	}
 	cJSON_ArrayForEach(item, addresses)
 	{
 		if (!cJSON_IsObject(item) && !cJSON_IsNull(item))
@@ -170,7 +156,7 @@ static void
 refuse_unsupported(const cJSON *json, struct definition_error *error)
 {
 	static const char *const mesh[] = {"Kind", "Proxy", "ProxyDestination", "Connect"};
-	static const char *const others[] = {"SocketPath", "Ports", "Locality", "PeerName"};
+	static const char *const others[] = {"SocketPath", "Ports", "PeerName"};
 	bool has_sidecar =
 		definition_field(definition_field(json, "Connect"), "SidecarService") != NULL;
 
@@ -208,9 +194,8 @@ parse_service_fields(const cJSON *json, unsigned status, struct consul_service *
 	if (address_is_wildcard(service->address))
 		return definition_fail(error, status, "Invalid service address");
 	parse_weights(json, status, service, error);
-	service->meta = parse_map(json, "Meta", "Service Meta", status, error);
+	service->meta = parse_meta(json, "Meta", "Service Meta", status, error);
 	check_name("service", service->name, error);
-	check_address(service->address, error);
 	if (strlen(service->id) > CONSUL_SERVICE_ID_MAX)
 		definition_fail(error, 400, "the service ID is longer than %d bytes",
 		                CONSUL_SERVICE_ID_MAX);
@@ -247,7 +232,7 @@ parse_node(const cJSON *json, struct node_definition *node, struct definition_er
 	node->id = definition_string(json, "ID", error);
 	node->address = definition_string(json, "Address", error);
 	node->skips_update = definition_bool(json, "SkipNodeUpdate", error);
-	node->meta = parse_map(json, "NodeMeta", "NodeMeta", 400, error);
+	node->meta = parse_meta(json, "NodeMeta", "NodeMeta", 400, error);
 	node->tagged_addresses = parse_map(json, "TaggedAddresses", "TaggedAddresses", 400, error);
 	if (node->name[0] == '\0')
 		return definition_fail(error, 500, "Must provide node");
@@ -259,9 +244,16 @@ parse_node(const cJSON *json, struct node_definition *node, struct definition_er
 		return definition_fail(error, 500,
 		                       "Must provide address if SkipNodeUpdate is not set");
 	check_name("node", node->name, error);
-	if (!consul_is_printable(node->address) || strlen(node->address) > HOST_NAME_SIZE_MAX ||
-	    address_is_wildcard(node->address))
-		check_address(node->address, error);
+	if (address_is_wildcard(node->address))
+		definition_fail(error, 400,
+		                "invalid Address '%.100s': clients cannot connect to a wildcard",
+		                node->address);
+	if (node->address[0] != '\0' &&
+	    (!consul_is_printable(node->address) || strlen(node->address) > HOST_NAME_SIZE_MAX))
+		definition_fail(error, 400,
+		                "invalid Address of the node: use at most %d bytes, without "
+		                "control characters",
+		                HOST_NAME_SIZE_MAX);
 	refuse_unsupported(json, error);
 	return error->status == 0;
 }
@@ -278,13 +270,9 @@ consul_parse_catalog(const cJSON *json, struct node_definition *node,
 	service_json = definition_object(json, "Service", error);
 	if (!parse_node(json, node, error))
 		return false;
-	if (service_json != NULL) {
-		if (!parse_service_fields(service_json, 500, service, error) ||
-		    !definition_service_checks(service_json, service, checks, error))
-			return false;
-		/* The node's address is then the address of the instance. */
-		if (service->address[0] == '\0' && !check_address(node->address, error))
-			return false;
-	}
+	if (service_json != NULL &&
+	    (!parse_service_fields(service_json, 500, service, error) ||
+	     !definition_service_checks(service_json, service, checks, error)))
+		return false;
 	return definition_catalog_checks(json, node, service, checks, error);
 }

@@ -29,6 +29,7 @@ struct consul_check {
 	struct synod_check_definition definition; /* valid, and with an id */
 	const char *service_id;                   /* "": a check of the node */
 	const cJSON *catalog_definition; /* stored for external monitors, never run; or NULL */
+	uint64_t extra_ttl_ms;           /* the part of the TTL that exceeds that of a lease */
 	struct synod_pair headers[CHECK_HEADERS_MAX];
 	char *target;        /* of a probe; owns definition.target */
 	char *authorization; /* the header's value, if the URL had a user name */
@@ -44,11 +45,13 @@ struct consul_checks {
 
 struct consul_service {
 	const char *name, *id;
-	const char *address;                     /* "": omitted */
+	const char *address;                     /* any text; "": omitted */
 	unsigned port;                           /* 0: none */
 	unsigned passing_weight, warning_weight; /* both 0: omitted */
 	bool enables_tag_override;
-	const cJSON *tags, *meta, *tagged_addresses; /* or NULL */
+	/* Or NULL.  Here and in a node, a null element stands for an empty one, and of repeated
+	 * keys the last counts. */
+	const cJSON *tags, *meta, *tagged_addresses;
 };
 
 /* The node of a catalog registration. */

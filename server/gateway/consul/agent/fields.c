@@ -49,6 +49,12 @@ definition_string(const cJSON *json, const char *name, struct definition_error *
 	return value != NULL ? value->valuestring : "";
 }
 
+const char *
+definition_text(const cJSON *item)
+{
+	return cJSON_IsNull(item) ? "" : cJSON_GetStringValue(item);
+}
+
 bool
 definition_bool(const cJSON *json, const char *name, struct definition_error *error)
 {

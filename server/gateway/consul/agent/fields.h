@@ -40,4 +40,7 @@ bool definition_catalog_checks(const cJSON *json, const struct node_definition *
                                const struct consul_service *service, struct consul_checks *checks,
                                struct definition_error *error);
 
+/* Return the string ITEM, "" if it is null, or else NULL. */
+const char *definition_text(const cJSON *item);
+
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/record/record.h"
 #include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/health/admission.h"
@@ -36,13 +37,15 @@ set(cJSON *json, const char *name, cJSON *value)
 		cJSON_AddItemToObject(json, name, value);
 }
 
+/* A NULL VALUE removes the field. */
 static void
 write_field(struct instance_record *record, const char *name, const cJSON *value)
 {
-	char *text = cJSON_PrintUnformatted(value);
+	char *text = value != NULL ? cJSON_PrintUnformatted(value) : NULL;
 
-	CHECK(text != NULL);
-	instance_record_set_field(record, name, slice_of(text));
+	CHECK(text != NULL || value == NULL);
+	instance_record_set_field(record, name,
+	                          text != NULL ? slice_of(text) : (struct slice){NULL, 0});
 	cJSON_free(text);
 }
 
@@ -142,6 +145,7 @@ agent_record_put_checks(struct instance_record *record, const struct consul_chec
 		if (!belongs_to(check, service_id) || is_superseded(checks, i))
 			continue;
 		error = instance_record_put_check(record, &check->definition, why);
+		instance_record_extend_ttl(record, check->definition.id, check->extra_ttl_ms);
 		agent_record_describe_check(record, check->definition.id, check->catalog_definition,
 		                            host);
 	}
@@ -218,6 +222,8 @@ move_previous(struct instance_record *record, const struct consul_checks *checks
 		    (is_redefined || (!placement->replaces_checks &&
 		                      strcmp(previous->checks[i].id, SUPERSEDED_CHECK_ID) != 0)))
 			error = move_check(record, &previous->checks[i], is_redefined, why);
+		instance_record_extend_ttl(record, previous->checks[i].id,
+		                           check_result_extra_ttl_ms(&previous->checks[i]));
 	}
 	if (error == SYNOD_OK && previous->is_draining)
 		error = instance_record_drain(record, previous->maintenance, why);
@@ -241,47 +247,92 @@ remove_other_checks(struct instance_record *record, const struct consul_checks *
 
 /* ---- services ---- */
 
+struct map_entry {
+	const cJSON *item;
+	size_t position;
+};
+
 static int
-compare_names(const void *left, const void *right)
+compare_entries(const void *left, const void *right)
 {
-	return strcmp((*(cJSON *const *)left)->string, (*(cJSON *const *)right)->string);
+	const struct map_entry *a = left, *b = right;
+	int order = strcmp(a->item->string, b->item->string);
+
+	return order != 0 ? order : (a->position > b->position) - (a->position < b->position);
 }
 
-/* Sort OBJECT, which may be NULL, by name, and return it.  Clients send maps in any order, which
- * must not make a registration differ from the stored one. */
+/* Return a copy of MAP, which may be NULL, with the last value of each key, and "" for null.  It is
+ * sorted, because clients send maps in any order, which must not make a registration differ from
+ * the stored one. */
 static cJSON *
-sorted(cJSON *object)
+copy_map(const cJSON *map)
 {
-	size_t count = (size_t)cJSON_GetArraySize(object);
-	cJSON **items = check_calloc(count + 1, sizeof(cJSON *));
+	size_t count = (size_t)cJSON_GetArraySize(map), position = 0;
+	struct map_entry *entries = check_calloc(count + 1, sizeof *entries);
+	cJSON *copy = map != NULL ? cJSON_CreateObject() : NULL;
+	const cJSON *item;
 
-	for (size_t i = 0; i < count; i++)
-		items[i] = cJSON_DetachItemViaPointer(object, object->child);
-	qsort(items, count, sizeof(cJSON *), compare_names);
-	for (size_t i = 0; i < count; i++)
-		cJSON_AddItemToArray(object, items[i]);
-	free(items);
-	return object;
+	cJSON_ArrayForEach(item, map)
+	{
+		entries[position] = (struct map_entry){item, position};
+		position++;
+	}
+	qsort(entries, position, sizeof *entries, compare_entries);
+	for (size_t i = 0; i < position; i++) {
+		item = entries[i].item;
+		if (i + 1 == position || strcmp(item->string, entries[i + 1].item->string) != 0)
+			cJSON_AddItemToObject(copy, item->string,
+			                      cJSON_IsNull(item) ? cJSON_CreateString("")
+			                                         : cJSON_Duplicate(item, true));
+	}
+	free(entries);
+	return copy;
 }
 
-/* Other clients reject a record with an empty or unprintable tag. */
+/* Set NAME to LIST, which JSON takes, unless it is empty. */
+static void
+set_unless_empty(cJSON *json, const char *name, cJSON *list)
+{
+	if (list->child != NULL)
+		set(json, name, list);
+	else
+		cJSON_Delete(list);
+}
+
+/* Resolvers reject a record with too many tags, or with an empty or unprintable one. */
 static void
 add_tags(cJSON *fields, cJSON *consul, const cJSON *tags)
 {
-	cJSON *valid = cJSON_CreateArray();
+	cJSON *first = cJSON_CreateArray(), *valid = cJSON_CreateArray(),
+	      *more = cJSON_CreateArray();
+	size_t count = 0;
 	const cJSON *tag;
 
 	cJSON_ArrayForEach(tag, tags)
 	{
-		if (consul_is_printable(tag->valuestring))
-			cJSON_AddItemToArray(valid, cJSON_CreateString(tag->valuestring));
+		const char *text = definition_text(tag);
+		bool fits = count++ < RECORD_LIST_MAX;
+
+		cJSON_AddItemToArray(fits ? first : more, cJSON_CreateString(text));
+		if (fits && record_tag_is_valid(text))
+			cJSON_AddItemToArray(valid, cJSON_CreateString(text));
 	}
-	if (cJSON_GetArraySize(valid) != cJSON_GetArraySize(tags))
-		set(consul, "tags", cJSON_Duplicate(tags, true));
-	if (valid->child != NULL)
-		set(fields, "tags", valid);
+	if (cJSON_GetArraySize(valid) != cJSON_GetArraySize(first))
+		set(consul, "tags", first);
 	else
-		cJSON_Delete(valid);
+		cJSON_Delete(first);
+	set_unless_empty(fields, "tags", valid);
+	set_unless_empty(consul, "more_tags", more);
+}
+
+/* Resolvers skip a record without "address", which therefore has only what they can connect to. */
+static void
+set_address(cJSON *fields, cJSON *consul, const char *address)
+{
+	bool is_host = record_address_is_valid(address);
+
+	set(fields, "address", is_host ? cJSON_CreateString(address) : NULL);
+	set(consul, "address", is_host ? NULL : cJSON_CreateString(address));
 }
 
 static cJSON *
@@ -319,16 +370,15 @@ add_tagged_addresses(cJSON *consul, const struct consul_service *service, bool w
 
 	cJSON_ArrayForEach(item, service->tagged_addresses)
 	{
-		set(addresses, item->string,
-		    tagged_address(definition_string(item, "Address", &unused),
-		                   (double)definition_integer(item, "Port", &unused)));
+		cJSON_AddItemToObject(
+			addresses, item->string,
+			tagged_address(definition_string(item, "Address", &unused),
+		                       (double)definition_integer(item, "Port", &unused)));
 	}
 	if (with_defaults)
 		add_default_addresses(addresses, service);
-	if (addresses->child != NULL)
-		set(consul, "tagged_addresses", sorted(addresses));
-	else
-		cJSON_Delete(addresses);
+	set_unless_empty(consul, "tagged_addresses", copy_map(addresses));
+	cJSON_Delete(addresses);
 }
 
 /* A catalog registration leaves an instance with the client that registered it. */
@@ -351,8 +401,7 @@ service_fields(const struct consul_service *service, const struct service_placem
 	cJSON *fields = cJSON_CreateObject(), *consul = cJSON_CreateObject();
 	bool has_address = service->address[0] != '\0';
 
-	cJSON_AddStringToObject(fields, "address",
-	                        has_address ? service->address : placement->default_address);
+	set_address(fields, consul, has_address ? service->address : placement->default_address);
 	if (service->port > 0)
 		cJSON_AddNumberToObject(fields, "port", service->port);
 	if (service->passing_weight > 0)
@@ -373,7 +422,7 @@ service_fields(const struct consul_service *service, const struct service_placem
 	if (service->enables_tag_override)
 		cJSON_AddTrueToObject(consul, "enable_tag_override");
 	set(consul, "definitions", cJSON_Duplicate(get(old, "definitions"), true));
-	set(fields, "metadata", sorted(cJSON_Duplicate(service->meta, true)));
+	set(fields, "metadata", copy_map(service->meta));
 	set(fields, "consul", consul);
 	return fields;
 }
@@ -416,14 +465,14 @@ set_node(struct instance_record *record, const struct node_definition *node, boo
 	cJSON *old = instance_record_parse_field(record, "consul");
 
 	cJSON_AddStringToObject(fields, "address", node->address);
-	set(fields, "metadata", sorted(cJSON_Duplicate(node->meta, true)));
+	set(fields, "metadata", copy_map(node->meta));
 	cJSON_AddStringToObject(consul, "node", node->name);
 	cJSON_AddNumberToObject(consul, "format", CONSUL_RECORD_FORMAT);
 	if (is_host)
 		cJSON_AddStringToObject(consul, "host", node->address);
 	if (node->id[0] != '\0')
 		cJSON_AddStringToObject(consul, "node_id", node->id);
-	set(consul, "tagged_addresses", sorted(cJSON_Duplicate(node->tagged_addresses, true)));
+	set(consul, "tagged_addresses", copy_map(node->tagged_addresses));
 	for (cJSON *item = cJSON_IsObject(old) ? old->child : NULL; item != NULL; item = item->next)
 		if (strcmp(item->string, "definitions") == 0 ||
 		    strcmp(item->string, "check_hosts") == 0 ||
@@ -520,14 +569,17 @@ agent_record_readdress(struct instance_record *record, const char *from, const c
 int
 agent_record_follow_node(struct instance_record *record, const char *address, char *why)
 {
-	cJSON *consul = instance_record_parse_field(record, "consul");
+	cJSON *consul = instance_record_parse_field(record, "consul"),
+	      *fields = cJSON_CreateObject();
 
 	(void)why;
 	if (cJSON_IsTrue(get(consul, "catalog")) && cJSON_IsTrue(get(consul, "address_omitted"))) {
 		set(consul, "node_address", cJSON_CreateString(address));
-		write_field(record, "address", get(consul, "node_address"));
+		set_address(fields, consul, address);
+		write_field(record, "address", get(fields, "address"));
 		write_field(record, "consul", consul);
 	}
+	cJSON_Delete(fields);
 	cJSON_Delete(consul);
 	return SYNOD_OK;
 }

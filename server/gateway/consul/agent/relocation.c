@@ -178,7 +178,13 @@ add_check(void *context, struct instance_record *record, char *why)
 	pass->definition->status = check->status;
 	pass->definition->output = check->output;
 	agent_record_describe_check(record, check->id, NULL, pass->home.address);
-	return instance_record_put_check(record, pass->definition, why);
+	error = instance_record_put_check(record, pass->definition, why);
+	for (size_t i = 0; i < check->owner->stored_check_count; i++)
+		if (strcmp(check->owner->instance.checks[i].id, check->id) == 0)
+			instance_record_extend_ttl(
+				record, check->id,
+				check_result_extra_ttl_ms(&check->owner->instance.checks[i]));
+	return error;
 }
 
 static int

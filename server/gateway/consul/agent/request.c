@@ -17,8 +17,8 @@
 
 /* ---- ending a request ---- */
 
-static void
-request_free(struct agent_request *request)
+void
+agent_request_free(struct agent_request *request)
 {
 	for (size_t i = 0; i < request->entry_count; i++)
 		free(request->entries[i]);
@@ -40,21 +40,21 @@ agent_request_refuse(struct agent_request *request, unsigned status, const char 
 	vsnprintf(text, sizeof text, format, arguments);
 	va_end(arguments);
 	exchange_answer(request->exchange, status, "text/plain; charset=utf-8", slice_of(text));
-	request_free(request);
+	agent_request_free(request);
 }
 
 void
 agent_request_fail(struct agent_request *request, int error, const char *why)
 {
 	exchange_fail(request->exchange, error, why);
-	request_free(request);
+	agent_request_free(request);
 }
 
 void
 agent_request_use_legacy(struct agent_request *request)
 {
 	request->legacy(request->exchange);
-	request_free(request);
+	agent_request_free(request);
 }
 
 static void
@@ -64,7 +64,7 @@ respond(struct agent_request *request)
 		consul_respond_bool(request->exchange, true);
 	else
 		exchange_answer(request->exchange, 200, NULL, slice_of(""));
-	request_free(request);
+	agent_request_free(request);
 }
 
 int
@@ -113,6 +113,22 @@ may_change_some(const struct agent_request *request, const struct catalog_grant 
 	       catalog_permits_some(grant, ACCESS_DELETE);
 }
 
+bool
+agent_may_store_address(const struct exchange *exchange, const char *address)
+{
+	const atomic_uint *level = exchange->user->client.options.feature_level;
+
+	return consul_is_host(address) || level == NULL || atomic_load(level) >= ADDRESS_TEXT_LEVEL;
+}
+
+static const char *
+published_address(const struct agent_request *request)
+{
+	return request->service.address[0] == '\0' && request->node.address != NULL
+	               ? request->node.address
+	               : request->service.address;
+}
+
 static void
 on_view(struct exchange *exchange, const struct catalog_access *access, void *context)
 {
@@ -121,12 +137,13 @@ on_view(struct exchange *exchange, const struct catalog_access *access, void *co
 	char why[FAILURE_SIZE];
 
 	if (access == NULL) {
-		request_free(request);
+		agent_request_free(request);
 	} else if (is_upgrading && request->legacy != NULL) {
 		agent_request_use_legacy(request);
 	} else if (is_upgrading) {
 		agent_request_refuse(request, 400, "this request %s", LEGACY_UPGRADE_HINT);
-	} else if (request->service.name == NULL && !may_change_some(request, access->grant)) {
+	} else if (request->service.name == NULL && !request->is_read_only &&
+	           !may_change_some(request, access->grant)) {
 		catalog_explain_denial(access->grant, ACCESS_WRITE, NULL, why, sizeof why);
 		agent_request_fail(request, SYNOD_DENIED, why);
 	} else {
@@ -152,6 +169,11 @@ agent_request_start(struct agent_request *request, agent_plan *plan)
 			agent_request_refuse(request, 400, "Invalid check: %s", why);
 			return;
 		}
+	if (request->service.name != NULL &&
+	    !agent_may_store_address(request->exchange, published_address(request))) {
+		agent_request_refuse(request, 400, "%s", ADDRESS_TEXT_REFUSAL);
+		return;
+	}
 	request->plan = plan;
 	consul_node_record_name(request->node.name != NULL ? request->node.name
 	                                                   : request->client.node.name,
@@ -288,10 +310,10 @@ on_step_done(void *context, const struct synod_result *result)
 		agent_request_fail(request, result->error, result->message);
 }
 
-static void
-start_next_plan(struct agent_request *request)
+void
+agent_request_plan_again(struct agent_request *request, agent_plan *plan)
 {
-	request->plan = request->next_plan;
+	request->plan = plan;
 	request->next_plan = NULL;
 	request->step_count = request->steps_done = 0;
 	catalog_view_release(request->view);
@@ -316,7 +338,7 @@ agent_request_run(struct agent_request *request)
 	int error;
 
 	if (request->steps_done == request->step_count && request->next_plan != NULL) {
-		start_next_plan(request);
+		agent_request_plan_again(request, request->next_plan);
 		return;
 	}
 	if (request->steps_done == request->step_count) {

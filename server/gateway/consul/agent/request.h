@@ -48,8 +48,10 @@ struct agent_request {
 	enum synod_health status;
 	const char *text; /* the output of a check, or the reason for maintenance */
 	bool is_report;
-	bool lacks_space; /* a full disk or quota has refused the report once */
-	bool is_enabled;  /* ?enable, or ?replace-existing-checks */
+	bool is_read_only; /* a transaction of "get" operations */
+	unsigned attempts; /* of a transaction */
+	bool lacks_space;  /* a full disk or quota has refused the report once */
+	bool is_enabled;   /* ?enable, or ?replace-existing-checks */
 
 	/* For the plan. */
 	const struct catalog_view *view;
@@ -75,6 +77,13 @@ struct agent_request *agent_request_new(struct exchange *exchange, bool has_body
 
 /* Apply the address rules to the checks, get a view, and call PLAN. */
 void agent_request_start(struct agent_request *request, agent_plan *plan);
+
+/* Earlier members would show an address that is no host as empty, which means that of the node. */
+#define ADDRESS_TEXT_LEVEL 5
+#define ADDRESS_TEXT_REFUSAL                                                                       \
+	"invalid Address: it must be a host name or an IP address, without a port, until every "   \
+	"member has version 0.6.0 and the upgrade is finalized"
+bool agent_may_store_address(const struct exchange *exchange, const char *address);
 
 /* ---- planning ---- */
 
@@ -103,6 +112,11 @@ agent_new_address(const struct agent_request *request)
  * change once the client has the response. */
 agent_plan agent_plan_host_checks;
 
+/* Store the name for a new record of the service ID on NODE.  A record keeps its name when it moves
+ * to another node, so the name can be taken: then try the next ATTEMPT. */
+void agent_name_record(const char *node, const char *id, unsigned attempt,
+                       char name[CONSUL_NAME_SIZE]);
+
 /* Delete the agent entry of release 0.2.0 at PATH, which is copied, after the last step. */
 void agent_add_entry_removal(struct agent_request *request, const char *path);
 
@@ -118,6 +132,12 @@ void agent_request_run(struct agent_request *request);
 void agent_request_refuse(struct agent_request *request, unsigned status, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 void agent_request_fail(struct agent_request *request, int error, const char *why);
+
+/* For a plan that has responded by itself. */
+void agent_request_free(struct agent_request *request);
+
+/* Call PLAN with a new view. */
+void agent_request_plan_again(struct agent_request *request, agent_plan *plan);
 
 /* Have request->legacy serve the request. */
 void agent_request_use_legacy(struct agent_request *request);

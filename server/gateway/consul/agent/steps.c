@@ -63,23 +63,27 @@ register_service(struct agent_request *request, const struct agent_step *step,
 	return error;
 }
 
-/* A record keeps its name when it moves to another node, so the usual name can be taken. */
+void
+agent_name_record(const char *node, const char *id, unsigned attempt, char name[CONSUL_NAME_SIZE])
+{
+	char variant[CONSUL_SERVICE_NAME_MAX + 16];
+
+	snprintf(variant, sizeof variant, "%u\n%s", attempt, node);
+	consul_instance_name(attempt > 0 ? variant : node, id, name);
+}
+
 static void
 name_new_record(struct agent_request *request)
 {
-	const char *node = request->placement.node;
-	char variant[CONSUL_SERVICE_NAME_MAX + 16];
+	for (unsigned attempt = 0;; attempt++) {
+		const struct catalog_instance *other;
 
-	consul_instance_name(node, request->service.id, request->instance);
-	for (unsigned i = 1;; i++) {
-		const struct catalog_instance *other =
-			catalog_get_instance(request->view, request->directory, request->instance);
-
+		agent_name_record(request->placement.node, request->service.id, attempt,
+		                  request->instance);
+		other = catalog_get_instance(request->view, request->directory, request->instance);
 		if (other == NULL || !other->is_consul || !other->is_listed ||
 		    !agent_may(request, ACCESS_READ, other))
 			return;
-		snprintf(variant, sizeof variant, "%u\n%s", i, node);
-		consul_instance_name(variant, request->service.id, request->instance);
 	}
 }
 

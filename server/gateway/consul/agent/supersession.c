@@ -38,7 +38,7 @@ agent_supersedes(const struct agent_request *request, const struct catalog_insta
 	char target[TARGET_SIZE], why[INSTANCE_WHY_SIZE];
 	struct synod_check_definition check;
 
-	if (!client->is_uncertain || instance->host[0] == '\0' || instance->instance.port == 0 ||
+	if (!client->is_uncertain || instance->host[0] == '\0' || !instance->is_valid ||
 	    instance_is_dormant(&instance->instance) ||
 	    strcmp(instance->instance.address, agent_new_address(request)) == 0 ||
 	    !agent_owns_instance(client, instance) || agent_is_of_other_container(client, instance))

@@ -10,6 +10,7 @@ enum txn_problem {
 	TXN_MALFORMED, /* a field has the wrong type or is out of range */
 	TXN_NOT_KV,    /* an operation on a node, service or check, or on nothing */
 	TXN_UNKNOWN_VERB,
+	TXN_NOT_ALONE, /* its verb cannot be combined with operations on the catalog */
 };
 
 /* Like json_read(), but each number keeps its text: it is a cJSON_Raw.  A double would round Flags

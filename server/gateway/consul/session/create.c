@@ -421,7 +421,9 @@ consul_session_create(struct exchange *exchange)
 	creation = check_calloc(1, sizeof *creation);
 	creation->exchange = exchange;
 	agent_client_init(&creation->client, exchange);
-	creation->session = session_from_request(request, creation->client.node.name, &refusal);
+	creation->session =
+		session_from_request(request, creation->client.node.name,
+	                             exchange->user->client.options.session_ttl_min_s, &refusal);
 	cJSON_Delete(request);
 	if (creation->session == NULL) {
 		consul_respond_error(exchange, refusal.status, "%s", refusal.text);

@@ -10,7 +10,7 @@
 
 #define NS_PER_MS             UINT64_C(1000000)
 #define NS_PER_S              UINT64_C(1000000000)
-#define TTL_MIN_NS            (10 * NS_PER_S)
+#define TTL_MIN_DEFAULT_S     10
 #define TTL_MAX_NS            (86400 * NS_PER_S)
 
 #define LOCK_DELAY_DEFAULT_NS (15 * NS_PER_S)
@@ -103,7 +103,7 @@ check_strings(const cJSON *request, struct session_refusal *refusal)
 
 /* Patroni recognizes the second message and its status. */
 static bool
-check_ttl(const char *text, struct session_refusal *refusal)
+check_ttl(const char *text, unsigned min_s, struct session_refusal *refusal)
 {
 	bool is_negative = text[0] == '-';
 	uint64_t ttl_ns = 0;
@@ -113,10 +113,10 @@ check_ttl(const char *text, struct session_refusal *refusal)
 			refusal, 500, "Session TTL '%.40s' invalid: time: %s duration %.40s", text,
 			text[strspn(text, "0123456789")] == '\0' ? "missing unit in" : "invalid",
 			text);
-	if (ttl_ns != 0 && (is_negative || ttl_ns < TTL_MIN_NS || ttl_ns > TTL_MAX_NS))
+	if (ttl_ns != 0 && (is_negative || ttl_ns < min_s * NS_PER_S || ttl_ns > TTL_MAX_NS))
 		return refuse(refusal, 500,
-		              "Invalid Session TTL '%s%" PRIu64 "', must be between [10s=24h0m0s]",
-		              is_negative ? "-" : "", ttl_ns);
+		              "Invalid Session TTL '%s%" PRIu64 "', must be between [%us=24h0m0s]",
+		              is_negative ? "-" : "", ttl_ns, min_s);
 	return true;
 }
 
@@ -189,7 +189,7 @@ add_checks(cJSON *session, const cJSON *request)
 }
 
 cJSON *
-session_from_request(const cJSON *request, const char *default_node,
+session_from_request(const cJSON *request, const char *default_node, unsigned ttl_min_s,
                      struct session_refusal *refusal)
 {
 	const char *ttl = consul_json_string(request, "TTL");
@@ -200,7 +200,8 @@ session_from_request(const cJSON *request, const char *default_node,
 
 	if (!check_strings(request, refusal) || !check_lists(request, refusal) ||
 	    !parse_lock_delay(cJSON_GetObjectItem(request, "LockDelay"), &delay_ns, refusal) ||
-	    !check_behavior(behavior, refusal) || !check_ttl(ttl, refusal))
+	    !check_behavior(behavior, refusal) ||
+	    !check_ttl(ttl, ttl_min_s > 0 ? ttl_min_s : TTL_MIN_DEFAULT_S, refusal))
 		return NULL;
 	session = cJSON_CreateObject();
 	cJSON_AddStringToObject(session, "Name", consul_json_string(request, "Name"));

@@ -52,7 +52,7 @@ struct session_refusal {
 };
 
 /* Return the description that the JSON object REQUEST asks for, or NULL and the reason. */
-cJSON *session_from_request(const cJSON *request, const char *default_node,
+cJSON *session_from_request(const cJSON *request, const char *default_node, unsigned ttl_min_s,
                             struct session_refusal *refusal);
 
 /* Return the description in NODE, whose path may be a name, or NULL if it is not a session. */

@@ -48,7 +48,7 @@ class Difference(NamedTuple):
 
 def identity(item):
     """Name an element of a list, so that a missing one is one difference."""
-    if not isinstance(item, dict):
+    if not isinstance(item, dict) or len(item) == 1:  # the results of a transaction have its order
         return None
     if "CheckID" in item:
         return f"{item.get('Node')} {item['CheckID']}"

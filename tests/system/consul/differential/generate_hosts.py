@@ -5,7 +5,7 @@ from typing import Iterable, Iterator
 
 from agents import CONTAINERS, HOST_NODES, SECOND_ADDRESSES, TARGET_PORT
 from generate_keys import SESSIONS, Keys, Sessions
-from generate_services import ADDRESSES, NAMES, NODES, STATUSES, Agent, Catalog
+from generate_services import ADDRESSES, NAMES, NODES, ODD_ADDRESSES, STATUSES, Agent, Catalog
 from generator import Generator
 from hosts import ENSEMBLE_HOST
 from steps import Step, dns, get, put, session
@@ -156,7 +156,7 @@ class Dns(Hosts):
 
     def service_fields(self) -> dict:
         fields = {**super().service_fields(), **self.fields(0.6, Tags=[["blue", "v1.2"], ["Green", "blue"]])}
-        if fields.get("Address") == "db.test":
+        if fields.get("Address") in ("db.test", *ODD_ADDRESSES):  # see the rule dns-address-text
             fields["Address"] = self.host_name
         if "Weights" in fields:  # of two instances at one address and port, a random one would give its weight
             fields.update(Address="", Port=self.randrange(10000, 60000))

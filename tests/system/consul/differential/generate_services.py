@@ -11,9 +11,11 @@ IDS = ("web", "web-1", "db:5432", "Two")
 ODD_IDS = ("a/b", "a b", "größe", "100%", "..x", "i" * 150)
 NODES = ("ext1", "ext2")
 ADDRESSES = ("10.0.0.1", "10.0.0.2", "fd00::1", "db.test")
+ODD_ADDRESSES = ("https://shop.test/api", "10.0.0.1:9100", "[::1]")
 STATUSES = ("passing", "warning", "critical")
-TAGS = (None, [], ["blue"], ["blue", "v1"], ["v1", "Green"], ["a=b", "a b"], ["blue", "blue"], [""])
-META = (None, {}, {"version": "1"}, {"version": "2", "rack": ""})
+TAGS = (None, [], ["blue"], ["blue", "v1"], ["v1", "Green"], ["a=b", "a b"], ["blue", "blue"], [""],
+        [None, "blue"], [f"e-{number}" for number in range(70)] + ["blue"])
+META = (None, {}, {"version": "1"}, {"version": "2", "rack": ""}, {"version": None})
 SERVICE_FILTERS = ('%sPort == 80', '"blue" in %sTags', '%sMeta.version == "1"', '%sTags is empty', '%sID matches "^w"',
                    'not (%sPort == 80)', '"version" in %sMeta', '%sNonsense == 1', '%sPort ==')
 CHECK_FILTERS = ('Status == "passing"', 'ServiceName != "web" and Status != "critical"', '"web" in ServiceID',
@@ -44,7 +46,7 @@ class Services(Generator):
 
     def service_fields(self):
         return {**self.fields(0.8, Port=[80, 80, 8080, 65535, 0], Address=ADDRESSES),
-                **self.fields(0.5, Tags=TAGS, Meta=META),
+                **self.fields(0.5, Tags=TAGS, Meta=META), **self.fields(0.1, Address=ODD_ADDRESSES),
                 **self.fields(0.12, Weights=[{"Passing": 10, "Warning": 1}, {"Passing": 3, "Warning": 0}],
                               EnableTagOverride=[False],
                               TaggedAddresses=[{"grpc": {"Address": "10.9.9.9", "Port": 9}}])}
@@ -77,7 +79,7 @@ class Services(Generator):
 
 class Agent(Services):
     def ttl_check(self):
-        return {"TTL": "1h", **self.fields(0.6, Status=STATUSES),
+        return {"TTL": self.mostly(["1h"], ["720h"]), **self.fields(0.6, Status=STATUSES),
                 **self.fields(0.2, Name=["alive"], Notes=["a note"], DeregisterCriticalServiceAfter=["90m"])}
 
     def register(self):
@@ -192,8 +194,28 @@ class Catalog(Agent):
             "", "{", {}, {**body, "Node": ""}, {**body, "Address": ""}, {**body, "Service": {"ID": "nameless"}},
             {**body, "Datacenter": "dc2"}]))
 
-    ACTIONS = ((12, register_external), (3, update_external), (3, deregister_external), (1, bad_external),
-               (4, Agent.register), (3, Agent.report), (1, Agent.maintain), (1, Agent.deregister),
+    def catalog_operation(self):
+        """Consul skips some operations that should fail, such as a cas that creates on a missing node."""
+        node, service_id = self.node(), self.id()
+        name = node["Node"]
+        service = {"ID": service_id, "Service": self.name(service_id), **self.service_fields()}
+        service.pop("TaggedAddresses", None)  # this version of Consul loses them in a transaction
+        check = self.external_check(name, self.choice([service_id, ""]))
+        verb = self.mostly(["set", "set", "get", "delete"], ["cas", "delete-cas", "append"])
+        stale = {"ModifyIndex": 1} if "cas" in verb else {}
+        fields = {"Node": name, "Address": node["Address"], "Meta": node["NodeMeta"]}
+        setting = {"Node": {"Verb": "set", "Node": fields}}
+        return self.choice([
+            [{"Node": {"Verb": verb, "Node": {**fields, **stale}}}],
+            [setting, {"Service": {"Verb": verb, "Node": name, "Service": {**service, **stale}}}],
+            [{"Check": {"Verb": verb, "Check": {**check, **stale}}}]])
+
+    def transact(self):
+        operations = [operation for _ in range(self.choice([1, 1, 2])) for operation in self.catalog_operation()]
+        yield from self.write(put("txn", body=operations, member=self.any_member()))
+
+    ACTIONS = ((12, register_external), (10, transact), (3, update_external), (3, deregister_external),
+               (1, bad_external), (4, Agent.register), (3, Agent.report), (1, Agent.maintain), (1, Agent.deregister),
                (30, Services.read_catalog))
 
 

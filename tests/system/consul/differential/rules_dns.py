@@ -39,6 +39,12 @@ def dns_duplicates(d: Difference) -> bool:
     return d.field == "header/duplicates" and d.synod == 0
 
 
+@rule('PUT /v1/agent/service/register {"body": {"Name": "web", "Address": "10.0.0.1:80"}, "host": 1}',
+      "DNS web.service.consul?type=A")
+def dns_address_text(d: Difference) -> bool:
+    return d.field == "body/CNAME" and d.synod == ABSENT and all(":" in record for record in d.consul)
+
+
 @rule("DNS other.test?type=A")
 def dns_failure(d: Difference) -> bool:
     return d.pair("status") == (RCODE.SERVFAIL, RCODE.NXDOMAIN if has_name(d, r"\.consul$") else RCODE.REFUSED)

@@ -90,9 +90,10 @@ def txn_get_or_empty(d):
         d.pair("status") == (409, 200)
 
 
-@rule('PUT /v1/txn {"body": [{"Node": {"Verb": "get", "Node": {"Node": "a"}}}]}')
+@rule('PUT /v1/txn {"body": [{"KV": {"Verb": "check-not-exists", "Key": "a"}}, '
+      '{"Node": {"Verb": "set", "Node": {"Node": "ext1", "Address": "10.1.0.1"}}}]}')
 def txn_catalog(d):
-    return d.pair("status") == (200, 409) and "only KV operations are supported" in str(d.synod_response.body)
+    return d.pair("status") == (200, 409) and "can only set and delete keys" in str(d.synod_response.body)
 
 
 @rule("PUT /v1/kv/app/old", "DELETE /v1/kv/app/old", "PUT /v1/kv/app/a",

@@ -14,6 +14,10 @@ def reads_catalog(target):
     return target.startswith(("/v1/catalog/", "/v1/health/"))
 
 
+def is_of_catalog(d):
+    return reads_catalog(d.step.target) or bool(re.match(r"body/Results\[\d+\]/(Node|Service|Check)/", d.field))
+
+
 def is_unchanged(d):
     """Synod has returned the same as for the last request."""
     return d.previous and content(d.previous[1].body) == content(d.synod_response.body)
@@ -21,10 +25,10 @@ def is_unchanged(d):
 
 @rule(WEB, "GET /v1/catalog/service/web", "PUT /v1/agent/check/pass/service:web", "GET /v1/catalog/service/web")
 def record_indexes(d):
-    if d.step.watch:
+    if d.step.watch and d.field == "blocking":
         return reads_catalog(d.step.watch) and d.pair("blocking") == ("no change", "wakes")
     is_order = d.field.endswith(INDEX_FIELDS) and isinstance(d.synod, str) and d.synod != ABSENT
-    return reads_catalog(d.step.target) and (d.field == "index/body" and not d.synod.startswith("below") or is_order)
+    return is_of_catalog(d) and (d.field == "index/body" and not d.synod.startswith("below") or is_order)
 
 
 @rule(WEB, "GET /v1/health/checks/web", WEB.replace("web", "db"), "GET /v1/health/checks/web")
@@ -54,8 +58,14 @@ def content_hash(d):
 def default_address(d):
     """Synod returns the address that a client of Consul would take from the node."""
     addresses = {entry.get("Address") for entry in objects(d.consul_response.body)}
-    return reads_catalog(d.step.target) and d.field.endswith(("/Address", "/ServiceAddress")) and d.consul == "" and \
-        d.synod in addresses
+    return is_of_catalog(d) and d.field.endswith(("/Address", "/ServiceAddress")) and d.consul == "" and \
+        (d.synod in addresses or d.step.route == "txn")
+
+
+@rule('PUT /v1/txn {"body": [{"Node": {"Verb": "set", "Node": {"Node": "ext1", "Address": "10.1.0.1"}}}, '
+      '{"Service": {"Verb": "set", "Node": "ext1", "Service": {"Service": "web"}}}]}')
+def txn_empty_values(d):
+    return d.step.route == "txn" and is_of_catalog(d) and d.consul is None and d.synod in ([], {})
 
 
 @rule("GET /v1/catalog/node/a")
