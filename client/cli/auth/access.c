@@ -176,6 +176,12 @@ access_grant(struct cli *cli)
 	if (!grant.is_known)
 		cli_warn(grant.subject, "no such user or role: the rule applies to any client "
 		                        "whose certificate has this name");
+	if (strchr(grant.path, '*') != NULL)
+		cli_warn(grant.path, "'*' is not a wildcard: the rule applies only to a node with "
+		                     "exactly this name, and to those below it");
+	if (strchr(grant.subject, '*') != NULL)
+		cli_warn(grant.subject, "'*' is not a wildcard: the rule applies only to a user or "
+		                        "role with exactly this name");
 	return 0;
 }
 
