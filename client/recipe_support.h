@@ -6,12 +6,26 @@
 #include <stdbool.h>
 
 struct synod;
+struct synod_hook;
 struct synod_result;
 struct synod_watch;
 struct synod_watch_options;
 
 /* Return the session timeout that the handle asks for. */
 unsigned handle_session_timeout_ms(struct synod *synod);
+
+/* Return how long before its session can expire a holder that is cut off is told of its loss. */
+unsigned handle_margin_ms(struct synod *synod);
+
+/*
+ * While a hook has work, synod_close() first calls each ON_STOP and waits for that work, and the
+ * handle stays usable.  Like on_close, ON_STOP runs in the closing thread; it must not block.  The
+ * first two functions return false once synod_close() has been called.  Each hook bounds the wait
+ * for its own work: if it gives up, HAS_STOPPED is false, and the session is left to expire.
+ */
+bool hook_set_on_stop(struct synod_hook *hook, void (*on_stop)(void *context));
+bool hook_begin_work(struct synod_hook *hook);
+void hook_end_work(struct synod_hook *hook, bool has_stopped);
 
 /* In a callback: return false if the member runs 0.1.0, which ignores the lease of a contender. */
 bool handle_has_lease_contenders(struct synod *synod);

@@ -290,6 +290,13 @@ SYNOD_API int synod_open(const struct synod_options *options, struct synod **syn
  * with SYNOD_UNKNOWN.  The function returns after all calls and callbacks have returned.  No call
  * on the handle may follow: see synod_enter().  Accepts NULL.
  *
+ * If a candidate leads, its term ends first, with on_deposed, and no new lock or term is granted.
+ * The handle stays usable and keeps its locks until that callback has returned or, with
+ * wait_for_yield, until the yield.  If the yield takes longer than delay_ms plus a tenth of the
+ * session timeout (0.1 to 5 s), nothing is released and the session is left to expire; the handle
+ * is then never freed, and calls on it fail with SYNOD_CLOSED.  Without on_deposed, a term that the
+ * calling thread got from synod_candidate_wait() counts as yielded.
+ *
  * In a callback it returns at once, and the handle is closed after the callback returns.
  * Outstanding calls still get their callbacks, and the hooks' on_gone come last.  With own_loop
  * this happens before synod_dispatch() or the blocking call returns.
@@ -1079,8 +1086,8 @@ struct synod_hook_options {
 	void (*on_state)(void *context, enum synod_state state, unsigned remaining_ms);
 	/* Called once for each synod_hook_after() that a later one did not replace. */
 	void (*on_time)(void *context);
-	/* Called at the start of synod_close(): the last chance for asynchronous calls.  It may run
-	 * concurrently with another callback of the handle. */
+	/* Called in synod_close(), once all terms have ended: the last chance for asynchronous
+	 * calls.  It may run concurrently with another callback of the handle. */
 	void (*on_close)(void *context);
 	/* Called once, after synod_hook_remove() or at the end of synod_close().  All earlier
 	 * callbacks of the handle have returned, and only on_free follows.  CONTEXT may be
@@ -1292,14 +1299,14 @@ struct synod_candidate_options {
 	unsigned delay_ms; /* as for locks */
 	/* After a lost term, campaign again only when synod_candidate_yield() confirms that the
 	 * term's work has stopped.  false: as soon as on_deposed has returned.  A term that
-	 * neither on_elected nor synod_candidate_wait() has delivered needs no yield. */
+	 * neither on_elected nor synod_candidate_wait() has delivered needs no yield.
+	 * synod_close() waits for the yield too. */
 	bool wait_for_yield;
 	void (*on_elected)(void *context, struct synod_candidate *candidate,
 	                   const struct synod_term *term);
 	/* REASON is SYNOD_OK (it yielded), SYNOD_CLOSED, SYNOD_SESSION_ENDED, SYNOD_TIMEOUT (the
 	 * session was not confirmed in time), SYNOD_NOT_HELD (the contender was deleted), or an
-	 * error such as SYNOD_DENIED.  Except in synod_close(), the candidate withdraws only after
-	 * this has returned. */
+	 * error such as SYNOD_DENIED.  The candidate withdraws only after this has returned. */
 	void (*on_deposed)(void *context, struct synod_candidate *candidate,
 	                   const struct synod_term *term, int reason);
 	/* Campaigning has failed or cannot proceed.  The candidate tries again, after 0.1 to 10 s.
@@ -1334,7 +1341,8 @@ SYNOD_API int synod_candidate_wait(struct synod_candidate *candidate, unsigned t
 SYNOD_API unsigned synod_candidate_remaining_ms(struct synod_candidate *candidate, uint64_t token);
 
 /* Declare that the work of the term TOKEN has stopped: step down, and join the end of the queue.
- * Returns at once with SYNOD_OK, or SYNOD_NOT_HELD if the term had already ended. */
+ * Returns at once with SYNOD_OK, SYNOD_NOT_HELD if the term had already ended, or SYNOD_CLOSED if
+ * the handle is closing, and may now be freed. */
 SYNOD_API int synod_candidate_yield(struct synod_candidate *candidate, uint64_t token);
 
 /* Replace the value, whether the candidate leads or not.  If it has a contender, wait up to

@@ -1,6 +1,8 @@
 /*
  * Closing: whoever is inside of a handle comes out first.
  *
+ * The work of its terms stops before anything else, so that no successor overlaps with it.
+ *
  * Functions that may wait enter the handle and leave it.  Closing ends all that they
  * can wait for; the memory goes when the last thread has left.
  *
@@ -25,14 +27,30 @@ static _Thread_local struct {
 
 /* ---- who is inside ---- */
 
+/* Work that has outlasted the wait may still make calls, which fail with SYNOD_CLOSED. */
+static void
+keep_memory(struct synod *synod)
+{
+	static struct synod *_Atomic kept;
+
+	synod->next_closed = atomic_exchange(&kept, synod);
+}
+
 static void
 finish(struct synod *synod)
 {
+	if (synod->closer_awaits_work) {
+		loop_wait(synod->loop, &synod->work_ended);
+		handle_close(synod);
+	}
 	loop_wait(synod->loop, &synod->stopped);
 	hooks_end(&synod->hooks);
 	if (atomic_fetch_or(&synod->inside, SHUT) >= THREAD)
 		waiter_wait(&synod->empty);
-	handle_free(synod);
+	if (synod->has_unstopped_work)
+		keep_memory(synod);
+	else
+		handle_free(synod);
 }
 
 int
@@ -167,25 +185,28 @@ start_closer(struct closer *closer)
 	return error == 0;
 }
 
-/* Without memory for a thread the session still ends, and the handle's memory stays. */
-static void
+/* Returns false without memory for a thread. */
+static bool
 finish_elsewhere(struct synod *synod)
 {
 	struct closer *closer = calloc(1, sizeof *closer);
+	bool is_started;
 
 	if (closer == NULL)
-		return;
+		return false;
 	closer->synod = synod;
 	pthread_once(&closers.once, watch_forks);
 	join_closers(false);
 	pthread_mutex_lock(&closers.lock);
-	if (start_closer(closer)) {
+	is_started = start_closer(closer);
+	if (is_started) {
 		closer->next = closers.first;
 		closers.first = closer;
 	} else {
 		free(closer);
 	}
 	pthread_mutex_unlock(&closers.lock);
+	return is_started;
 }
 
 /* The library is unloaded, or the process exits.  If it does so in a callback, the thread that the
@@ -209,6 +230,25 @@ handle_close(struct synod *synod)
 }
 
 void
+handle_on_work_ended(void *context, bool has_stopped)
+{
+	struct synod *synod = context;
+
+	if (!has_stopped) {
+		synod->has_unstopped_work = true;
+		session_leave_to_expire(synod->session);
+		session_log(
+			synod->session, SYNOD_LOG_WARNING,
+			"closing without releasing, because a term's work has not stopped in time; "
+			"the session is left to expire");
+	}
+	if (synod->closer_awaits_work)
+		waiter_finish(&synod->work_ended, SYNOD_OK, NULL);
+	else
+		handle_close(synod);
+}
+
+void
 synod_close(struct synod *synod)
 {
 	struct cancel *cancel;
@@ -219,14 +259,22 @@ synod_close(struct synod *synod)
 	    atomic_exchange(&synod->is_close_called, true))
 		return;
 	cancel = cancel_use(NULL); /* what closing asks for is not to be broken off */
-	handle_close(synod);
+	/* Only finish() can wait for the handover of registrations.  But in a call that runs the
+	 * loop, it comes after that call, which may not return until the handle closes. */
+	synod->closer_awaits_work = here.depth == 0 || synod->loop == NULL;
+	if (!hooks_stop(&synod->hooks)) {
+		synod->closer_awaits_work = false;
+		handle_close(synod);
+	}
 	if (here.depth == 0 && !session_is_in_callback()) {
 		finish(synod);
 	} else if (here.depth > 0 && synod->loop != NULL) {
 		synod->next_closed = here.closed;
 		here.closed = synod;
-	} else {
-		finish_elsewhere(synod);
+	} else if (!finish_elsewhere(synod) && synod->closer_awaits_work) {
+		/* Nobody can wait for the work, or free the handle. */
+		session_leave_to_expire(synod->session);
+		handle_close(synod);
 	}
 	cancel_use(cancel);
 }

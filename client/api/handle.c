@@ -153,6 +153,7 @@ open_session(struct synod *synod, const struct synod_options *options,
 	                    key->secret_size > SESSION_SECRET_MAX))
 		return SYNOD_BAD_ARGUMENT;
 	synod->hooks.wake = wake;
+	synod->hooks.on_work_ended = handle_on_work_ended;
 	synod->hooks.wake_context = synod;
 	return session_new(&session_options, &synod->session);
 }
@@ -163,6 +164,7 @@ free_parts(struct synod *synod)
 	hooks_fini(&synod->hooks);
 	waiter_fini(&synod->empty);
 	waiter_fini(&synod->stopped);
+	waiter_fini(&synod->work_ended);
 	cancel_free(synod->ending);
 	call_pool_fini(&synod->pool);
 	endpoints_fini(&synod->endpoints);
@@ -189,6 +191,7 @@ open_parts(struct synod *synod, const struct synod_options *options,
 		return SYNOD_NO_MEMORY;
 	}
 	waiter_init(&synod->stopped, false);
+	waiter_init(&synod->work_ended, false);
 	waiter_init(&synod->empty, false);
 	hooks_init(&synod->hooks, synod->clock);
 	error = open_session(synod, options, credentials);

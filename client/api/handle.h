@@ -24,13 +24,16 @@ struct synod {
 	struct session *session;
 	struct loop *loop; /* options->own_loop; else NULL */
 	struct waiter stopped;
+	struct waiter work_ended;
+	bool closer_awaits_work; /* false: none runs, or the last to end closes the handle */
+	bool has_unstopped_work; /* which may still use the handle and its objects */
 	/* Who is inside of its functions: see closing.c. */
 	atomic_uint inside;
 	struct waiter empty;
 	struct cancel
 		*ending; /* called when it closes: what is waited for outside of the session */
-	struct synod *next_closed;   /* by the same thread */
-	unsigned generation;         /* process_generation() of the process that opened it */
+	struct synod *next_closed; /* by the same thread; or among those kept for unstopped work */
+	unsigned generation;       /* process_generation() of the process that opened it */
 	atomic_bool is_close_called; /* set before the hooks run, and is_closing after them */
 	atomic_bool is_closing;
 };
@@ -51,8 +54,11 @@ int handle_open(const struct environment *environment, const struct synod_option
 /* SYNOD_FORKED: another process opened it, and its threads are not here. */
 int handle_check(const struct synod *synod);
 
-/* What synod_close() begins and ends with.  For ACTOR_MANUAL: run the actor in between until
- * stopped.is_done. */
+/* The on_work_ended of the handle's hooks. */
+void handle_on_work_ended(void *context, bool has_stopped);
+
+/* What synod_close() does once no work runs, and what it ends with.  For ACTOR_MANUAL: run the
+ * actor in between until stopped.is_done. */
 void handle_close(struct synod *synod);
 void handle_free(struct synod *synod);
 

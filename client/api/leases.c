@@ -10,6 +10,12 @@ handle_session_timeout_ms(struct synod *synod)
 	return synod->session->options.session_timeout_ms;
 }
 
+unsigned
+handle_margin_ms(struct synod *synod)
+{
+	return life_margin_ms(handle_session_timeout_ms(synod));
+}
+
 bool
 handle_has_lease_contenders(struct synod *synod)
 {

@@ -23,7 +23,7 @@ check(const struct synod_candidate *candidate)
 static bool
 is_closed(const struct synod_candidate *candidate)
 {
-	return candidate->is_close_called || candidate->is_handle_closing;
+	return candidate->is_close_called || candidate->closing != CANDIDATE_HANDLE_OPEN;
 }
 
 /* A NULL value is absent, and stays NULL. */
@@ -152,6 +152,7 @@ candidate_current_term(struct synod_candidate *candidate, struct synod_term *ter
 	if (remaining_ms(candidate) == 0)
 		return is_closed(candidate) ? SYNOD_CLOSED : SYNOD_TIMEOUT;
 	candidate->is_claimed = true;
+	candidate->receiver = lock_thread_number();
 	*term = candidate->term;
 	return SYNOD_OK;
 }
@@ -173,16 +174,18 @@ synod_candidate_remaining_ms(struct synod_candidate *candidate, uint64_t token)
 static int
 yield(struct synod_candidate *candidate, uint64_t token)
 {
-	bool was_leading;
+	bool was_leading = false;
 
+	if (candidate->is_close_called || candidate->closing == CANDIDATE_HANDLE_CLOSED)
+		return SYNOD_CLOSED;
+	if (token == candidate->term.token && !candidate->is_yielded &&
+	    (candidate->state == CANDIDATE_LEADING || candidate->state == CANDIDATE_DEPOSED)) {
+		was_leading = remaining_ms(candidate) > 0;
+		candidate->is_yielded = true;
+		synod_hook_after(candidate->hook, 0);
+	}
 	if (is_closed(candidate))
 		return SYNOD_CLOSED;
-	if (token != candidate->term.token || candidate->is_yielded ||
-	    (candidate->state != CANDIDATE_LEADING && candidate->state != CANDIDATE_DEPOSED))
-		return SYNOD_NOT_HELD;
-	was_leading = remaining_ms(candidate) > 0;
-	candidate->is_yielded = true;
-	synod_hook_after(candidate->hook, 0);
 	return was_leading ? SYNOD_OK : SYNOD_NOT_HELD;
 }
 

@@ -10,6 +10,7 @@
  *
  * A term's lock is released only when the state DEPOSED is left.  A leader whose session was merely
  * in doubt therefore keeps its successor out until its own work has stopped.
+ * The same holds when the handle closes: a term is the hook's work, for which synod_close() waits.
  *
  * Memory.  The application, the hook, each promised callback of a lock, each write and each waiting
  * thread hold a reference.  The candidate's monitor is taken before that of a lock or a waiter.
@@ -29,6 +30,14 @@ enum candidate_state {
 	CANDIDATE_WITHDRAWING,
 };
 
+/* How far synod_close() has come. */
+enum candidate_closing {
+	CANDIDATE_HANDLE_OPEN,
+	CANDIDATE_STOP_DUE,
+	CANDIDATE_AWAITS_YIELD,  /* until the hook's timer fires */
+	CANDIDATE_HANDLE_CLOSED, /* the handle releases the lock */
+};
+
 struct candidate_waiter;
 
 struct synod_candidate {
@@ -46,6 +55,7 @@ struct synod_candidate {
 	struct synod_term term; /* the current or last one */
 	bool is_yielded;        /* the work of that term has stopped */
 	bool is_claimed;        /* the application has received that term */
+	uint64_t receiver;      /* the thread that last got it from synod_candidate_wait() */
 	unsigned failures;      /* consecutive ones, for the backoff */
 	int error;
 	char message[CANDIDATE_MESSAGE_SIZE];
@@ -57,8 +67,8 @@ struct synod_candidate {
 	uint64_t contender_version; /* of the value that the contender is known to have */
 
 	bool is_close_called;
-	bool is_handle_closing; /* the handle releases the lock */
-	bool is_gone;           /* the last callback has begun */
+	enum candidate_closing closing;
+	bool is_gone; /* the last callback has begun */
 	unsigned close_timeout_ms;
 	int close_error;
 	struct lock_completion on_closed;

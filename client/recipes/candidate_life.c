@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "client/local.h"
+#include "client/recipe_support.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 
@@ -34,14 +35,14 @@ static bool
 is_in(const struct synod_candidate *candidate, enum candidate_state state)
 {
 	return candidate->state == state && !candidate->is_close_called &&
-	       !candidate->is_handle_closing;
+	       candidate->closing == CANDIDATE_HANDLE_OPEN;
 }
 
 /* The hook has one timer, which a request to close has already set. */
 static void
 schedule(struct synod_candidate *candidate, unsigned delay_ms)
 {
-	if (!candidate->is_close_called && !candidate->is_handle_closing)
+	if (!candidate->is_close_called && candidate->closing == CANDIDATE_HANDLE_OPEN)
 		synod_hook_after(candidate->hook, delay_ms);
 }
 
@@ -76,6 +77,7 @@ release(struct synod_candidate *candidate)
 {
 	synod_lock_release(candidate->lock, 0); /* does not wait in a callback */
 	candidate->lock = NULL;
+	hook_end_work(candidate->hook, true);
 }
 
 static void
@@ -173,7 +175,10 @@ begin_term(struct synod_candidate *candidate)
 	struct synod_guard guard = synod_lock_guard(candidate->lock);
 	const struct synod_term term = {.token = guard.token, .guard = guard};
 
+	if (!hook_begin_work(candidate->hook))
+		return;
 	candidate->state = CANDIDATE_LEADING;
+	candidate->receiver = 0;
 	candidate->term = term;
 	candidate->is_yielded = false;
 	candidate->is_claimed = options->on_elected != NULL;
@@ -325,6 +330,7 @@ withdraw(struct synod_candidate *candidate)
 	lock = candidate->lock;
 	candidate->lock = NULL;
 	candidate->state = CANDIDATE_WITHDRAWING;
+	hook_end_work(candidate->hook, true);
 	if (lock != NULL &&
 	    lock_release_async(lock, candidate->close_timeout_ms, completion) == SYNOD_OK)
 		candidate->monitor.references++;
@@ -363,13 +369,36 @@ check_term(struct synod_candidate *candidate)
 	campaign_again(candidate);
 }
 
+/* The work gets as long as it would have between a loss and the start of a successor. */
+static void
+stop(struct synod_candidate *candidate)
+{
+	if (candidate->state == CANDIDATE_LEADING)
+		end_term(candidate, SYNOD_CLOSED);
+	if (candidate->is_close_called)
+		return;
+	if (candidate->state != CANDIDATE_DEPOSED || !awaits_yield(candidate)) {
+		release(candidate);
+		candidate->state = CANDIDATE_PAUSED;
+	} else if (candidate->closing == CANDIDATE_STOP_DUE) {
+		candidate->closing = CANDIDATE_AWAITS_YIELD;
+		synod_hook_after(candidate->hook,
+		                 handle_margin_ms(candidate->synod) + candidate->options.delay_ms);
+	} else {
+		hook_end_work(candidate->hook, false);
+	}
+}
+
 static void
 advance(struct synod_candidate *candidate)
 {
-	if (candidate->is_handle_closing || candidate->state == CANDIDATE_WITHDRAWING)
+	if (candidate->closing == CANDIDATE_HANDLE_CLOSED ||
+	    candidate->state == CANDIDATE_WITHDRAWING)
 		return;
 	if (candidate->is_close_called)
 		withdraw(candidate);
+	else if (candidate->closing != CANDIDATE_HANDLE_OPEN)
+		stop(candidate);
 	else if (candidate->state == CANDIDATE_CAMPAIGNING)
 		check_campaign(candidate);
 	else if (candidate->state == CANDIDATE_LEADING)
@@ -405,13 +434,34 @@ on_state(void *context, enum synod_state state, unsigned remaining_ms)
 	monitor_unlock(&candidate->monitor);
 }
 
+/* A thread that has waited for the term, and closes the handle, cannot yield afterwards. */
+static bool
+is_closed_by_worker(const struct synod_candidate *candidate)
+{
+	return candidate->options.on_deposed == NULL && !synod_in_callback() &&
+	       candidate->receiver == lock_thread_number();
+}
+
+static void
+on_stop(void *context)
+{
+	struct synod_candidate *candidate = context;
+
+	monitor_lock(&candidate->monitor);
+	candidate->closing = CANDIDATE_STOP_DUE;
+	candidate->is_yielded |= is_closed_by_worker(candidate);
+	candidate_wake_waiters(candidate);
+	synod_hook_after(candidate->hook, 0);
+	monitor_unlock(&candidate->monitor);
+}
+
 static void
 on_close(void *context)
 {
 	struct synod_candidate *candidate = context;
 
 	monitor_lock(&candidate->monitor);
-	candidate->is_handle_closing = true;
+	candidate->closing = CANDIDATE_HANDLE_CLOSED;
 	candidate_wake_waiters(candidate);
 	monitor_unlock(&candidate->monitor);
 }
@@ -459,7 +509,8 @@ candidate_start(struct synod_candidate *candidate)
 	error = synod_hook_add(candidate->synod, &options, &candidate->hook);
 	if (error == SYNOD_OK) {
 		candidate->monitor.references++;
-		error = campaign(candidate);
+		error = hook_set_on_stop(candidate->hook, on_stop) ? campaign(candidate)
+		                                                   : SYNOD_CLOSED;
 	}
 	if (error != SYNOD_OK) {
 		candidate->is_close_called = true; /* the caller drops its own reference */

@@ -8,6 +8,7 @@
 
 #include "client/base/cancel.h"
 #include "client/base/lock_path.h"
+#include "client/recipe_support.h"
 #include "shared/base/clock.h"
 #include "shared/base/descriptor.h"
 #include "shared/protocol/path.h"
@@ -114,6 +115,21 @@ send_away(struct synod_lock *lock)
 	monitor_unlock(&lock->monitor);
 }
 
+/* A waiter withdraws, but a held lock stays until on_close: the work may depend on it. */
+static void
+on_stop(void *context)
+{
+	struct synod_lock *lock = context;
+
+	monitor_lock(&lock->monitor);
+	if (lock->phase != PHASE_HELD && lock->phase != PHASE_OVER) {
+		lock->is_refused = true;
+		lock->error = SYNOD_CLOSED;
+		synod_hook_after(lock->hook, 0);
+	}
+	monitor_unlock(&lock->monitor);
+}
+
 /* The application's reference becomes the hook's; a thread that waits keeps its own. */
 static void
 on_close(void *context)
@@ -181,9 +197,8 @@ copy_value(struct synod_lock *lock)
 	return true;
 }
 
-/* Unlike a pthread_t, it is not reused after its thread has ended. */
-static uint64_t
-thread_number(void)
+uint64_t
+lock_thread_number(void)
 {
 	static atomic_uint_least64_t last;
 	static _Thread_local uint64_t number;
@@ -210,7 +225,7 @@ lock_new(struct synod *synod, const char *path, const struct synod_lock_options 
 	lock->is_told = lock->is_awaited;
 	if (lock->options.concurrent != 0 && lock->options.wait_ms != 0)
 		lock->wait_end_ms = clock_now_ms(clock_real()) + lock->options.wait_ms;
-	lock->thread = thread_number();
+	lock->thread = lock_thread_number();
 	lock->path = lock_path_new(path);
 	if (lock->path == NULL || !copy_value(lock) ||
 	    monitor_init(&lock->monitor, synod) != SYNOD_OK) {
@@ -267,6 +282,9 @@ start(struct synod_lock *lock)
 	if (error == SYNOD_OK && lock->options.wait_ms != 0 && lock->phase != PHASE_OVER &&
 	    lock->phase != PHASE_HELD && !lock->awaits_renewal)
 		synod_hook_after(lock->hook, lock->options.wait_ms);
+	if (error == SYNOD_OK && lock->phase != PHASE_OVER && lock->phase != PHASE_HELD &&
+	    !hook_set_on_stop(lock->hook, on_stop))
+		error = SYNOD_CLOSED;
 	monitor_unlock(&lock->monitor);
 	if (error == SYNOD_OK && has_turn)
 		error = lock_contend(lock);

@@ -115,6 +115,9 @@ enum news {
  * call this held, or before anything is begun.  MESSAGE may be NULL. */
 void lock_keep_message(const struct synod_lock_options *options, const char *message);
 
+/* Return a number for this thread.  Unlike a pthread_t, it is not reused after the thread's end. */
+uint64_t lock_thread_number(void);
+
 void lock_complete(struct lock_completion completion, int error, const char *message);
 
 /*

@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "client/recipe_support.h"
 #include "client/session/session.h"
 
 struct synod_hook {
@@ -12,7 +13,9 @@ struct synod_hook {
 	TAILQ_ENTRY(synod_hook) other_link; /* in `timed` or `removed` */
 	struct hooks *hooks;
 	struct synod_hook_options options;
-	uint64_t due_us; /* UINT64_MAX: never */
+	void (*on_stop)(void *context); /* not written after hooks_stop() */
+	uint64_t due_us;                /* UINT64_MAX: never */
+	bool has_work;
 	bool is_removed;
 	bool is_gone; /* on_gone has been called */
 };
@@ -63,13 +66,25 @@ hooks_next_us(const struct hooks *hooks)
 	return atomic_load(&hooks->next_us);
 }
 
+static bool
+may_take_out(const struct hooks *hooks)
+{
+	return !hooks->is_closing && hooks->stage != HOOKS_TELLING;
+}
+
+static bool
+has_work_ended(const struct hooks *hooks)
+{
+	return hooks->stage == HOOKS_WAITING && hooks->work_count == 0;
+}
+
 static void
 renew_next(struct hooks *hooks)
 {
 	const struct synod_hook *first = TAILQ_FIRST(&hooks->timed);
 	uint64_t next_us = first != NULL ? first->due_us : UINT64_MAX;
 
-	if (!TAILQ_EMPTY(&hooks->removed) && !hooks->is_closing)
+	if ((!TAILQ_EMPTY(&hooks->removed) && may_take_out(hooks)) || has_work_ended(hooks))
 		next_us = 0;
 	atomic_store(&hooks->next_us, next_us);
 }
@@ -138,7 +153,7 @@ take_removed(struct hooks *hooks)
 	struct synod_hook *hook;
 
 	pthread_mutex_lock(&hooks->lock);
-	hook = hooks->is_closing ? NULL : TAILQ_FIRST(&hooks->removed);
+	hook = may_take_out(hooks) ? TAILQ_FIRST(&hooks->removed) : NULL;
 	if (hook != NULL)
 		take_out(hook);
 	renew_next(hooks);
@@ -180,6 +195,25 @@ count_due(struct hooks *hooks, uint64_t now_us)
 	return count;
 }
 
+static void
+report_ended_work(struct hooks *hooks)
+{
+	bool has_ended, has_stopped;
+
+	pthread_mutex_lock(&hooks->lock);
+	has_ended = has_work_ended(hooks);
+	has_stopped = !hooks->has_unstopped_work;
+	if (has_ended)
+		hooks->stage = HOOKS_STOPPED;
+	renew_next(hooks);
+	pthread_mutex_unlock(&hooks->lock);
+	if (!has_ended)
+		return;
+	session_enter_callback();
+	hooks->on_work_ended(hooks->wake_context, has_stopped);
+	session_leave_callback();
+}
+
 void
 hooks_on_time(struct hooks *hooks, uint64_t now_us)
 {
@@ -199,6 +233,82 @@ hooks_on_time(struct hooks *hooks, uint64_t now_us)
 		hook->options.on_time(hook->options.context);
 		session_leave_callback();
 	}
+	report_ended_work(hooks);
+}
+
+/* ---- work that closing waits for ---- */
+
+bool
+hook_set_on_stop(struct synod_hook *hook, void (*on_stop)(void *context))
+{
+	bool is_open;
+
+	pthread_mutex_lock(&hook->hooks->lock);
+	is_open = hook->hooks->stage == HOOKS_OPEN;
+	if (is_open)
+		hook->on_stop = on_stop;
+	pthread_mutex_unlock(&hook->hooks->lock);
+	return is_open;
+}
+
+bool
+hook_begin_work(struct synod_hook *hook)
+{
+	struct hooks *hooks = hook->hooks;
+	bool is_open;
+
+	pthread_mutex_lock(&hooks->lock);
+	is_open = hooks->stage == HOOKS_OPEN;
+	if (is_open && !hook->has_work) {
+		hook->has_work = true;
+		hooks->work_count++;
+	}
+	pthread_mutex_unlock(&hooks->lock);
+	return is_open;
+}
+
+void
+hook_end_work(struct synod_hook *hook, bool has_stopped)
+{
+	struct hooks *hooks = hook->hooks;
+	bool is_last;
+
+	pthread_mutex_lock(&hooks->lock);
+	if (hook->has_work) {
+		hook->has_work = false;
+		hooks->work_count--;
+		hooks->has_unstopped_work |= !has_stopped;
+	}
+	is_last = has_work_ended(hooks);
+	renew_next(hooks);
+	pthread_mutex_unlock(&hooks->lock);
+	if (is_last)
+		hooks->wake(hooks->wake_context);
+}
+
+bool
+hooks_stop(struct hooks *hooks)
+{
+	struct synod_hook *hook = NULL;
+	bool has_work, is_removed;
+
+	pthread_mutex_lock(&hooks->lock);
+	has_work = hooks->work_count > 0;
+	hooks->stage = has_work ? HOOKS_TELLING : HOOKS_STOPPED;
+	renew_next(hooks);
+	pthread_mutex_unlock(&hooks->lock);
+	if (!has_work)
+		return false;
+	while ((hook = next_hook(hooks, hook, &is_removed)) != NULL) {
+		if (!is_removed && hook->on_stop != NULL)
+			hook->on_stop(hook->options.context);
+	}
+	pthread_mutex_lock(&hooks->lock);
+	hooks->stage = HOOKS_WAITING;
+	renew_next(hooks);
+	pthread_mutex_unlock(&hooks->lock);
+	hooks->wake(hooks->wake_context);
+	return true;
 }
 
 /* ---- the end ---- */

@@ -552,6 +552,16 @@ life_on_down(struct session *session)
 	life_report(session);
 }
 
+/* The end of the last session has been reported, and must not hide the outage that follows. */
+void
+life_on_unreachable(struct session *session)
+{
+	if (!session->has_expired)
+		return;
+	session->has_expired = false;
+	life_report(session);
+}
+
 /* ---- time ---- */
 
 void

@@ -71,3 +71,9 @@ logins_have_another(const struct logins *logins)
 {
 	return !logins->is_newest_rejected || logins->accepted.size > 0;
 }
+
+bool
+logins_have_fallen_back(const struct logins *logins)
+{
+	return !are_equal(&logins->sent, &logins->newest);
+}

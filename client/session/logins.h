@@ -36,4 +36,7 @@ void logins_on_rejected(struct logins *logins);
 /* Return true if there is a login that has not been rejected. */
 bool logins_have_another(const struct logins *logins);
 
+/* Return true if `sent` is not the newest login. */
+bool logins_have_fallen_back(const struct logins *logins);
+
 #endif

@@ -732,6 +732,13 @@ check_retries(struct session *session)
 }
 /* ---- calls come and go ---- */
 
+static bool
+is_refused_by_closing(struct session *session, const struct call *call)
+{
+	return session->is_closing || ((call->op == OP_RELEASE || call->op == OP_REVOKE) &&
+	                               atomic_load(&session->is_left_to_expire));
+}
+
 void
 requests_take(struct session *session, struct call *call)
 {
@@ -739,7 +746,7 @@ requests_take(struct session *session, struct call *call)
 
 	if (call->one_shot != NULL)
 		one_shots_on_read(session, call);
-	if (session->is_closing) {
+	if (is_refused_by_closing(session, call)) {
 		finish_with_error(session, call, SYNOD_CLOSED, NULL);
 		return;
 	}
@@ -797,6 +804,8 @@ requests_close(struct session *session)
 
 	close_reads(session);
 	close_unsent_writes(session);
+	if (atomic_load(&session->is_left_to_expire))
+		return;
 	leases_revoke(session);
 	pack_array(&session->close_call.body, 0);
 	session->close_call.deadline_us = UINT64_MAX;

@@ -63,6 +63,10 @@ on_up(void *owner)
 	if (session->move.state != MOVE_SWITCHING) {
 		meter_add(&session->meter.connections, 1);
 		session_log(session, SYNOD_LOG_INFO, "connected to %s", address);
+		if (logins_have_fallen_back(&session->uplink.logins))
+			session_log(session, SYNOD_LOG_WARNING,
+			            "the new login was rejected, so the previous one stays in use; "
+			            "check the credentials file");
 	}
 	requests_on_up(session);
 	life_on_up(session);
@@ -95,6 +99,8 @@ on_failure(void *owner, unsigned index, bool was_up, bool is_news)
 	session_log(session, was_up || is_news ? SYNOD_LOG_INFO : SYNOD_LOG_DEBUG, "%s %s: %s",
 	            was_up ? "disconnected from" : "cannot connect to",
 	            endpoints_at(session->options.endpoints, index), uplink->problems[index]);
+	if (!was_up && uplink->state != UPLINK_UP)
+		life_on_unreachable(session);
 }
 
 static void
@@ -269,6 +275,7 @@ on_item(void *owner, struct actor_item *item)
 	struct session *session = owner;
 
 	session->now_us = clock_now_us(session->options.clock);
+	atomic_store_explicit(&session->public_now_us, session->now_us, memory_order_relaxed);
 	if (connection_is_item(item)) {
 		connection_on_item(item, session->now_us / 1000);
 		return;
@@ -448,6 +455,12 @@ session_on_cancel(void *context)
 
 	atomic_store(&session->has_cancelled, true);
 	session_wake(session);
+}
+
+void
+session_leave_to_expire(struct session *session)
+{
+	atomic_store(&session->is_left_to_expire, true);
 }
 
 void

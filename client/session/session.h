@@ -118,7 +118,8 @@ struct session {
 	atomic_bool is_tick_posted;
 	atomic_bool has_cancelled; /* calls that are to end */
 	uint64_t now_us;           /* when the present item was taken up */
-	struct meter meter;        /* any thread may read it */
+	atomic_uint_least64_t public_now_us;
+	struct meter meter; /* any thread may read it */
 	struct {
 		uint64_t since_us;
 		unsigned lines; /* since then */
@@ -191,7 +192,8 @@ struct session {
 	atomic_uint_least64_t public_deadline_us; /* until then the session can be counted on */
 
 	/* The end. */
-	struct call close_call; /* SESSION_CLOSE */
+	struct call close_call;        /* SESSION_CLOSE */
+	atomic_bool is_left_to_expire; /* see session_leave_to_expire() */
 	bool is_closing;
 	bool is_stopped;
 	uint64_t close_deadline_us;
@@ -202,6 +204,10 @@ int session_new(const struct session_options *options, struct session **session)
 
 /* Any thread.  CALL is the session's until its outcome is delivered. */
 void session_submit(struct session *session, struct call *call);
+
+/* Any thread, before session_close(): from now on release no lock and revoke no lease, and do not
+ * end the session.  For work that is still running under them. */
+void session_leave_to_expire(struct session *session);
 
 /* Any thread, once.  options->on_stopped follows within about a second. */
 void session_close(struct session *session);
@@ -307,6 +313,7 @@ void life_fini(struct session *session);
 void life_on_up(struct session *session);
 void life_ask_members(struct session *session); /* where they are */
 void life_on_down(struct session *session);
+void life_on_unreachable(struct session *session); /* an attempt to connect has failed */
 void life_on_response(struct session *session, struct call *call, const struct response *response);
 void life_on_time(struct session *session);
 uint64_t life_next_us(struct session *session);

@@ -9,6 +9,8 @@
 #include "client/session/session.h"
 #include "shared/base/error.h"
 
+#define STARVED_AFTER_US 100000 /* the timer for a deadline may be slightly late */
+
 void
 trouble_init(struct session *session)
 {
@@ -30,11 +32,27 @@ session_note_trouble(struct session *session, int error, const char *text)
 	pthread_mutex_unlock(&session->trouble.lock);
 }
 
+/* The actor runs at the session's deadline, unless the application keeps it from running. */
+static bool
+is_starved(struct session *session)
+{
+	uint64_t deadline_us = atomic_load(&session->public_deadline_us);
+
+	return atomic_load(&session->public_now_us) < deadline_us &&
+	       deadline_us + STARVED_AFTER_US <= clock_now_us(session->options.clock);
+}
+
 int
 session_trouble(struct session *session, char *text, size_t size)
 {
 	int error;
 
+	if (is_starved(session)) {
+		snprintf(text, size, "%s",
+		         "keepalives have stopped, because a callback is blocking or "
+		         "synod_dispatch() is not being called");
+		return SYNOD_TIMEOUT;
+	}
 	pthread_mutex_lock(&session->trouble.lock);
 	error = session->trouble.error;
 	if (size > 0)

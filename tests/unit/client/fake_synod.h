@@ -110,6 +110,34 @@ handle_session_timeout_ms(struct synod *synod)
 	return 10000;
 }
 
+unsigned
+handle_margin_ms(struct synod *synod)
+{
+	return handle_session_timeout_ms(synod) / 10;
+}
+
+bool
+hook_set_on_stop(struct synod_hook *hook, void (*on_stop)(void *context))
+{
+	(void)hook;
+	(void)on_stop;
+	return true;
+}
+
+bool
+hook_begin_work(struct synod_hook *hook)
+{
+	(void)hook;
+	return true;
+}
+
+void
+hook_end_work(struct synod_hook *hook, bool has_stopped)
+{
+	(void)hook;
+	(void)has_stopped;
+}
+
 bool
 handle_has_lease_contenders(struct synod *synod)
 {

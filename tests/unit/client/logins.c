@@ -66,7 +66,9 @@ a_rejected_new_login_falls_back_and_is_tried_again_later(void **state)
 	connect_with("new", false);
 	assert_true(logins_have_another(&logins));
 	connect_with("old", true);
+	assert_true(logins_have_fallen_back(&logins));
 	connect_with("new", true);
+	assert_false(logins_have_fallen_back(&logins));
 }
 
 static void
