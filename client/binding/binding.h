@@ -29,7 +29,7 @@
 #include "shared/base/hash_map.h"
 
 /* Raise it, here and in the Python package, when a release changes any function or encoding. */
-#define BINDING_VERSION             1
+#define BINDING_VERSION             2
 
 #define BINDING_QUEUE_BYTES_DEFAULT (16u << 20)
 

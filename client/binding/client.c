@@ -3,8 +3,10 @@
 
 #include <string.h>
 
+#include "client/api/handle.h"
 #include "client/binding/encode.h"
 #include "client/binding/internal.h"
+#include "client/recipe_support.h"
 #include "shared/base/clock.h"
 
 /* Log lines may fill only this much of the queue, so that they never displace other events. */
@@ -175,6 +177,33 @@ int64_t
 synod_binding_statistics(uint64_t id, void *buffer, size_t capacity)
 {
 	return answer(id, put_statistics, buffer, capacity);
+}
+
+int64_t
+synod_binding_margin(uint64_t id)
+{
+	struct binding_object *client;
+	unsigned margin_ms;
+	int error = binding_pin(&binding_client_class, id, &client);
+
+	if (error != SYNOD_OK)
+		return -error;
+	margin_ms = handle_margin_ms(client->synod);
+	binding_unpin(client);
+	return margin_ms;
+}
+
+int
+synod_binding_leave_to_expire(uint64_t id)
+{
+	struct binding_object *client;
+	int error = binding_pin(&binding_client_class, id, &client);
+
+	if (error != SYNOD_OK)
+		return error;
+	session_leave_to_expire(client->synod->session);
+	binding_unpin(client);
+	return SYNOD_OK;
 }
 
 int

@@ -26,6 +26,13 @@ SYNOD_API int64_t synod_binding_problem(uint64_t id, void *buffer, size_t capaci
 /* The 21 numbers of struct synod_statistics as u64; text member */
 SYNOD_API int64_t synod_binding_statistics(uint64_t id, void *buffer, size_t capacity);
 
+/* Return how long before its session can expire a holder is told of its loss, in milliseconds, or
+ * a negated error. */
+SYNOD_API int64_t synod_binding_margin(uint64_t id);
+
+/* Release no lock and revoke no lease from now on, and let closing leave the session to expire. */
+SYNOD_API int synod_binding_leave_to_expire(uint64_t id);
+
 SYNOD_API int synod_binding_add_digest(uint64_t id, const char *user, const char *password);
 
 #endif

@@ -125,9 +125,22 @@ synod_binding_lock_remaining(uint64_t id)
 
 	if (error != SYNOD_OK)
 		return -error;
-	remaining_ms = synod_lock_remaining_ms(self->lock);
+	remaining_ms = binding_is_finished(&self->object) ? 0 : synod_lock_remaining_ms(self->lock);
 	binding_unpin(&self->object);
 	return remaining_ms;
+}
+
+int
+synod_binding_lock_stop(uint64_t id)
+{
+	struct binding_object *lock;
+	int error = binding_pin(&lock_class, id, &lock);
+
+	if (error != SYNOD_OK)
+		return error;
+	binding_finish(lock, SYNOD_CANCELLED, NULL, NULL);
+	binding_unpin(lock);
+	return SYNOD_OK;
 }
 
 static int

@@ -37,6 +37,9 @@ SYNOD_API int synod_binding_lock(uint64_t id, uint64_t client, const char *trace
 /* Return the remaining milliseconds, or a negated error. */
 SYNOD_API int64_t synod_binding_lock_remaining(uint64_t id);
 
+/* Report the lock as lost, with SYNOD_CANCELLED, but keep it until it is released. */
+SYNOD_API int synod_binding_lock_stop(uint64_t id);
+
 /* End LOCK.  The outcome is that of synod_lock_release(). */
 SYNOD_API int synod_binding_unlock(uint64_t id, uint64_t client, const char *trace, uint64_t lock,
                                    unsigned timeout_ms);

@@ -8,6 +8,7 @@ expect '^OK$' ./program
 expect '^world$' synod get /hello
 
 take Queues # tests/python/test_manual.py runs it
+take 'Shutting down' # tests/python/test_shutdown.py runs it
 
 build 'Cancelling blocked calls'
 timeout 60 ./program

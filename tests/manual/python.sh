@@ -39,6 +39,7 @@ run_python Locks
 expect '^done$' synod get /report
 run_python 'Barriers and counters'
 printed '^1$'
+take 'Shutting down' # tests/python/test_shutdown.py runs it
 run_python Leases
 printed /workers/7
 run_python asyncio

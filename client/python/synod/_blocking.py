@@ -16,6 +16,7 @@ from ._core import (ABORT_WAIT_S, READY_MAX, SLICE_MS, ClientCore, ReadyIds, awa
 from ._decoding import FINAL, Record
 from ._handle import Handle, Operation, Request, check_cancel
 from ._library import function
+from ._shutdown import Holder
 from .context import current_cancel
 from .errors import Closed, Forked
 
@@ -269,12 +270,38 @@ class BlockingBase(ClientCore):
             self._callback_thread.join(timeout)
         self._reports_while_closing = False
 
+    def _can_run(self, holder: Holder) -> bool:
+        worker = holder._worker
+        if worker is None or not _handle.exiting.is_set():
+            return True
+        return worker.is_alive() and worker is not threading.main_thread()
+
     def close(self) -> None:
         """End the session, which deletes its ephemeral nodes and releases its locks.
+
+        It first tells the work in the `with` blocks of locks and in the terms of candidates to stop, as for a loss, and
+        waits for it.  If that takes longer than a tenth of the session timeout plus the lock's delay, it releases
+        nothing, and the session expires.  Called from that work, it returns at once and completes in the background.
 
         Calls in other threads raise Closed, or Unknown for a write that was sent.  It may be called repeatedly, from
         any thread, callback or signal handler.  In a forked child it does not affect the parent.  Outside a callback,
         it waits up to 2 seconds for the calls of on_state, on_loss and on_lost that are due."""
+        try:
+            if self._stop_work() and (self._is_in_work() or self._is_in_callback()):
+                self._defer_close()
+                return
+            self._await_work()
+        except BaseException as error:
+            if self._is_green and isinstance(error, (AssertionError, RuntimeError)):  # its hub refuses to sleep
+                self._defer_close()
+                return
+            self._begin_close()
+            self._reports_while_closing = False
+            release_client(self._client_id)
+            raise
+        self._close_after_work()
+
+    def _close_after_work(self) -> None:
         try:
             timeout = self._end_after_losses()
             await_closed(self._client_id, self._is_green)

@@ -1,5 +1,6 @@
 """What the blocking and the asyncio client share: opening, events, callbacks, and questions that need no member."""
 
+import _thread
 import atexit
 import contextlib
 import ctypes
@@ -11,7 +12,7 @@ import time
 import warnings
 import weakref
 from collections.abc import Iterable
-from ctypes import POINTER, c_bool, c_char_p, c_uint64
+from ctypes import POINTER, c_bool, c_char_p, c_int64, c_uint64
 from typing import Callable, Generic, Optional, TypeVar, Union
 
 from . import _arguments, _handle, _structures
@@ -20,8 +21,9 @@ from ._decoding import FINAL, Record, final_record, word
 from ._handle import Handle, ask, check, fetch
 from ._library import function, query
 from ._results import read_change
+from ._shutdown import Holder, entered_holders
 from .connection import SessionKey, State, Statistics, Tls
-from .errors import Error, error_for
+from .errors import Closed, Error, error_for
 from .values import Change
 
 T = TypeVar("T")
@@ -32,6 +34,7 @@ log.addHandler(logging.NullHandler())
 SLICE_MS = 200  # the longest wait in C: a signal that arrives just before it is noticed after that time
 ABORT_WAIT_S = 1.0  # how long a `with` block that was interrupted waits for the ensemble to confirm its clean-up
 CLOSE_POLL_S = 0.005
+WORK_POLL_S = 0.01
 READY_MAX = 256
 ReadyIds = c_uint64 * READY_MAX
 
@@ -46,6 +49,8 @@ _STATISTICS = struct.Struct("=21Q")
 
 _open = function("open", c_uint64, POINTER(_structures.Options), c_bool, blocks=True)
 _add_digest = function("add_digest", c_uint64, c_char_p, c_char_p)
+_margin = function("margin", c_uint64, returns=c_int64)
+_leave_to_expire = function("leave_to_expire", c_uint64)
 _session = query("session")
 _session_key = query("session_key")
 _problem = query("problem")
@@ -85,6 +90,8 @@ def _close_all() -> None:
     _handle.exiting.set()  # first, so that a client that is being opened is either found here or sees this
     references = _unreleased.copy()
     clients = [client for client in (reference() for reference in references.values()) if client is not None]
+    for client in [client for client in clients if client._stop_work()]:
+        client._await_work()
     timeouts = [client._end_after_losses() for client in clients]
     for id in references:  # an interrupted finalizer has not ended its client
         _handle.end(id)
@@ -160,6 +167,9 @@ class ClientCore:
     _client_id = 0
     _is_closing = True  # until it is open
     _reports_while_closing = False  # whether on_state and on_loss still get their queued events
+    _stop_began: Optional[float] = None  # when close() was first called
+    _waits_out_delays = True
+    _is_close_deferred = False
 
     def __init__(self, endpoints: Union[Text, Iterable[Text], None] = None, session_timeout: Optional[float] = None,
                  timeout: Optional[float] = None, on_state: Optional[Callable[[State], object]] = None,
@@ -174,6 +184,7 @@ class ClientCore:
         self._on_loss = on_loss
         self._latest_state = State("suspended", 0.0, None, "not connected yet")
         self._kept: "dict[int, Handle]" = {}
+        self._holders: "dict[int, Holder]" = {}  # by the ids of their handles
         self._event_listeners: "dict[int, tuple[Handle, Callable[[Record], None]]]" = {}
         self._owns_nodes = resume is not None  # the session may have ephemeral nodes
         self._process = os.getpid()
@@ -242,12 +253,68 @@ class ClientCore:
         except Error:
             return True
 
+    # Closing.  It polls, so that signal handlers and greenlets may call it.
+
+    def _check_not_stopping(self, about: Text) -> None:
+        if self._stop_began is not None and not self._is_inherited():
+            raise _handle.failure(Closed.code, about)
+
+    def _working_holders(self) -> "list[Holder]":
+        if self._stop_began is None or self._is_closing or self._is_inherited():
+            return []
+        return [holder for holder in self._holders.copy().values() if holder._is_working() and self._can_run(holder)]
+
+    def _stop_work(self) -> bool:
+        """Let no work begin, and tell that which runs to stop.  Return whether there is any to wait for."""
+        if self._stop_began is None:
+            self._waits_out_delays = not _handle.exiting.is_set()  # a daemon thread must not hold up the exit
+            self._stop_began = time.monotonic()
+        return self._has_work_to_await()
+
+    def _has_work_to_await(self) -> bool:
+        """The work gets as long as it would have between a loss and the start of a successor."""
+        working = self._working_holders()
+        if not working or self._stop_began is None:
+            return False
+        for holder in self._holders.copy().values():
+            holder._stop()
+        delay = max(holder._delay_s for holder in working) if self._waits_out_delays else 0.0
+        return time.monotonic() < self._stop_began + self._safety_margin() + delay
+
+    def _safety_margin(self) -> float:
+        return max(0, int(_margin(self._client_id))) / 1000
+
+    def _await_work(self) -> None:
+        while self._has_work_to_await():
+            time.sleep(WORK_POLL_S)
+
+    def _is_in_work(self) -> bool:
+        working = self._working_holders()
+        return any(holder in working for holder in entered_holders())
+
+    def _defer_close(self) -> None:
+        """Finish closing in a new thread.  If none can be started, a later close() or the exit handler does it."""
+        def finish() -> None:
+            self._await_work()
+            self._close_after_work()
+
+        if not self._is_close_deferred:
+            self._is_close_deferred = True
+            with contextlib.suppress(RuntimeError):
+                _thread.start_new_thread(finish, ())  # Thread.start() blocks, which a signal handler must not
+
     def _begin_close(self) -> None:
         """Begin to close.  No callback of a lock or another object starts after this."""
+        working = self._working_holders()
+        if working and _leave_to_expire(self._client_id) == 0:
+            paths = ", ".join(repr(holder.path) for holder in working)
+            log.warning("closing without releasing, because the work under %s has not stopped in time; "
+                        "the session is left to expire", paths)
         self._is_closing = True
         _handle.end(self._client_id)
         self._event_listeners.clear()
         self._kept.clear()
+        self._holders.clear()
 
     # What each API defines.
 
@@ -258,6 +325,14 @@ class ClientCore:
     def _abandon(self) -> None:
         """Close a client that is being collected."""
         raise NotImplementedError
+
+    def _can_run(self, holder: Holder) -> bool:
+        """Whether the holder's work can still make progress, which at exit only that of other threads can."""
+        raise NotImplementedError
+
+    def _close_after_work(self) -> None:
+        """Close, in any thread, when no work is awaited any more."""
+        self._begin_close()
 
     def _end_after_losses(self) -> float:
         """Like _begin_close(), after any on_lost that is due.  Return the timeout for _await_callbacks()."""
@@ -357,7 +432,7 @@ class ClientCore:
     @_Overridable
     def closed(self) -> bool:
         """Whether close() has been called."""
-        return self._is_closing
+        return self._is_closing or self._stop_began is not None
 
     @_Overridable
     def state(self) -> State:

@@ -1,5 +1,7 @@
 """What the candidates and observers of both APIs share."""
 
+import time
+import weakref
 from concurrent.futures import Future
 from ctypes import c_char_p, c_int64, c_size_t, c_uint, c_uint64
 from typing import Callable, Generic, NamedTuple, Optional, TypeVar
@@ -13,6 +15,7 @@ from ._library import constructor, function, query
 from ._locking import DELAY_MAX_MS, Grant
 from ._resource import Resource
 from ._results import result_node
+from ._shutdown import Holder
 from .errors import BadArgument, Closed, Error, Forked, error_for
 
 T = TypeVar("T", bound="TermBase")
@@ -95,6 +98,7 @@ class TermBase(Grant):
     """The base of the terms of both APIs."""
 
     _ask_remaining = staticmethod(_term_remaining)
+    _has_resigned = False
 
     @property
     def token(self) -> int:
@@ -103,16 +107,22 @@ class TermBase(Grant):
 
     def resign(self) -> None:
         """Declare that the term's work has stopped: step down, and join the end of the queue.  Returns at once."""
+        self._has_resigned = True
         _term_yield(self._handle.id)
 
 
-class CandidateBase(Resource, Generic[T]):
+class CandidateBase(Resource, Holder, Generic[T]):
     """The base of the candidates of both APIs.
 
     After a lost term, the library campaigns again when all handles of that term are released.  With callbacks, a
     second handle delivers the term's events, so that wait_lost() does not take them."""
 
     _term_class: "type[T]"
+    _has_block = False  # its `with` block is running
+    _loop: "Optional[weakref.ref[object]]" = None  # the iterator of a `for` loop, which dies with that loop
+    _loop_owner: object = None  # the thread or task of that loop
+    _stop_deadline = 0.0
+    _is_stopped = False  # it withdraws when its work has returned
 
     def __init__(self, client: ClientCore, path: Text, value: Data, delay: Optional[float],
                  on_elected: Optional[Callable[[T], object]],
@@ -128,9 +138,12 @@ class CandidateBase(Resource, Generic[T]):
         self._term: Optional[T] = None
         self._work: "Optional[Future[None]]" = None  # done when a coroutine on_elected has returned
         self._owes_on_deposed = False
+        self._delay_s = delay_ms / 1000
         self._handle = Handle(client, path)
         try:
             self._handle.open(_candidate, _arguments.text(path, "path"), data, len(data or b""), delay_ms)
+            client._holders[self._handle.id] = self
+            client._check_not_stopping(path)
             self._handle.listen(self._on_problem)
             if self._has_callbacks:
                 self._follow_next_term()
@@ -167,9 +180,43 @@ class CandidateBase(Resource, Generic[T]):
     def _drop_term(self) -> None:
         term = self._term
         if term is not None:
+            if self._is_stopped:
+                self._handle.release()
             term.resign()
             term._handle.release()
             self._term = None
+
+    def _begin_term(self, handle: Handle, token: int) -> T:
+        """Raises Closed if the client is stopping its work."""
+        term = self._term = self._term_class(handle, token)
+        try:
+            self._mark_caller()
+            handle.client._check_not_stopping(self.path)
+        except BaseException:
+            self._term = None
+            raise
+        return term
+
+    # When the client closes.  A term outside of callbacks, a block and a loop has no known end, and is not work.
+
+    def _has_loop(self) -> bool:
+        return self._loop is not None and self._loop() is not None
+
+    def _has_scope(self) -> bool:
+        is_open = self._handle.id in self._handle.client._holders
+        return is_open and (self._has_callbacks or self._has_block or self._has_loop())
+
+    def _is_working(self) -> bool:
+        term = self._term
+        return term is not None and self._has_scope() and (self._has_callbacks or not term._has_resigned)
+
+    def _stop(self) -> None:
+        if not self._is_working():
+            self._handle.release()
+        elif not self._is_stopped:
+            self._is_stopped = True
+            operation = Operation(self._handle.client, self.path)  # not open(), which asyncio allows only in its loop
+            _stop(operation.id, operation.client._client_id, None, self._handle.id, 0)
 
     # With callbacks.  The final event of a term is delivered after on_deposed has finished.
 
@@ -196,12 +243,12 @@ class CandidateBase(Resource, Generic[T]):
         try:
             if record.kind == _GRANTED:
                 token = record.u64()
-                self._term = self._term_class(self._open_term(self._new_handle(), token), token)
+                term = self._begin_term(self._open_term(self._new_handle(), token), token)
                 self._owes_on_deposed = True
                 if self._on_elected is None or self._on_deposed is None:
-                    client._invoke(self._on_elected, self._term)
-                elif self._term.held:
-                    client._invoke(self._start_work, self._on_elected, self._term)
+                    client._invoke(self._on_elected, term)
+                elif term.held:
+                    client._invoke(self._start_work, self._on_elected, term)
                 else:  # on_deposed would race with the start of on_elected
                     self._owes_on_deposed = False
             elif record.kind == _DEPOSED:
@@ -233,25 +280,40 @@ class CandidateBase(Resource, Generic[T]):
             return None
         if record.kind == FINAL:
             raise failure(record.error, self.path)
-        term = self._term = self._term_class(handle, record.u64())
-        return term
+        return self._begin_term(handle, record.u64())
 
     def _proclaim_request(self, value: Data, timeout: Optional[float]) -> Request[None]:
         data = _arguments.data(value, "value")
         arguments = self._handle.id, data, len(data or b""), _arguments.timeout_ms(timeout)
         return Request(_proclaim, arguments, self.path, lambda _: None)
 
-    def _begin_close(self, timeout: Optional[float] = None) -> Optional[Operation]:
-        """Return the operation that has the outcome, or None.  With callbacks, the term's final event withdraws."""
+    def _is_loop_stopping(self) -> bool:
+        """Whether to keep waiting for the loop's body.  If not, withdraw."""
+        if self._has_callbacks:
+            return False
+        if self._is_working() and time.monotonic() < self._stop_deadline:
+            return True
+        self._handle.release()
+        return False
+
+    def _begin_close(self, caller: object, timeout: Optional[float] = None) -> Optional[Operation]:
+        """Return the operation that has the outcome, or None.  With callbacks, the term's final event withdraws.
+
+        If the loop of another thread or task is in a term, CALLER waits while _is_loop_stopping() is true."""
         timeout_ms = _arguments.timeout_ms(timeout)
         is_delegated = False
+        awaits_loop = (self._has_loop() and self._loop_owner is not caller and self._is_working()
+                       and not self._handle.client._is_inherited())
+        if awaits_loop and not self._stop_deadline:
+            self._stop_deadline = time.monotonic() + self._handle.client._safety_margin() + self._delay_s
+            self._is_stopped = True
         try:
             operation = Operation(self._handle.client, self.path)
             operation.open(_stop, self._handle.id, timeout_ms)
-            is_delegated = self._has_callbacks
+            is_delegated = self._has_callbacks or awaits_loop
             return operation
         except (Closed, Forked):
-            is_delegated = self._has_callbacks
+            is_delegated = self._has_callbacks or awaits_loop
             return None
         finally:
             if not is_delegated:

@@ -142,6 +142,7 @@ class Handle:
         self.client._event_listeners.pop(self.id, None)  # first, so that the listener does not see the end
         release(self.id)
         self.client._kept.pop(self.id, None)
+        self.client._holders.pop(self.id, None)
 
 
 class Operation(Handle):

@@ -6,7 +6,7 @@ import os
 from typing import Callable, cast
 
 _SONAME = "libsynod.so.1"
-_BINDING_VERSION = 1  # as in client/binding/binding.h
+_BINDING_VERSION = 2  # as in client/binding/binding.h
 
 
 def _locate() -> str:

@@ -14,6 +14,7 @@ from ._library import constructor, function
 from ._options import LeaseId, id_of
 from ._resource import Resource
 from ._results import read_result
+from ._shutdown import Holder
 from ._structures import Call, reserved
 from .errors import Closed, Error, Exists, Forked, Held, NoQuorum, NotFound, NotHeld, Timeout, Unknown
 
@@ -38,6 +39,7 @@ class ContendOptions(ctypes.Structure):
 
 _lock = constructor("lock", c_char_p, POINTER(LockOptions))
 _lock_remaining = function("lock_remaining", c_uint64, returns=c_int64)
+_lock_stop = function("lock_stop", c_uint64)
 _unlock = constructor("unlock", c_uint64, c_uint)
 _proclaim = constructor("lock_proclaim", c_uint64, c_char_p, c_size_t, c_uint)
 _contend = constructor("contend", c_char_p, POINTER(ContendOptions))
@@ -128,13 +130,15 @@ class Grant(Resource):
         raise TypeError("a %s cannot be pickled or copied; pass its guard instead" % type(self).__name__)
 
 
-class LockBase(Grant):
+class LockBase(Grant, Holder):
     """The base of the locks of both APIs.  The arguments are checked here, and _request() asks for the lock."""
 
     _ask_remaining = staticmethod(_lock_remaining)
     _handle: _LockHandle
 
     contender = ""  # the path of the holder's node
+    _has_block = False  # its `with` block has begun
+    _was_stopped = False  # by its closing client, while it was held
 
     def __init__(self: L, client: ClientCore, path: Text, value: Optional[Data], shared: bool, holders: int,
                  wait: Optional[float], try_only: bool, on_lost: Optional[Callable[[L], object]],
@@ -147,12 +151,13 @@ class LockBase(Grant):
         _describe(self._options, value, shared, holders, delay, try_only or self._tries_once)
         self._on_lost: Optional[Callable[..., object]] = on_lost
         self._is_released = False
+        self._delay_s = self._options.delay_ms / 1000
         super().__init__(_LockHandle(client, path))
 
     @property
     def token(self) -> int:
         """The fencing token, or 0 if the lock is lost.  After release() it is the token that the lock had."""
-        return self.guard[1] if self._is_released or self.held else 0
+        return self.guard[1] if self._is_released or self.held or self._was_stopped else 0
 
     def _request(self, caller: object, owner: object) -> None:
         handle = self._handle
@@ -163,6 +168,8 @@ class LockBase(Grant):
             raise failure(Exists.code, self.path, "this thread or task holds the lock, and would wait for itself")
         handle.owner = owner
         handle.open(_lock, self._key[1], self._options)
+        handle.client._holders[handle.id] = self
+        handle.client._check_not_stopping(self.path)
 
     def _accept(self, record: Optional[Record]) -> None:
         """Take the lock's first event."""
@@ -174,6 +181,7 @@ class LockBase(Grant):
         self._token, self.contender = record.u64(), record.text()
         self._set_owner(self._handle.owner)
         self._handle.keep()
+        self._handle.client._holders.pop(self._handle.id, None)
         if self._on_lost is not None:
             self._handle.listen(self._on_end)
 
@@ -181,9 +189,33 @@ class LockBase(Grant):
         self._handle.owner = owner
         _latest[(*self._key, id(owner))] = self._handle
 
+    def _begin_block(self, owner: object) -> None:
+        client = self._handle.client
+        self._set_owner(owner)
+        if self._is_released:
+            return
+        try:
+            self._has_block = True
+            self._mark_caller()
+            client._holders[self._handle.id] = self
+            client._check_not_stopping(self.path)
+        except BaseException:
+            self._abandon()
+            raise
+
+    def _is_working(self) -> bool:
+        return self._has_block and self._handle.id in self._handle.client._holders
+
+    def _stop(self) -> None:
+        if self._has_block:
+            self._was_stopped |= self.held
+            _lock_stop(self._handle.id)
+        else:
+            self._handle.release()
+
     def _check_exit(self, kind: object, record: Optional[Record]) -> None:
         """Raise the error of a block's release.  Without a response, the lock was still held to the block's end."""
-        if kind is None and record is not None and record.error not in (0, Unknown.code):
+        if kind is None and record is not None and record.error not in (0, Unknown.code, Closed.code):
             raise failure(record.error, self.path)
 
     def _on_end(self, record: Record) -> None:

@@ -2,13 +2,18 @@
 
 import contextlib
 import threading
+import time
+import weakref
+from collections.abc import Iterator
 from typing import Callable, Optional
 
 from . import _arguments
 from ._arguments import Data, Text
 from ._blocking import BlockingBase
+from ._core import WORK_POLL_S
 from ._decoding import FINAL
 from ._electing import CandidateBase, Leader, ObserverBase, TermBase, leader_request
+from ._handle import Operation
 from ._resource import is_interruption
 from .errors import Closed, Error
 from .locks import await_loss
@@ -86,13 +91,22 @@ class Candidate(CandidateBase[Term]):
         """Step down or stop campaigning.  It may be repeated, from any thread or callback.
 
         If on_elected was called, on_deposed follows before the candidate withdraws.  Outside of callbacks this waits
-        for that, and then up to TIMEOUT for the ensemble; withdrawing continues in the background after that."""
-        operation = self._begin_close(timeout)
+        for that, and then up to TIMEOUT for the ensemble; withdrawing continues in the background after that.
+        A loop in another thread gets a tenth of the session timeout plus the delay to finish its term's body."""
+        operation = self._close_after_loop(timeout)
         if operation is not None and not self._client._is_in_callback():
             self._client._outcome(operation, cancellable=False)
 
-    def __iter__(self) -> "Candidate":
-        return self
+    def _close_after_loop(self, timeout: Optional[float] = None) -> Optional[Operation]:
+        operation = self._begin_close(threading.current_thread(), timeout)
+        while self._is_loop_stopping():
+            time.sleep(WORK_POLL_S)
+        return operation
+
+    def __iter__(self) -> Iterator[Term]:
+        loop = _Loop(self)
+        self._loop, self._loop_owner = weakref.ref(loop), threading.current_thread()
+        return loop
 
     def __next__(self) -> Term:
         try:
@@ -103,13 +117,22 @@ class Candidate(CandidateBase[Term]):
         return term
 
     def __enter__(self) -> "Candidate":
+        self._has_block = True
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        operation = self._begin_close()
+        operation = self._close_after_loop()
         if operation is not None and not is_interruption(kind) and not self._client._is_in_callback():
             while self._client._await_exit(operation) is None and self._has_callbacks_due():
                 pass
+
+
+class _Loop(Iterator[Term]):
+    def __init__(self, candidate: Candidate) -> None:
+        self._candidate = candidate
+
+    def __next__(self) -> Term:
+        return next(self._candidate)
 
 
 class Observer(ObserverBase):
@@ -160,9 +183,9 @@ class ElectionsMixin(BlockingBase):
                   on_error: Optional[Callable[[Error], object]] = None) -> Candidate:
         """Start to campaign with VALUE, and return at once.  DELAY is as for lock().
 
-        on_elected(term) and on_deposed(term, reason) alternate; the reason is None after term.resign().  No callback
-        follows the closing of the client, so close the candidate first.  Failures, such as Denied or NoQuorum, are
-        retried with a backoff, and passed to on_error or else logged.
+        on_elected(term) and on_deposed(term, reason) alternate; the reason is None after term.resign().  Closing the
+        client ends a term with the reason Closed.  Failures, such as Denied or NoQuorum, are retried with a backoff,
+        and passed to on_error or else logged.
 
         If the term ends while on_elected runs, on_deposed is called in another thread, but not in its first 0.25 s.
         All other callbacks of the client wait for both, so do long work in a loop over the candidate or in a thread."""

@@ -75,7 +75,7 @@ class Lock(LockBase):
             pass
 
     def __enter__(self: L) -> L:
-        self._set_owner(threading.current_thread())
+        self._begin_block(threading.current_thread())
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:

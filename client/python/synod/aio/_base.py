@@ -6,9 +6,10 @@ import math
 from typing import Optional, TypeVar
 
 from .. import _handle
-from .._core import ABORT_WAIT_S, CLOSE_POLL_S, ClientCore, release_client, release_when_closed
+from .._core import ABORT_WAIT_S, CLOSE_POLL_S, WORK_POLL_S, ClientCore, release_client, release_when_closed
 from .._decoding import Record
 from .._handle import Handle, Operation, Request, check_cancel
+from .._shutdown import Holder
 from ..context import current_cancel
 from ..errors import Closed, Forked
 from ._pump import Pump
@@ -22,6 +23,11 @@ def _running_loop() -> Optional[asyncio.AbstractEventLoop]:
         return asyncio.get_running_loop()
     except RuntimeError:
         return None
+
+
+def current_task() -> object:
+    """Return the running task, or None outside of a loop."""
+    return asyncio.current_task() if _running_loop() is not None else None
 
 
 class AsyncBase(ClientCore):
@@ -164,11 +170,27 @@ class AsyncBase(ClientCore):
         if self._pump is None:
             release_when_closed(self._client_id)
 
+    def _is_in_callback(self) -> bool:
+        return self._pump is not None and current_task() in self._pump._tasks.values()
+
+    def _can_run(self, holder: Holder) -> bool:
+        if self._pump is None or self._pump.loop.is_closed():
+            return False
+        return self._pump.loop.is_running() or not _handle.exiting.is_set()
+
     async def close(self) -> None:
         """End the session, which deletes its ephemeral nodes and releases its locks.
 
+        It first stops the work under locks and terms and waits for it, like synod.Client.close().  It cancels no task.
+
         Calls in other tasks raise Closed, or Unknown for a write that was sent.  It may be called repeatedly, also in a
         callback or in another loop.  If the task is cancelled, closing continues in the background."""
+        if self._stop_work():
+            self._defer_close()
+            if self._is_in_work() or self._is_in_callback():
+                return
+            while self._has_work_to_await():
+                await asyncio.sleep(WORK_POLL_S)
         self._begin_close()
         pump = self._pump
         if pump is None:  # first, because the task may be cancelled

@@ -3,18 +3,18 @@
 import asyncio
 import inspect
 import weakref
-from collections.abc import Coroutine, Generator
+from collections.abc import AsyncIterator, Coroutine, Generator
 from concurrent.futures import Future
 from typing import Callable, Optional
 
 from .. import _arguments
 from .._arguments import Data, Text
-from .._core import log_exception
+from .._core import WORK_POLL_S, log_exception
 from .._electing import CandidateBase, Leader, ObserverBase, TermBase, leader_request
 from .._handle import Operation
 from .._resource import is_interruption
 from ..errors import Closed, Error
-from ._base import AsyncBase
+from ._base import AsyncBase, current_task
 from .locks import await_loss
 
 __all__ = ["Candidate", "Observer", "Term"]
@@ -63,8 +63,7 @@ class Candidate(CandidateBase[Term]):
         return asyncio.wait([self._task], timeout=self._head_start_s)
 
     def _is_in_callback(self) -> bool:
-        pump, task = self._client._pump, asyncio.current_task()
-        return task in _term_tasks or (pump is not None and task in pump._tasks.values())
+        return current_task() in _term_tasks or self._client._is_in_callback()
 
     async def next(self, timeout: Optional[float] = None) -> Optional[Term]:
         """End the previous term if it still lasts, and wait for the next.  Return None after TIMEOUT.
@@ -84,17 +83,24 @@ class Candidate(CandidateBase[Term]):
 
     def close(self, timeout: Optional[float] = None) -> "Coroutine[object, None, None]":
         """Step down or stop campaigning, like synod.Candidate.close().  This begins before the result is awaited."""
-        operation = self._begin_close(timeout)
+        operation = self._begin_close(current_task(), timeout)
         if operation is not None and self._is_in_callback():
             operation = None  # a callback must not wait for the callbacks that follow it
         return self._await_close(operation)
 
+    async def _await_loop(self) -> None:
+        while self._is_loop_stopping():
+            await asyncio.sleep(WORK_POLL_S)
+
     async def _await_close(self, operation: Optional[Operation]) -> None:
+        await self._await_loop()
         if operation is not None:
             await self._client._outcome(operation, cancellable=False)
 
-    def __aiter__(self) -> "Candidate":
-        return self
+    def __aiter__(self) -> AsyncIterator[Term]:
+        loop = _Loop(self)
+        self._loop, self._loop_owner = weakref.ref(loop), current_task()
+        return loop
 
     async def __anext__(self) -> Term:
         try:
@@ -105,16 +111,30 @@ class Candidate(CandidateBase[Term]):
         return term
 
     def __await__(self) -> Generator[object, None, "Candidate"]:
-        return self.__aenter__().__await__()
+        async def itself() -> "Candidate":
+            return self
+        return itself().__await__()
 
     async def __aenter__(self) -> "Candidate":
+        self._has_block = True
+        if not self._has_callbacks:
+            self._mark_caller()  # asyncio.wait_for() may receive its terms in another task
         return self
 
     async def __aexit__(self, kind: object, *_: object) -> None:
-        operation = self._begin_close()
+        operation = self._begin_close(current_task())
+        await self._await_loop()
         if operation is not None and not is_interruption(kind) and not self._is_in_callback():
             while await self._client._await_exit(operation) is None and self._has_callbacks_due():
                 pass
+
+
+class _Loop(AsyncIterator[Term]):
+    def __init__(self, candidate: Candidate) -> None:
+        self._candidate = candidate
+
+    async def __anext__(self) -> Term:
+        return await self._candidate.__anext__()
 
 
 class Observer(ObserverBase):

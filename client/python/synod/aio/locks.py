@@ -70,7 +70,7 @@ class Lock(LockBase):
             pass
 
     async def __aenter__(self: L) -> L:
-        self._set_owner(asyncio.current_task())  # asyncio.wait_for() may have acquired it in another task
+        self._begin_block(asyncio.current_task())  # asyncio.wait_for() may have acquired it in another task
         return self
 
     async def __aexit__(self, *details: object) -> None:
@@ -88,6 +88,14 @@ class Leadership(Lock):
         await self._client._run_request(self._proclaim_request(value, timeout))
 
 
+class _OpeningLock(Opening[L]):
+    __slots__ = ()
+
+    async def __aenter__(self) -> L:
+        lock = await super().__aenter__()
+        return await lock.__aenter__()
+
+
 class LocksMixin(AsyncBase):
     """The methods of Client for locks."""
 
@@ -98,13 +106,13 @@ class LocksMixin(AsyncBase):
 
         Each task counts as one holder.  A task that asks for a lock that it holds gets Exists.  After a
         cancellation the lock is neither held nor awaited."""
-        return Opening(Lock(self, path, value, shared, holders, wait, try_only, on_lost, delay)._acquire(self))
+        return _OpeningLock(Lock(self, path, value, shared, holders, wait, try_only, on_lost, delay)._acquire(self))
 
     def lead(self, path: Text, value: Data = "", wait: Optional[float] = None,
              on_lost: Optional[Callable[[Leadership], object]] = None, *,
              delay: Optional[float] = None) -> Opening[Leadership]:
         """Campaign once, and wait until this client is the leader.  The arguments are those of lock()."""
-        return Opening(Leadership(self, path, value, False, 0, wait, False, on_lost, delay)._acquire(self))
+        return _OpeningLock(Leadership(self, path, value, False, 0, wait, False, on_lost, delay)._acquire(self))
 
     async def contend(self, path: Text, value: Optional[Data] = None, *, shared: bool = False, holders: int = 0,
                       delay: Optional[float] = None, try_only: bool = False, lease: Optional[LeaseId] = None,
