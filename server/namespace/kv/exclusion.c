@@ -4,6 +4,7 @@
 #include "server/namespace/collect.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/session/lock_delays.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -51,7 +52,7 @@ kv_blocks_native_lock(struct namespace *namespace, struct slice path, uint64_t *
 	*until_ms = 0;
 	if (namespace->level < 3 || PLANTED(LOCK_IGNORES_KV_HOLDER))
 		return SYNOD_OK;
-	kv_metadata_of(path, &metadata);
+	lock_delays_metadata_of(namespace, path, &metadata);
 	error = holder_at(namespace, path, &session);
 	if (error == SYNOD_OK && session == 0)
 		error = kv_metadata_find(namespace, &metadata, KV_DELAY, &delay_path, &delay);

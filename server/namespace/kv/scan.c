@@ -157,6 +157,7 @@ visit(void *context, const struct state_item *item)
 		scan->has_metadata = true;
 		scan->has_lasting_metadata |=
 			slice_equal(path_name(item->path), slice_of(KV_DELAY)) ||
+			(stat->kind == NODE_LOCK && walk->namespace->level >= 5) ||
 			(stat->has_data && slice_equal(path_name(item->path), slice_of(KV_FOLDER)));
 	} else if (stat->kind == NODE_LOCK || (!is_key && stat->acl != 0)) {
 		scan->other_nodes++;

@@ -6,6 +6,7 @@
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/lock.h"
+#include "server/namespace/session/lock_delays.h"
 #include "server/namespace/session/lock_grant.h"
 #include "server/namespace/session/owned.h"
 #include "server/namespace/session/session.h"
@@ -156,7 +157,8 @@ check(struct namespace *namespace, const struct operation *operation, struct ans
 	int error = SYNOD_OK;
 
 	*own = NULL;
-	if (owner != namespace->session)
+	lock_delays_check(namespace, operation, answer);
+	if (answer->error == SYNOD_OK && owner != namespace->session)
 		error = operation_check_lease(namespace, owner, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
 		error = check_place(namespace, operation, answer);

@@ -39,7 +39,7 @@ run_permitted(struct namespace *namespace, const struct operation *operation, st
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
 		error = kv_on_operation(namespace, operation);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
-		error = lock_delays_restore(namespace, buffer_slice(&delays));
+		error = lock_delays_restore(namespace, buffer_slice(&delays), answer);
 	buffer_fini(&delays);
 	return error;
 }
