@@ -4,24 +4,18 @@
  * names "#ID" have the former addresses of members (server/member/addresses.h), and "#local" has
  * this member's agreed address if the machine had it.
  *
- *   offset size
- *        0    8  magic "SYNODPRS"
- *        8  496  31 pairs: XXH3-64 of the name and of the address; the newest first, then zeroes
- *      504    8  XXH3-64 of bytes 0-503
- *
- * The file is one sector, written in place.  Consensus does not depend on it.
+ * It is a pair file (pair_file.h) with the magic "SYNODPRS".  A pair has the XXH3-64 of the name
+ * and of the address; the newest comes first.  Consensus does not depend on it.
  */
 #ifndef SERVER_STORAGE_USED_PEERS_H
 #define SERVER_STORAGE_USED_PEERS_H
 
-#include "server/storage/disk.h"
+#include "server/storage/pair_file.h"
 
-#define USED_PEERS_MAX 31
+#define USED_PEERS_MAX PAIR_FILE_COUNT
 
 struct used_peers {
-	struct used_peer {
-		uint64_t name, address;
-	} entries[USED_PEERS_MAX];
+	struct stored_pair entries[USED_PEERS_MAX];
 };
 
 /* Return false, with USED empty, if the file is missing, unreadable or damaged. */
