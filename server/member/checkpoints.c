@@ -7,7 +7,10 @@
 #include "server/base/log.h"
 #include "server/member/changes.h"
 #include "server/member/levels.h"
+#include "server/member/snapshots.h"
 #include "server/member/state.h"
+#include "server/storage/bytes.h"
+#include "server/storage/pair_file.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -16,6 +19,12 @@
 
 /* A member that does not support this level stops on any mismatch with its leader. */
 #define MAJORITY_RULE_LEVEL 4
+/* A member that does not support this level does not report that it has no database. */
+#define EMPTY_REPORT_LEVEL 5
+
+static const struct pair_file disputes_file = {"disputes", "SYNODDSP"};
+
+_Static_assert(MEMBERS_MAX < PAIR_FILE_COUNT, "the file has room for a dispute with each member");
 
 struct checkpoint {
 	uint64_t slot; /* 0: none */
@@ -37,8 +46,10 @@ struct checkpoints {
 	struct checkpoint newest;           /* that the executor has taken */
 	struct checkpoint newest_confirmed; /* by a majority, at a multiple of CHECKPOINT_SLOTS */
 	uint64_t confirmed_slot;            /* the highest at which a majority had this state */
+	struct stored_pair saved[PAIR_FILE_COUNT]; /* the disputes in DATA/disputes */
 	uint64_t sent_ms;
 	bool has_diverged;
+	bool cannot_save;
 };
 
 struct checkpoints *
@@ -69,13 +80,125 @@ is_equal(const struct checkpoint *a, const struct checkpoint *b)
 	return a->slot == b->slot && a->hash.low == b->hash.low && a->hash.high == b->hash.high;
 }
 
+/* ---- disputes ---- */
+
+static bool
+is_undecided(const struct member *member, const struct reporter *other)
+{
+	return other->mismatch_slot > member->checkpoints->confirmed_slot;
+}
+
+/* Return the slot at which the dispute with the member at INDEX began, or 0. */
+static uint64_t
+dispute_slot(const struct member *member, unsigned index)
+{
+	const struct member_identity *known = &member->identity.members[index];
+	const struct reporter *other = reporter_of(member, known->id);
+
+	if (PLANTED(ABSENCE_ENDS_DISPUTE) && !links_is_up(member->links, known->id))
+		return 0;
+	return known->part != PART_OUTSIDER && is_undecided(member, other) ? other->mismatch_slot
+	                                                                   : 0;
+}
+
+bool
+checkpoints_is_disputed_by(const struct member *member, unsigned index)
+{
+	return dispute_slot(member, index) != 0;
+}
+
+bool
+checkpoints_is_disputed(const struct member *member)
+{
+	for (unsigned i = 0; i < member->identity.member_count; i++)
+		if (dispute_slot(member, i) != 0)
+			return true;
+	return false;
+}
+
+/* The file of another disk is left over from an earlier member in this directory. */
+static struct stored_pair
+own_disk(const struct member *member)
+{
+	const uint8_t *id = member->identity.disk_id;
+
+	return (struct stored_pair){get_u64(id), get_u64(id + 8)};
+}
+
+/* This blocks the strand, but only when a dispute begins or ends. */
+static void
+save_disputes(struct member *member)
+{
+	const struct member_options *options = &member->options;
+	struct checkpoints *checkpoints = member->checkpoints;
+	struct stored_pair pairs[PAIR_FILE_COUNT] = {own_disk(member)};
+	unsigned count = 1;
+	int error;
+
+	for (unsigned i = 0; i < member->identity.member_count; i++)
+		if (dispute_slot(member, i) != 0)
+			pairs[count++] = (struct stored_pair){member->identity.members[i].id,
+			                                      dispute_slot(member, i)};
+	if (memcmp(pairs, checkpoints->saved, sizeof pairs) == 0)
+		return;
+	error = pair_file_write(&disputes_file, options->disk, options->data, pairs);
+	if (error == SYNOD_OK)
+		memcpy(checkpoints->saved, pairs, sizeof pairs);
+	else if (!checkpoints->cannot_save)
+		log_error(
+			"cannot write %s/disputes (%s): do not restart this member while its state "
+			"hash is disputed",
+			options->data, options->disk->ops->why(options->disk));
+	checkpoints->cannot_save = error != SYNOD_OK;
+}
+
+void
+checkpoints_open(struct member *member, struct state_hash hash)
+{
+	struct stored_pair *saved = member->checkpoints->saved, own = own_disk(member);
+
+	member->checkpoints->applied = (struct checkpoint){member->applied, hash};
+	pair_file_read(&disputes_file, member->options.disk, member->options.data, saved);
+	if (memcmp(saved, &own, sizeof own) != 0)
+		memset(saved, 0, sizeof member->checkpoints->saved);
+	saved[0] = own;
+	if (member->applied == 0 || PLANTED(RESTART_ENDS_DISPUTE))
+		return;
+	for (unsigned i = 1; i < PAIR_FILE_COUNT; i++) {
+		const struct member_identity *known = member_find(member, saved[i].key);
+
+		if (known == NULL)
+			continue;
+		reporter_of(member, known->id)->mismatch_slot = saved[i].value;
+		log_error("the state hash mismatch with member %s at slot %lu is still unresolved: "
+		          "see synodd(8), DAMAGE",
+		          known->name, (unsigned long)saved[i].value);
+	}
+}
+
+static void
+on_database_discarded(struct member *member, uint64_t id)
+{
+	struct reporter *other = reporter_of(member, id);
+
+	if (other->mismatch_slot != 0)
+		log_info("member %s no longer has the state that differed from this member's",
+		         member_find(member, id)->name);
+	*other = (struct reporter){.id = id};
+}
+
+void
+checkpoints_on_snapshot_request(struct member *member, uint64_t id)
+{
+	if (levels_of(member, member_index(member, id)) < EMPTY_REPORT_LEVEL)
+		on_database_discarded(member, id);
+}
+
 /* ---- sending ---- */
 
 static void
-send_hash(struct member *member, const struct checkpoint *own, bool is_for_older)
+send_report(struct member *member, const struct checkpoint *own, bool is_for_older)
 {
-	if (own->slot == 0)
-		return;
 	buffer_clear(&member->scratch);
 	pack_array(&member->scratch, 3);
 	pack_u64(&member->scratch, own->slot);
@@ -89,6 +212,13 @@ send_hash(struct member *member, const struct checkpoint *own, bool is_for_older
 			links_send(member->links, id, FRAME_CHECKPOINT,
 			           buffer_slice(&member->scratch));
 	}
+}
+
+static void
+send_hash(struct member *member, const struct checkpoint *own, bool is_for_older)
+{
+	if (own->slot != 0)
+		send_report(member, own, is_for_older);
 }
 
 /* ---- comparing ---- */
@@ -137,7 +267,8 @@ stop_diverged(struct member *member, const struct checkpoint *own)
 static void
 note_comparison(struct reporter *other, const char *name, uint64_t slot, bool is_same)
 {
-	if (slot < other->compared_slot)
+	/* After a crash, a member can be at a slot from before the mismatch. */
+	if (slot < other->compared_slot || slot < other->mismatch_slot)
 		return;
 	other->compared_slot = slot;
 	if (is_same && other->mismatch_slot != 0) {
@@ -197,12 +328,8 @@ add_checkpoint(struct member *member, uint64_t from, const struct checkpoint *re
 		return;
 	reporter_of(member, from)->hashes[round] = *reported;
 	compare(member, round);
-}
-
-void
-checkpoints_set_applied(struct member *member, uint64_t slot, struct state_hash hash)
-{
-	member->checkpoints->applied = (struct checkpoint){slot, hash};
+	if (!member->checkpoints->cannot_save)
+		save_disputes(member);
 }
 
 void
@@ -210,7 +337,7 @@ checkpoints_on_progress(struct member *member, const struct progress_item *item)
 {
 	struct checkpoint *newest = &member->checkpoints->newest;
 
-	checkpoints_set_applied(member, item->applied, item->hash);
+	member->checkpoints->applied = (struct checkpoint){item->applied, item->hash};
 	if (item->checkpoint_slot <= newest->slot)
 		return;
 	*newest = (struct checkpoint){item->checkpoint_slot, item->checkpoint};
@@ -232,6 +359,8 @@ checkpoints_on_frame(struct member *member, uint64_t from, struct slice body)
 	reported.hash.high = cursor_u64(&cursor);
 	if (cursor.failed)
 		return SYNOD_BAD_MESSAGE;
+	if (reported.slot == 0)
+		on_database_discarded(member, from);
 	/* The end of a restore changes the state without applying a slot. */
 	if (reported.slot == 0 || restoring_is_pending(member))
 		return SYNOD_OK;
@@ -241,38 +370,43 @@ checkpoints_on_frame(struct member *member, uint64_t from, struct slice body)
 	return SYNOD_OK;
 }
 
+static void
+forget_reports(const struct member *member, struct reporter *other)
+{
+	bool is_kept = is_undecided(member, other) && member->applied != 0;
+
+	*other = (struct reporter){.id = other->id,
+	                           .mismatch_slot = is_kept ? other->mismatch_slot : 0};
+}
+
 void
 checkpoints_forget(struct member *member, uint64_t id)
 {
 	struct checkpoints *checkpoints = member->checkpoints;
 
-	if (id == member->identity.self)
-		memset(checkpoints, 0, sizeof *checkpoints);
-	else
-		*reporter_of(member, id) = (struct reporter){.id = id};
+	if (id != member->identity.self) {
+		forget_reports(member, reporter_of(member, id));
+		return;
+	}
+	for (unsigned i = 0; i < MEMBERS_MAX; i++)
+		forget_reports(member, &checkpoints->reporters[i]);
+	memset(checkpoints->slots, 0, sizeof checkpoints->slots);
+	checkpoints->applied = checkpoints->newest = checkpoints->newest_confirmed =
+		(struct checkpoint){0};
+	checkpoints->confirmed_slot = checkpoints->sent_ms = 0;
 }
 
 /* ---- reporting ---- */
 
-/* Return the slot since which the connected member at INDEX has had another state, or 0. */
-static uint64_t
-mismatch_slot(const struct member *member, unsigned index)
+/* A member that has been outvoted is reported only while it is connected. */
+static bool
+has_mismatch(const struct member *member, unsigned index)
 {
 	const struct member_identity *known = &member->identity.members[index];
-	uint64_t slot = reporter_of(member, known->id)->mismatch_slot;
 
-	if (slot == 0 || known->part == PART_OUTSIDER || !links_is_up(member->links, known->id))
-		return 0;
-	return slot;
-}
-
-bool
-checkpoints_is_disputed(const struct member *member)
-{
-	for (unsigned i = 0; i < member->identity.member_count; i++)
-		if (mismatch_slot(member, i) > member->checkpoints->confirmed_slot)
-			return true;
-	return false;
+	return dispute_slot(member, index) != 0 ||
+	       (reporter_of(member, known->id)->mismatch_slot != 0 &&
+	        known->part != PART_OUTSIDER && links_is_up(member->links, known->id));
 }
 
 bool
@@ -282,7 +416,7 @@ checkpoints_describe(const struct member *member, char *text, size_t size)
 	size_t used = 0;
 
 	for (unsigned i = 0; i < member->identity.member_count; i++)
-		if (mismatch_slot(member, i) != 0)
+		if (has_mismatch(member, i))
 			used += (size_t)snprintf(names + used, sizeof names - used, "%s%s",
 			                         used > 0 ? ", " : "",
 			                         member->identity.members[i].name);
@@ -306,8 +440,11 @@ checkpoints_tick(struct member *member)
 	send_hash(member, &checkpoints->newest, false);
 	send_hash(member, &checkpoints->applied, false);
 	send_hash(member, &checkpoints->newest_confirmed, true);
+	if (member->applied == 0 && snapshots_lacks_slots(member))
+		send_report(member, &(struct checkpoint){0}, false);
+	save_disputes(member);
 	for (unsigned i = 0; i < member->identity.member_count; i++)
-		mismatches += mismatch_slot(member, i) != 0;
+		mismatches += has_mismatch(member, i);
 	if (member->options.tallies != NULL)
 		member->options.tallies->hash_mismatches = mismatches;
 }

@@ -439,7 +439,7 @@ member_new(const struct member_options *options, struct member **result, char *w
 		return error;
 	}
 	member->applied = member->highest_applied = namespace_applied(opened.namespace);
-	checkpoints_set_applied(member, member->applied, namespace_hash(opened.namespace));
+	checkpoints_open(member, namespace_hash(opened.namespace));
 	member->disk.corrupt_slot = opened.recovered.damaged_last;
 	feed_begin(member, 0);
 	member->level = namespace_level(opened.namespace);

@@ -145,6 +145,7 @@ snapshots_on_copier(void *owner, uint64_t peer, struct connection *connection)
 {
 	struct member *member = owner;
 
+	checkpoints_on_snapshot_request(member, peer);
 	copiers_add(member->snapshots->copiers, connection, peer);
 	log_info("sending a snapshot to member %s", member_find(member, peer)->name);
 }
@@ -225,17 +226,22 @@ static const char *
 address_of(const struct member *member, unsigned index)
 {
 	const char *reported = member->membership.peer_facts[index].address;
+	const struct member_identity *known = &member->identity.members[index];
 
-	return reported[0] != '\0' ? reported : member->identity.members[index].address;
+	if (reported[0] != '\0' || address_book_is_former(addresses_book(member), known->id))
+		return reported;
+	return known->address;
 }
 
+/* The other side of a dispute may not know of it, or may be of an earlier release. */
 static bool
 may_send(const struct member *member, unsigned index)
 {
 	uint64_t id = member->identity.members[index].id;
 
 	return id != member->identity.self && levels_of(member, index) > 0 &&
-	       links_is_up(member->links, id) && address_of(member, index)[0] != '\0';
+	       links_is_up(member->links, id) && address_of(member, index)[0] != '\0' &&
+	       !checkpoints_is_disputed_by(member, index);
 }
 
 /* The one that has failed least; the leader, which has enough to do, after the others. */

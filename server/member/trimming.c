@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "server/member/checkpoints.h"
 #include "server/member/snapshots.h"
 #include "server/member/state.h"
 #include "shared/base/planted.h"
@@ -59,6 +60,14 @@ is_awaited(const struct member *member)
 	return false;
 }
 
+/* The member with the other state may be absent, and would lose that state to a snapshot. */
+static bool
+is_held_for_dispute(const struct member *member)
+{
+	return checkpoints_is_disputed(member) && !member->disk.is_nearly_full &&
+	       !PLANTED(DISPUTED_JOURNAL_TRIMMED);
+}
+
 /* Then the log begins behind that as soon as the database can do without it. */
 static bool
 is_damaged(const struct member *member)
@@ -86,7 +95,8 @@ trimming_tick(struct member *member)
 	executor_set_journal_damaged(member->executor, is_damaged(member));
 	/* Members of the first release can neither read a journal that was trimmed nor take a
 	 * snapshot. */
-	if (member->level == 0 || is_awaited(member) || is_epoch_unconfirmed(member))
+	if (member->level == 0 || is_awaited(member) || is_epoch_unconfirmed(member) ||
+	    is_held_for_dispute(member))
 		return;
 	if (PLANTED(TRIMMED_TOO_EARLY))
 		settled = member->applied;

@@ -54,8 +54,8 @@ is_member_file(const char *name)
 {
 	static const char *const starts[] = {"namespace.db", "promise.",  "pledges",
 	                                     "snapshot.",    "snapshot-", "restore-vote"};
-	static const char *const names[] = {"journal",    "joining", "ballast",
-	                                    "access.key", SAVING,    CRASH_RECORD_NAME};
+	static const char *const names[] = {"journal", "joining",         "ballast", "access.key",
+	                                    SAVING,    CRASH_RECORD_NAME, "disputes"};
 
 	for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++)
 		if (begins_with(name, starts[i]))

@@ -68,9 +68,11 @@ exits 1 synod doctor >"$out/doctor"
 has "$out/doctor" 'state hash mismatch with a: no majority'
 has "$out/doctor" 'start all voters'
 
-# The alert returns after a restart, and the third voter decides.
+# The dispute outlasts an absence and a restart, and the third voter decides.
 member_stop a
-until_true mismatches_are 0 b
+member_kill b
+member_start b
+until_true mismatches_are 1 b
 member_start a
 until_true mismatches_are 1 a b
 member_start c

@@ -5,11 +5,13 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "server/base/log.h"
 #include "server/member/checkpoints.h"
+#include "server/member/snapshots.h"
 #include "shared/base/error.h"
 #include "tests/support/stage.h"
 
@@ -158,25 +160,135 @@ a_member_that_was_down_gets_the_hashes_that_it_missed(void **state)
 }
 
 static void
+restart(unsigned index)
+{
+	stage_stop(stage, index);
+	assert_int_equal(stage_start(stage, index), SYNOD_OK);
+}
+
+/* Restart member INDEX without a database, and with a journal that it cannot replay. */
+static struct member *
+restart_empty(unsigned index)
+{
+	struct member *member;
+	char path[32];
+
+	stage_stop(stage, index);
+	snprintf(path, sizeof path, "%s/namespace.db", stage->members[index].name);
+	assert_int_equal(unlink(path), 0);
+	assert_int_equal(stage_start(stage, index), SYNOD_OK);
+	member = stage->members[index].member;
+	member->disk.corrupt_slot = member->view.durable_length;
+	return member;
+}
+
+/* The real states agree, but only at slots before the dispute. */
+static void
+begin_dispute(void)
+{
+	stage = stage_new_on_files(3);
+	pass(0, 1, RIGHT);
+	pass(1, 1, WRONG);
+	expect("AA.");
+}
+
+static void
 a_disputed_state_is_not_sent_as_a_snapshot(void **state)
 {
 	struct member *asking;
 
 	(void)state;
-	stage = stage_new_on_files(3);
-	pass(0, 1, RIGHT);
-	pass(1, 1, WRONG);
-	expect("AA.");
-	stage_stop(stage, 2);
-	assert_int_equal(unlink("c/namespace.db"), 0);
-	assert_int_equal(stage_start(stage, 2), SYNOD_OK);
-	asking = stage->members[2].member;
-	asking->disk.corrupt_slot = asking->view.durable_length; /* so it cannot replay */
+	begin_dispute();
+	asking = restart_empty(2);
 	stage_run(stage, 5000);
 	assert_int_equal(asking->applied, 0);
-	stage_stop(stage, 1);
+	restart_empty(1);
 	stage_run(stage, 30000);
 	assert_int_equal(asking->applied, stage->members[0].member->applied);
+	restart(0);
+	expect("...");
+}
+
+static void
+an_absence_does_not_end_a_dispute(void **state)
+{
+	struct member *asking;
+
+	(void)state;
+	begin_dispute();
+	asking = restart_empty(2);
+	stage_stop(stage, 0);
+	stage_run(stage, 15000);
+	expect(".A.");
+	assert_int_equal(asking->applied, 0);
+}
+
+static void
+a_dispute_survives_restarts(void **state)
+{
+	(void)state;
+	begin_dispute();
+	stage_stop(stage, 0);
+	restart(1);
+	assert_true(checkpoints_is_disputed(stage->members[1].member));
+	assert_int_equal(stage_start(stage, 0), SYNOD_OK);
+	expect("AA.");
+	pass(0, 2, RIGHT);
+	pass(1, 2, RIGHT);
+	expect("...");
+	restart(1);
+	assert_false(checkpoints_is_disputed(stage->members[1].member));
+}
+
+/* A sound member needs a snapshot after a long absence. */
+static void
+asking_for_a_snapshot_does_not_end_a_dispute(void **state)
+{
+	struct member *asking;
+
+	(void)state;
+	begin_dispute();
+	stage_stop(stage, 2);
+	asking = stage->members[0].member;
+	checkpoints_on_snapshot_request(stage->members[1].member, asking->identity.self);
+	expect("AA.");
+}
+
+static void
+no_snapshot_is_fetched_from_the_other_side_of_a_dispute(void **state)
+{
+	struct member *asking;
+	struct caller caller;
+	char text[256];
+
+	(void)state;
+	begin_dispute();
+	stage_stop(stage, 2);
+	assert_int_equal(unlink("a/disputes"), 0);
+	restart(0);
+	expect(".A.");
+	stage->members[1].is_executor_stuck = true;
+	caller_open(&caller, stage, 0);
+	caller_ask_session(&caller, 60000);
+	stage_run(stage, 200);
+	caller_close(&caller);
+	asking = stage->members[1].member;
+	asking->disk.corrupt_slot = asking->view.durable_length;
+	stage_run(stage, SETTLE_MS);
+	assert_true(snapshots_describe(asking, text, sizeof text));
+	assert_non_null(strstr(text, "are missing"));
+	stage->members[1].is_executor_stuck = false;
+}
+
+static void
+removing_the_other_member_ends_a_dispute(void **state)
+{
+	(void)state;
+	begin_dispute();
+	stage_stop(stage, 1);
+	expect("A..");
+	set_standing("b", STANDING_GONE);
+	expect("...");
 }
 
 int
@@ -191,6 +303,11 @@ main(void)
 		TEST(a_lagging_member_compares_a_hash_that_arrived_early),
 		TEST(a_member_that_was_down_gets_the_hashes_that_it_missed),
 		TEST(a_disputed_state_is_not_sent_as_a_snapshot),
+		TEST(an_absence_does_not_end_a_dispute),
+		TEST(a_dispute_survives_restarts),
+		TEST(asking_for_a_snapshot_does_not_end_a_dispute),
+		TEST(no_snapshot_is_fetched_from_the_other_side_of_a_dispute),
+		TEST(removing_the_other_member_ends_a_dispute),
 	};
 
 	alarm(120);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/checkpoints.h"
 #include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 #include "tests/support/stage.h"
@@ -145,6 +146,35 @@ nothing_goes_that_a_member_on_its_way_back_will_need(void **state)
 	stage_free(stage);
 }
 
+static void
+report_hash(struct stage *stage, unsigned index, uint64_t slot, uint64_t hash)
+{
+	const struct progress_item item = {.checkpoint_slot = slot, .checkpoint = {hash, 0}};
+
+	checkpoints_on_progress(stage->members[index].member, &item);
+}
+
+static void
+nothing_goes_while_the_state_is_disputed(void **state)
+{
+	struct stage *stage = frugal_stage(3);
+	const struct member *leader = stage->members[0].member;
+
+	(void)state;
+	report_hash(stage, 0, CHECKPOINT_SLOTS, 1);
+	report_hash(stage, 2, CHECKPOINT_SLOTS, 2);
+	stage_run(stage, 2000);
+	stage_stop(stage, 2);
+	overwrite(stage, 100);
+	executor_request_checkpoint(leader->executor);
+	stage_run(stage, 5000);
+	assert_int_equal(leader->view.base, 0);
+	report_hash(stage, 1, CHECKPOINT_SLOTS, 1);
+	stage_run(stage, 5000);
+	assert_true(leader->view.base > 0);
+	stage_free(stage);
+}
+
 static bool
 has_entered_second_epoch(void *context)
 {
@@ -188,6 +218,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_what_the_database_may_lose_is_kept),
+		cmocka_unit_test(nothing_goes_while_the_state_is_disputed),
 		cmocka_unit_test(nothing_goes_that_a_member_on_its_way_back_will_need),
 		cmocka_unit_test(the_end_of_an_epoch_is_kept_until_the_next_has_chosen_a_value),
 		cmocka_unit_test(who_was_away_for_longer_than_is_kept_comes_back),
