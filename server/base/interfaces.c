@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "shared/base/error.h"
+#include "shared/net/address.h"
 #include "shared/net/source_address.h"
 
 bool
@@ -65,6 +67,52 @@ interfaces_first_address(char own[IP_ADDRESS_TEXT_SIZE])
 	}
 	if (!is_found)
 		snprintf(own, IP_ADDRESS_TEXT_SIZE, "127.0.0.1");
+}
+
+static bool
+address_of(const struct sockaddr *socket_address, struct ip_address *address)
+{
+	char text[NI_MAXHOST];
+
+	return socket_address != NULL &&
+	       getnameinfo(socket_address, sizeof(struct sockaddr_in6), text, sizeof text, NULL, 0,
+	                   NI_NUMERICHOST) == 0 &&
+	       ip_address_parse(text, address);
+}
+
+/* Linux gives a loopback interface the whole network of each of its IPv4 addresses. */
+static bool
+has_address(const struct ifaddrs *interface, const struct ip_address *wanted)
+{
+	struct ip_network own = {.bits = 128};
+	struct ip_address mask;
+
+	if (!address_of(interface->ifa_addr, &own.address))
+		return false;
+	if ((interface->ifa_flags & IFF_LOOPBACK) != 0 && ip_address_is_v4(&own.address) &&
+	    address_of(interface->ifa_netmask, &mask)) {
+		own.bits = 96;
+		for (size_t i = 12; i < sizeof mask.bytes; i++)
+			own.bits += (unsigned)__builtin_popcount(mask.bytes[i]);
+	}
+	return ip_network_contains(&own, wanted);
+}
+
+bool
+interfaces_have_endpoint(const char *endpoint)
+{
+	struct ifaddrs *all = NULL;
+	struct ip_address wanted;
+	struct address parsed;
+	bool is_found = false;
+
+	if (address_parse(endpoint, &parsed) != SYNOD_OK ||
+	    !ip_address_parse(parsed.host, &wanted) || getifaddrs(&all) != 0)
+		return false;
+	for (const struct ifaddrs *one = all; one != NULL && !is_found; one = one->ifa_next)
+		is_found = has_address(one, &wanted);
+	freeifaddrs(all);
+	return is_found;
 }
 
 bool

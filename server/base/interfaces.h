@@ -14,6 +14,10 @@ bool interfaces_address_towards(const char *ip, char own[IP_ADDRESS_TEXT_SIZE]);
  * 127.0.0.1. */
 void interfaces_first_address(char own[IP_ADDRESS_TEXT_SIZE]);
 
+/* Return true if the host of ENDPOINT, a HOST:PORT, is numeric and belongs to an interface.  Unlike
+ * bind(), this does not depend on the sysctl ip_nonlocal_bind. */
+bool interfaces_have_endpoint(const char *endpoint);
+
 /* Return true if OWN, an address of this machine, is on a container bridge. */
 bool interfaces_is_container_bridge(const char *own);
 

@@ -13,6 +13,7 @@
 #include "server/auth/trail.h"
 #include "server/base/budget_review.h"
 #include "server/base/failed_sync.h"
+#include "server/base/interfaces.h"
 #include "server/base/log.h"
 #include "server/base/log_priority.h"
 #include "server/base/member_hosts.h"
@@ -33,7 +34,6 @@
 #include "server/member/startup/joining.h"
 #include "server/member/startup/recovery.h"
 #include "server/network/link_transport.h"
-#include "server/network/listening.h"
 #include "server/storage/sqlite_setup.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -156,7 +156,7 @@ fill_options(const struct config *config, struct member_options *options)
 	                              ? 0
 	                              : config->member_count,
 		.peers_are_default = !config->peers[0],
-		.is_local = listening_is_local,
+		.is_local = interfaces_have_endpoint,
 		.listen = config->listen[0] ? config->listen : NULL,
 		.clients = config->clients,
 		.advertise = config->advertise[0] ? config->advertise : NULL,

@@ -16,6 +16,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/net/address.h"
 
 #define READDRESS_LEVEL  2
 #define PROPOSE_AGAIN_MS 500
@@ -25,6 +26,7 @@
 /* A move that is not recorded although there is a leader is logged after this long, and again. */
 #define WARN_AFTER_MS 5000
 #define WARN_EVERY_MS 600000
+#define INTERFACES_MS 1000 /* between two looks at them, while there are former addresses */
 
 struct addresses {
 	struct address_book book;
@@ -39,7 +41,7 @@ struct addresses {
 	bool is_displaced; /* without `peers`, on a machine that lacks its agreed address */
 	bool is_caught_up;
 	uint64_t leader_since_ms; /* 0: no leader is known */
-	uint64_t propose_ms, warn_ms;
+	uint64_t propose_ms, warn_ms, interfaces_ms;
 };
 
 /* Return the current member with this name, or NULL.  A replacement has the higher id. */
@@ -84,6 +86,25 @@ is_dialable(const char *address)
 {
 	return naming_check_address(address) == NULL && !naming_port_is_free(address) &&
 	       !naming_host_is_any(address);
+}
+
+/* Return true if ADDRESS is numeric, and no interface of this machine has it.  With the sysctl
+ * ip_nonlocal_bind, listening there succeeds all the same. */
+static bool
+is_foreign(const struct member *member, const char *address)
+{
+	struct address parsed;
+
+	return member->options.is_local != NULL && address_parse(address, &parsed) == SYNOD_OK &&
+	       parsed.is_number && !member->options.is_local(address);
+}
+
+/* Return true if this member listens at its agreed address, on a machine that has it. */
+static bool
+is_at_agreed_address(const struct member *member)
+{
+	return member->options.listen == NULL && !is_moving(member) &&
+	       !is_foreign(member, self_of(member)->address);
 }
 
 /* ---- edits ---- */
@@ -263,8 +284,8 @@ mark_former(struct member *member)
 {
 	struct addresses *addresses = member->addresses;
 
-	/* A member that ignores the edits and has bound its agreed address is on its old host. */
-	if ((addresses->is_suspended && member->options.listen == NULL) ||
+	/* A member that ignores the edits and has its agreed address is on its old host. */
+	if ((addresses->is_suspended && is_at_agreed_address(member)) ||
 	    !has_only_new_addresses(member))
 		return;
 	for (unsigned i = 0; i < member->identity.member_count; i++) {
@@ -275,6 +296,24 @@ mark_former(struct member *member)
 			used_peers_add(&addresses->used, key.text, known->address);
 	}
 	addresses->needs_write = true;
+}
+
+/* An empty disk has taken the place of a member that never came to the copy. */
+static void
+mark_inherited_address(struct member *member)
+{
+	const struct member_identity *self = self_of(member);
+
+	if (self->is_former && !is_at_agreed_address(member))
+		used_peers_add(&member->addresses->used, former_key(self).text, self->address);
+}
+
+const char *
+addresses_reported(const struct member *member)
+{
+	bool is_former = address_book_is_former(addresses_book(member), member->identity.self);
+
+	return is_former && !is_moving(member) ? "" : addresses_own(member);
 }
 
 /* Record that the agreed address is on this machine, or find that it no longer is.  One that never
@@ -295,15 +334,38 @@ follow_own_address(struct member *member)
 	addresses->is_displaced = options->peers_are_default && was_local && !is_local;
 }
 
-/* Return true if `peers` or, without an entry there, member INDEX confirms its agreed address. */
+/* Return true if `peers` has the agreed address of KNOWN. */
+static bool
+is_listed(const struct member *member, const struct member_identity *known)
+{
+	const struct member_options *options = &member->options;
+
+	for (unsigned i = 0; i < options->peer_count && !options->peers_are_default; i++)
+		if (find_named(member, options->peers[i].name) == known)
+			return strcmp(options->peers[i].address, known->address) == 0;
+	return false;
+}
+
+/* Return true if `peers` or, without an edit there, member INDEX confirms its agreed address. */
 static bool
 is_confirmed(const struct member *member, unsigned index)
 {
 	const struct member_identity *known = &member->identity.members[index];
 
-	return has_entry(member, known, false) ||
+	return is_listed(member, known) ||
 	       (!has_entry(member, known, true) &&
 	        strcmp(member->membership.peer_facts[index].address, known->address) == 0);
+}
+
+/* A member that is at its agreed address knows better than the membership. */
+static bool
+is_former_without_mark(const struct member *member, const struct member_identity *known)
+{
+	bool is_displaced = member->addresses->is_displaced;
+
+	if (known->id == member->identity.self)
+		return known->is_former && (is_moving(member) || is_displaced);
+	return (known->is_former && !PLANTED(FORMER_MARK_STAYS_LOCAL)) || is_displaced;
 }
 
 /* Remove the marks that have ended, and copy the others to the address book. */
@@ -313,13 +375,12 @@ follow_former(struct member *member)
 	struct addresses *addresses = member->addresses;
 	struct address_book *book = &addresses->book;
 
-	follow_own_address(member);
 	book->former_count = 0;
 	for (unsigned i = 0; i < member->identity.member_count; i++) {
 		const struct member_identity *known = &member->identity.members[i];
 		struct former_key key = former_key(known);
 		bool is_former = used_peers_has(&addresses->used, key.text, known->address) ||
-		                 (addresses->is_displaced && known->id != member->identity.self);
+		                 is_former_without_mark(member, known);
 
 		if (is_former && !is_confirmed(member, i))
 			book->former[book->former_count++] = known->id;
@@ -327,6 +388,21 @@ follow_former(struct member *member)
 			addresses->needs_write = true;
 	}
 	save(member);
+}
+
+void
+addresses_on_members(struct member *member)
+{
+	follow_former(member);
+}
+
+static const char *
+former_reason(const struct member *member, const struct member_identity *known)
+{
+	if (member->addresses->is_displaced)
+		return "this machine no longer has this member's address";
+	return known->is_former ? "the ensemble has left its addresses"
+	                        : "all addresses in peers have changed";
 }
 
 static void
@@ -337,14 +413,11 @@ log_former(const struct member *member)
 	for (unsigned i = 0; i < book->former_count; i++) {
 		const struct member_identity *known = member_find(member, book->former[i]);
 
-		if (known->part != PART_OUTSIDER)
+		if (known->part != PART_OUTSIDER && known->id != member->identity.self)
 			log_warning("member %s is not contacted at %s, because %s; if it is "
 			            "still there and this data directory is not a copy, list it in "
 			            "peers with that address",
-			            known->name, known->address,
-			            member->addresses->is_displaced
-			                    ? "this machine no longer has this member's address"
-			                    : "all addresses in peers have changed");
+			            known->name, known->address, former_reason(member, known));
 	}
 }
 
@@ -375,12 +448,19 @@ listen_as_edited(struct member *member, struct links_options *options, char *why
 }
 
 /* Without DATA/peers, an entry may be older than the agreed address.  The entries count as edits
- * only if this member has lost its agreed address. */
+ * only if this member has lost its agreed address, or if that is a former one. */
 static int
 listen_without_history(struct member *member, struct links_options *options, char *why)
 {
-	int error = listen_at(member, options, self_of(member)->address, why);
+	const struct member_identity *self = self_of(member);
+	bool has_left = self->is_former ||
+	                (member->options.listen == NULL && is_foreign(member, self->address) &&
+	                 !is_foreign(member, addresses_own(member)));
+	int error;
 
+	if (has_left && is_moving(member))
+		return listen_at(member, options, addresses_own(member), why);
+	error = listen_at(member, options, self->address, why);
 	if (error == SYNOD_OK)
 		end_all_edits(member->addresses);
 	else if (error != SYNOD_IN_USE && is_moving(member))
@@ -419,6 +499,9 @@ addresses_open_links(struct member *member, struct links_options *options, char 
 	if (error != SYNOD_OK)
 		return error;
 	mark_former(member);
+	if (!has_file)
+		mark_inherited_address(member);
+	follow_own_address(member);
 	follow_former(member);
 	log_edits(member);
 	log_former(member);
@@ -521,6 +604,14 @@ undo_conflict(const struct configuration *present, struct configuration *next)
 	return false;
 }
 
+/* Return true if this member holds the address of ID as a former one, whatever is recorded. */
+static bool
+wanted_mark(const struct member *member, uint64_t id)
+{
+	return member->level >= READDRESS_FORMER_LEVEL &&
+	       address_book_is_former(addresses_book(member), id);
+}
+
 static void
 propose_moves(struct member *member)
 {
@@ -543,6 +634,14 @@ propose_moves(struct member *member)
 	}
 	while (undo_conflict(present, &next))
 		continue;
+	for (unsigned i = 0; i < next.count; i++) {
+		struct configured *row = &next.members[i];
+
+		if (strcmp(row->address, present->members[i].address) != 0)
+			row->is_former = false;
+		else if (row->standing >= STANDING_LEARNER)
+			row->is_former = wanted_mark(member, row->id);
+	}
 	if (readdress_encode(&packed, present, &next) > 0) {
 		CHECK(!packed.failed);
 		command.disk_id = buffer_slice(&packed);
@@ -553,12 +652,39 @@ propose_moves(struct member *member)
 }
 
 static bool
-is_any_moving(const struct member *member)
+is_anything_unrecorded(const struct member *member)
 {
-	for (unsigned i = 0; i < member->identity.member_count; i++)
-		if (member->membership.peer_facts[i].move.is_certified)
+	for (unsigned i = 0; i < member->identity.member_count; i++) {
+		const struct member_identity *known = &member->identity.members[i];
+
+		if (member->membership.peer_facts[i].move.is_certified ||
+		    (known->part != PART_OUTSIDER &&
+		     known->is_former != wanted_mark(member, known->id)))
 			return true;
+	}
 	return is_moving(member);
+}
+
+/* The joining member shows only the first 127 bytes of WHY. */
+bool
+addresses_allow_join(const struct member *member, char *why, size_t size)
+{
+	for (unsigned i = 0; i < member->identity.member_count; i++) {
+		const struct member_identity *known = &member->identity.members[i];
+		bool is_former = address_book_is_former(addresses_book(member), known->id);
+
+		if (known->id == member->identity.self)
+			is_former |= is_moving(member) || member->addresses->is_displaced;
+		if (!is_former || known->is_former || known->part == PART_OUTSIDER)
+			continue;
+		snprintf(why, size,
+		         "the membership has an old address for %s: use `synod member move` or "
+		         "`synod member remove`%s",
+		         known->name,
+		         member->level < READDRESS_FORMER_LEVEL ? ", or finish the upgrade" : "");
+		return false;
+	}
+	return true;
 }
 
 static bool
@@ -609,10 +735,17 @@ watch_leader(struct member *member)
 void
 addresses_tick(struct member *member)
 {
+	struct addresses *addresses = member->addresses;
+	bool has_marks = addresses->book.former_count > 0 || addresses->is_displaced;
+
 	follow_edits(member);
-	if (member->addresses->book.former_count > 0)
+	if (has_marks && member->now_ms >= addresses->interfaces_ms) {
+		addresses->interfaces_ms = member->now_ms + INTERFACES_MS;
+		follow_own_address(member);
+	}
+	if (has_marks)
 		follow_former(member);
 	watch_leader(member);
-	if (may_propose(member) && is_any_moving(member))
+	if (may_propose(member) && is_anything_unrecorded(member))
 		propose_moves(member);
 }

@@ -16,6 +16,10 @@
  * them are not given to clients.  The mark is durable.  It ends when the member's agreed address
  * changes, when `peers` has that address again, or when the member connects and reports it.
  *
+ * From feature level 5 on, the leader records its marks in the membership, so a member that joins
+ * or rejoins has them before it dials anything.  While a mark is not recorded, the leader admits
+ * none.
+ *
  * Without `peers`, the sign of a copy is that the machine no longer has the member's agreed
  * address. The other addresses then count as former ones for as long as that lasts.  After `synod
  * member move`, the others connect to this member, and it learns its new address.
@@ -41,6 +45,15 @@ int addresses_open_links(struct member *member, struct links_options *options, c
 const struct address_book *addresses_book(const struct member *member);
 /* Return the address at which the other members should reach this one. */
 const char *addresses_own(const struct member *member);
+/* The same, but "" if the membership's address for this member is one that it has never had. */
+const char *addresses_reported(const struct member *member);
+
+/* Call when identity.members has changed. */
+void addresses_on_members(struct member *member);
+
+/* On the leader: return false, and explain it in WHY, if a new member might dial a former address.
+ */
+bool addresses_allow_join(const struct member *member, char *why, size_t size);
 
 /* Append the last ADDRESSES_FACT_COUNT fields of the FACTS for PEER to OUT. */
 void addresses_encode_facts(const struct member *member, uint64_t peer, struct buffer *out);

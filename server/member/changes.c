@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/addresses.h"
 #include "server/member/leadership.h"
 #include "server/member/levels.h"
 #include "server/member/peers.h"
@@ -194,6 +195,7 @@ take_members(struct member *member, const struct identity *next)
 	identity->version = next->version;
 	member->has_others = changes_has_others(member, PART_LEARNER);
 	member->membership.version++;
+	addresses_on_members(member);
 	links_set_pledge(member->links, pledges_of(member, member_index(member, identity->self)));
 }
 

@@ -251,7 +251,7 @@ send_facts(struct member *member, uint64_t peer)
 	buffer_clear(&member->scratch);
 	pack_array(&member->scratch, 6 + SITES_FACT_COUNT + ADDRESSES_FACT_COUNT);
 	pack_string(&member->scratch, slice_of(member->membership.client_addresses[self]));
-	pack_string(&member->scratch, slice_of(addresses_own(member)));
+	pack_string(&member->scratch, slice_of(addresses_reported(member)));
 	pack_bool(&member->scratch, watchdog_blocked_ms(member) > 0);
 	sites_encode_facts(member, &member->scratch);
 	addresses_encode_facts(member, peer, &member->scratch);

@@ -17,7 +17,7 @@ id_or_nil(bool has, const uint8_t *bytes, size_t size)
 static void
 member_encode(struct buffer *out, const struct configured *member)
 {
-	pack_array(out, 8);
+	pack_array(out, 8 + member->is_former);
 	pack_u64(out, member->id);
 	pack_u64(out, member->standing);
 	pack_u64(out, member->aim);
@@ -26,6 +26,8 @@ member_encode(struct buffer *out, const struct configured *member)
 	pack_string(out, slice_of(member->address));
 	pack_binary(out, id_or_nil(member->has_disk_id, member->disk_id, DISK_ID_SIZE));
 	pack_binary(out, id_or_nil(member->has_token, member->token_hash, TOKEN_HASH_SIZE));
+	if (member->is_former)
+		pack_bool(out, true);
 }
 
 void
@@ -85,6 +87,7 @@ member_decode(struct cursor *cursor, struct configured *member)
 	read_text(&fields, member->address, sizeof member->address);
 	member->has_disk_id = read_id(&fields, member->disk_id, DISK_ID_SIZE);
 	member->has_token = read_id(&fields, member->token_hash, TOKEN_HASH_SIZE);
+	member->is_former = fields_next(&fields) && cursor_bool(cursor);
 	fields_leave(&fields);
 }
 

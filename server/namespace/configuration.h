@@ -3,7 +3,9 @@
  *
  *   configuration  [version, epoch, begin, next id, cluster id, [member...]]
  *   member         [id, standing, aim, replaces, name, address, disk id or nil,
- *                   hash of the token or nil]
+ *                   hash of the token or nil, true if the address is a former one]
+ *
+ * The last field exists from feature level 5 on, and is omitted if it is false.
  *
  * It stands among the records of members (RECORD_CONFIGURATION in command.h) from
  * feature level 1 on, when a leader records the members that the ensemble was founded
@@ -38,6 +40,7 @@ struct configured {
 	uint64_t replaces; /* who goes in the change that makes this one a voter; 0: nobody */
 	char name[MEMBER_NAME_MAX + 1];
 	char address[MEMBER_ADDRESS_MAX + 1]; /* where its peers reach it */
+	bool is_former;   /* ADDRESS may lead to another ensemble: see server/member/addresses.h */
 	bool has_disk_id; /* not of founders that were never heard of, nor before it has joined */
 	uint8_t disk_id[DISK_ID_SIZE];
 	bool has_token; /* it was invited */

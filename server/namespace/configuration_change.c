@@ -279,8 +279,10 @@ configuration_change(struct configuration *configuration, const struct operation
 	if (error != SYNOD_OK)
 		return error;
 	configuration->version++;
-	if (address[0] != '\0')
+	if (address[0] != '\0') {
+		member->is_former = member->is_former && strcmp(member->address, address) == 0;
 		memcpy(member->address, address, sizeof address);
+	}
 	if (operation->aim == 0)
 		return SYNOD_OK;
 	if (operation->aim != STANDING_VOTER)
@@ -357,6 +359,7 @@ add_successor(struct configuration *configuration, struct configured *former)
 		.standing = STANDING_INVITED,
 		.aim = PLANTED(REJOIN_PROMOTES_LEARNER) ? STANDING_VOTER : former->aim,
 		.replaces = former->replaces,
+		.is_former = former->is_former,
 	};
 	memcpy(successor->name, former->name, sizeof successor->name);
 	memcpy(successor->address, former->address, sizeof successor->address);

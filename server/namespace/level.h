@@ -17,7 +17,7 @@
  *     4    0.5.0   error messages are not replicated state; the lock delay follows every grant
  *                  that the holder did not end; a released lock blocks no other path;
  *                  suspects are kept only in an outage of their whole service
- *     5    0.6.0   the same behaviour as level 4
+ *     5    0.6.0   the lock delay holds at every path; former addresses are in the membership
  *
  * The leader proposes a higher level (RECORD_LEVEL in command.h) once every voter
  * is linked with it and has said in its HELLO that it knows that level.  Whoever

@@ -28,6 +28,13 @@ has_moved(const struct configuration *present, const struct configuration *next,
 	return strcmp(present->members[index].address, next->members[index].address) != 0;
 }
 
+static bool
+has_changed(const struct configuration *present, const struct configuration *next, unsigned index)
+{
+	return has_moved(present, next, index) ||
+	       present->members[index].is_former != next->members[index].is_former;
+}
+
 unsigned
 readdress_encode(struct buffer *out, const struct configuration *present,
                  const struct configuration *next)
@@ -35,32 +42,37 @@ readdress_encode(struct buffer *out, const struct configuration *present,
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < next->count; i++)
-		count += has_moved(present, next, i);
+		count += has_changed(present, next, i);
 	pack_array(out, 2);
 	pack_u64(out, present->version);
 	pack_array(out, count);
 	for (unsigned i = 0; i < next->count; i++) {
-		if (!has_moved(present, next, i))
+		if (!has_changed(present, next, i))
 			continue;
-		pack_array(out, 2);
+		pack_array(out, 2 + next->members[i].is_former);
 		pack_u64(out, next->members[i].id);
 		pack_string(out, slice_of(next->members[i].address));
+		if (next->members[i].is_former)
+			pack_bool(out, true);
 	}
 	return count;
 }
 
 static void
-decode_move(struct cursor *cursor, struct configuration *next)
+decode_move(struct cursor *cursor, unsigned level, struct configuration *next)
 {
 	struct fields fields = fields_enter(cursor, 2);
 	struct configured *member = configuration_find(next, field_u64(&fields));
 	struct slice address = field_string(&fields);
+	bool is_former =
+		level >= READDRESS_FORMER_LEVEL && fields_next(&fields) && cursor_bool(cursor);
 
 	fields_leave(&fields);
 	if (member == NULL || address.size == 0 || address.size > MEMBER_ADDRESS_MAX) {
 		cursor_fail(cursor);
 		return;
 	}
+	member->is_former = is_former;
 	memcpy(member->address, address.bytes, address.size);
 	member->address[address.size] = '\0';
 	if (strlen(member->address) != address.size ||
@@ -71,7 +83,7 @@ decode_move(struct cursor *cursor, struct configuration *next)
 /* Apply the moves in PACKED to NEXT.  Returns false if they are malformed or for another version.
  */
 static bool
-decode(struct slice packed, struct configuration *next)
+decode(struct slice packed, unsigned level, struct configuration *next)
 {
 	struct cursor cursor;
 	struct fields fields;
@@ -83,7 +95,7 @@ decode(struct slice packed, struct configuration *next)
 		return false;
 	count = cursor_array(&cursor);
 	for (uint32_t i = 0; i < count && !cursor.failed; i++)
-		decode_move(&cursor, next);
+		decode_move(&cursor, level, next);
 	cursor_leave(&cursor);
 	fields_leave(&fields);
 	return cursor_finish(&cursor) == SYNOD_OK;
@@ -111,7 +123,7 @@ readdress_apply(struct namespace *namespace, const struct command *command, stru
 {
 	struct configuration next = namespace->configuration;
 
-	if (!decode(command->disk_id, &next))
+	if (!decode(command->disk_id, namespace->level, &next))
 		return answer_error(answer, SYNOD_BAD_ARGUMENT, NULL);
 	for (unsigned i = 0; i < next.count; i++)
 		if (has_moved(&namespace->configuration, &next, i) &&

@@ -2,8 +2,9 @@
  * The command RECORD_ADDRESSES gives several members new peer addresses in one step, so that they
  * can also exchange them.  It exists from feature level 2 on.  Its disk_id field holds
  *
- *   [version of the configuration, [[member id, address]...]]
+ *   [version of the configuration, [[member id, address, true if it is a former one]...]]
  *
+ * The third field counts from level 5 on, and is omitted if it is false.
  * It has no effect on any other version, so it never undoes a change that its proposer did not see.
  */
 #ifndef SERVER_NAMESPACE_READDRESS_H
@@ -12,6 +13,8 @@
 #include "server/namespace/configuration.h"
 #include "server/namespace/namespace.h"
 
+#define READDRESS_FORMER_LEVEL 5
+
 struct answer;
 
 /* Return a member whose address conflicts with that of MEMBER, or NULL.  A member may share its
@@ -19,7 +22,7 @@ struct answer;
 const struct configured *readdress_conflict(const struct configuration *configuration,
                                             const struct configured *member);
 
-/* Append the addresses in which NEXT differs from PRESENT to OUT, and return their number.  Both
+/* Append the members whose address or mark differs in NEXT to OUT, and return their number.  Both
  * have the same members. */
 unsigned readdress_encode(struct buffer *out, const struct configuration *present,
                           const struct configuration *next);

@@ -90,19 +90,3 @@ listening_explain(const char *address, int error, char *why, size_t size)
 		snprintf(why, size, "%s", strerror(refusal));
 	}
 }
-
-bool
-listening_is_local(const char *address)
-{
-	struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
-	struct addrinfo *results = NULL;
-	struct address parsed;
-	int refusal;
-
-	if (address_parse(address, &parsed) != SYNOD_OK ||
-	    getaddrinfo(parsed.host, "0", &hints, &results) != 0)
-		return false;
-	refusal = try_to_bind(results);
-	freeaddrinfo(results);
-	return refusal == 0;
-}

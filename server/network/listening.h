@@ -2,14 +2,10 @@
 #ifndef SERVER_NETWORK_LISTENING_H
 #define SERVER_NETWORK_LISTENING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Listening at ADDRESS has failed with ERROR.  The system is asked for its reason once more; for a
  * foreign address WHY also names those of this machine. */
 void listening_explain(const char *address, int error, char *why, size_t size);
-
-/* Return true if ADDRESS is numeric and belongs to this machine. */
-bool listening_is_local(const char *address);
 
 #endif

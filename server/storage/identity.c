@@ -80,7 +80,7 @@ encode(const struct identity *identity, struct buffer *out)
 	pack_array(out, identity->member_count);
 	for (unsigned i = 0; i < identity->member_count; i++) {
 		const struct member_identity *member = &identity->members[i];
-		pack_array(out, has_parts ? 5 : 4);
+		pack_array(out, has_parts ? 5 + member->is_former : 4);
 		pack_u64(out, member->id);
 		pack_string(out, slice_of(member->name));
 		pack_string(out, slice_of(member->address));
@@ -88,6 +88,8 @@ encode(const struct identity *identity, struct buffer *out)
 		                          member->has_disk_id ? DISK_ID_SIZE : 0));
 		if (has_parts)
 			pack_u64(out, member->part);
+		if (has_parts && member->is_former)
+			pack_bool(out, true);
 	}
 	pack_u64(out, identity->level);
 	pack_string(out, slice_of(identity->release));
@@ -144,7 +146,8 @@ decode_member(struct cursor *cursor, struct member_identity *member)
 			cursor_fail(cursor);
 		member->part = (uint8_t)part;
 	}
-	cursor_skip(cursor, fields > 5 ? fields - 5 : 0);
+	member->is_former = fields > 5 && cursor_bool(cursor);
+	cursor_skip(cursor, fields > 6 ? fields - 6 : 0);
 	cursor_leave(cursor);
 }
 

@@ -10,7 +10,8 @@
  *       16    8  generation: the higher valid one of the two files is true
  *       24    8  XXH3-64 of bytes 0-23 and the packed part
  *       32  ...  MessagePack [cluster_id, epoch, member_id, disk_id, name,
- *                 promised ballot, [[member_id, name, peer address, disk_id or nil, part]...],
+ *                 promised ballot, [[member_id, name, peer address, disk_id or nil, part,
+ *                 true if the address is a former one; omitted otherwise]...],
  *                 level, release, begin, version], the ballot as [epoch, round, member]; the
  *                 last four may be missing, and begin, version and part are while the members
  *                 are those of the founding
@@ -57,7 +58,8 @@ struct member_identity {
 	char address[MEMBER_ADDRESS_MAX + 1]; /* where its peers reach it */
 	bool has_disk_id;                     /* learnt in the first HELLO, then never changed */
 	uint8_t disk_id[DISK_ID_SIZE];
-	uint8_t part; /* enum part */
+	uint8_t part;   /* enum part */
+	bool is_former; /* as in struct configured */
 };
 
 struct identity {

@@ -20,6 +20,7 @@ member_of(const struct configured *configured, const struct member_identity *kno
 	struct member_identity member = {
 		.id = configured->id,
 		.part = configured->standing == STANDING_VOTER ? PART_VOTER : PART_LEARNER,
+		.is_former = configured->is_former,
 	};
 
 	memcpy(member.name, configured->name, sizeof member.name);

@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "server/member/addresses.h"
 #include "server/member/changes.h"
 #include "server/member/feed.h"
 #include "server/member/leadership.h"
@@ -182,6 +183,7 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 {
 	/* Members of the release before would not know what to do with it in their logs. */
 	int error = levels_check(member, request);
+	char why[256];
 
 	if (error) {
 		pending_fail(member, pending, error,
@@ -190,6 +192,11 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 	}
 	if (request->op == OP_REJOIN && !rejoins_admit(member, pending, request))
 		return;
+	if ((request->op == OP_JOIN || request->op == OP_REJOIN) && member_leads(member) &&
+	    !addresses_allow_join(member, why, sizeof why)) {
+		pending_fail(member, pending, SYNOD_CHANGING, why);
+		return;
+	}
 	if (pending->origin != 0) {
 		carry_out_forwarded(member, pending, request);
 		return;

@@ -65,6 +65,25 @@ for round in first second; do
 done
 logs e 'member d is not contacted at 127.0.0.4:7401'
 
+# An added member has no peers, and one that rejoins has lost its own record of the old addresses.
+MEMBER_OPTIONS+=(--rejoin on --rejoin-endpoints "127.0.1.2:7400,127.0.1.3:7400")
+for name in b c; do member_start $name; done
+until_true is_listed b=127.0.1.2
+MEMBER_JOIN[f]=$(setup_synod -q --timeout 60 member add f 127.0.1.6:7401 --learner)
+MEMBER_CLIENTS[f]=127.0.1.6:7400
+member_start f
+until_true logs f started:
+logs f 'member a is not contacted at 127.0.0.1:7401'
+serves f second
+rm -r "${out:?}/a"
+setup_synod -q cert renew --dir "$ENSEMBLE_PKI" --member "a=${MEMBER_CLIENTS[a]}" >/dev/null 2>&1
+MEMBER_EXTRA[a]="--listen 127.0.1.1:7401"
+member_start a
+until_true is_listed a=127.0.1.1
+serves a second
+kill -0 "$originals" || fail "a member that was added to the copy contacted an original"
+MEMBER_OPTIONS=("${MEMBER_OPTIONS[@]:0:4}")
+
 # If it was a move after all, an entry in peers brings back the member that has stayed.
 ENSEMBLE_PEERS+=,d=127.0.0.4:7401
 MEMBER_EXTRA[d]="--peers d=127.0.0.4:7401"
@@ -73,7 +92,10 @@ serves d second
 
 # A member without peers is on a machine that lacks its address.  It is a copy, unless the others find it at a new address.
 member_kill d
-ip route add unreachable 127.0.0.4 table local
+ip address add 127.0.0.1/32 dev lo
+ip address add 127.0.1.254/24 dev lo
+ip address delete 127.0.0.1/8 dev lo
+echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind
 MEMBER_CLIENTS[d]=127.0.1.4:7400 MEMBER_JOIN[d]="synodd --name d" MEMBER_EXTRA[d]="--listen 127.0.1.4:7401"
 setup_synod -q cert renew --dir "$ENSEMBLE_PKI" --member "d=${MEMBER_CLIENTS[d]}" >/dev/null 2>&1
 : >"$out/d.log"
