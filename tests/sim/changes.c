@@ -231,6 +231,21 @@ bring_in(struct world *world, void *argument, uint64_t replaced)
 	}
 }
 
+struct host *
+changes_add_newcomer(struct world *world, const struct host *replaced)
+{
+	struct host *newcomer = world->hosts[world->options.members];
+
+	if (world->options.newcomer > 0 || world->rejoin != NULL ||
+	    world->options.members == MEMBERS_LIMIT || changes_newest(world) == NULL)
+		return NULL;
+	world->options.members++;
+	world->options.newcomer = 1;
+	newcomer->is_quarantined = true; /* until there is a place for it */
+	world_schedule(world, 0, bring_in, newcomer, replaced != NULL ? replaced->index + 1 : 0);
+	return newcomer;
+}
+
 /* Whoever lacks data already: without another one as well, what it needs could be gone. */
 static struct host *
 who_goes(struct world *world)

@@ -21,6 +21,10 @@ const struct configuration *changes_newest(const struct world *world);
 /* Return true if an accepted membership change has not taken effect yet. */
 bool changes_are_pending(const struct world *world);
 
+/* For a scenario at the end: let one more host join, in the place of REPLACED unless that is NULL.
+ * Returns it, or NULL if the seed has no room for one. */
+struct host *changes_add_newcomer(struct world *world, const struct host *replaced);
+
 /* How many members the ensemble begins with. */
 unsigned changes_founders(const struct world *world);
 bool changes_is_newcomer(const struct host *host);

@@ -1,4 +1,7 @@
-/* Members find each other at new addresses, record them, and do not undo a later move. */
+/*
+ * Members find each other at new addresses, record them, and do not undo a later move.  They cannot
+ * tell this from being a copy, so neither they nor a member that joins them dials an old address.
+ */
 #include "tests/sim/check/check_addresses.h"
 
 #include <stdio.h>
@@ -23,6 +26,7 @@
 
 enum step {
 	STEP_QUORUM, /* without the late member */
+	STEP_JOINED, /* likewise */
 	STEP_RECORDED,
 	STEP_MOVED,
 	STEP_STALE,
@@ -39,7 +43,8 @@ struct check_addresses {
 	char expected[MEMBERS_LIMIT][ADDRESS_SIZE];   /* in the membership */
 	bool is_old_silent; /* a dial to an unused address times out instead of being refused */
 	struct host *late;  /* starts when the others have a leader; may be NULL */
-	struct host *moved;
+	struct host *moved, *added;
+	bool is_rotation;
 };
 
 /* ---- the network and the settings ---- */
@@ -53,6 +58,10 @@ check_addresses_host(const struct check_addresses *check, const char *address)
 	if (host_length == 0 || address[host_length] != ':' ||
 	    strtoul(address + host_length + 1, NULL, 10) != PEER_PORT)
 		return NULL;
+	if (check->step <= STEP_JOINED && check->late != NULL && !check->is_rotation &&
+	    strcmp(address, check->before[check->late->index]) == 0)
+		world_fail(check->world, "addresses", "the old address %s of %s is dialled",
+		           address, check->late->name);
 	for (unsigned i = 0; i < check->world->options.members; i++)
 		if (strcmp(address, check->configured[i]) == 0 ||
 		    strcmp(address, check->expected[i]) == 0)
@@ -171,8 +180,8 @@ renumber(struct check_addresses *check)
 {
 	struct world *world = check->world;
 	unsigned count = (unsigned)world->options.members;
-	bool is_rotation = random_below(&check->random, 2) == 0;
 
+	check->is_rotation = random_below(&check->random, 2) == 0;
 	check->round++;
 	check->late = choose_late(check);
 	check->is_old_silent = random_below(&check->random, 2) == 0;
@@ -180,7 +189,7 @@ renumber(struct check_addresses *check)
 	for (unsigned i = 0; i < count; i++) {
 		struct host *host = world->hosts[i];
 
-		if (is_rotation)
+		if (check->is_rotation)
 			memcpy(check->expected[i], check->before[(i + 1) % count], ADDRESS_SIZE);
 		else
 			snprintf(check->expected[i], ADDRESS_SIZE, "10.0.%u.%u:%u", check->round,
@@ -196,6 +205,32 @@ renumber(struct check_addresses *check)
 	world_schedule(world, random_below(&check->random, 3 * SECOND_US), crash_and_start,
 	               any_member(check), 0);
 	enter(check, STEP_QUORUM);
+}
+
+/* Return true if a member is going to join.  Below level 5, the leader would refuse it. */
+static bool
+add_member(struct check_addresses *check)
+{
+	struct world *world = check->world;
+	unsigned index = (unsigned)world->options.members;
+
+	if (check->late == NULL || check->is_rotation || sites_leader(world)->member->level < 5)
+		return false;
+	check->added = changes_add_newcomer(world, NULL);
+	if (check->added == NULL)
+		return false;
+	snprintf(check->expected[index], ADDRESS_SIZE, "10.0.0.%u:%u", index + 1, PEER_PORT);
+	memcpy(check->configured[index], check->expected[index], ADDRESS_SIZE);
+	world->statistics.added_to_copies++;
+	return true;
+}
+
+static void
+start_late_member(struct check_addresses *check)
+{
+	enter(check, STEP_RECORDED);
+	if (check->late != NULL)
+		start(check->world, check->late, 0);
 }
 
 static void
@@ -278,6 +313,7 @@ check_addresses_advance(struct check_addresses *check)
 {
 	static const char *const failures[] = {
 		[STEP_QUORUM] = "there is no leader after the addresses have changed",
+		[STEP_JOINED] = "a member cannot join at the new addresses",
 		[STEP_RECORDED] = "the new addresses are not recorded",
 		[STEP_MOVED] = "the move is not recorded",
 		[STEP_STALE] = "the moved member does not come back",
@@ -289,9 +325,13 @@ check_addresses_advance(struct check_addresses *check)
 	if (passed_us > STEP_US)
 		world_fail(world, "addresses", "%s", failures[check->step]);
 	if (check->step == STEP_QUORUM && has_leader) {
-		if (check->late != NULL)
-			start(world, check->late, 0);
-		enter(check, STEP_RECORDED);
+		if (add_member(check))
+			enter(check, STEP_JOINED);
+		else
+			start_late_member(check);
+	} else if (check->step == STEP_JOINED) {
+		if (check->added->is_up && check->added->member->view.is_voter)
+			start_late_member(check);
 	} else if (check->step == STEP_RECORDED && is_done && passed_us > 3 * SECOND_US) {
 		if (check->round < ROUNDS)
 			renumber(check);
