@@ -16,7 +16,7 @@ ensemble_start a
 repository=$ENSEMBLE_DIR/repository
 export GIT_CONFIG_GLOBAL=/dev/null REPOSITORY=file://$repository JARS=$JAVA_BUILD/jars
 git init -q -b main "$repository"
-cp -r --parents client/java "$repository"
+cp -r --parents LICENSE client/java "$repository"
 git -C "$repository" add .
 git -C "$repository" -c user.name=test -c user.email=test@example.org commit -qm test
 
