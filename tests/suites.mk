@@ -42,6 +42,7 @@ prerequisites = deps-test $(addprefix $(B)/,$(filter-out %.sh,$(1))) \
                 $(if $(filter-out $(SHORT_TESTS),$(filter $(SYSTEM_SCRIPTS),$(1))),deps-all examples) \
                 $(if $(filter %/go/grpc.sh %/go/outside.sh,$(1)),go-modules) \
                 $(foreach name,java typescript,$(if $(filter tests/system/$(name)/% tests/system/conformance/%,$(1)),$(name)-client)) \
+                $(if $(filter %/java/versions.sh,$(1)),java-runtimes) \
                 $(if $(filter $(LIFECYCLE_TESTS),$(1)),releases) \
                 $(if $(filter %/abi.sh,$(1)),$(B)/abi/interface.so) \
                 $(if $(findstring crash_loop,$(filter %.sh,$(1)))$(filter %/divergence.sh,$(1)),$(B)/synodd-crashing) \

@@ -4,9 +4,11 @@ NEEDS_java := default-jdk-headless=javac maven=mvn
 $(eval $(call dependency_rule,java,))
 
 JAVA_BUILD   := $(abspath $(BUILD))/java
-JAVA_SOURCES := $(shell find client/java -name '*.java' -o -name pom.xml)
+JAVA_SOURCES := $(shell find client/java -name '*.java' -o -name pom.xml -o -name README.md)
 JAVA_ADAPTER := $(wildcard tests/conformance/adapters/java/*.java)
 JAVA_RUNNER  := org.junit.platform:junit-platform-console-standalone:1.14.5
+# Spring Boot 3.2 imposes Jackson 2.15.
+JAVA_JACKSON := com.fasterxml.jackson.core:jackson-core:2.15.3
 MAVEN        := MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC $$MAVEN_OPTS" \
                 mvn -B -q -f client/java -Doutput=$(JAVA_BUILD) -Dmaven.repo.local=$(JAVA_BUILD)/repository
 
@@ -22,12 +24,21 @@ $(JAVA_BUILD)/complete: $(JAVA_SOURCES) | deps-java
 $(JAVA_BUILD)/runner/complete: tests/java/rules.mk | $(JAVA_BUILD)/complete
 	$(Q)rm -rf $(@D)
 	$(Q)$(MAVEN) -N dependency:copy -Dartifact=$(JAVA_RUNNER) -DoutputDirectory=$(@D)
+	$(Q)$(MAVEN) -N dependency:copy -Dartifact=$(JAVA_JACKSON) -DoutputDirectory=$(@D)/oldest
 	$(Q)touch $@
 
 $(JAVA_BUILD)/adapter.jar: $(JAVA_ADAPTER) $(JAVA_BUILD)/complete
 	$(Q)rm -rf $(@D)/adapter
 	$(Q)javac -J-XX:TieredStopAtLevel=1 -Xlint:all -Werror -cp '$(@D)/jars/*' -d $(@D)/adapter $(JAVA_ADAPTER)
 	$(Q)jar -cf $@ -C $(@D)/adapter .
+
+# Debian 12 has no Java with virtual threads.  In 21, unlike later versions, a monitor pins one to its carrier.
+$(JAVA_BUILD)/jdk%/complete:
+	$(call conda_install,openjdk=$*)
+	$(Q)touch $@
+
+.PHONY: java-runtimes
+java-runtimes: $(JAVA_BUILD)/jdk21/complete $(JAVA_BUILD)/jdk25/complete
 
 .PHONY: java-client java-package lint-java format-java
 java-client: $(JAVA_BUILD)/adapter.jar $(JAVA_BUILD)/runner/complete

@@ -1,14 +1,19 @@
 """Builds the blocks of docs/using/java.md into one program, in two ways, and runs each.  Started by outside.sh."""
+import contextlib
 import os
 import re
+import signal
+import socket
 import subprocess
 import sys
+import zipfile
 from pathlib import Path
 
 from manual_page import BODIES, Page, Program, start_web_server, synod
+from waiting import wait_until
 
 PROJECTS, RUNNER = sys.argv[2:]
-SECTIONS = [*BODIES, "Futures and cancellation"]
+SECTIONS = [*BODIES, "Futures and cancellation", "Shutting down"]
 PAGE = Page("docs/using/java.md", "java", SECTIONS, ["sh", "xml"])
 BLOCKS, DEPENDENCIES, (INSTALL, WITHOUT_MAVEN) = PAGE.blocks, PAGE.others["xml"], PAGE.others["sh"]
 HOST_OPTION = re.search(r"`(-Djdk.httpclient[^`]*)`", PAGE.text)[1]
@@ -60,6 +65,34 @@ def build_from_clone() -> str:
     return "java -cp 'target/dependency/*:target/classes' Main"
 
 
+def check_artifacts() -> None:
+    installed = Path(PROJECTS, "../maven/org/example/synod/synod-client")
+    for pattern, name in [("*[0-9].jar", "META-INF/LICENSE"), ("*[0-9].jar", "META-INF/README.md"),
+                          ("*-sources.jar", "synod/SynodClient.java"), ("*-javadoc.jar", "synod/SynodClient.html")]:
+        assert name in zipfile.ZipFile(next(installed.glob("*/" + pattern))).namelist(), name
+
+
+def check_sigterm(program: Program) -> None:
+    def refuses_requests() -> bool:
+        with socket.create_connection(("127.0.0.1", 8081)) as probe, contextlib.suppress(ConnectionError):
+            probe.sendall(b"GET / HTTP/1.0\r\n\r\n")
+            return not probe.recv(100).startswith(b"HTTP")
+        return True
+
+    with program.running("Shutting down") as server:
+        assert "8081" in synod("resolve", "uploads", "--wait", "60")
+        with socket.create_connection(("127.0.0.1", 8081)) as upload:
+            upload.sendall(b"POST / HTTP/1.1\r\nHost: uploads\r\nContent-Length: 2\r\n\r\na")
+            assert not refuses_requests()
+            server.send_signal(signal.SIGTERM)
+            wait_until(lambda: "draining" in synod("get", "/services/uploads/127.0.0.1-8081"), "the server drains")
+            wait_until(refuses_requests, "the server takes no new requests")
+            upload.sendall(b"b")
+            assert upload.recv(100).startswith(b"HTTP/1.1 204")
+        assert server.communicate(timeout=120)[0] == ""
+        assert synod("ls", "/services/uploads") == ""
+
+
 def main() -> None:
     start_web_server()
     for build in build_from_package, build_from_clone:
@@ -74,6 +107,8 @@ def main() -> None:
         assert "path=/app/owner, kind=CREATED" in watch.stdout.readline()
     program.run("Futures and cancellation")
     assert synod("get", "/report") == "done later"
+    check_sigterm(program)
+    check_artifacts()
 
 
 main()

@@ -41,6 +41,7 @@ final class Clients {
             case "lease" -> lease(client, next);
             case "lock" -> Locks.lock(client, next);
             case "campaign" -> Locks.campaign(client, next);
+            case "work" -> Locks.work(client, next);
             case "observe" -> Locks.observe(client, next);
             case "register" -> Discovery.register(client, next);
             case "resolve" -> Discovery.resolve(client, next);

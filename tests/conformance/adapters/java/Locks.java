@@ -1,9 +1,15 @@
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import synod.Candidate;
 import synod.LeaderWatch;
 import synod.Lock;
@@ -46,12 +52,49 @@ final class Locks {
         }
     }
 
+    private static void note(Adapter.Request request, String event, Lock lock) throws IOException {
+        if (!request.text("journal").isEmpty()) {
+            // Unlike a channel, a stream survives an interrupt.
+            try (OutputStream journal = new FileOutputStream(request.text("journal"), true)) {
+                journal.write((event + " " + lock.token() + "\n").getBytes(UTF_8));
+            }
+        }
+    }
+
+    private static Void perform(SynodClient client, Adapter.Request request, Lock lock)
+            throws IOException, InterruptedException {
+        note(request, "begin", lock);
+        if (request.flag("close_client")) {
+            client.close();
+            note(request, "closed", lock);
+        }
+        try {
+            new CountDownLatch(1).await();
+        } catch (InterruptedException e) {
+            Thread.sleep(request.number("stop_ms"));
+        }
+        note(request, "end", lock);
+        return null;
+    }
+
+    static Map<String, Object> work(SynodClient client, Adapter.Request request) {
+        LockOption delay = LockOption.delay(request.millis("delay_ms"));
+        new Thread(new FutureTask<>(
+                        () -> client.withLock(request.text("path"), lock -> perform(client, request, lock), delay)))
+                .start();
+        return Adapter.NOTHING;
+    }
+
     static Map<String, Object> campaign(SynodClient client, Adapter.Request request) {
         List<Term> terms = new CopyOnWriteArrayList<>();
-        Candidate candidate = client.lead(request.text("path"), request.bytes("value"), term -> {
-            terms.add(term);
-            new CountDownLatch(1).await(); // until the interrupt
-        });
+        Candidate candidate = client.lead(
+                request.text("path"),
+                request.bytes("value"),
+                term -> {
+                    terms.add(term);
+                    perform(client, request, term);
+                },
+                LockOption.delay(request.millis("delay_ms")));
         request.define(next -> switch (next.text("op")) {
             case "state" -> state(candidate, List.copyOf(terms));
             case "update" -> next.done(terms.get(terms.size() - 1).proclaimAsync(next.bytes("value")));

@@ -4,5 +4,5 @@
 # shellcheck source=tests/support/java.sh
 . tests/support/java.sh
 
-# The manual tells a program that balances HTTP requests to set this property.
+# The scenarios expect the service's name in the header Host.
 ADAPTER_COMMAND=("${JAVA[@]}" -Djdk.httpclient.allowRestrictedHeaders=host -cp "$JAVA_BUILD/adapter.jar:$JAVA_BUILD/jars/*" Adapter)

@@ -1,6 +1,7 @@
 package synod;
 
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 
 /** Campaigns in an election, and runs the leader's work in each term. See {@link SynodClient#lead}. */
@@ -20,14 +21,14 @@ public final class Candidate implements AutoCloseable {
     private final Signal changed;
     private final Notice<Void> ended;
     private final Backoff retries = new Backoff();
-    private Job<Void> job;
+    private GuardedWork running;
     private SynodException problem;
     private boolean wasQueued;
     private boolean isClosed;
     private boolean hasEnded;
 
     Candidate(Core core, String path, LockOption.Values options, Work work) {
-        core.checkOpen();
+        core.shutdown.checkNotBegun();
         if (options.timeout != Clock.NEVER) {
             throw ErrorCode.BAD_ARGUMENT.error("a candidate has no timeout: close it instead");
         }
@@ -51,13 +52,13 @@ public final class Candidate implements AutoCloseable {
     }
 
     private void campaign() {
-        Contender.lock(core, life, path, options).onDone((contender, error) -> {
+        Step.attempt(() -> GuardedWork.acquire(core, life, path, options)).onDone((granted, error) -> {
             boolean isTemporary =
                     wasQueued || SynodException.has(error, ErrorCode.QUOTA, ErrorCode.LIMIT, ErrorCode.NO_SPACE);
             if (error == null) {
                 retries.reset();
-                serve(contender);
-            } else if (life.isCancelled() || core.isClosed || !isTemporary) {
+                serve(granted);
+            } else if (life.isCancelled() || core.shutdown.hasBegun() || !isTemporary) {
                 end(error);
             } else {
                 problem = error.named("campaign", path);
@@ -66,19 +67,15 @@ public final class Candidate implements AutoCloseable {
         });
     }
 
-    private void serve(Contender contender) {
-        Job<Void> current = new Job<>(
-                core,
-                () -> {
-                    work.run(new Term(contender));
-                    return null;
-                },
-                (done, failure) -> resign(contender, failure == null ? null : SynodException.of(failure)));
-        job = current;
-        life.await(contender.hold.changed, contender.hold::cause).onDone((cause, cancelled) -> {
-            if (cause != Contender.RELEASED || !current.isCurrentThread()) { // work that resigns waits for the release
-                current.interrupt();
-            }
+    private void serve(GuardedWork granted) {
+        running = granted;
+        Callable<Void> term = () -> {
+            work.run(new Term(granted.contender));
+            return null;
+        };
+        Job.spawn(core, () -> granted.call(term), (done, failure) -> {
+            granted.end();
+            resign(granted.contender, failure == null ? null : SynodException.of(failure));
         });
     }
 
@@ -98,7 +95,7 @@ public final class Candidate implements AutoCloseable {
                 end(failure);
                 return;
             }
-            if (!core.isClosed) {
+            if (!core.shutdown.hasBegun()) {
                 core.threads.warn(error.named("term", path).getMessage() + "; campaigning again");
             }
             campaign();
@@ -108,7 +105,7 @@ public final class Candidate implements AutoCloseable {
     private void end(SynodException failure) {
         hasEnded = true;
         problem = isClosed || failure == null ? null : failure.named("lead", path);
-        if (problem != null && !core.isClosed) {
+        if (problem != null && !core.shutdown.hasBegun()) {
             core.threads.warn(problem.getMessage());
         }
         life.close();
@@ -125,15 +122,20 @@ public final class Candidate implements AutoCloseable {
         ended.await(Clock.NEVER);
     }
 
+    /** Like {@link #await}, as a future. */
     public CompletableFuture<Void> whenEnded() {
         return ended.future();
     }
 
     private Operation<Void> closeCall() {
+        Thread caller = Thread.currentThread();
         return new Operation<Void>(core, "resign", path, scope -> {
                     isClosed = true;
                     life.cancel(ErrorCode.CLOSED.error());
-                    return scope.until(changed, () -> hasEnded || job != null && job.isCurrentThread())
+                    if (running != null) {
+                        running.interrupt();
+                    }
+                    return scope.until(changed, () -> hasEnded || running != null && running.runsOn(caller))
                             .ignore(ErrorCode.CLOSED);
                 })
                 .unlimited();

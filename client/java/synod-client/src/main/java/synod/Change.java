@@ -10,8 +10,11 @@ package synod;
 public record Change(long revision, String path, Kind kind, long version, long owner, Cause cause, byte[] data) {
     /** What has happened to the node. */
     public enum Kind {
+        /** The node is new. */
         CREATED,
+        /** The node was written. */
         MODIFIED,
+        /** The node is gone, and the change's cause says why. */
         DELETED,
         /** The contender now holds its lock, with the change's revision as its token. */
         GRANTED,

@@ -31,6 +31,7 @@ public final class Check extends RegisterOption {
     public static final class Warning extends Exception {
         private static final long serialVersionUID = 1;
 
+        /** Creates a warning, whose message every reader of the service can see. */
         public Warning(String message) {
             super(message);
         }
@@ -62,6 +63,7 @@ public final class Check extends RegisterOption {
         this(kind, action, 10 * SECOND, 2 * SECOND, 1, 3);
     }
 
+    /** Returns a check that passes if the probe returns. */
     public static Check of(Probe probe) {
         Objects.requireNonNull(probe);
         return new Check("function", (names, timeout) -> probe.run());

@@ -16,7 +16,7 @@ final class Checker {
     private final Check check;
     private final String id;
     private final Publisher publisher;
-    private Job<Void> job;
+    private Job job;
     private Timers.Timer timer;
     private boolean isOverdue;
     private boolean isStopped;
@@ -52,7 +52,7 @@ final class Checker {
     void start() {
         isOverdue = false;
         schedule(check.timeout, this::onOverdue);
-        job = new Job<>(
+        job = Job.start(
                 core,
                 () -> {
                     check.action.run(core.serviceNames, check.timeout);

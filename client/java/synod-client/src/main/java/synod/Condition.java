@@ -9,11 +9,17 @@ import java.util.List;
 public final class Condition extends WriteOption {
     /** A number in {@link Stat}. */
     public enum Field {
+        /** It rises with each write of the node. */
         VERSION(2),
+        /** The revision of the node's creation. */
         CREATED(3),
+        /** The revision of its latest write. */
         MODIFIED(4),
+        /** The ID of its session or lease, or 0. */
         OWNER(5),
+        /** It rises when a child is created or deleted. */
         CHILDREN_VERSION(7),
+        /** The number of children. */
         CHILDREN(8);
 
         private final int number;
@@ -25,9 +31,13 @@ public final class Condition extends WriteOption {
 
     /** Compares a field with a value, as unsigned numbers. */
     public enum Relation {
+        /** The field equals the value. */
         EQUAL,
+        /** The field differs from the value. */
         NOT_EQUAL,
+        /** The field is less than the value. */
         LESS,
+        /** The field is greater than the value. */
         GREATER
     }
 
@@ -42,14 +52,17 @@ public final class Condition extends WriteOption {
         encoded = new Wire.Packed(Wire.encode(kind, relation.ordinal() + 1, path.isEmpty() ? null : path, value));
     }
 
+    /** Holds if a field of the node has this relation to the value. */
     public static Condition compare(String path, Field field, Relation relation, long value) {
         return new Condition(field.number, relation, path, value);
     }
 
+    /** Holds if the node exists. */
     public static Condition exists(String path) {
         return new Condition(EXISTS, Relation.EQUAL, path, 1);
     }
 
+    /** Holds if the node does not exist. */
     public static Condition missing(String path) {
         return new Condition(EXISTS, Relation.EQUAL, path, 0);
     }
@@ -59,6 +72,7 @@ public final class Condition extends WriteOption {
         return compare(node.path(), Field.MODIFIED, Relation.EQUAL, node.stat().modified());
     }
 
+    /** Holds if the node has exactly this data. */
     public static Condition hasData(String path, byte[] data) {
         return new Condition(DATA, Relation.EQUAL, path, data);
     }

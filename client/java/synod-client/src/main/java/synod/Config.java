@@ -16,9 +16,11 @@ import javax.net.ssl.SSLContext;
 public final class Config {
     /** Where a member may send the client for better performance. */
     public enum Moves {
+        /** Nowhere. */
         OFF,
         /** To a member among the endpoints. */
         NAMED,
+        /** To any member. */
         ANY
     }
 
@@ -34,6 +36,7 @@ public final class Config {
 
     private Config() {}
 
+    /** Returns the configuration that takes everything from the environment. */
     public static Config defaults() {
         return new Config();
     }

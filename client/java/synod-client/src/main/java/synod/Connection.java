@@ -116,8 +116,8 @@ final class Connection implements AutoCloseable {
 
     private void runWriter() {
         writer = Thread.currentThread();
-        OutputStream batch = new BufferedOutputStream(handshake.output, BATCH_BYTES);
         try {
+            OutputStream batch = new BufferedOutputStream(handshake.output, BATCH_BYTES);
             while (!isClosed) {
                 for (byte[] frame = unsent.poll(); frame != null; frame = unsent.poll()) {
                     batch.write(frame);
@@ -129,6 +129,8 @@ final class Connection implements AutoCloseable {
             }
         } catch (IOException e) {
             unsent.clear(); // the reader fails too, and may first get the member's reason
+        } catch (RuntimeException | Error e) {
+            close();
         } finally {
             writer = null;
         }
@@ -194,7 +196,9 @@ final class Connection implements AutoCloseable {
         } else {
             unanswered.start();
         }
-        if (stall != null) {
+        if (isClosed) {
+            core.connector.disconnect(ErrorCode.IO.error("a thread of the connection has failed"));
+        } else if (stall != null) {
             checkStall();
         } else if (silent.exceeds(timeout) || unanswered.exceeds(timeout * 3 / 2)) {
             stall("the member does not respond");

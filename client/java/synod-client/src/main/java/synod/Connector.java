@@ -37,6 +37,7 @@ final class Connector {
         if (core.isStopped && winner != null) {
             winner.job.cancel(true);
         }
+        forgetDeadAttempts(now);
         if (!needsMember()) {
             endSearch();
         } else if (now < notBefore) {
@@ -46,6 +47,18 @@ final class Connector {
         }
         if (core.connection != null && now >= nextRefresh) {
             refreshNames();
+        }
+    }
+
+    /** An Error, such as a lack of memory, can end an attempt's thread before that has reported its failure. */
+    private void forgetDeadAttempts(long now) {
+        if (winner != null && winner.job.isDone()) {
+            winner = null;
+        }
+        if (search != null) {
+            List.copyOf(search.pending).stream()
+                    .filter(attempt -> attempt.job.isDone())
+                    .forEach(attempt -> search.fail(attempt, now));
         }
     }
 
@@ -91,7 +104,7 @@ final class Connector {
                     connection.run();
                 }
             }
-        } catch (IOException | RuntimeException e) {
+        } catch (IOException | RuntimeException | Error e) {
             core.locked(() -> onFailure(attempt, connection, SynodException.of(e)));
         }
     }
@@ -122,9 +135,7 @@ final class Connector {
         if (attempt == winner) {
             winner = null;
             notBefore = Clock.now() + pauses.next();
-            boolean isRefusal = SynodException.has(
-                    error, ErrorCode.WRONG_LOGIN, ErrorCode.DENIED, ErrorCode.BAD_ARGUMENT, ErrorCode.UNSUPPORTED);
-            if (isRefusal
+            if (Handshake.isRefusal(error)
                     && (!connection.handshake.usesAccessKey()
                             || core.route.haveAllFailed())) { // each member has its own key
                 core.refuse(error);

@@ -19,9 +19,13 @@ final class Contender {
     long token;
     /** Null until the lock is held. */
     Hold hold;
+    /** The thread that has closed its Lock, or null. */
+    Thread closer;
 
     private final LockOption.Values options;
     private final Signal changed;
+    /** The thread that has waited for it in a blocking call, or null. */
+    private final Thread caller;
     /** Null if a lease owns the node. */
     private SessionState session;
 
@@ -31,7 +35,8 @@ final class Contender {
 
     private SynodException lost;
 
-    private Contender(Core core, String path, LockOption.Values options) {
+    private Contender(Core core, String path, LockOption.Values options, Thread caller) {
+        this.caller = caller;
         this.core = core;
         this.path = path;
         this.options = options;
@@ -41,11 +46,41 @@ final class Contender {
     /** Waits for a lock, also through outages and lost sessions. After a failure, it is neither held nor awaited. */
     static Step<Contender> lock(Core core, Scope scope, String path, LockOption.Values options) {
         Text.checkPath(path);
-        scope.limit(options.timeout);
+        scope.limit(options.timeout > 0 ? options.timeout : core.settings.requestTimeout);
+        if (options.isExclusive() && !options.isTry()) {
+            checkNesting(core, path, scope.caller);
+        }
+        core.lockWaits.add(scope);
+        return contend(core, scope, path, options).handle((contender, error) -> {
+            core.lockWaits.remove(scope);
+            if (error == null) {
+                return Step.of(contender);
+            }
+            boolean isTimeout = error.code() == ErrorCode.HELD && (options.flags & Wire.TRY) == 0;
+            return Step.failed(isTimeout ? ErrorCode.TIMEOUT.causedBy(error) : error);
+        });
+    }
+
+    /** Refuses a wait that cannot end. A plain lock belongs to no thread, so another one may still close it. */
+    private static void checkNesting(Core core, String path, Thread caller) {
+        if (caller == null || !core.turns.containsKey(path)) {
+            return;
+        }
+        if (core.works.stream().anyMatch(work -> work.path().equals(path) && work.runsOn(caller))) {
+            throw ErrorCode.EXISTS.error("this thread works under that lock, which is not reentrant");
+        }
+        if (core.turns.get(path).iterator().next().caller == caller && !core.hasWarnedOfNesting) {
+            core.hasWarnedOfNesting = true;
+            core.threads.warn("the thread " + caller.getName() + " waits for " + path
+                    + ", which it has locked itself: locks are not reentrant");
+        }
+    }
+
+    private static Step<Contender> contend(Core core, Scope scope, String path, LockOption.Values options) {
         Backoff pauses = new Backoff();
         return Step.repeat(() -> {
             core.checkOpen();
-            Contender contender = new Contender(core, path, options);
+            Contender contender = new Contender(core, path, options, scope.caller);
             return contender.acquire(scope).handle((done, error) -> {
                 if (error == null) {
                     return Step.of(contender);
@@ -60,6 +95,10 @@ final class Contender {
         });
     }
 
+    Thread caller() {
+        return caller;
+    }
+
     private Step<Void> acquire(Scope scope) {
         return findOwner(scope)
                 .then(found -> enqueue(scope))
@@ -72,6 +111,7 @@ final class Contender {
                 .then(granted -> until(scope, core.changed, owner::isSafe))
                 .map(safe -> {
                     hold = new Hold(core, owner, this::release);
+                    hold.delay = options.delay;
                     return null;
                 });
     }
@@ -92,7 +132,7 @@ final class Contender {
                 return adopt(lease);
             });
         }
-        if (isTaken && (options.flags & Wire.TRY) != 0) {
+        if (isTaken && options.isTry()) {
             return Step.failed(ErrorCode.HELD.error());
         }
         Set<Contender> turn = core.turns.computeIfAbsent(path, key -> new LinkedHashSet<>());
@@ -124,7 +164,7 @@ final class Contender {
     private Step<Void> enqueue(Scope scope) {
         byte[] body = Wire.encode(
                 path,
-                options.flags,
+                options.flags | (options.isTry() ? Wire.TRY : 0),
                 options.value,
                 List.of(),
                 options.holders,

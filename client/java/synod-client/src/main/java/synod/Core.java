@@ -1,7 +1,5 @@
 package synod;
 
-import static synod.Clock.SECOND;
-
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -18,13 +16,16 @@ import java.util.function.Supplier;
  * unless they say otherwise. Nothing blocks or calls the application while it is held.
  */
 final class Core {
-    private static final long CLOSE_TIMEOUT = 2 * SECOND;
-
     final Settings settings;
     final Route route;
     final Threads threads = new Threads();
+    /** Application threads start these without the lock, so the timers must not depend on this pool. */
+    final Threads lookups = new Threads();
+
     final Names memberNames = new Names(threads, true);
-    final Names serviceNames = new Names(threads, false);
+    final Names serviceNames = new Names(lookups, false);
+    final Fallback fallback = new Fallback();
+    final Handoff handoff = new Handoff(this);
     final Timers timers = new Timers(this);
     final Connector connector = new Connector(this);
     final Mover mover = new Mover(this);
@@ -32,12 +33,17 @@ final class Core {
     final Sessions sessions = new Sessions(this);
     final Keepalives keepalives = new Keepalives(this);
     final Notifications notifications = new Notifications(this);
+    final Shutdown shutdown = new Shutdown(this);
     /** Fires when the connection, the session or a deadline changes. */
     final Signal changed = new Signal(this);
 
     final Set<Scope> scopes = new HashSet<>();
     final Set<Subscription> subscriptions = new LinkedHashSet<>();
     final Set<Contender> contenders = new LinkedHashSet<>();
+    /** The calls and candidates that wait for a lock. */
+    final Set<Scope> lockWaits = new LinkedHashSet<>();
+
+    final Set<GuardedWork> works = new LinkedHashSet<>();
     /** The contenders that want the session's place in a lock's queue, by path. The first one has it. */
     final Map<String, Set<Contender>> turns = new HashMap<>();
 
@@ -55,6 +61,8 @@ final class Core {
     boolean isClosed;
     /** It has also given up its connection. */
     volatile boolean isStopped;
+
+    boolean hasWarnedOfNesting;
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Queue<Runnable> continuations = new ArrayDeque<>();
@@ -74,6 +82,9 @@ final class Core {
 
     /** Acquires the lock for an action. Afterwards it runs the continuations, and sends what has become possible. */
     <T> T read(Supplier<T> action) {
+        if (Handoff.isNeeded()) {
+            return handoff.read(action);
+        }
         lock.lock();
         try {
             return action.get();
@@ -163,34 +174,6 @@ final class Core {
         forgetEnsemble(false);
     }
 
-    /** Hands shared instances over, and ends the session. The caller must stop the client afterwards. */
-    Step<Void> close() {
-        List<Publisher> shared =
-                publishers.values().stream().filter(Publisher::mayHaveStandby).toList();
-        shared.forEach(Publisher::leave);
-        return new Scope(this)
-                .until(changed, () -> shared.stream().allMatch(publisher -> publisher.ended != null))
-                .then(handedOver -> closeSession());
-    }
-
-    private Step<Void> closeSession() {
-        SynodException closed = ErrorCode.CLOSED.error();
-        keepalives.holds.forEach(hold -> hold.end(closed));
-        List.copyOf(subscriptions).forEach(subscription -> subscription.end(closed));
-        List.copyOf(contenders).forEach(Contender::release);
-        keepalives.allLeases().forEach(lease -> keepalives.end(lease, closed));
-        Call last = sessions.close();
-        isClosed = true;
-        changed.fire();
-        return last == null
-                ? Step.of(null)
-                : new Scope(this)
-                        .limit(CLOSE_TIMEOUT)
-                        .confirm(last)
-                        .ignore(ErrorCode.SESSION_ENDED)
-                        .discard();
-    }
-
     void stop() {
         SynodException closed = ErrorCode.CLOSED.error();
         isClosed = true;
@@ -203,5 +186,6 @@ final class Core {
         later(() -> List.copyOf(scopes).forEach(scope -> scope.cancel(closed)));
         timers.wake();
         threads.close();
+        lookups.close();
     }
 }

@@ -52,7 +52,7 @@ final class Handshake {
     /** Connects, beginning with the nth address of a name, exchanges HELLO, and asks whether the member has a leader. */
     void greet(int nth) throws IOException {
         channel = core.memberNames.connect(connection.endpoint, nth, CONNECT_TIMEOUT);
-        identity = core.settings.identities.load(core.threads::warn);
+        identity = core.fallback.choose(core.settings.identities.load(core.threads::warn));
         socket = identity.tls() == null
                 ? channel.socket()
                 : Tls.wrap(identity.tls(), channel.socket(), connection.endpoint);
@@ -66,7 +66,12 @@ final class Handshake {
             onHello(exchange(frames.toByteArray(), Wire.HELLO));
             connection.away = exchange(new byte[0], Wire.PONG).duration(1);
         } catch (SSLException | SynodException e) {
-            throw classify(e);
+            SynodException error = classify(e);
+            if (SynodException.has(error, ErrorCode.UNTRUSTED, ErrorCode.WRONG_LOGIN, ErrorCode.DENIED)
+                    && core.fallback.onTlsRejected(identity)) {
+                throw retryWithAccepted(error);
+            }
+            throw error;
         }
     }
 
@@ -94,13 +99,32 @@ final class Handshake {
                 : SynodException.of(error);
     }
 
+    /** Returns an error that is no refusal, because another connection may succeed. */
+    private SynodException retryWithAccepted(SynodException error) {
+        String message = connection.endpoint + " has rejected the credentials in the file, so the client tries the last"
+                + " accepted ones: " + error.getMessage();
+        core.threads.warn(message);
+        return ErrorCode.RETRY.error(message);
+    }
+
     void logIn() throws IOException {
-        if (identity.login() != null) {
-            ask(Wire.LOGIN, identity.login(), ErrorCode.UNSUPPORTED); // version 0.1.0 has no access control
+        try {
+            if (identity.login() != null) {
+                ask(Wire.LOGIN, identity.login(), ErrorCode.UNSUPPORTED); // version 0.1.0 has no access control
+            }
+            if (!identity.digest().isEmpty()) {
+                ask(Wire.AUTH_ADD, Wire.encode("digest", identity.digest().getBytes(UTF_8)));
+            }
+        } catch (SynodException e) {
+            throw isRefusal(e) && core.fallback.onLoginRejected(identity) ? retryWithAccepted(e) : e;
         }
-        if (!identity.digest().isEmpty()) {
-            ask(Wire.AUTH_ADD, Wire.encode("digest", identity.digest().getBytes(UTF_8)));
-        }
+        core.fallback.onAccepted(identity);
+    }
+
+    /** Reports whether only an operator can cure the failure of a login. */
+    static boolean isRefusal(SynodException error) {
+        return SynodException.has(
+                error, ErrorCode.WRONG_LOGIN, ErrorCode.DENIED, ErrorCode.BAD_ARGUMENT, ErrorCode.UNSUPPORTED);
     }
 
     /** Makes a request, and throws its error unless that is harmless. */

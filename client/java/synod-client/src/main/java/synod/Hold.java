@@ -8,8 +8,10 @@ final class Hold {
     final Owner owner;
     final Signal changed;
     final Notice<SynodException> ended;
-    /** Runs after the end, once the application has had the owner's margin to stop. */
+    /** Runs after the end, once the application has had the owner's margin and the delay to stop. */
     final Runnable cleanup;
+    /** A lock's delay, which the ensemble applies to an expiry but not to a release. */
+    long delay;
 
     long cleanupAt;
 

@@ -21,10 +21,12 @@ import javax.net.ssl.SSLContext;
  * What a client presents on one connection.
  *
  * @param tls null for plain TCP
+ * @param certificate the text of its own certificate, or empty
  * @param login the body of LOGIN, or null
  * @param parts the kinds of credentials that it has
  */
-record Identity(SSLContext tls, byte[] login, String digest, boolean usesAccessKey, Set<String> parts) {
+record Identity(
+        SSLContext tls, String certificate, byte[] login, String digest, boolean usesAccessKey, Set<String> parts) {
     @Override
     public String toString() {
         return parts.toString();
@@ -42,7 +44,10 @@ record Identity(SSLContext tls, byte[] login, String digest, boolean usesAccessK
         if (login != null) {
             parts.add("login");
         }
-        return new Identity(tls, login, values.get("digest"), values.hasAny("access_key"), parts);
+        String certificate = given == null && values.hasAny("certificate")
+                ? Credentials.readText(Path.of(values.get("certificate")))
+                : "";
+        return new Identity(tls, certificate, login, values.get("digest"), values.hasAny("access_key"), parts);
     }
 
     private static byte[] encodeLogin(Credentials values) {

@@ -41,38 +41,47 @@ public record Instance(
         return new Instance("", "", port, Health.PASSING, DEFAULT_WEIGHT, "", "", List.of(), Map.of(), false);
     }
 
+    /** Returns a copy with this ID. */
     public Instance withId(String value) {
         return new Instance(value, address, port, health, weight, zone, version, tags, metadata, isSilent);
     }
 
+    /** Returns a copy with this host name or IP address. */
     public Instance withAddress(String value) {
         return new Instance(id, value, port, health, weight, zone, version, tags, metadata, isSilent);
     }
 
+    /** Returns a copy with this port. */
     public Instance withPort(int value) {
         return new Instance(id, address, value, health, weight, zone, version, tags, metadata, isSilent);
     }
 
+    /** Returns a copy with this health. */
     public Instance withHealth(Health value) {
         return new Instance(id, address, port, value, weight, zone, version, tags, metadata, isSilent);
     }
 
+    /** Returns a copy with this share of the traffic. */
     public Instance withWeight(int value) {
         return new Instance(id, address, port, health, value, zone, version, tags, metadata, isSilent);
     }
 
+    /** Returns a copy in this zone. */
     public Instance withZone(String value) {
         return new Instance(id, address, port, health, weight, value, version, tags, metadata, isSilent);
     }
 
+    /** Returns a copy with this version of the service's program. */
     public Instance withVersion(String value) {
         return new Instance(id, address, port, health, weight, zone, value, tags, metadata, isSilent);
     }
 
+    /** Returns a copy with these tags instead of its own. */
     public Instance withTags(String... values) {
         return new Instance(id, address, port, health, weight, zone, version, List.of(values), metadata, isSilent);
     }
 
+    /** Returns a copy with this metadata instead of its own. */
     public Instance withMetadata(Map<String, String> values) {
         return new Instance(id, address, port, health, weight, zone, version, tags, values, isSilent);
     }

@@ -3,38 +3,57 @@ package synod;
 import java.util.concurrent.Callable;
 import java.util.function.BiConsumer;
 
-/** Work that runs on a thread of its own, without the lock. Its end is always reported, with the lock held. */
-final class Job<T> {
+/** Work that runs without the lock, and that the library can interrupt. */
+final class Job {
     private final Core core;
     private volatile Thread thread;
     private volatile boolean isInterrupted;
+    private boolean hasInterruptedThread;
 
-    Job(Core core, Callable<T> work, BiConsumer<T, Throwable> onEnd) {
+    Job(Core core) {
         this.core = core;
-        core.threads.start(() -> core.locked(call(work, onEnd)));
     }
 
-    /** Returns the report. */
-    private Runnable call(Callable<T> work, BiConsumer<T, Throwable> onEnd) {
+    /** Runs work on a thread of its own. Its end is always reported, with the lock held. */
+    static <T> Job start(Core core, Callable<T> work, BiConsumer<T, Throwable> onEnd) {
+        Job job = new Job(core);
+        spawn(core, () -> job.call(work), onEnd);
+        return job;
+    }
+
+    static <T> void spawn(Core core, Callable<T> work, BiConsumer<T, Throwable> onEnd) {
+        core.threads.start(() -> {
+            T result;
+            try {
+                result = work.call();
+            } catch (Exception | Error e) {
+                core.locked(() -> onEnd.accept(null, e));
+                return;
+            }
+            core.locked(() -> onEnd.accept(result, null));
+        });
+    }
+
+    /** Runs work on this thread, unless it is already interrupted. The thread does not keep the job's interrupt. */
+    <T> T call(Callable<T> work) throws Exception {
         thread = Thread.currentThread();
         try {
             if (isInterrupted) {
                 throw new InterruptedException();
             }
-            T result = work.call();
-            return () -> onEnd.accept(result, null);
-        } catch (Exception | Error e) {
-            return () -> onEnd.accept(null, e);
+            return work.call();
         } finally {
             synchronized (this) {
                 thread = null;
+                if (hasInterruptedThread) {
+                    Thread.interrupted();
+                }
             }
-            Thread.interrupted();
         }
     }
 
-    boolean isCurrentThread() {
-        return thread == Thread.currentThread();
+    boolean runsOn(Thread other) {
+        return other != null && thread == other;
     }
 
     void interrupt() {
@@ -49,6 +68,7 @@ final class Job<T> {
     /** May block: an interrupt closes the channel that the thread is using, and waits for its I/O. */
     private synchronized void interruptThread() {
         if (thread != null) {
+            hasInterruptedThread = true;
             thread.interrupt();
         }
     }

@@ -173,7 +173,7 @@ final class Keepalives {
             if (hold.cause() == null) {
                 core.timers.wakeAt(hold.owner.deadline);
             } else if (hold.cleanupAt == 0) {
-                hold.cleanupAt = now + hold.owner.margin();
+                hold.cleanupAt = now + hold.owner.margin() + hold.delay;
                 hold.changed.fire();
             } else if (now >= hold.cleanupAt) {
                 hold.forget();

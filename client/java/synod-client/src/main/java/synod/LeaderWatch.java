@@ -65,8 +65,9 @@ public final class LeaderWatch implements AutoCloseable {
         return nextCall().timeout(Clock.nanos(timeout)).join();
     }
 
+    /** Like {@link #next()}, as a future that behaves like that of {@link Watch#nextAsync}. */
     public CompletableFuture<Leader> nextAsync() {
-        return nextCall().future();
+        return nextCall().claimedFuture(Claim.Kind.EVENT);
     }
 
     /** Ends the watch. It does not block. */

@@ -49,7 +49,9 @@ public sealed class Lock implements AutoCloseable permits Term {
     }
 
     private Operation<Void> closeCall() {
+        Thread caller = Thread.currentThread();
         return new Operation<>(contender.core, "unlock", path(), scope -> {
+            contender.closer = caller;
             boolean wasClosed = isClosed;
             isClosed = true;
             return wasClosed ? Step.of(null) : contender.unlock(scope);

@@ -22,6 +22,10 @@ public final class LockOption {
             return (flags & Wire.SHARED) == 0 && holders <= 1;
         }
 
+        boolean isTry() {
+            return (flags & Wire.TRY) != 0 || timeout <= 0;
+        }
+
         Values forElection(byte[] candidate) {
             ErrorCode.BAD_ARGUMENT.require(
                     isExclusive() && value == null, "an election takes only the options delay and timeout");
@@ -57,7 +61,7 @@ public final class LockOption {
         return new LockOption(values -> values.value = copy);
     }
 
-    /** Fails with TIMEOUT if the lock is not granted in time. */
+    /** Fails with TIMEOUT if the lock is not granted in time. With zero, the call gets the lock if it is free. */
     public static LockOption timeout(Duration timeout) {
         return new LockOption(values -> values.timeout = Clock.nanos(timeout));
     }

@@ -60,8 +60,9 @@ final class Mover {
     /** Switching is like any reconnection. The member repeats a suggestion that failed, with growing pauses. */
     void onMove(long member) {
         if (move == null && core.connection.stall == null && core.settings.moves != Config.Moves.OFF) {
-            move = new Move(member);
-            move.job = core.threads.start(move::run);
+            Move started = new Move(member);
+            started.job = core.threads.start(started::run);
+            move = started;
         }
     }
 

@@ -21,6 +21,8 @@ final class Observations {
     boolean isStandby;
     /** Another process may stand by. */
     boolean isShared;
+    /** The application has set the option "shared". */
+    final boolean isWorker;
 
     boolean isSelfDrained;
     boolean isOperatorDrained;
@@ -31,7 +33,8 @@ final class Observations {
     private final boolean mayStandBy;
     private boolean isOwnerLeaving;
 
-    Observations(boolean mayStandBy) {
+    Observations(boolean mayStandBy, boolean isWorker) {
+        this.isWorker = isWorker;
         this.mayStandBy = mayStandBy;
     }
 
@@ -101,7 +104,7 @@ final class Observations {
     /** A drained process does not stand by for the copy that replaces it, because it would drain the instance again. */
     private boolean canStandBy(InstanceRecord stored, long by) {
         boolean isReplacement = isOperatorDrained && stored.health() != Health.DRAINING && by != owner;
-        return mayStandBy && hasSameEndpoint(stored) && !isReplacement && !isSelfDrained;
+        return mayStandBy && hasSameEndpoint(stored) && !isReplacement && (isWorker || !isSelfDrained);
     }
 
     /** Takes an operator's drain, or its end, from a record. An owner that is leaving may have missed the drain. */
@@ -130,6 +133,9 @@ final class Observations {
         wanted.maintenance = maintenance;
         if (isShared) {
             wanted.sharing.add(InstanceRecord.Sharing.STANDBY);
+        }
+        if (isWorker) {
+            wanted.sharing.add(InstanceRecord.Sharing.EXPECTED);
         }
         if (isSelfDrained && !isOperatorDrained) {
             wanted.sharing.add(InstanceRecord.Sharing.OWN_DRAIN);

@@ -55,22 +55,27 @@ public final class Op {
         return new Op(Wire.CHECK, "check", path, null, conditions);
     }
 
+    /** Returns the operation of {@link SynodClient#create}. */
     public static Op create(String path, byte[] data, WriteOption... options) {
         return new Op(Wire.CREATE, "create", path, data, options);
     }
 
+    /** Returns the operation of {@link SynodClient#set}. */
     public static Op set(String path, byte[] data, WriteOption... options) {
         return new Op(Wire.SET, "set", path, data, options);
     }
 
+    /** Returns the operation of {@link SynodClient#put}. */
     public static Op put(String path, byte[] data, WriteOption... options) {
         return new Op(Wire.PUT, "put", path, data, options);
     }
 
+    /** Returns the operation of {@link SynodClient#delete}. */
     public static Op delete(String path, WriteOption... options) {
         return new Op(Wire.DELETE, "delete", path, null, options);
     }
 
+    /** Returns the path of the node that it changes. */
     public String path() {
         return path;
     }

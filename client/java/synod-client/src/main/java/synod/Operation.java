@@ -1,28 +1,30 @@
 package synod;
 
 import java.util.Objects;
-import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /**
- * A public call. It runs its steps once, either for a blocked thread or for a CompletableFuture. A blocked thread is woken
+ * A public call. It runs its steps either for a blocked thread or for a CompletableFuture. A blocked thread is woken
  * directly, and a future is completed in a callback.
  */
 final class Operation<T> {
-    private final Core core;
+    final Core core;
+    /** Its result must be closed or cannot be read again, so no stage that would get it may be skipped. */
+    boolean isOwned;
+    /** Null unless its result is a lock or an event. */
+    Claim<T> claim;
+
+    CallFuture<T> future;
+
     private final String name;
     private final String path;
     private final Function<Scope, Step<T>> body;
     private long timeout;
     private Scope scope;
     private Runnable onDone;
-    private Cancellable<T> future;
     private T value;
     private SynodException error;
     private volatile boolean isDone;
@@ -47,27 +49,23 @@ final class Operation<T> {
         return timeout(Clock.NEVER);
     }
 
-    Operation<T> urgent() {
-        isUrgent = true;
-        return this;
-    }
-
     boolean isDone() {
         return isDone;
     }
 
-    private void begin(boolean isInterrupted) {
+    private void begin(Thread caller, boolean isInterrupted) {
         scope = new Scope(core).limitByDefault(timeout);
+        scope.caller = caller;
         if (isInterrupted) {
             scope.interrupt(ErrorCode.CANCELLED, new InterruptedException());
         }
+        if (claim != null) {
+            scope.isWanted = claim::isWanted;
+        }
         Step.attempt(() -> body.apply(scope)).onDone((result, failure) -> {
             scope.close();
-            value = result;
-            error = failure;
-            isDone = true;
-            if (onDone != null) {
-                onDone.run();
+            if (claim == null || !claim.withholds(result, failure)) {
+                finish(result, failure);
             }
         });
         if (core.isStopped) {
@@ -75,11 +73,34 @@ final class Operation<T> {
         }
     }
 
+    void finish(T result, SynodException failure) {
+        value = result;
+        error = failure;
+        isDone = true;
+        if (onDone != null) {
+            onDone.run();
+        }
+    }
+
+    /** Ends the steps, but not the call. */
+    void pause() {
+        scope.cancel(Claim.UNWANTED);
+    }
+
+    /** Runs the steps again, until their original deadline. */
+    void restart() {
+        if (scope.deadline() != 0) {
+            timeout = scope.deadline() - Clock.now();
+        }
+        begin(null, false);
+    }
+
     /** Waits for the result. An interrupt cancels the steps, and the thread stays interrupted. */
     T join() {
         Thread caller = Thread.currentThread();
         onDone = () -> LockSupport.unpark(caller);
-        core.locked(() -> begin(caller.isInterrupted()));
+        boolean isInterrupted = caller.isInterrupted(); // a wait in Handoff hides it
+        core.locked(() -> begin(caller, isInterrupted));
         while (!isDone) {
             if (caller.isInterrupted()) {
                 core.locked(() -> scope.interrupt(ErrorCode.CANCELLED, new InterruptedException()));
@@ -105,14 +126,14 @@ final class Operation<T> {
     }
 
     CompletableFuture<T> future() {
-        future = new Cancellable<>(this);
+        future = new CallFuture<>(this);
         core.locked(() -> {
-            begin(false);
+            begin(null, false);
             onDone = () -> {
                 if (isUrgent) {
                     core.threads.start(this::deliver);
                 } else {
-                    core.threads.callBack(this::deliver);
+                    core.threads.callbacks.add(this::deliver);
                 }
             };
         });
@@ -122,103 +143,64 @@ final class Operation<T> {
         return future;
     }
 
-    /** Prepares for a thread that will block on the future, and may itself keep the queue of callbacks from advancing. */
-    private void expedite() {
-        if (urgent().isDone && !future.isDone()) {
-            core.threads.start(this::deliver);
+    /** Returns a future of an object that must be closed. */
+    CompletableFuture<T> ownedFuture() {
+        isOwned = true;
+        return future();
+    }
+
+    /** Returns a future that gets its result only while something waits for it. */
+    CompletableFuture<T> claimedFuture(Claim.Kind kind) {
+        claim = new Claim<>(this, kind);
+        return ownedFuture();
+    }
+
+    /** Prepares for a thread that will block on a future, and may itself keep the queue of callbacks from advancing. */
+    void expedite() {
+        isUrgent = true;
+        if (isDone && !future.isSettled()) {
+            core.locked(() -> core.threads.start(this::deliver));
         }
     }
 
-    private void deliver() {
+    /** Completes the future, without the lock. */
+    void deliver() {
         future.settle(value, error == null ? null : error.named(name, path));
     }
 
-    /**
-     * Cancels the steps before the application completes a future itself. A result that must be closed or cannot be read
-     * again is never dropped, and Java would skip a stage that is already complete, so none is completed then.
-     */
-    private boolean stop(Throwable cause, BooleanSupplier completion) {
-        if (!future.isDone()) {
-            giveUp(cause);
-        }
-        if (value instanceof AutoCloseable || value instanceof Event || value instanceof Leader) {
-            return false;
-        }
-        boolean hasCompleted = completion.getAsBoolean();
-        future.settle(null, cause);
-        return hasCompleted;
+    /** Replaces the request timeout with that of the future. It acquires the lock. */
+    void expectCancellation(long nanos) {
+        long at = Clock.now() + Math.min(nanos, Clock.NEVER);
+        core.locked(() -> scope.expectCancellation(at));
     }
 
-    /** A result and an unknown outcome take precedence over the cause. */
-    private void giveUp(Throwable cause) {
+    /**
+     * Cancels the steps before the application completes a future itself. A result and an unknown outcome take precedence:
+     * they complete the call's future. It acquires the lock.
+     */
+    void giveUp(Throwable cause) {
+        if (future.isSettled()) {
+            return;
+        }
         boolean wasRunning = core.read(() -> {
             if (isDone) {
                 return false;
             }
             onDone = null;
-            scope.interrupt(cause instanceof TimeoutException ? ErrorCode.TIMEOUT : ErrorCode.CANCELLED, null);
+            ErrorCode code = cause instanceof TimeoutException ? ErrorCode.TIMEOUT : ErrorCode.CANCELLED;
+            if (claim != null && claim.drop()) {
+                finish(null, code.error());
+            } else {
+                scope.interrupt(code, null);
+            }
             return true;
         });
         if (!wasRunning || error == null || error.code() == ErrorCode.UNKNOWN_OUTCOME) {
-            deliver();
+            if (isDone) {
+                deliver();
+            }
         } else {
             cause.addSuppressed(error.named(name, path));
-        }
-    }
-
-    /** The future of an operation, or one of its dependent stages. */
-    private static final class Cancellable<U> extends Settable<U> {
-        private final Operation<?> operation;
-
-        Cancellable(Operation<?> operation) {
-            this.operation = operation;
-        }
-
-        @Override
-        public U join() {
-            operation.expedite();
-            return super.join();
-        }
-
-        @Override
-        public U get() throws InterruptedException, ExecutionException {
-            operation.expedite();
-            return super.get();
-        }
-
-        @Override
-        public U get(long timeout, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
-            operation.expedite();
-            return super.get(timeout, unit);
-        }
-
-        @Override
-        public <V> Settable<V> newIncompleteFuture() {
-            return new Cancellable<>(operation);
-        }
-
-        @Override
-        boolean mayOutlastTimeout() {
-            return this != operation.future;
-        }
-
-        @Override
-        public boolean complete(U result) {
-            return operation.stop(new CancellationException(), () -> super.complete(result));
-        }
-
-        @Override
-        public boolean completeExceptionally(Throwable cause) {
-            return operation.stop(Objects.requireNonNull(cause), () -> super.completeExceptionally(cause));
-        }
-
-        @Override
-        public CompletableFuture<U> orTimeout(long timeout, TimeUnit unit) {
-            if (this == operation.future) {
-                long at = Clock.now() + Math.min(unit.toNanos(timeout), Clock.NEVER);
-                operation.core.locked(() -> operation.scope.expectCancellation(at));
-            }
-            return super.orTimeout(timeout, unit);
         }
     }
 }

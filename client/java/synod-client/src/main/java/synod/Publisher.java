@@ -8,9 +8,10 @@ import java.util.function.Function;
 
 /** The life of a registration: it reconciles the record whenever either may have changed, and removes it in the end. */
 final class Publisher {
+    static final long HANDOVER_LIMIT = SECOND; // for which a departing owner waits for a standby
+
     private static final int MAX_CHECKS = 8;
     private static final int RESERVE = 100; // bytes for a longer state, and for the field "sharing"
-    private static final long HANDOVER_LIMIT = SECOND; // for which a departing owner waits for a standby
 
     final String servicePath;
     final Observations seen;
@@ -42,7 +43,10 @@ final class Publisher {
         core.checkOpen();
         this.core = core;
         servicePath = Text.servicePath(service);
-        seen = new Observations(!options.contains(RegisterOption.withoutStandby()));
+        boolean mayStandBy = !options.contains(RegisterOption.withoutStandby());
+        boolean isWorker = options.contains(RegisterOption.shared());
+        ErrorCode.BAD_ARGUMENT.require(mayStandBy || !isWorker, "shared and withoutStandby exclude each other");
+        seen = new Observations(mayStandBy, isWorker);
         changed = new Signal(core);
         for (RegisterOption option : options) {
             if (option instanceof Check check) {
@@ -173,7 +177,7 @@ final class Publisher {
     }
 
     boolean mayHaveStandby() {
-        return seen.isShared && reconciler.hasWritten();
+        return (seen.isShared || seen.isWorker) && reconciler.hasWritten();
     }
 
     /** Offers the record to a standby, which would take an unannounced deletion for an operator's, and then ends. */
@@ -188,9 +192,11 @@ final class Publisher {
         offer.failures.clear();
         offer.sharing.remove(InstanceRecord.Sharing.STANDBY);
         offer.sharing.add(InstanceRecord.Sharing.LEAVING);
-        Call call = seen.isShared ? submitIfOwner(isOwner -> Op.set(name(), offer.encode(), isOwner)) : null;
+        Call call = seen.isShared || seen.isWorker
+                ? submitIfOwner(isOwner -> Op.set(name(), offer.encode(), isOwner))
+                : null;
         Scope scope = new Scope(core).limit(HANDOVER_LIMIT);
-        scope.until(changed, () -> call == null || seen.owner != call.session.id)
+        scope.until(changed, () -> call == null || !seen.isShared || seen.owner != call.session.id)
                 .onDone((done, timeout) -> {
                     scope.close();
                     end(ErrorCode.CLOSED.error());

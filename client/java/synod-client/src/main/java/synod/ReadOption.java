@@ -39,6 +39,7 @@ public final class ReadOption {
         return consistency(Wire.AT_LEAST, revision);
     }
 
+    /** Omits the data of the nodes. */
     public static ReadOption withoutData() {
         return new ReadOption(values -> values.hasData = false);
     }

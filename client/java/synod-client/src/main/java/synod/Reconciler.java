@@ -27,6 +27,8 @@ final class Reconciler {
 
     private byte[] written;
     private long writtenAt;
+    /** It has stood by from the start. */
+    private boolean hasJoined;
 
     Reconciler(Core core, Publisher publisher, String path) {
         this.core = core;
@@ -56,7 +58,7 @@ final class Reconciler {
         if (seen.sessions.add(session.id)) {
             seen.revision = 0; // the ensemble may have been recreated
         }
-        if (writer == null) { // most instances are new, which saves the read
+        if (writer == null && !seen.isWorker) { // most instances are new, which saves the read
             return store(scope, session, Condition.missing(""))
                     .recover(error -> read(scope, session), ErrorCode.CONFLICT);
         }
@@ -83,9 +85,14 @@ final class Reconciler {
         InstanceRecord stored = InstanceRecord.decode(seen.instance.id(), node.data());
         Stat stat = node.stat();
         boolean isForeign = stat.kind() != Stat.Kind.SUSPECT && !seen.sessions.contains(stat.owner());
-        if (writer == null) {
-            seen.isShared |= isForeign && stat.kind() == Stat.Kind.EPHEMERAL && seen.hasSameEndpoint(stored);
-            return store(scope, session, Condition.unchanged(node));
+        if (writer == null && !hasJoined) {
+            boolean isPeer = isForeign && stat.kind() == Stat.Kind.EPHEMERAL && seen.hasSameEndpoint(stored);
+            seen.isShared |= isPeer;
+            hasJoined = isPeer && shouldJoin(stored);
+            if (!hasJoined) {
+                return store(scope, session, Condition.unchanged(node));
+            }
+            watch(node.revision() + 1);
         }
         seen.onRecord(stored, stat.owner(), stat.modified());
         publisher.changed.fire();
@@ -95,10 +102,43 @@ final class Reconciler {
                     ? standBy(scope, session, node, stored)
                     : Step.failed(ErrorCode.TAKEN_OVER.error());
         }
+        if (stat.owner() == session.id && shouldOffer(stored)) {
+            return offer(scope, session, node, stored);
+        }
         boolean hasWantedState = stored.health() == publisher.wanted().health() || stored.hasHostCheck;
         return stat.owner() == session.id && hasWantedState && isWantedWritten(session)
                 ? Step.of(null)
                 : store(scope, session, Condition.unchanged(node));
+    }
+
+    /** A new worker neither takes a usable instance out of service, nor ends an operator's drain of the others. */
+    private boolean shouldJoin(InstanceRecord stored) {
+        if (!seen.isWorker || !stored.has(InstanceRecord.Sharing.EXPECTED)) {
+            return false;
+        }
+        return stored.health() == Health.DRAINING && !stored.has(InstanceRecord.Sharing.OWN_DRAIN)
+                ? stored.has(InstanceRecord.Sharing.STANDBY)
+                : stored.takesTraffic() && !publisher.wanted().takesTraffic();
+    }
+
+    private boolean shouldOffer(InstanceRecord stored) {
+        return seen.isWorker
+                && seen.isShared
+                && seen.isSelfDrained
+                && stored.takesTraffic()
+                && !stored.has(InstanceRecord.Sharing.LEAVING);
+    }
+
+    /** Lets another worker take the record before this one's drain is written, so that callers see no gap. */
+    private Step<Void> offer(Scope scope, SessionState session, Node node, InstanceRecord stored) {
+        stored.sharing.add(InstanceRecord.Sharing.LEAVING);
+        long until = Clock.now() + Publisher.HANDOVER_LIMIT;
+        core.timers.at(until, publisher.changed::fire);
+        written = null;
+        return Op.set(path, stored.encode(), Condition.unchanged(node))
+                .execute(scope, session)
+                .then(offered -> scope.until(publisher.changed, () -> seen.owner != session.id || Clock.now() >= until))
+                .then(waited -> read(scope, session));
     }
 
     /** Takes another process's record if that leaves or has failed, and otherwise makes itself known. */
@@ -107,8 +147,8 @@ final class Reconciler {
         Condition isUnchanged = Condition.unchanged(node);
         boolean isExpected = stored.has(InstanceRecord.Sharing.EXPECTED);
         if (stored.has(InstanceRecord.Sharing.LEAVING)
-                || isExpected && wanted.takesTraffic() && !stored.takesTraffic()) {
-            boolean yields = !wanted.takesTraffic() && wanted.health() != Health.DRAINING;
+                || isExpected && wanted.takesTraffic() && (writer == null || !stored.takesTraffic())) {
+            boolean yields = !wanted.takesTraffic() && !seen.isOperatorDrained;
             return scope.sleep(yields ? UNUSABLE_DELAY : 0).then(slept -> store(scope, session, isUnchanged));
         }
         // The owner of a draining record could take the change for an operator's drain.

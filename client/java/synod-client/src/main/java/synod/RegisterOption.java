@@ -4,12 +4,21 @@ package synod;
 public sealed class RegisterOption permits Check {
     private static final RegisterOption IN_BACKGROUND = new RegisterOption();
     private static final RegisterOption WITHOUT_STANDBY = new RegisterOption();
+    private static final RegisterOption SHARED = new RegisterOption();
 
     RegisterOption() {}
 
     /** Returns without waiting for the ensemble. {@link Registration#state} reports what happens next. */
     public static RegisterOption inBackground() {
         return IN_BACKGROUND;
+    }
+
+    /**
+     * Declares this process one of several workers that share a port. While one of them is usable, the instance stays in
+     * service: a worker that is starting, fails its checks or drains leaves the record to the others.
+     */
+    public static RegisterOption shared() {
+        return SHARED;
     }
 
     /**

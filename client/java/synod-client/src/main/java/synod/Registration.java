@@ -17,6 +17,7 @@ public final class Registration implements AutoCloseable {
         REGISTERED,
         /** Another process with the same address and port owns it. */
         STANDBY,
+        /** It was closed, removed or taken over. */
         ENDED
     }
 
@@ -103,6 +104,7 @@ public final class Registration implements AutoCloseable {
         updateCall(edit).join();
     }
 
+    /** Like {@link #update}, as a future. */
     public CompletableFuture<Void> updateAsync(UnaryOperator<Instance> edit) {
         return updateCall(edit).future();
     }
@@ -110,6 +112,11 @@ public final class Registration implements AutoCloseable {
     /** Sets the health to DRAINING, so that lookups stop returning the instance. That is permanent, unlike CRITICAL. */
     public void drain() {
         update(instance -> instance.withHealth(Health.DRAINING));
+    }
+
+    /** Like {@link #drain}, as a future. */
+    public CompletableFuture<Void> drainAsync() {
+        return updateAsync(instance -> instance.withHealth(Health.DRAINING));
     }
 
     private boolean getsNoTraffic() {
@@ -124,6 +131,7 @@ public final class Registration implements AutoCloseable {
         drained.await(Clock.NEVER);
     }
 
+    /** Like {@link #awaitDrained}, as a future. */
     public CompletableFuture<Void> whenDrained() {
         return drained.future();
     }

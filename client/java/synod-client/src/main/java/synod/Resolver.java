@@ -2,6 +2,7 @@ package synod;
 
 import java.io.IOException;
 import java.net.Socket;
+import java.net.URI;
 import java.net.http.HttpClient;
 import java.time.Duration;
 import java.util.List;
@@ -26,6 +27,7 @@ public final class Resolver implements AutoCloseable {
     final Balancer balancer = new Balancer();
 
     private final String path;
+    private final String host;
     private final Predicate<Instance> filter;
     private final Signal changed;
     private final Notice<Void> nextChange;
@@ -41,6 +43,7 @@ public final class Resolver implements AutoCloseable {
         this.core = core;
         this.service = service;
         path = Text.servicePath(service);
+        host = hostOf(service);
         filter = Stream.of(options).map(option -> option.filter).reduce(instance -> true, Predicate::and);
         changed = new Signal(core);
         nextChange = new Notice<>(core, "resolve", service, scope -> {
@@ -49,6 +52,13 @@ public final class Resolver implements AutoCloseable {
         });
         available = new Notice<>(core, "resolve", service, scope -> until(scope, latest -> !latest.targets.isEmpty()));
         life = new Scope(core);
+    }
+
+    private static String hostOf(String service) {
+        boolean isHost =
+                service.matches("([A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?\\.)*[A-Za-z]([A-Za-z0-9-]*[A-Za-z0-9])?")
+                        || Endpoint.literal(service) != null;
+        return isHost ? service : service.replaceAll("[._]", "-").replaceAll("^-+|-+$", "");
     }
 
     static Step<Resolver> open(Core core, Scope scope, String service, ResolverOption... options) {
@@ -211,23 +221,36 @@ public final class Resolver implements AutoCloseable {
         }
     }
 
+    /**
+     * Returns the host that stands for the service in URIs and certificates. That is its name, unless Java refuses the name
+     * as a host: underscores and dots then become hyphens, so my_api is my-api.
+     */
+    public String host() {
+        return host;
+    }
+
+    boolean isHostOf(URI uri) {
+        return host.equalsIgnoreCase(uri.getHost());
+    }
+
     /** Like {@link #httpClient(HttpClient)}, with Java's default settings. */
     public HttpClient httpClient() {
         return httpClient(HttpClient.newHttpClient());
     }
 
     /**
-     * Returns a client that picks an instance for each request whose host is the service's name, as in http://web/path. It
-     * has the settings of base, but uses no proxy and follows no redirect. It passes other requests to base, so the
-     * clients of several services can be nested. Create one and keep it.
+     * Returns a client that picks an instance for each request or WebSocket whose host is {@link #host}, as in
+     * http://web/path. It has the settings of base, but uses no proxy and follows no redirect. It passes other requests to
+     * base, so the clients of several services can be nested. Create one and keep it.
      *
      * <p>A request goes to another instance only if connecting fails, which includes Java's own second attempt at a GET or
-     * HEAD. After any error except a cancellation, the resolver
-     * avoids the instance for ten seconds, and then until a single request to it succeeds. Give requests a timeout, so
-     * that an instance that hangs causes an error. With HTTPS, the certificate must be valid for the service's name.
+     * HEAD. After an error, or a cancellation after a second or more, the resolver avoids the instance for ten seconds,
+     * and then until a single request to it succeeds. Give requests a timeout, so that an instance that hangs is noticed.
+     * With HTTPS, the certificate must be valid for the service's name.
      *
-     * <p>The header Host has the service's name only if the system property jdk.httpclient.allowRestrictedHeaders includes
-     * "host". Otherwise Java sets it to the instance's IP address and port.
+     * <p>Java sets the header Host to the instance's IP address and port. For virtual hosts, include "host" in the system
+     * property jdk.httpclient.allowRestrictedHeaders. Requests then have the service's name and use HTTP/1.1, except those
+     * that ask for HTTP/2 themselves.
      */
     public HttpClient httpClient(HttpClient base) {
         return new BalancingHttpClient(this, base);

@@ -13,6 +13,11 @@ import java.util.function.Supplier;
 final class Scope {
     private static final int MAX_OPEN = 100_000;
 
+    /** Reports whether anything waits for the result. See {@link Claim}. */
+    BooleanSupplier isWanted = () -> true;
+    /** The thread that is blocked in the call, or null. */
+    Thread caller;
+
     private final Core core;
     private SynodException cancellation;
     private Runnable onCancel = () -> {};
@@ -76,7 +81,7 @@ final class Scope {
     }
 
     /** Makes a cancellation clean up, and fail the step. */
-    private <T> Step<T> waitFor(Step<T> step, Runnable cleanup) {
+    <T> Step<T> waitFor(Step<T> step, Runnable cleanup) {
         onCancel = () -> {
             cleanup.run();
             core.later(() -> step.finish(null, cancellation));
@@ -144,7 +149,7 @@ final class Scope {
             return Step.failed(cancellation);
         }
         Step<T> step = new Step<>();
-        Job<T> job = new Job<>(core, work, (result, e) -> step.finish(result, e == null ? null : SynodException.of(e)));
+        Job job = Job.start(core, work, (result, e) -> step.finish(result, e == null ? null : SynodException.of(e)));
         return waitFor(step, job::interrupt);
     }
 }

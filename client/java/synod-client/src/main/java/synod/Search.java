@@ -6,6 +6,7 @@ import static synod.Clock.SECOND;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 
 /** Schedules connection attempts, as "Choosing a member" in docs/reference/protocol.md describes. It does no I/O. */
@@ -16,6 +17,7 @@ final class Search {
     private static final long OVERDUE = 2 * SECOND;
     private static final int MAX_URGENT = 8;
     private static final int MAX_PENDING = 16;
+    private static final Future<?> NOT_STARTED = CompletableFuture.completedFuture(null);
 
     static final class Target {
         Endpoint endpoint;
@@ -28,7 +30,8 @@ final class Search {
 
     static final class Attempt {
         Target target;
-        Future<?> job;
+        /** It counts as ended until its thread has started. */
+        Future<?> job = NOT_STARTED;
         /** An earlier attempt at its target was still silent. */
         boolean isRepeat;
         /** A session or lease was about to expire. */

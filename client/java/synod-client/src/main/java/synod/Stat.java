@@ -32,14 +32,21 @@ public record Stat(
         long mode) {
     /** Decides the lifetime of a node. */
     public enum Kind {
+        /** It stays until it is deleted. */
         PERSISTENT,
+        /** It ends with its session. */
         EPHEMERAL,
+        /** It ends with its lease. */
         LEASED,
+        /** It is deleted after its last child. */
         CONTAINER,
+        /** It expires unless it is written in time. */
         TTL,
+        /** Its children are the contenders of a lock or an election. */
         LOCK,
         /** It holds or waits for a lock. */
         CONTENDER,
+        /** Its children are the instances of a service. */
         SERVICE,
         /** An instance whose owner has expired. */
         SUSPECT,

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
@@ -21,9 +21,9 @@ import java.util.function.Function;
  * UNKNOWN_OUTCOME, and the thread stays interrupted. Each method whose name ends in Async is the same call as a future.
  * Cancelling that, also by orTimeout, gives the call up in the same way. Dependent stages may block, and may call the client.
  *
- * <p>A method whose name begins with "when" returns one future to all its callers, which cannot cancel or complete it. Nor
- * can they cancel or complete a stage once its call has produced an event or an object to close. So orTimeout and
- * completeOnTimeout may return a new future.
+ * <p>The future of a lock or an event gets its result only when it is asked for it, or has a dependent stage or a waiting
+ * thread. So a future that was dropped, for example after a get that timed out, keeps no lock and swallows no event. Of
+ * the methods of Java 19, state and resultNow do not count as asking: call isDone first.
  */
 public final class SynodClient implements AutoCloseable {
     /**
@@ -31,13 +31,11 @@ public final class SynodClient implements AutoCloseable {
      *
      * @param endpoint the address of the current member, or empty while the client is disconnected
      * @param session the unsigned ID of the current session, or 0
-     * @param problem why requests wait, and watches and resolvers may be out of date
+     * @param problem why requests wait or keepalives have stopped, and watches and resolvers may be out of date
      */
     public record Status(String endpoint, long session, Optional<SynodException> problem) {}
 
     final Core core;
-    private final AtomicBoolean isClosing = new AtomicBoolean();
-    private final CompletableFuture<SynodException> closed = new CompletableFuture<>();
 
     private SynodClient(Config config) {
         core = new Core(new Settings(config, System.getenv()));
@@ -76,9 +74,10 @@ public final class SynodClient implements AutoCloseable {
         return new SynodClient(config).connectCall().join();
     }
 
+    /** Like {@link #connect(Config)}, as a future. */
     public static CompletableFuture<SynodClient> connectAsync(Config config) {
         try {
-            return new SynodClient(config).connectCall().future();
+            return new SynodClient(config).connectCall().ownedFuture();
         } catch (SynodException e) {
             return CompletableFuture.failedFuture(e);
         }
@@ -93,7 +92,12 @@ public final class SynodClient implements AutoCloseable {
         return core.read(() -> new Status(
                 core.connection == null ? "" : core.connection.endpoint.toString(),
                 core.sessions.current == null ? 0 : core.sessions.current.id,
-                Optional.ofNullable(core.problem())));
+                Optional.ofNullable(problem())));
+    }
+
+    private SynodException problem() {
+        SynodException stuck = core.isClosed ? null : core.timers.problem();
+        return SynodException.first(stuck, core.problem());
     }
 
     /**
@@ -116,6 +120,7 @@ public final class SynodClient implements AutoCloseable {
         return getCall(path, options).join();
     }
 
+    /** Like {@link #get}, as a future. */
     public CompletableFuture<Node> getAsync(String path, ReadOption... options) {
         return getCall(path, options).future();
     }
@@ -129,6 +134,7 @@ public final class SynodClient implements AutoCloseable {
         return listCall(path, options).join();
     }
 
+    /** Like {@link #list}, as a future. */
     public CompletableFuture<Listing> listAsync(String path, ReadOption... options) {
         return listCall(path, options).future();
     }
@@ -142,6 +148,7 @@ public final class SynodClient implements AutoCloseable {
         return writeCall(Op.create(path, data, options)).join();
     }
 
+    /** Like {@link #create}, as a future. */
     public CompletableFuture<Result> createAsync(String path, byte[] data, WriteOption... options) {
         return writeCall(Op.create(path, data, options)).future();
     }
@@ -151,6 +158,7 @@ public final class SynodClient implements AutoCloseable {
         return writeCall(Op.set(path, data, options)).join();
     }
 
+    /** Like {@link #set}, as a future. */
     public CompletableFuture<Result> setAsync(String path, byte[] data, WriteOption... options) {
         return writeCall(Op.set(path, data, options)).future();
     }
@@ -160,6 +168,7 @@ public final class SynodClient implements AutoCloseable {
         return writeCall(Op.put(path, data, options)).join();
     }
 
+    /** Like {@link #put}, as a future. */
     public CompletableFuture<Result> putAsync(String path, byte[] data, WriteOption... options) {
         return writeCall(Op.put(path, data, options)).future();
     }
@@ -169,6 +178,7 @@ public final class SynodClient implements AutoCloseable {
         return writeCall(Op.delete(path, options)).join();
     }
 
+    /** Like {@link #delete}, as a future. */
     public CompletableFuture<Result> deleteAsync(String path, WriteOption... options) {
         return writeCall(Op.delete(path, options)).future();
     }
@@ -178,6 +188,7 @@ public final class SynodClient implements AutoCloseable {
         return call("txn", "", txn::execute).join();
     }
 
+    /** Like {@link #txn}, as a future. */
     public CompletableFuture<Txn.Outcome> txnAsync(Txn txn) {
         return call("txn", "", txn::execute).future();
     }
@@ -191,8 +202,9 @@ public final class SynodClient implements AutoCloseable {
         return watchCall(path, options).join();
     }
 
+    /** Like {@link #watch}, as a future. */
     public CompletableFuture<Watch> watchAsync(String path, WatchOption... options) {
-        return watchCall(path, options).future();
+        return watchCall(path, options).ownedFuture();
     }
 
     private Operation<Session> sessionCall() {
@@ -204,6 +216,7 @@ public final class SynodClient implements AutoCloseable {
         return sessionCall().join();
     }
 
+    /** Like {@link #session}, as a future. */
     public CompletableFuture<Session> sessionAsync() {
         return sessionCall().future();
     }
@@ -220,8 +233,9 @@ public final class SynodClient implements AutoCloseable {
         return grantCall(ttl).join();
     }
 
+    /** Like {@link #grantLease}, as a future. */
     public CompletableFuture<Lease> grantLeaseAsync(Duration ttl) {
-        return grantCall(ttl).future();
+        return grantCall(ttl).ownedFuture();
     }
 
     private Operation<Lease> keepCall(long id) {
@@ -235,8 +249,9 @@ public final class SynodClient implements AutoCloseable {
         return keepCall(id).join();
     }
 
+    /** Like {@link #keepLease}, as a future. */
     public CompletableFuture<Lease> keepLeaseAsync(long id) {
-        return keepCall(id).future();
+        return keepCall(id).ownedFuture();
     }
 
     private Operation<Lock> lockCall(String path, int flags, LockOption[] options) {
@@ -255,8 +270,9 @@ public final class SynodClient implements AutoCloseable {
         return lockCall(path, 0, options).unlimited().join();
     }
 
+    /** Like {@link #lock}, as a future. Prefer {@link #withLockAsync}, which leaves no lock to close. */
     public CompletableFuture<Lock> lockAsync(String path, LockOption... options) {
-        return lockCall(path, 0, options).unlimited().future();
+        return lockCall(path, 0, options).unlimited().claimedFuture(Claim.Kind.LOCK);
     }
 
     /** Like {@link #lock}, but fails with HELD instead of waiting for another holder. */
@@ -264,8 +280,44 @@ public final class SynodClient implements AutoCloseable {
         return lockCall(path, Wire.TRY, options).join();
     }
 
+    /** Like {@link #tryLock}, as a future. */
     public CompletableFuture<Lock> tryLockAsync(String path, LockOption... options) {
-        return lockCall(path, Wire.TRY, options).future();
+        return lockCall(path, Wire.TRY, options).claimedFuture(Claim.Kind.LOCK);
+    }
+
+    /**
+     * Waits for a lock as {@link #lock} does, runs the work on this thread, and releases the lock. The thread is interrupted
+     * if the lock is lost or the client is closed, and does not keep that interrupt. The call then throws NOT_HELD, with
+     * any exception of the work as a suppressed one. Otherwise it returns or throws what the work does.
+     */
+    public <T, E extends Exception> T withLock(String path, LockedWork<T, E> work, LockOption... options) throws E {
+        Objects.requireNonNull(work);
+        LockOption.Values values = new LockOption.Values(options);
+        return call("lock", path, scope -> GuardedWork.acquire(core, scope, path, values))
+                .unlimited()
+                .join()
+                .run(work);
+    }
+
+    /**
+     * Waits for a lock, calls the work on a thread of the client, and releases the lock when the work's stage completes.
+     * The future then has that stage's result. It fails with NOT_HELD if the lock was lost, and with OTHER if the work's
+     * exception, which is the cause, is no SynodException.
+     *
+     * <p>Cancelling the future, also by orTimeout, ends the wait, or tells work that has begun to stop, like a loss or the
+     * client's close: {@link Lock#isHeld} becomes false, and the function is interrupted if it has not returned.
+     */
+    public <T> CompletableFuture<T> withLockAsync(
+            String path, Function<Lock, ? extends CompletionStage<T>> work, LockOption... options) {
+        Objects.requireNonNull(work);
+        LockOption.Values values = new LockOption.Values(options);
+        return call(
+                        "lock",
+                        path,
+                        scope -> GuardedWork.acquire(core, scope, path, values)
+                                .then(granted -> granted.runAsync(scope, work)))
+                .unlimited()
+                .future();
     }
 
     private Operation<Term> campaignCall(String path, byte[] value, LockOption[] options) {
@@ -282,8 +334,9 @@ public final class SynodClient implements AutoCloseable {
         return campaignCall(path, value, options).unlimited().join();
     }
 
+    /** Like {@link #campaign}, as a future. */
     public CompletableFuture<Term> campaignAsync(String path, byte[] value, LockOption... options) {
-        return campaignCall(path, value, options).unlimited().future();
+        return campaignCall(path, value, options).unlimited().claimedFuture(Claim.Kind.LOCK);
     }
 
     /**
@@ -309,6 +362,7 @@ public final class SynodClient implements AutoCloseable {
         return leaderCall(path, options).join();
     }
 
+    /** Like {@link #leader}, as a future. */
     public CompletableFuture<Leader> leaderAsync(String path, ReadOption... options) {
         return leaderCall(path, options).future();
     }
@@ -326,8 +380,9 @@ public final class SynodClient implements AutoCloseable {
         return watchLeaderCall(path).join();
     }
 
+    /** Like {@link #watchLeader}, as a future. */
     public CompletableFuture<LeaderWatch> watchLeaderAsync(String path) {
-        return watchLeaderCall(path).future();
+        return watchLeaderCall(path).ownedFuture();
     }
 
     private Operation<Registration> registerCall(String service, Instance instance, List<RegisterOption> options) {
@@ -351,8 +406,9 @@ public final class SynodClient implements AutoCloseable {
         return registerCall(service, instance, List.of(options)).join();
     }
 
+    /** Like {@link #register}, as a future. */
     public CompletableFuture<Registration> registerAsync(String service, Instance instance, RegisterOption... options) {
-        return registerCall(service, instance, List.of(options)).future();
+        return registerCall(service, instance, List.of(options)).ownedFuture();
     }
 
     private Operation<Resolver> resolveCall(String service, ResolverOption[] options) {
@@ -367,25 +423,55 @@ public final class SynodClient implements AutoCloseable {
         return resolveCall(service, options).join();
     }
 
+    /** Like {@link #resolve}, as a future. */
     public CompletableFuture<Resolver> resolveAsync(String service, ResolverOption... options) {
-        return resolveCall(service, options).future();
+        return resolveCall(service, options).ownedFuture();
     }
 
     /**
      * Ends the session and the client's threads. That releases its locks, and deletes its instances and ephemeral nodes,
-     * but revokes no lease. If the ensemble does not confirm it within two seconds, it throws, and they expire later. It
-     * also waits on an interrupted thread. Further calls only wait for the first.
+     * but revokes no lease. If the ensemble does not confirm it within two seconds, it throws, and they expire later.
+     *
+     * <p>It first tells the work of {@link #lead}, {@link #withLock} and {@link #withLockAsync} to stop, and waits for it.
+     * That work can still use the client. If it outlasts its lock's delay plus a tenth of the session timeout (at most
+     * 5 s), close throws TIMEOUT and leaves the session to expire, so that no successor starts early.
+     *
+     * <p>Called from such work or on a thread of the client, it returns at once, and keeps the JVM alive until it has
+     * completed. Elsewhere it waits, also on an interrupted thread. Further calls only wait for the first.
      */
     @Override
     public void close() {
-        boolean isFirst = !isClosing.getAndSet(true);
-        if (isFirst) {
-            core.locked(() -> core.close().onDone((done, error) -> {
-                core.stop();
-                closed.complete(error);
-            }));
+        Thread caller = Thread.currentThread();
+        boolean isInside = core.threads.includesCurrent()
+                || core.read(() -> core.works.stream().anyMatch(work -> work.runsOn(caller)));
+        boolean isFirst = core.read(core.shutdown::begin);
+        if (!isInside) {
+            awaitClose(isFirst);
+        } else if (isFirst) {
+            inBackground(() -> {
+                try {
+                    awaitClose(true);
+                } catch (SynodException e) {
+                    System.getLogger("synod").log(System.Logger.Level.WARNING, e.getMessage());
+                }
+            });
         }
-        SynodException error = closed.join();
+    }
+
+    /** Like {@link #close}, for work that runs on the application's executors. Cancelling the future ends only the wait. */
+    public CompletableFuture<Void> closeAsync() {
+        boolean isFirst = core.read(core.shutdown::begin);
+        return CompletableFuture.runAsync(() -> awaitClose(isFirst), SynodClient::inBackground);
+    }
+
+    private static void inBackground(Runnable job) {
+        Thread thread = new Thread(job, "synod-close");
+        thread.setDaemon(false);
+        thread.start();
+    }
+
+    private void awaitClose(boolean isFirst) {
+        SynodException error = core.shutdown.done.join();
         if (isFirst && error != null) {
             throw error.named("close", "");
         }

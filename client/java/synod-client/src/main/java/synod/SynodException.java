@@ -13,10 +13,15 @@ import java.util.stream.Stream;
 public final class SynodException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
+    /** See {@link #code()}. */
     private final ErrorCode code;
+    /** What the message adds to the code's text. */
     private final String detail;
+    /** The name and path of the failed call, or empty. */
     private String call = "";
+    /** See {@link #revision()}. */
     private long revision;
+
     private transient Op failedOp;
 
     /** Creates an error, for example for a test double. The detail may be empty. */
@@ -30,6 +35,7 @@ public final class SynodException extends RuntimeException {
         this.detail = detail;
     }
 
+    /** Returns the kind of the error. */
     public ErrorCode code() {
         return code;
     }

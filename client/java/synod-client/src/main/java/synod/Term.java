@@ -24,6 +24,7 @@ public final class Term extends Lock {
         proclaimCall(value).join();
     }
 
+    /** Like {@link #proclaim}, as a future. */
     public CompletableFuture<Void> proclaimAsync(byte[] value) {
         return proclaimCall(value).future();
     }

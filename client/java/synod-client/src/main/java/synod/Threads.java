@@ -1,58 +1,59 @@
 package synod;
 
-import static synod.Clock.MILLISECOND;
-
-import java.util.ArrayDeque;
-import java.util.Queue;
 import java.util.concurrent.Future;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/**
- * The daemon threads of one client, and its queue of callbacks.
- *
- * <p>One thread runs the callbacks, so that a burst of responses does not start a thread for each. While callbacks are
- * waiting, a standby thread takes over as soon as the current one takes too long. A callback may therefore block.
- * While MAX_BLOCKED of them do, the others wait.
- */
+/** A pool of daemon threads that belongs to one client. */
 final class Threads {
-    static final int MAX_BLOCKED = 256;
-
-    private static final long TAKEOVER_MILLIS = 2;
     private static final AtomicInteger COUNT = new AtomicInteger();
+    private static final ThreadLocal<Threads> POOL_OF_THREAD = new ThreadLocal<>();
+
+    /** For the results of calls, and for the log. */
+    final Callbacks callbacks = new Callbacks(this);
+    /** For the futures of the "when" methods, which blocked stages of calls must not delay. */
+    final Callbacks notices = new Callbacks(this);
 
     private final ThreadPoolExecutor pool = new ThreadPoolExecutor(
-            0, Integer.MAX_VALUE, 5, TimeUnit.SECONDS, new SynchronousQueue<>(), Threads::newThread);
-    private final Queue<Runnable> callbacks = new ArrayDeque<>();
-    private Thread current;
-    /** The current thread, and those that it has replaced. */
-    private int running;
+            0, Integer.MAX_VALUE, 5, TimeUnit.SECONDS, new SynchronousQueue<>(), this::newThread);
 
-    private boolean hasStandby;
-    private boolean hasWarned;
-    private long lastTaken;
-
-    private static Thread newThread(Runnable body) {
+    private Thread newThread(Runnable worker) {
+        Runnable body = () -> {
+            POOL_OF_THREAD.set(this);
+            worker.run();
+        };
         Thread thread = new Thread(null, body, "synod-" + COUNT.incrementAndGet(), 0, false);
         thread.setDaemon(true);
         return thread;
     }
 
-    /** Runs a job on a thread of its own. Cancelling the result interrupts it. */
-    Future<?> start(Runnable job) {
-        return pool.submit(() -> {
-            try {
-                job.run();
-            } catch (RuntimeException | Error e) {
-                reportUncaught(e);
-            }
-        });
+    boolean includesCurrent() {
+        return POOL_OF_THREAD.get() == this;
     }
 
+    /** Runs a job on a thread of its own. Cancelling the result interrupts it. */
+    Future<?> start(Runnable job) {
+        return pool.submit(() -> runReporting(job));
+    }
+
+    /** Runs a job, and never throws. */
+    static void runReporting(Runnable job) {
+        try {
+            job.run();
+        } catch (RuntimeException | Error e) {
+            reportUncaught(e);
+        }
+    }
+
+    /** Never throws. */
     static void reportUncaught(Throwable error) {
-        Thread.currentThread().getUncaughtExceptionHandler().uncaughtException(Thread.currentThread(), error);
+        try {
+            Thread.currentThread().getUncaughtExceptionHandler().uncaughtException(Thread.currentThread(), error);
+        } catch (RuntimeException | Error e) {
+            return; // printing needs memory too, and the calling loop must go on
+        }
     }
 
     /** Lets each thread end with its job. Late callbacks still run. */
@@ -66,68 +67,6 @@ final class Threads {
 
     /** Logs in a callback, because a log handler is the application's code. */
     void log(System.Logger.Level level, String message) {
-        callBack(() -> System.getLogger("synod").log(level, message));
-    }
-
-    synchronized void callBack(Runnable callback) {
-        callbacks.add(callback);
-        if (current == null) {
-            notifyAll();
-        }
-        ensureStandby();
-    }
-
-    private void ensureStandby() {
-        if (!hasStandby && !callbacks.isEmpty()) {
-            start(this::runCallbacks);
-            hasStandby = true;
-        }
-    }
-
-    private void runCallbacks() {
-        for (Runnable callback = takeOver(); callback != null; callback = take()) {
-            try {
-                callback.run();
-            } catch (RuntimeException | Error e) {
-                reportUncaught(e);
-            }
-            Thread.interrupted(); // the next callback must not inherit it
-        }
-    }
-
-    private synchronized Runnable takeOver() {
-        while (running == MAX_BLOCKED
-                || current != null
-                        && !callbacks.isEmpty()
-                        && Clock.monotonic() - lastTaken < TAKEOVER_MILLIS * MILLISECOND) {
-            if (running == MAX_BLOCKED && !hasWarned) {
-                hasWarned = true;
-                String advice = MAX_BLOCKED + " stages are blocked, so further futures wait: give them an executor";
-                start(() -> System.getLogger("synod").log(System.Logger.Level.WARNING, advice));
-            }
-            try {
-                wait(running == MAX_BLOCKED ? 0 : TAKEOVER_MILLIS);
-            } catch (InterruptedException e) {
-                continue; // a stale interrupt by the application must not end the standby
-            }
-        }
-        hasStandby = false;
-        current = Thread.currentThread();
-        running++;
-        return take();
-    }
-
-    private synchronized Runnable take() {
-        if (current == Thread.currentThread() && !callbacks.isEmpty()) {
-            Runnable callback = callbacks.remove();
-            lastTaken = Clock.monotonic();
-            ensureStandby();
-            return callback;
-        }
-        current = current == Thread.currentThread() ? null : current;
-        if (running-- == MAX_BLOCKED) {
-            notifyAll();
-        }
-        return null;
+        callbacks.add(() -> System.getLogger("synod").log(level, message));
     }
 }

@@ -19,6 +19,7 @@ final class Timers {
     static final int LATE_FACTOR = 32;
 
     private static final long POLL = 100 * MILLISECOND;
+    private static final long STUCK = 3 * SECOND;
 
     /** The recent lateness of this thread. A process whose timers are late also reads responses late. */
     volatile long late;
@@ -27,7 +28,11 @@ final class Timers {
     private final TreeSet<Timer> timers = new TreeSet<>();
     private volatile Thread thread;
     private long count;
-    private long nextTick;
+    private volatile long nextTick;
+    /** When a tick last ran to its end, and what has prevented that since. */
+    private long tickedAt = Clock.monotonic();
+
+    private volatile Throwable failure;
 
     Timers(Core core) {
         this.core = core;
@@ -51,7 +56,7 @@ final class Timers {
         if (time < nextTick) {
             nextTick = time;
             if (thread != Thread.currentThread()) {
-                LockSupport.unpark(thread);
+                unpark();
             }
         }
     }
@@ -60,17 +65,44 @@ final class Timers {
         wakeAt(0);
     }
 
+    /** Needs no lock. */
+    void unpark() {
+        LockSupport.unpark(thread);
+    }
+
+    /** Returns why no keepalives are sent, or null. */
+    SynodException problem() {
+        return Clock.monotonic() - tickedAt > STUCK
+                ? ErrorCode.NOT_RENEWED.error("the client's timer thread has stopped sending keepalives", failure)
+                : null;
+    }
+
+    /** Nothing outside the try block allocates memory, so that no lack of it ends the keepalives. */
     void run() {
         thread = Thread.currentThread();
         while (!core.isStopped) {
             try {
-                core.locked(this::tick);
-            } catch (RuntimeException | Error e) { // such as a lack of threads, which must not end the keepalives
+                core.handoff.runSome();
+                if (Clock.now() >= nextTick) {
+                    core.locked(this::tick);
+                }
+                park();
+            } catch (RuntimeException | Error e) {
+                failure = e;
                 Threads.reportUncaught(e);
+                LockSupport.parkNanos(this, POLL);
             }
-            long pause = Math.max(core.read(() -> nextTick) - Clock.now(), 0);
-            long due = Clock.monotonic() + pause;
-            LockSupport.parkNanos(this, core.isStopped ? 0 : pause);
+        }
+        core.handoff.runAll();
+    }
+
+    private void park() {
+        long pause = Math.max(nextTick - Clock.now(), 0);
+        long due = Clock.monotonic() + pause;
+        if (!core.isStopped && core.handoff.isEmpty()) {
+            LockSupport.parkNanos(this, pause);
+        }
+        if (Clock.now() >= nextTick) {
             late = Clock.clamp(Clock.monotonic() - due, late * 15 / 16, SECOND);
         }
     }
@@ -85,5 +117,7 @@ final class Timers {
             wakeAt(timers.first().at);
         }
         core.tick(now);
+        tickedAt = Clock.monotonic();
+        failure = null;
     }
 }

@@ -27,6 +27,7 @@ public final class Txn {
         this.otherwise = otherwise;
     }
 
+    /** Begins a transaction with conditions, of which there may be none. */
     public static Txn when(Condition... conditions) {
         return new Txn(List.of(conditions), List.of(), List.of());
     }

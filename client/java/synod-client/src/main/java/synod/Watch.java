@@ -105,10 +105,18 @@ public final class Watch implements AutoCloseable {
         return null;
     }
 
+    /** Leaves the event for another call if nothing waits for this one. */
+    private Event poll(Scope scope) {
+        if (!backlog.isEmpty() && !scope.isWanted.getAsBoolean()) {
+            throw Claim.UNWANTED;
+        }
+        return poll();
+    }
+
     /** Passes on all events that have arrived, until the function returns something other than null. */
     <T> Step<T> takeAll(Scope scope, Function<List<Event>, T> apply) {
         return scope.await(changed, () -> {
-            for (Event first = poll(); first != null; first = poll()) {
+            for (Event first = poll(scope); first != null; first = poll()) {
                 List<Event> events = new ArrayList<>(List.of(first));
                 while (!backlog.isEmpty()) {
                     events.add(poll());
@@ -123,7 +131,8 @@ public final class Watch implements AutoCloseable {
     }
 
     private Operation<Event> nextCall() {
-        return new Operation<>(core, "watch", subscription.path, scope -> scope.await(changed, this::poll)).unlimited();
+        return new Operation<>(core, "watch", subscription.path, scope -> scope.await(changed, () -> poll(scope)))
+                .unlimited();
     }
 
     /**
@@ -139,9 +148,12 @@ public final class Watch implements AutoCloseable {
         return nextCall().timeout(Clock.nanos(timeout)).join();
     }
 
-    /** Like {@link #next()}. Cancelling the future loses no event. */
+    /**
+     * Like {@link #next()}. The future takes an event only when it is asked, or has a dependent stage or a waiting thread.
+     * Otherwise, and after a cancellation, the event stays for the next call.
+     */
     public CompletableFuture<Event> nextAsync() {
-        return nextCall().future();
+        return nextCall().claimedFuture(Claim.Kind.EVENT);
     }
 
     void stop() {

@@ -34,6 +34,7 @@ public final class WatchOption {
         return new WatchOption(subscription -> subscription.from = revision + 1);
     }
 
+    /** Omits the data of the nodes and changes. */
     public static WatchOption withoutData() {
         return new WatchOption(subscription -> subscription.flags &= ~Subscription.WITH_DATA);
     }

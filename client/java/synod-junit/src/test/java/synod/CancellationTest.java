@@ -28,7 +28,7 @@ import synod.junit.SynodExtension;
 import synod.junit.SynodMember;
 
 /** Calls that are given up, by an interrupt, a timeout or their future. */
-@ExtendWith(SynodExtension.class)
+@ExtendWith({SynodExtension.class, OnVirtualThread.class})
 @Timeout(60)
 class CancellationTest {
     private static void giveUp(CompletableFuture<?> future, String how) {
@@ -121,10 +121,11 @@ class CancellationTest {
         CompletableFuture<Void> stage = client.lockAsync("/lock").thenAcceptAsync(Lock::close, queued::complete);
         queued.join();
         switch (how) {
-            case "cancel" -> assertFalse(stage.cancel(true));
+            case "cancel" -> assertTrue(stage.cancel(true));
             case "orTimeout" -> assertTimesOut(stage);
             default -> stage.completeOnTimeout(null, 1, TimeUnit.MILLISECONDS).join();
         }
+        assertTrue(stage.isDone());
         queued.join().run();
         assertEquals(0, children(client, "/lock"));
     }

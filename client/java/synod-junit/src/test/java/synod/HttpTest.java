@@ -7,20 +7,28 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static synod.Support.bytes;
 import static synod.Support.until;
 
+import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.net.http.WebSocket;
 import java.nio.file.Path;
 import java.security.KeyStore;
+import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -35,14 +43,16 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
 import javax.net.ssl.TrustManagerFactory;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import synod.junit.SynodExtension;
 
 /** The balancing HTTP client and the HTTP check, against servers on loopback. */
-@ExtendWith(SynodExtension.class)
+@ExtendWith({SynodExtension.class, OnVirtualThread.class})
 @Timeout(60)
 class HttpTest {
     private static final HttpResponse.BodyHandler<String> TEXT = HttpResponse.BodyHandlers.ofString();
@@ -50,6 +60,7 @@ class HttpTest {
     private final List<HttpServer> servers = new ArrayList<>();
     private final AtomicInteger received = new AtomicInteger();
     private volatile int status = 200;
+    private volatile Headers headers;
 
     @AfterEach
     void stopServers() {
@@ -66,6 +77,7 @@ class HttpTest {
         server.createContext("/", exchange -> {
             byte[] echo = bytes(exchange.getRequestURI() + " "
                     + new String(exchange.getRequestBody().readAllBytes(), UTF_8));
+            headers = exchange.getRequestHeaders();
             received.incrementAndGet();
             if (exchange.getRequestURI().getPath().equals("/drop")) {
                 exchange.close();
@@ -157,15 +169,88 @@ class HttpTest {
     }
 
     @Test
-    void aTimeoutOfTheFutureCountsAsAFailureAndACancellationDoesNot(SynodClient client) throws IOException {
+    void aTimeoutOfTheFutureCountsAsAFailureAndAnEarlyCancellationDoesNot(SynodClient client) throws IOException {
         Resolver resolver = resolve(client, serve(), serve());
         HttpClient http = resolver.httpClient();
-        CompletableFuture<?> cancelled = http.sendAsync(post("http://web/hang"), TEXT);
-        until(() -> received.get() == 1);
-        cancelled.cancel(true);
-        assertEquals(2, picked(resolver).size());
+        long began = Clock.monotonic();
+        http.sendAsync(post("http://web/hang"), TEXT).cancel(true);
+        boolean wasEarly = Clock.monotonic() - began < Exchange.SLOW;
+        assertTrue(picked(resolver).size() == 2 || !wasEarly);
         http.sendAsync(post("http://web/hang"), TEXT).orTimeout(50, TimeUnit.MILLISECONDS);
         until(() -> picked(resolver).size() == 1);
+    }
+
+    @Test
+    void aLateCancellationCountsAsAFailure(SynodClient client) throws IOException {
+        Resolver resolver = resolve(client, serve(), serve());
+        CompletableFuture<?> body =
+                resolver.httpClient().sendAsync(post("http://web/hang"), TEXT).thenApply(HttpResponse::body);
+        long sent = Clock.monotonic();
+        until(() -> Clock.monotonic() - sent > Exchange.SLOW);
+        body.cancel(true);
+        assertEquals(1, picked(resolver).size());
+    }
+
+    /** Without TLS, the header Upgrade shows that Java offers HTTP/2. */
+    @Test
+    @Tag("host")
+    @EnabledIfSystemProperty(named = "jdk.httpclient.allowRestrictedHeaders", matches = "host")
+    void aRequestHasEitherTheServiceAsItsHostOrHttp2(SynodClient client) throws Exception {
+        int port = serve();
+        HttpClient http = resolve(client, port).httpClient();
+        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create("http://web/"));
+        http.send(request.build(), TEXT);
+        assertEquals("web null", headers.getFirst("Host") + " " + headers.getFirst("Upgrade"));
+        http.send(request.version(HttpClient.Version.HTTP_2).build(), TEXT);
+        assertEquals("127.0.0.1:" + port + " h2c", headers.getFirst("Host") + " " + headers.getFirst("Upgrade"));
+    }
+
+    @Test
+    void aServiceWithAnUnderscoreHasAHost(SynodClient client) throws Exception {
+        client.register("my_api", Instance.onPort(serve()));
+        Resolver resolver = client.resolve("my_api");
+        assertEquals("my-api", resolver.host());
+        assertEquals(
+                "/ body",
+                resolver.httpClient().send(post("http://my-api/"), TEXT).body());
+    }
+
+    @Test
+    void aWebSocketMovesOnIfConnectingFails(SynodClient client) throws Exception {
+        try (Socket refusing = new Socket();
+                ServerSocket server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            refusing.bind(new InetSocketAddress("127.0.0.1", 0));
+            WebSocket.Builder builder = resolve(client, server.getLocalPort(), refusing.getLocalPort())
+                    .httpClient()
+                    .newWebSocketBuilder()
+                    .header("Name", "value");
+            for (int i = 0; i < 2; i++) {
+                CompletableFuture<WebSocket> opened =
+                        builder.buildAsync(URI.create("ws://web/feed"), new WebSocket.Listener() {});
+                try (Socket peer = server.accept()) {
+                    assertTrue(upgrade(peer).containsAll(List.of("GET /feed HTTP/1.1", "Name: value")));
+                    opened.join().abort();
+                }
+            }
+        }
+    }
+
+    /** Accepts a WebSocket, and returns the lines of its request. */
+    private static List<String> upgrade(Socket peer) throws Exception {
+        List<String> lines = new BufferedReader(new InputStreamReader(peer.getInputStream(), UTF_8))
+                .lines()
+                .takeWhile(line -> !line.isEmpty())
+                .toList();
+        String key = lines.stream()
+                .filter(line -> line.startsWith("Sec-WebSocket-Key: "))
+                .findAny()
+                .orElseThrow()
+                .split(" ")[1];
+        byte[] hash = MessageDigest.getInstance("SHA-1").digest(bytes(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"));
+        peer.getOutputStream()
+                .write(bytes("HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+                        + "Sec-WebSocket-Accept: " + Base64.getEncoder().encodeToString(hash) + "\r\n\r\n"));
+        return lines;
     }
 
     @Test

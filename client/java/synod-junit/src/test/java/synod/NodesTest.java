@@ -21,7 +21,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import synod.junit.SynodExtension;
 import synod.junit.SynodMember;
 
-@ExtendWith(SynodExtension.class)
+@ExtendWith({SynodExtension.class, OnVirtualThread.class})
 @Timeout(60)
 class NodesTest {
     @Test

@@ -72,6 +72,20 @@ class SecuredEnsembleTest {
         assertTrue(message.contains("TLS"), message);
     }
 
+    /** The conformance suite covers a rejected token. */
+    @Test
+    void aRejectedCertificateDoesNotCostTheLock() throws IOException {
+        Config config = with("p256.crt", "p256.key");
+        try (SynodClient client = SynodClient.connect(config)) {
+            Lock lock = client.lock("/locks/certificate");
+            Files.writeString(
+                    config.credentials, Files.readString(config.credentials).replace("p256", "stranger"));
+            client.core.locked(() -> client.core.connector.disconnect(ErrorCode.IO.error()));
+            client.put("/fallback", null, lock.guard());
+            lock.close();
+        }
+    }
+
     @Test
     void aClientMovesToItsSiteWithItsLock() {
         try (SynodClient client =

@@ -16,7 +16,7 @@ import synod.junit.SynodExtension;
 import synod.junit.SynodMember;
 
 /** What a client reports about its connection and its session. */
-@ExtendWith(SynodExtension.class)
+@ExtendWith({SynodExtension.class, OnVirtualThread.class})
 @Timeout(60)
 class StatusTest {
     @Test

@@ -2,8 +2,6 @@ package synod;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -21,10 +19,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
@@ -37,7 +33,7 @@ import synod.junit.SynodExtension;
 import synod.junit.SynodMember;
 
 /** Which threads run the application's code, and what blocking there can delay. */
-@ExtendWith(SynodExtension.class)
+@ExtendWith({SynodExtension.class, OnVirtualThread.class})
 @Timeout(60)
 class ThreadsTest {
     /** Like a FileChannel on a disk that hangs, it also blocks the thread that interrupts its reader. */
@@ -80,35 +76,43 @@ class ThreadsTest {
                             blocked.incrementAndGet();
                             gate.join();
                         }))
-                .limit(Threads.MAX_BLOCKED + 20)
+                .limit(Callbacks.MAX_BLOCKED + 20)
                 .toList();
         watch.close();
-        until(() -> blocked.get() == Threads.MAX_BLOCKED);
+        until(() -> blocked.get() == Callbacks.MAX_BLOCKED);
         CompletableFuture<SynodException> loss = lock.whenLost();
         other.delete(lock.contender.node);
         until(loss::isDone);
-        assertEquals(Threads.MAX_BLOCKED, blocked.get());
+        assertEquals(Callbacks.MAX_BLOCKED, blocked.get());
         gate.complete(null);
         stages.forEach(CompletableFuture::join);
         client.putAsync("/b", null).thenRun(client::close).join();
     }
 
     @Test
-    void callersShareTheNoticeOfALossAndCannotSpoilIt(SynodClient client) {
-        Lock lock = client.lock("/lock");
-        CompletableFuture<SynodException> loss = lock.whenLost();
-        assertSame(loss, lock.whenLost());
-        assertFalse(loss.cancel(true));
-        for (int i = 0; i < 50; i++) {
-            assertInstanceOf(
-                    TimeoutException.class,
-                    assertThrows(CompletionException.class, loss.orTimeout(1, TimeUnit.MILLISECONDS)::join)
-                            .getCause());
+    void anErrorDoesNotEndTheKeepalivesAndTheStatusReportsTheirAbsence(SynodMember member) {
+        AtomicBoolean isFailing = new AtomicBoolean(true);
+        try (SynodClient client = SynodClient.connect(member.config())) {
+            Core core = client.core;
+            core.locked(() -> core.timers.at(0, new Runnable() {
+                @Override
+                public void run() {
+                    Thread.currentThread().setUncaughtExceptionHandler((thread, error) -> {
+                        throw new OutOfMemoryError("while reporting");
+                    });
+                    if (isFailing.get()) {
+                        core.timers.at(0, this);
+                        throw new OutOfMemoryError("for a test");
+                    }
+                }
+            }));
+            until(() -> client.status().problem().toString().contains("for a test"));
+            isFailing.set(false);
+            until(() -> client.status().problem().isEmpty());
+            Owner session = client.lock("/lock").contender.owner;
+            long firstDeadline = session.deadline;
+            until(() -> session.deadline > firstDeadline);
         }
-        until(() -> loss.getNumberOfDependents() <= 1);
-        assertFalse(loss.isDone());
-        lock.close();
-        assertEquals(ErrorCode.NOT_HELD, loss.join().code());
     }
 
     @Test
