@@ -27,7 +27,7 @@ type retrier struct {
 	logged string
 }
 
-func (c *Client) newRetrier() *retrier { return &retrier{logf: c.settings.Logf} }
+func (c *Client) newRetrier() *retrier { return &retrier{logf: c.logf} }
 
 // fail returns the pause before the next attempt.
 func (r *retrier) fail(err error) time.Duration {

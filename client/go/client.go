@@ -38,8 +38,14 @@ type Client struct {
 	cancel    context.CancelFunc
 	workers   sync.WaitGroup
 	names     *nameTable
-	closeOnce sync.Once
 	wake      signal // of runTimers
+	callbacks goroutineSet
+	logs      callbackQueue
+
+	closeOnce sync.Once
+	closing   chan struct{} // closed when Close begins; the client stays usable until isClosed
+	closed    chan struct{} // closed when Close is complete
+	closeErr  error
 
 	dialDeadline time.Duration // when Dial gives up, or 0
 
@@ -66,6 +72,8 @@ type Client struct {
 	locks      set[*Lock]
 	turns      map[string]*turn         // by the path of a lock
 	registered map[string]*Registration // by the path of an instance
+	listeners  set[*statusListener]
+	announced  StatusKind // Connected or Disconnected
 }
 
 // Dial returns a client that is connected to a member and logged in. It keeps trying until ctx
@@ -100,7 +108,10 @@ func newClient(settings *settings) *Client {
 		settings: settings, uptime: uptime, wake: newSignal(), route: newRoute(settings.Endpoints),
 		leases: set[*owner]{}, holds: set[*hold]{}, streams: set[*stream]{}, locks: set[*Lock]{},
 		leasesByID: map[uint64][]*owner{}, turns: map[string]*turn{}, registered: map[string]*Registration{},
+		listeners: set[*statusListener]{}, announced: Disconnected, closing: make(chan struct{}), closed: make(chan struct{}),
 	}
+	c.logs.callbacks = &c.callbacks
+	c.logs.onDropped = func(count int) { c.printf("synod: %d log lines were dropped", count) }
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.names = newNameTable(c.ctx, true)
 	return c
@@ -125,90 +136,6 @@ func (c *Client) start(ctx context.Context) error {
 		}
 		return false, c.route.misconfiguration()
 	})
-}
-
-// Close cancels the contexts of the client's locks and leases, ends its session, and stops its
-// goroutines. That releases its locks and deletes its instances and ephemeral nodes. If the
-// ensemble does not confirm it within two seconds, Close returns an error, and they expire later.
-// Further calls of Close return nil.
-func (c *Client) Close() (err error) {
-	c.closeOnce.Do(func() {
-		c.runHandovers()
-		var last *call
-		c.locked(func() { last = c.beginClose() })
-		if last != nil {
-			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-			defer cancel()
-			if _, err = c.wait(ctx, last); isAny(err, ErrSessionEnded) {
-				err = nil
-			}
-		}
-		c.cancel()
-		c.locked(func() { c.failCalls(ErrClosed) })
-		c.workers.Wait()
-	})
-	return opError("close", "", err)
-}
-
-// beginClose returns the request that closes the session, if there is one.
-func (c *Client) beginClose() (last *call) {
-	for h := range c.holds {
-		h.end(ErrClosed)
-	}
-	for s := range c.streams {
-		s.end(ErrClosed)
-	}
-	for l := range c.locks {
-		l.release()
-	}
-	for lease := range c.leases {
-		c.endOwner(lease, ErrClosed)
-	}
-	// Releasing or revoking a lease may have to open a session.
-	isCleanup := func(call *call) bool { return call.isCleanup }
-	if s := c.session; s != nil && (s.id != 0 || filter(s.waiting, isCleanup) != nil) {
-		last = c.submit(&call{op: opSessionClose, body: noArguments, isWrite: true, session: c.session})
-	}
-	c.isClosed = true
-	c.changed.notify()
-	return last
-}
-
-// Status describes a client's connection.
-type Status struct {
-	Endpoint string // the address of the current member; empty while disconnected
-	Session  uint64 // the current session's ID, or 0
-	Err      error  // why requests wait and watches and resolvers may be out of date; otherwise nil
-}
-
-// Status returns the state of the connection, without a request.
-func (c *Client) Status() Status {
-	c.mu.Lock()
-	defer c.unlock()
-	status := Status{Err: c.problem()}
-	if c.conn != nil {
-		status.Endpoint = c.conn.address
-	}
-	if c.session != nil {
-		status.Session = c.session.id
-	}
-	return status
-}
-
-func (c *Client) problem() error {
-	switch {
-	case c.isClosed:
-		return ErrClosed
-	case c.refusal != nil:
-		return c.refusal
-	case c.conn == nil && c.route.misconfiguration() != nil: // such as a revoked certificate
-		return &Error{Code: toError(c.route.misconfiguration()).Code, Err: ErrNoQuorum, Message: c.route.describe()}
-	case c.conn == nil, c.conn.stall != nil:
-		return errorf(ErrNoQuorum, "%s", c.route.describe())
-	case c.conn.away > 0:
-		return errorf(ErrNoQuorum, "%s has no leader", c.conn.address)
-	}
-	return nil
 }
 
 // limit applies Config.RequestTimeout.

@@ -47,6 +47,13 @@ func (s *stopwatch) start() {
 	}
 }
 
+// discount takes d off the elapsed time, down to 0.
+func (s *stopwatch) discount(d time.Duration) {
+	if !s.since.IsZero() {
+		s.since = s.since.Add(clamp(d, 0, time.Since(s.since)))
+	}
+}
+
 func (s *stopwatch) exceeds(d time.Duration) bool {
 	return !s.since.IsZero() && time.Since(s.since) > d
 }

@@ -49,7 +49,8 @@ type Config struct {
 	Moves string
 
 	// Logf, such as log.Printf, receives a line for each connection and each failure in the
-	// background. It must be safe for concurrent use, and must not block or close the client.
+	// background, on a goroutine of its own. Without it, only warnings such as the loss of a lock are
+	// logged, through the standard logger.
 	Logf func(format string, args ...any)
 }
 
@@ -79,9 +80,6 @@ func newSettings(config Config) (*settings, error) {
 	s.Site, s.Moves = found["site"], orDefault(found["moves"], "named")
 	if s.Site != "" {
 		s.Moves = orDefault(found["moves"], "any")
-	}
-	if s.Logf == nil {
-		s.Logf = func(string, ...any) {}
 	}
 	if s.Endpoints, err = parseEndpoints(orDefault(found["endpoints"], "127.0.0.1")); err != nil {
 		return nil, err

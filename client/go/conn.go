@@ -16,12 +16,15 @@ const (
 	responseLimit = 2 * time.Second
 )
 
+var errMoving = errors.New("moving to another member")
+
 // A conn is a connection to one member. After the handshake it has a reading and a writing goroutine.
 type conn struct {
 	address       string
 	socket        net.Conn // closing it never blocks, unlike closing TLS
 	output        net.Conn
 	input         *bufio.Reader
+	transfer      transferMeter
 	identity      identity
 	cluster       string
 	member, level uint64
@@ -34,7 +37,7 @@ type conn struct {
 	hasUnsent signal
 	moves     chan uint64 // the member that this one suggests
 
-	lastXID, lastPing, lastRenewal, lastWatch uint64
+	lastXID, lastPing, lastPong, lastRenewal, lastWatch uint64
 
 	inFlight   map[uint64]*call
 	renewals   map[uint64]renewal
@@ -76,7 +79,7 @@ func (conn *conn) forget(calls []*call) {
 
 // adopt makes conn the current connection.
 func (c *Client) adopt(conn *conn) {
-	c.disconnect(nil)
+	c.disconnect(errMoving)
 	if c.route.isForeign(conn) {
 		c.forgetEnsemble(haveSameLineage(c.route.cluster, conn.cluster))
 	}
@@ -85,6 +88,7 @@ func (c *Client) adopt(conn *conn) {
 	conn.inFlight, conn.renewals, conn.streams = map[uint64]*call{}, map[uint64]renewal{}, map[uint64]*stream{}
 	conn.age.start()
 	c.conn, c.refusal, c.route.cluster, c.route.level = conn, nil, conn.cluster, conn.level
+	c.announce(Connected, nil)
 	c.ping()
 	for s := range c.streams {
 		s.request()
@@ -100,6 +104,9 @@ func (c *Client) disconnect(reason error) {
 	}
 	c.conn, conn.err = nil, reason
 	conn.cancel()
+	if reason != errMoving {
+		c.announce(Disconnected, reason)
+	}
 	for _, call := range conn.inFlight {
 		if !call.isWrite {
 			c.ready = append(c.ready, call)
@@ -121,6 +128,7 @@ func (c *Client) leave(reason error) {
 func (c *Client) stall(reason error) {
 	c.conn.stall = reason
 	c.conn.stalled.start()
+	c.announce(Disconnected, reason)
 	c.conn.interrupt()
 	c.route.slowDown()
 	c.route.onDisconnect(c.conn.address, reason)
@@ -132,6 +140,7 @@ func (c *Client) checkStall() {
 	case !conn.silent.precedes(conn.stalled) && !conn.unanswered.precedes(conn.stalled) && !conn.unrenewed.precedes(conn.stalled):
 		conn.stall = nil
 		conn.stalled.stop()
+		c.announce(Connected, nil)
 		conn.interrupt()
 	case conn.stalled.exceeds(handshakeTimeout):
 		c.disconnect(conn.stall)
@@ -234,6 +243,7 @@ func (c *Client) ping() {
 
 func (c *Client) onPong(f *wire.Fields) {
 	number, away, membership := f.Uint(), f.Uint(), f.Uint()
+	c.conn.lastPong = number
 	if c.conn.away = fromMillis(away); away == 0 {
 		c.route.onLeader()
 	}
@@ -258,6 +268,7 @@ func (c *Client) checkConnection(now time.Duration) {
 	} else {
 		conn.unanswered.stop()
 	}
+	c.creditTransfer(now)
 	switch {
 	case conn.stall != nil:
 		c.checkStall()

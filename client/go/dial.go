@@ -34,6 +34,9 @@ func (c *Client) runConnections() {
 		pause = pauses.next()
 		if err := c.authenticate(c.ctx, conn); err != nil {
 			c.reportFailure(c.ctx, conn.address, err)
+			if c.settings.source.hasOtherLogin(conn.identity) {
+				continue
+			}
 			c.locked(func() {
 				if c.isRefusedEverywhere(conn, err) {
 					c.refuse(err)
@@ -62,13 +65,13 @@ func (c *Client) runConnection(conn *conn) (next *conn) {
 	goIn(&c.workers, func() { c.runReader(conn) })
 	goIn(&c.workers, func() { c.runWriter(conn) })
 	goIn(&c.workers, func() { <-conn.ctx.Done(); conn.socket.Close() })
-	c.settings.Logf("synod: connected to %s", conn.address)
+	c.logf("synod: connected to %s", conn.address)
 	for next == nil && conn.ctx.Err() == nil {
 		next = c.awaitSuccessor(c.ctx, conn)
 	}
-	c.locked(func() { c.disconnect(errors.New("moving to another member")) })
+	c.locked(func() { c.disconnect(errMoving) })
 	if c.ctx.Err() == nil {
-		c.settings.Logf("synod: left %s: %v", conn.address, conn.err)
+		c.logf("synod: left %s: %v", conn.address, conn.err)
 	}
 	return next
 }
@@ -100,7 +103,7 @@ func (c *Client) awaitSuccessor(ctx context.Context, from *conn) *conn {
 
 func (c *Client) isRefusedEverywhere(conn *conn, err error) bool {
 	isSameEverywhere := conn.identity.accessKey == "" // each member has its own key
-	return isAny(err, ErrWrongLogin, ErrDenied, ErrBadArgument, ErrUnsupported) && (isSameEverywhere || c.route.haveAllFailed())
+	return isLoginRefusal(err) && (isSameEverywhere || c.route.haveAllFailed())
 }
 
 // refuse fails all calls and watches, because no member would accept the login.
@@ -123,7 +126,7 @@ func (c *Client) reportFailure(ctx context.Context, address string, err error) {
 	c.changed.notify()
 	c.unlock()
 	if isFirst {
-		c.settings.Logf("synod: cannot use %s: %v", address, err)
+		c.logf("synod: cannot use %s: %v", address, err)
 	}
 }
 
@@ -216,9 +219,9 @@ func (c *Client) runAttempt(ctx context.Context, a *attempt, since time.Time, en
 func (c *Client) greet(ctx context.Context, address string) (*conn, error) {
 	identity, err := c.settings.source.load()
 	if err != nil {
-		c.settings.Logf("synod: keeping the previous credentials: %v", err)
+		c.logf("synod: keeping the previous credentials: %v", err)
 	}
-	config := identity.tls.Clone()
+	config := identity.tlsConfig()
 	var nth uint
 	var mayWait bool
 	c.locked(func() { nth, mayWait = c.route.countDial(address), c.ownerExpiry(c.uptime()) == 0 })
@@ -238,7 +241,8 @@ func (c *Client) greet(ctx context.Context, address string) (*conn, error) {
 		config.ServerName = orDefault(config.ServerName, hostOf(address))
 		conn.output = tls.Client(socket, config)
 	}
-	conn.input = bufio.NewReaderSize(conn.output, 8<<10)
+	conn.transfer.source = conn.output
+	conn.input = bufio.NewReaderSize(&conn.transfer, 8<<10)
 	frames := wire.AppendFrame(wire.AppendFrame(nil, wire.Hello, hello), wire.Ping, wire.Array(1).Uint(1))
 	f, err := conn.exchange(ctx, frames, wire.Hello)
 	if err == nil {
@@ -254,7 +258,9 @@ func (c *Client) greet(ctx context.Context, address string) (*conn, error) {
 	}
 	if err != nil {
 		socket.Close()
-		return nil, classifyHandshake(err)
+		err = classifyHandshake(err)
+		c.noteHandshake(conn, err)
+		return nil, err
 	}
 	return conn, nil
 }
@@ -293,7 +299,7 @@ func (c *Client) authenticate(ctx context.Context, conn *conn) (err error) {
 	if digest := conn.identity.digest; digest != "" && err == nil {
 		err = conn.ask(ctx, opAuthAdd, wire.Array(2).Str("digest").Bin([]byte(digest)))
 	}
-	if err != nil {
+	if c.noteHandshake(conn, err); err != nil {
 		conn.socket.Close()
 	}
 	return err

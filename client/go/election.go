@@ -58,15 +58,17 @@ func OnRefusal(report func(error)) LockOption {
 
 // Lead campaigns, and calls work for each term, with a context that ends with the term or with ctx.
 // If the term is lost when work returns, Lead ignores its result and campaigns again. Otherwise it
-// resigns and returns that result. It also returns when ctx ends or the client is closed.
+// resigns and returns that result. It also returns when ctx ends or the client is closed, and
+// [Client.Close] waits for work.
 //
 // Lead retries a refused campaign: see [OnRefusal]. So that a mistake shows at once, it returns the refusal
 // if it has never been a candidate, except for [ErrQuota], [ErrLimit] and [ErrNoSpace].
 func (c *Client) Lead(ctx context.Context, path string, value []byte, work func(context.Context, *Term) error, options ...LockOption) error {
-	o, wasCandidate := lockOptions{onRefusal: func(error) {}}.with(options), false
+	o, wasCandidate := lockOptions{runsWork: true, onRefusal: func(error) {}}.with(options), false
+	report := func(refusal error) { c.callbacks.call(func() { o.onRefusal(refusal) }) }
 	o.onQueued = func() {
 		wasCandidate = true
-		o.onRefusal(nil)
+		report(nil)
 	}
 	for retries := c.newRetrier(); ; {
 		term, err := c.campaign(ctx, path, value, o)
@@ -75,8 +77,8 @@ func (c *Client) Lead(ctx context.Context, path string, value []byte, work func(
 			if !isTemporary || isAny(err, ErrClosed) || ctx.Err() != nil {
 				return err
 			}
-			o.onRefusal(err)
-			if !sleep(ctx, retries.fail(err), c.ctx.Done()) {
+			report(err)
+			if !sleep(ctx, retries.fail(err), c.closing) {
 				c.locked(func() { err = c.interruption(ctx.Err(), err) })
 				return opError("campaign", path, err)
 			}
@@ -86,20 +88,20 @@ func (c *Client) Lead(ctx context.Context, path string, value []byte, work func(
 		if wasDeposed, err := term.serve(ctx, work); !wasDeposed {
 			return err
 		}
-		c.settings.Logf("%v; campaigning again", term.Err())
+		if !c.isClosing() {
+			c.logf("synod: campaigning again for %s", path)
+		}
 	}
 }
 
 func (t *Term) serve(ctx context.Context, work func(context.Context, *Term) error) (wasDeposed bool, err error) {
-	both, cancel := t.lock.Bind(ctx)
 	defer func() {
-		cancel()
 		// A write can be fenced before the watch reports the loss. The release then reveals it.
 		if cause := t.lock.hold.cause(); cause != errReleased {
 			wasDeposed = t.Resign(ctx) != nil && (cause != nil || isAny(err, ErrFenced) || isOutage(err))
 		}
 	}()
-	return false, work(both, t)
+	return false, t.lock.runWork(ctx, func(ctx context.Context) error { return work(ctx, t) })
 }
 
 // A Leader is the current winner of an election.

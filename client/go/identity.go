@@ -14,10 +14,22 @@ import (
 
 // An identity is what a client presents on one connection.
 type identity struct {
-	tls       *tls.Config // nil for plain TCP
-	login     []byte      // the body of LOGIN, or nil
-	digest    string
-	accessKey string // the name of its file
+	tls         *tls.Config      // nil for plain TCP
+	certificate *tls.Certificate // from the files; may be nil
+	login       []byte           // the body of LOGIN, or nil
+	digest      string
+	accessKey   string // the name of its file
+}
+
+// tlsConfig returns a copy for one connection, or nil.
+func (id identity) tlsConfig() *tls.Config {
+	config := id.tls.Clone()
+	if id.certificate != nil {
+		// Go would withhold one of config.Certificates from a member that does not list its CA,
+		// and the client would silently become anonymous.
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return id.certificate, nil }
+	}
+	return config
 }
 
 // parts returns a bit for each kind of credential. A file that is being written may be valid but
@@ -25,7 +37,7 @@ type identity struct {
 func (id identity) parts() (bits uint) {
 	hasTLS := id.tls != nil
 	for i, isPresent := range []bool{
-		id.login != nil, hasTLS, hasTLS && id.tls.RootCAs != nil, hasTLS && id.tls.GetClientCertificate != nil,
+		id.login != nil, hasTLS, hasTLS && id.tls.RootCAs != nil, id.certificate != nil,
 	} {
 		if isPresent {
 			bits |= 1 << i
@@ -43,10 +55,13 @@ type identitySource struct {
 	mu       sync.Mutex
 	fromFile credentials // its latest valid contents
 	latest   identity    // the latest valid one
+
+	logins, certificates rotation
 }
 
 func newIdentitySource(config Config) (s *identitySource, err error) {
 	s, file := &identitySource{tls: config.TLS, fromFile: credentials{}}, config.CredentialsFile
+	s.logins.versionOf, s.certificates.versionOf = loginVersion, certificateVersion
 	if file == "" && config.TLS == nil {
 		file = os.Getenv("SYNOD_CREDENTIALS")
 		s.overrides = append(s.overrides, fromEnvironment("authority", "certificate", "key", "user", "password", "token", "access_key", "digest"))
@@ -88,19 +103,24 @@ func (s *identitySource) values() credentials {
 func (s *identitySource) load() (identity, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	err := s.reload()
+	return s.choose(), err
+}
+
+func (s *identitySource) reload() error {
 	fileErr := s.reloadFile()
 	if key := s.values()["access_key"]; key != "" && !isFile(key) { // opening a pipe again could block
-		return s.latest, fmt.Errorf("%s cannot be read again", key)
+		return fmt.Errorf("%s cannot be read again", key)
 	}
 	next, err := s.read(s.values())
 	if err != nil {
-		return s.latest, err
+		return err
 	}
 	if next.parts()&s.latest.parts() != s.latest.parts() {
-		return s.latest, errors.New("TLS, the CA, the certificate or the login is missing; restart the program if that is intended")
+		return errors.New("TLS, the CA, the certificate or the login is missing; restart the program if that is intended")
 	}
 	s.latest = next
-	return next, fileErr
+	return fileErr
 }
 
 func (s *identitySource) reloadFile() error {
@@ -124,7 +144,7 @@ func (s *identitySource) read(c credentials) (id identity, err error) {
 		return id, errors.New("the digest must have the form USER:PASSWORD")
 	}
 	if id.login, err = encodeLogin(c); err == nil && id.tls == nil {
-		id.tls, err = readTLS(c)
+		id.tls, id.certificate, err = readTLS(c)
 	}
 	return id, err
 }
@@ -156,30 +176,28 @@ func encodeLogin(c credentials) ([]byte, error) {
 }
 
 // readTLS returns nil for plain TCP.
-func readTLS(c credentials) (*tls.Config, error) {
+func readTLS(c credentials) (*tls.Config, *tls.Certificate, error) {
 	authority, certificate := c["authority"], c["certificate"]
 	if authority+certificate == "" {
-		return nil, nil
+		return nil, nil, nil
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if authority != "" {
 		text, err := os.ReadFile(authority)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("%s contains no certificate in PEM format", authority)
+			return nil, nil, fmt.Errorf("%s contains no certificate in PEM format", authority)
 		}
 	}
-	if certificate != "" {
-		pair, err := tls.LoadX509KeyPair(certificate, orDefault(c["key"], certificate))
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", certificate, err)
-		}
-		// Go would withhold one of config.Certificates from a member that does not list its CA,
-		// and the client would silently become anonymous.
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+	if certificate == "" {
+		return config, nil, nil
 	}
-	return config, nil
+	pair, err := tls.LoadX509KeyPair(certificate, orDefault(c["key"], certificate))
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", certificate, err)
+	}
+	return config, &pair, nil
 }

@@ -191,7 +191,9 @@ type hold struct {
 	uptime func() time.Duration
 	reason atomic.Pointer[error]
 
-	cleanup   func() // runs with mu held, after the user has had the margin to stop
+	onEnd     func(reason error) // may be nil; runs with or without mu
+	delay     time.Duration      // of a lock
+	cleanup   func()             // runs with mu held, after the user has had the time to stop
 	cleanupAt time.Duration
 }
 
@@ -212,9 +214,14 @@ func (c *Client) dropHold(h *hold) {
 }
 
 func (h *hold) end(reason error) {
-	h.reason.CompareAndSwap(nil, &reason)
+	if h.reason.CompareAndSwap(nil, &reason) && h.onEnd != nil {
+		h.onEnd(reason)
+	}
 	h.cancel()
 }
+
+// grace is the time between telling a holder that is cut off to stop, and the earliest start of a successor.
+func (h *hold) grace() time.Duration { return h.owner.margin() + h.delay }
 
 func (h *hold) check(now time.Duration) error {
 	if h.owner.remaining(now) <= 0 && h.Context.Err() == nil {
@@ -244,8 +251,8 @@ func (c *Client) expireHolds(now, pause time.Duration) time.Duration {
 			pause = clamp(h.owner.remaining(now), 0, pause)
 			continue
 		}
-		h.cleanupAt = orDefault(h.cleanupAt, now+h.owner.margin())
-		if now >= h.cleanupAt {
+		h.cleanupAt = orDefault(h.cleanupAt, now+h.grace())
+		if now >= h.cleanupAt && !c.isClosing() { // Close decides what is released
 			c.dropHold(h)
 			h.cleanup()
 		}

@@ -2,18 +2,20 @@ package synod
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"example.org/synod.git/client/go/internal/wire"
 )
 
-// A LockOption modifies [Client.Lock].
+// A LockOption modifies [Client.Lock] and [Client.WithLock].
 type LockOption interface{ applyLock(*lockOptions) }
 
 type lockOptions struct {
 	flags, holders uint64
 	delay          time.Duration
 	value          []byte
+	runsWork       bool        // for WithLock and Lead
 	onQueued       func()      // may be nil
 	onRefusal      func(error) // only for Lead
 }
@@ -58,14 +60,16 @@ type Lock struct {
 	token     uint64
 	lost      error
 	hold      *hold
+	runsWork  bool // it is held for a function that Close waits for
 }
 
 var errReleased = errorf(ErrNotHeld, "it was released")
 
 // A turn queues the goroutines that want one lock, because a session can contend only once.
 type turn struct {
-	taken chan struct{}
-	users int
+	taken     chan struct{}
+	users     int
+	hasWarned bool
 }
 
 // Lock waits until it holds the lock at path or ctx ends, also through outages and lost sessions.
@@ -91,6 +95,9 @@ func (c *Client) lock(ctx context.Context, path string, o lockOptions) (*Lock, e
 		return nil, err
 	}
 	for pauses := (backoff{}); ; {
+		if c.isClosing() {
+			return nil, ErrClosed
+		}
 		l := &Lock{client: c, path: path}
 		err := l.acquire(ctx, o)
 		if err == nil {
@@ -100,6 +107,9 @@ func (c *Client) lock(ctx context.Context, path string, o lockOptions) (*Lock, e
 		// ErrExists means that an earlier release has failed, which the one above has made up for.
 		if !isOutage(err) && !isAny(err, ErrNotHeld, ErrNoLease, ErrNotRenewed, ErrExists) {
 			return nil, err
+		}
+		if ctx.Err() != nil && toError(err).Code == ErrTimeout {
+			return nil, err // it names the step that was waiting
 		}
 		if !sleep(ctx, pauses.next(), nil) {
 			c.locked(func() { err = c.interruption(ctx.Err(), nil) })
@@ -133,9 +143,16 @@ func (l *Lock) acquire(ctx context.Context, o lockOptions) error {
 	return c.await(ctx, &c.changed, func() (bool, error) {
 		if l.lost == nil && l.owner.isSafe(c.uptime()) {
 			l.hold = c.newHold(l.owner, func() { l.release() })
+			l.hold.delay, l.hold.onEnd, l.runsWork = o.delay, l.logLoss, o.runsWork
 		}
 		return l.hold != nil, l.lost
 	})
+}
+
+func (l *Lock) logLoss(reason error) {
+	if reason != errReleased && !isAny(reason, ErrClosed) {
+		l.client.warnf("%v", l.notHeld("lock", reason))
+	}
 }
 
 // takeTurn waits for the session's place in the queue. A lock for several holders goes without it.
@@ -155,18 +172,43 @@ func (l *Lock) takeTurn(ctx context.Context, o lockOptions) (err error) {
 	}
 	t.users++
 	c.unlock()
-	select {
-	case t.taken <- struct{}{}:
-		l.turn = t
-	case <-ctx.Done():
-		err = toError(ctx.Err())
-	case <-c.ctx.Done():
-		err = ErrClosed
-	}
+	err = l.awaitTurn(ctx, t)
 	if c.mu.Lock(); err != nil {
 		l.leaveTurn(t)
 	}
 	return err
+}
+
+// awaitTurn points out a long wait, because a goroutine that holds the lock already would wait for ever.
+func (l *Lock) awaitTurn(ctx context.Context, t *turn) error {
+	const hint = "another call of this client holds or awaits the lock, and locks are not reentrant"
+	c := l.client
+	select {
+	case t.taken <- struct{}{}:
+		l.turn = t
+		return nil
+	default:
+	}
+	overdue := time.AfterFunc(c.settings.SessionTimeout, func() {
+		c.locked(func() {
+			if !t.hasWarned {
+				t.hasWarned = true
+				c.warnf("synod: lock %s: still waiting: %s", l.path, hint)
+			}
+		})
+	})
+	defer overdue.Stop()
+	select {
+	case t.taken <- struct{}{}:
+		l.turn = t
+		return nil
+	case <-ctx.Done():
+		var err error
+		c.locked(func() { err = c.interruption(ctx.Err(), errors.New(hint)) })
+		return err
+	case <-c.closing:
+		return ErrClosed
+	}
 }
 
 func (l *Lock) leaveTurn(t *turn) {
@@ -197,6 +239,9 @@ func (l *Lock) findOwner(ctx context.Context) error {
 func (l *Lock) relyOn(o *owner) {
 	l.owner, l.client.locks[l] = o, true
 	o.addDependent(l, l.lose)
+	if l.client.isClosing() {
+		l.lose(ErrClosed)
+	}
 }
 
 func (l *Lock) onQueued(r *response, err error) {
@@ -277,7 +322,9 @@ func (l *Lock) release() (request *call) {
 			c.submit(revocation(l.lease))
 		}
 	}
-	delete(c.locks, l)
+	if delete(c.locks, l); l.runsWork {
+		c.changed.notify()
+	}
 	if l.stream != nil {
 		l.stream.end(ErrNotHeld)
 	}

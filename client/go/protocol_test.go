@@ -206,7 +206,7 @@ func FuzzDecoder(f *testing.F) {
 			}
 			c.resumeCalls(uptime()+time.Hour, time.Second)
 		})
-		c.locked(func() { c.beginClose(); c.failCalls(ErrClosed) })
+		c.locked(func() { c.endAll(false); c.failCalls(ErrClosed) })
 	})
 }
 
@@ -249,7 +249,7 @@ func TestProposedExpiryEndsLocksButSettlesNoWrite(t *testing.T) {
 func TestCloseKeepsTheOutcomesOfEarlierWrites(t *testing.T) {
 	c := busyClient()
 	write := c.session.numbered[0]
-	c.locked(func() { c.beginClose() })
+	c.locked(func() { c.endAll(false) })
 	_ = c.onFrame(wire.Ended, wire.Array(1).Uint(6))
 	_ = c.onFrame(wire.Response, wire.Array(3).Uint(write.xid).Uint(0).Uint(9))
 	if write.isPending() || write.err != nil {

@@ -20,7 +20,10 @@ func (r *Registration) run(ctx context.Context) {
 		case isAny(err, ErrCanceled, ErrClosed):
 			return
 		case isAny(err, ErrTakenOver, ErrRemoved):
-			c.settings.Logf("%v", r.wrap("publish", err))
+			isExpected := false
+			if c.locked(func() { isExpected = r.hasLeftToOthers(err) }); !isExpected {
+				c.warnf("%v", r.wrap("publish", err))
+			}
 			reason = err
 			return
 		case err != nil:
@@ -47,7 +50,8 @@ func (r *Registration) runRewatch() (hasEnded bool) {
 
 func (r *Registration) wanted() record {
 	wanted := record{Instance: r.instance, maintenance: r.maintenance}
-	wanted.sharing = sharing{HasStandby: r.isShared, IsOwnDrain: r.isSelfDrained && !r.isOperatorDrained}
+	isOwnDrain := r.isSelfDrained && !r.isOperatorDrained
+	wanted.sharing = sharing{HasStandby: r.isShared, IsOwnDrain: isOwnDrain, IsExpected: isOwnDrain && r.isShared}
 	for _, k := range r.checkers {
 		if status := k.result.Status; status == Warning || status == Critical {
 			wanted.failures = append(wanted.failures, k.result)
@@ -141,6 +145,8 @@ func (r *Registration) reconcile(ctx context.Context) error {
 		return ErrTakenOver
 	case isForeign:
 		return r.standBy(ctx, s, node, stored, wanted)
+	case wanted.sharing.IsExpected && node.Owner == s.id && stored.Health.takesTraffic() && !stored.sharing.IsLeaving:
+		return r.offerBeforeDrain(ctx, s, node, stored)
 	case r.writer == s && node.Owner == s.id && hasWantedState && bytes.Equal(r.written, wanted.encode()):
 		return nil
 	}

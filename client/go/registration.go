@@ -131,7 +131,11 @@ func (r *Registration) start(ctx context.Context) (err error) {
 		return err
 	}
 	for _, k := range r.checkers {
-		k := k
+		k, run := k, k.Run
+		k.Run = func(ctx context.Context) (err error) {
+			c.callbacks.call(func() { err = run(ctx) })
+			return err
+		}
 		goIn(&c.workers, func() { k.run(life, func(err error) { r.report(life, k, err) }) })
 	}
 	return nil
@@ -153,7 +157,7 @@ func (r *Registration) report(ctx context.Context, k *checker, err error) {
 		}
 	})
 	if k.result.Status != old && err != nil {
-		r.client.settings.Logf("synod: %s: %s is %s: %v", r.name(), k.result.ID, k.result.Status, err)
+		r.client.logf("synod: %s: %s is %s: %v", r.name(), k.result.ID, k.result.Status, err)
 	}
 }
 
@@ -199,10 +203,14 @@ func (r *Registration) Update(ctx context.Context, edit func(*Instance)) error {
 		ctx, cancel := r.client.limit(ctx)
 		defer cancel()
 		err = r.client.await(ctx, &r.changed, func() (bool, error) {
-			if r.published < number {
-				return false, r.err
+			isAttempted, err := r.published >= number, r.err
+			if isAttempted {
+				err = r.publishErr
 			}
-			return true, r.publishErr
+			if r.hasLeftToOthers(err) {
+				return true, nil
+			}
+			return isAttempted, err
 		})
 	}
 	return r.wrap("update", err)
@@ -212,7 +220,7 @@ func (r *Registration) runEdit(edit func(*Instance)) (number int, err error) {
 	r.updating.Lock()
 	defer r.updating.Unlock()
 	in := r.instance.clone() // it changes only while updating is held
-	edit(&in)
+	r.client.callbacks.call(func() { edit(&in) })
 	r.client.locked(func() {
 		err = r.setInstance(in.clone())
 		number = r.edits
@@ -222,6 +230,9 @@ func (r *Registration) runEdit(edit func(*Instance)) (number int, err error) {
 
 // Drain sets the health to Draining, so that lookups stop returning the instance. That is permanent:
 // use Critical for a pause.
+//
+// If another process stands by, such as a worker that shares the port, that takes the instance instead,
+// and this registration ends with [ErrTakenOver]. Drain waits up to a second for that, and returns nil.
 func (r *Registration) Drain(ctx context.Context) error {
 	return r.Update(ctx, func(in *Instance) { in.Health = Draining })
 }

@@ -125,9 +125,11 @@ func (r *Resolver) update(ctx context.Context, watch *Watch) error {
 	if err := watch.takeAll(ctx, func(all []Event) bool { events = all; return true }); err != nil {
 		return err
 	}
-	for _, event := range events {
-		r.catalog.apply(event)
-	}
+	r.client.callbacks.call(func() { // it runs the filters
+		for _, event := range events {
+			r.catalog.apply(event)
+		}
+	})
 	if r.catalog.needsStat {
 		node, err := r.client.Get(ctx, r.catalog.path, AtLeast(0), WithoutData())
 		if err != nil && !isAny(err, ErrNotFound) {

@@ -1,13 +1,19 @@
 package synod_test
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"encoding/pem"
 	"errors"
+	"math/big"
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	synod "example.org/synod.git/client/go"
 )
@@ -135,4 +141,34 @@ func TestClientReconnectsWithoutItsCertificateFiles(t *testing.T) {
 	}
 	c := dial(t, synod.Config{Endpoints: s.endpoints[:1], Site: "c", CredentialsFile: link + "/credentials", Logf: removeLink})
 	eventually(t, func() bool { return c.Status().Endpoint == s.endpoints[2] })
+}
+
+// untrustedCertificate returns a file with a key and a certificate that no CA has signed.
+func untrustedCertificate(t *testing.T) string {
+	key, name := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), t.TempDir()+"/own.pem"
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour)}
+	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))})
+	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(key))})...)
+	is(t, os.WriteFile(name, text, 0o600), nil)
+	return name
+}
+
+func TestARejectedNewCredentialDoesNotCostTheLock(t *testing.T) {
+	s := setUpSecured(t)
+	token, own := s.command(t, "user", "token", "admin"), s.dir+"/pki/admin/admin"
+	for _, versions := range [][2]string{
+		{"token = " + token, "token = " + token[:len(token)-4]},
+		{"certificate = " + own + ".crt\nkey = " + own + ".key", "certificate = " + untrustedCertificate(t)},
+	} {
+		config, link := s.withFile(t, versions[0]), newLink(t, s.endpoints[0])
+		config.Endpoints = []string{link.address}
+		lines := logInto(&config)
+		c := dial(t, config)
+		lock := must(c.Lock(ctx, newPath()))
+		is(t, os.Rename(s.withFile(t, versions[1]).CredentialsFile, config.CredentialsFile), nil)
+		receive(t, link.clients).Close()
+		lines.await(t, "the previous ones are used")
+		must(c.Put(ctx, newPath(), nil, lock.Guard()))
+		is(t, lock.Unlock(ctx), nil)
+	}
 }

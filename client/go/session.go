@@ -254,6 +254,9 @@ func (c *Client) endSession(reason error) {
 		reason = &Error{Code: ErrSessionEnded, Err: reason}
 	}
 	c.endOwner(&s.owner, reason)
+	if s.id != 0 {
+		c.announce(SessionEnded, reason)
+	}
 	if c.conn != nil {
 		c.conn.forget(s.numbered)
 	}

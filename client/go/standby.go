@@ -14,7 +14,7 @@ const (
 // sharing is the field through which processes with the same ID, address and port cooperate. Its rules
 // are in "Several processes, one instance" in docs/reference/protocol.md.
 type sharing struct {
-	IsExpected bool `json:"expected,omitempty"` // never set by this package
+	IsExpected bool `json:"expected,omitempty"` // set only with an own drain, so that a late standby takes the record
 	HasStandby bool `json:"standby,omitempty"`
 	IsLeaving  bool `json:"leaving,omitempty"`
 	IsOwnDrain bool `json:"own_drain,omitempty"`
@@ -77,30 +77,37 @@ func (r *Registration) runHandover() {
 		if r.isShared {
 			// The offer is no larger than the record, so that a quota cannot refuse it.
 			leaving := r.wanted()
-			leaving.failures, leaving.sharing.HasStandby, leaving.sharing.IsLeaving = nil, false, true
+			leaving.failures, leaving.sharing = nil, sharing{IsLeaving: true, IsOwnDrain: leaving.sharing.IsOwnDrain}
 			offer = r.submitIfOwner(func(isOwner Condition) Op { return OpSet(r.path, leaving.encode(), isOwner) })
 		}
 	})
 	if offer == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, handoverLimit)
-	defer cancel()
-	_ = c.await(ctx, &r.changed, func() (bool, error) { return r.known.owner != offer.session.id, nil })
+	r.awaitHandover(c.ctx, offer.session)
 }
 
-// runHandovers ends the registrations that may have a standby, before the session's end deletes their records.
-func (c *Client) runHandovers() {
-	var leaving []*Registration
-	c.locked(func() {
-		for _, r := range c.registered {
-			if r.isShared && r.stream != nil {
-				r.cancel()
-				leaving = append(leaving, r)
-			}
-		}
-	})
-	for _, r := range leaving {
-		<-r.done
+func (r *Registration) awaitHandover(ctx context.Context, from *session) {
+	ctx, cancel := context.WithTimeout(ctx, handoverLimit)
+	defer cancel()
+	_ = r.client.await(ctx, &r.changed, func() (bool, error) { return r.known.owner != from.id, nil })
+}
+
+// offerBeforeDrain lets a standby take the record while it is still usable, so that one process's drain does not
+// take the others out of service. It returns ErrConflict to have the record read again.
+func (r *Registration) offerBeforeDrain(ctx context.Context, s *session, node Node, stored record) error {
+	stored.sharing = sharing{IsLeaving: true}
+	_, err := r.client.write(ctx, s, OpSet(r.path, stored.encode(), IfUnchanged(node)))
+	if isAny(err, ErrTooLarge, ErrQuota, ErrDenied) {
+		return r.store(ctx, s, IfUnchanged(node))
+	} else if err != nil {
+		return err
 	}
+	r.awaitHandover(ctx, s)
+	return ErrConflict
+}
+
+// hasLeftToOthers reports whether err only says that the instance of a process that drains itself has another owner.
+func (r *Registration) hasLeftToOthers(err error) bool {
+	return r.isSelfDrained && isAny(err, ErrTakenOver)
 }

@@ -106,3 +106,39 @@ func TestAStandbyWaitsForItsWatchToExplainADeletion(t *testing.T) {
 	is(t, r.Err(), synod.ErrRemoved)
 	equal(t, s.data(), "")
 }
+
+func TestWorkersThatDrainLeaveTheInstanceToTheOthers(t *testing.T) {
+	s := setUpShared(t)
+	standby, last, owner := s.register(), s.register(), s.register()
+	reaches(t, last, synod.RegistrationStandby)
+	watch := must(s.operator.Watch(ctx, s.path))
+	for _, r := range []*synod.Registration{standby, owner} {
+		is(t, r.Drain(ctx), nil)
+		receive(t, r.Drained())
+		is(t, r.Deregister(ctx), nil)
+	}
+	reaches(t, last, synod.RegistrationActive)
+	for until := must(s.operator.Get(ctx, s.path)).Modified; ; {
+		event := must(watch.Next(ctx))
+		for _, change := range event.Changes {
+			equal(t, strings.Contains(string(change.Data), `"state":"passing"`), true)
+		}
+		if event.Revision >= until {
+			break
+		}
+	}
+	is(t, last.Drain(ctx), nil)
+	equal(t, strings.Contains(s.data(), `"state":"draining"`), true)
+}
+
+func TestALateStandbyTakesTheRecordOfAnOwnerThatDrains(t *testing.T) {
+	s := setUpShared(t)
+	c, relay := dialRelay(t, member.Endpoint(), time.Minute)
+	late, owner := s.registerWith(c), s.register()
+	reaches(t, late, synod.RegistrationStandby)
+	relay.cut()
+	is(t, owner.Drain(ctx), nil)
+	relay.heal()
+	reaches(t, late, synod.RegistrationActive)
+	equal(t, strings.Contains(s.data(), `"state":"passing"`), true)
+}

@@ -5,11 +5,13 @@ import sys
 from pathlib import Path
 
 from manual_page import BODIES, Page, Program, start_web_server, synod
+from shutdown_example import check_shutdown
 
 MODULE, PROJECT = sys.argv[2:]
-SECTIONS = [*BODIES, "gRPC"]
+SECTIONS = [*BODIES, "gRPC", "Shutdown", "Status changes"]
 RUN = """package main
-import ("context"; "log"; "net"; "net/http"; "os"; "time"; synod "%(module)s"; "%(module)s/synodgrpc")
+import ("context"; "io"; "log"; "net"; "net/http"; "os"; "os/signal"; "syscall"; "time")
+import (synod "%(module)s"; "%(module)s/synodgrpc")
 import ("google.golang.org/grpc"; "google.golang.org/grpc/credentials/insecure"; "google.golang.org/grpc/health")
 import healthpb "google.golang.org/grpc/health/grpc_health_v1"
 func callOrders(ctx context.Context, conn *grpc.ClientConn) error {
@@ -22,6 +24,10 @@ func callOrders(ctx context.Context, conn *grpc.ClientConn) error {
     log.Print(response.GetStatus())
     return err
 }
+var handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+    io.Copy(io.Discard, r.Body)
+    io.WriteString(w, "finished")
+})
 func handle(response *http.Response, err error) error {
     if err == nil { log.Print(response.Status) }
     return err
@@ -48,8 +54,11 @@ def main() -> None:
     page = Page("docs/using/go.md", "go", SECTIONS, ["sh"])
     os.chdir(PROJECT)
     build(page)
-    start_web_server()
     program = Program(lambda _: ["./program"])
+    check_shutdown(program)  # it needs the port
+    start_web_server()
+    with program.running("Status changes") as listener:
+        assert listener.stdout.readline().endswith(" connected <nil>\n")
     program.check_uses("[^\n]* 200 web/orders\n")
     synod("service", "add", "orders", "--address", "127.0.0.1", "--port", "9090")
     program.run("gRPC", "[^\n]* SERVING\n")

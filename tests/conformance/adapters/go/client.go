@@ -30,6 +30,7 @@ func connect(ctx context.Context, r request) (_ fields, err error) {
 	objects.Store(r.ID, object{
 		"get": c.get, "put": c.put, "watch": c.watch, "lease": c.lease, "lock": c.lock, "campaign": c.campaign,
 		"observe": c.observe, "register": c.register, "resolve": c.resolve, "close": closer(c.Close),
+		"work": c.work, "notifications": c.notifications,
 		"state": func(context.Context, request) (fields, error) {
 			err := c.Status().Err
 			return state(err == nil, errors.Is(err, synod.ErrClosed), err), nil
@@ -40,6 +41,23 @@ func connect(ctx context.Context, r request) (_ fields, err error) {
 
 func closer(close func() error) func(context.Context, request) (fields, error) {
 	return func(context.Context, request) (fields, error) { return nil, close() }
+}
+
+func (c client) notifications(_ context.Context, r request) (fields, error) {
+	changes := make(chan synod.StatusKind, 1024)
+	cancel := c.OnStatusChange(func(change synod.StatusChange) { changes <- change.Kind })
+	objects.Store(r.ID, object{
+		"close": closer(func() error { cancel(); return nil }),
+		"next": func(ctx context.Context, _ request) (fields, error) {
+			select {
+			case kind := <-changes:
+				return fields{"event": kind}, nil
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
+		},
+	})
+	return nil, nil
 }
 
 func (c client) get(ctx context.Context, r request) (fields, error) {

@@ -3,7 +3,11 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"log"
+	"os"
 	"sync/atomic"
+	"time"
 
 	synod "example.org/synod.git/client/go"
 )
@@ -31,6 +35,45 @@ func (c client) lock(ctx context.Context, r request) (fields, error) {
 	return fields{"token": lock.Token()}, nil
 }
 
+func appendLine(journal, word string, token uint64) {
+	if journal == "" {
+		return
+	}
+	file, err := os.OpenFile(journal, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+	if err == nil {
+		defer file.Close()
+		_, err = fmt.Fprintln(file, word, token)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// runWork is the work under a lock or during a term.
+func (c client) runWork(ctx context.Context, r request, token uint64) error {
+	appendLine(r.Journal, "begin", token)
+	if r.CloseClient {
+		if err := c.Close(); err != nil {
+			return err
+		}
+		appendLine(r.Journal, "closed", token)
+	}
+	<-ctx.Done()
+	time.Sleep(millis(r.StopMS))
+	appendLine(r.Journal, "end", token)
+	return nil
+}
+
+func (c client) work(_ context.Context, r request) (fields, error) {
+	go func() {
+		err := c.WithLock(context.Background(), r.Path, func(ctx context.Context, lock *synod.Lock) error {
+			return c.runWork(ctx, r, lock.Token())
+		}, synod.WithDelay(millis(r.DelayMS)))
+		log.Printf("the work under %s has ended: %v", r.Path, err)
+	}()
+	return nil, nil
+}
+
 // A candidate runs Lead until it is closed.
 type candidate struct {
 	term    atomic.Pointer[synod.Term] // the latest
@@ -49,9 +92,8 @@ func (c client) campaign(_ context.Context, r request) (fields, error) {
 		k.result = c.Lead(life, r.Path, []byte(r.Value), func(ctx context.Context, term *synod.Term) error {
 			k.terms.Add(1)
 			k.term.Store(term)
-			<-ctx.Done()
-			return nil
-		}, synod.OnRefusal(func(err error) { k.refusal.Store(int64(errorNumber(err))) }))
+			return c.runWork(ctx, r, term.Token())
+		}, synod.WithDelay(millis(r.DelayMS)), synod.OnRefusal(func(err error) { k.refusal.Store(int64(errorNumber(err))) }))
 	}()
 	objects.Store(r.ID, object{"state": k.state, "update": k.update, "close": k.close})
 	return nil, nil

@@ -19,13 +19,16 @@ type request struct {
 	ID, On, Port, Weight, Holders                        int
 	Op, Endpoints, Credentials, Path, Data, Scope, Lease string
 	Value, Service, Instance, Address, Tag, Zone, Check  string
-	Health, URL, CA                                      string
+	Health, URL, CA, Journal                             string
 	Background, Ephemeral, Initial, Try, Shared, Detach  bool
 	After                                                uint64
 
 	TimeoutMS        int    `json:"timeout_ms"`
 	SessionTimeoutMS int    `json:"session_timeout_ms"`
 	TTLMS            int    `json:"ttl_ms"`
+	StopMS           int    `json:"stop_ms"`
+	DelayMS          int    `json:"delay_ms"`
+	CloseClient      bool   `json:"close_client"`
 	GuardPath        string `json:"guard_path"`
 	GuardToken       uint64 `json:"guard_token"`
 }

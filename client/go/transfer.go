@@ -1,0 +1,44 @@
+package synod
+
+import (
+	"io"
+	"sync/atomic"
+	"time"
+)
+
+// probeDelay is how long an answer may be missing, while data arrives, before a PING tests why.
+const probeDelay = 200 * time.Millisecond
+
+// A transferMeter notes the arrival of bytes, also within a frame.
+type transferMeter struct {
+	source     io.Reader
+	hasArrived atomic.Bool
+	counted    time.Time // the waiting time is accounted for up to here
+}
+
+func (m *transferMeter) Read(buffer []byte) (n int, err error) {
+	if n, err = m.source.Read(buffer); n > 0 {
+		m.hasArrived.Store(true)
+	}
+	return n, err
+}
+
+// creditTransfer does not count the time that answers spend behind other data, such as a large state on a
+// slow link. They are behind it if a PONG is too. A member that sends events and PONGs, but no answers, gets no credit.
+func (c *Client) creditTransfer(now time.Duration) {
+	conn, m := c.conn, &c.conn.transfer
+	hasArrived, awaitsPong := m.hasArrived.Swap(false), conn.lastPong < conn.lastPing
+	if hasArrived {
+		conn.silent.stop()
+	}
+	switch {
+	case awaitsPong && !hasArrived:
+		return
+	case awaitsPong:
+		conn.unanswered.discount(time.Since(m.counted))
+		conn.unrenewed.discount(time.Since(m.counted))
+	case hasArrived && now-conn.pinged >= 2*probeDelay && (conn.unanswered.exceeds(probeDelay) || conn.unrenewed.exceeds(probeDelay)):
+		c.ping()
+	}
+	m.counted = time.Now()
+}
