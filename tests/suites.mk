@@ -41,6 +41,7 @@ prerequisites = deps-test $(addprefix $(B)/,$(filter-out %.sh,$(1))) \
                 $(if $(filter $(SYSTEM_TESTS),$(1)),all) \
                 $(if $(filter-out $(SHORT_TESTS),$(filter $(SYSTEM_SCRIPTS),$(1))),deps-all examples) \
                 $(if $(filter %/go/grpc.sh %/go/outside.sh,$(1)),go-modules) \
+                $(if $(filter %/typescript/toolchains.sh,$(1)),typescript-toolchains) \
                 $(foreach name,java typescript,$(if $(filter tests/system/$(name)/% tests/system/conformance/%,$(1)),$(name)-client)) \
                 $(if $(filter %/java/versions.sh,$(1)),java-runtimes) \
                 $(if $(filter $(LIFECYCLE_TESTS),$(1)),releases) \

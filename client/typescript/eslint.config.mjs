@@ -15,5 +15,6 @@ export default defineConfig(
       ],
     },
   },
-  { files: ['*.mjs'], extends: [typescript.configs.disableTypeChecked] },
+  { files: ['**/*.mjs', '**/*.cjs'], extends: [typescript.configs.disableTypeChecked] },
+  { files: ['**/*.cjs'], rules: { '@typescript-eslint/no-require-imports': 'off' } },
 );

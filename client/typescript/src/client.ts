@@ -1,10 +1,11 @@
 // The public calls.
 
-import { type CallOptions, checkInteger, type Data } from './arguments';
-import { Contender } from './contender';
+import { badArgument, type CallOptions, checkInteger, type Data } from './arguments';
+import { close } from './close';
+import { Contender, type Request } from './contender';
 import { Core } from './core';
 import { type CampaignOptions, Candidates, lead, type Leader, type LeadOptions, Term, watchLeader } from './election';
-import { ignoring, succeeds, SynodError } from './errors';
+import { about, ignoring, is, succeeds, SynodError } from './errors';
 import type { InstanceFields } from './instance';
 import { currentSession, grant, Lease, type Session } from './lease';
 import { Lock, type LockOptions } from './lock';
@@ -13,7 +14,9 @@ import { Owner } from './owner';
 import { type RegisterOptions, Registration } from './registration';
 import { type ResolveOptions, Resolver } from './resolver';
 import { type ClientOptions, readSettings } from './settings';
+import { serializable, type Status, type StatusChange } from './status';
 import { openBacklog, Watch, type WatchOptions } from './watch';
+import { isWithinWork, runLocked } from './work';
 import type {
   CreateOptions,
   DeleteOptions,
@@ -29,15 +32,6 @@ const READ_KEYS = ['local', 'atLeast', 'withData'];
 const LOCK_KEYS = ['shared', 'holders', 'delayMs', 'value'];
 const REGISTER_KEYS = ['checks', 'standby', 'background'];
 const WATCH_KEYS = ['scope', 'initial', 'after', 'withData', 'background'];
-
-export interface Status {
-  /** The address of the current member; missing while disconnected. */
-  endpoint?: string;
-  /** The current session's ID, or 0. */
-  session: bigint;
-  /** Why requests wait, and why watches and resolvers may be out of date. */
-  error?: SynodError;
-}
 
 /**
  * A connection to an ensemble that survives the loss of members. It resends lost requests, and the ensemble executes
@@ -80,16 +74,38 @@ export class Client implements AsyncDisposable {
   /** The state of the connection. */
   get status(): Status {
     const core = this.#core;
-    return { endpoint: core.connection?.address, session: core.session?.id ?? 0n, error: core.problem() };
+    const { connection, session } = core;
+    const error = core.problem() ?? (session?.id && !session.isSafe() ? new SynodError('NOT_RENEWED') : undefined);
+    return serializable({ endpoint: connection?.address, session: session?.id ?? 0n, error });
   }
 
   /**
-   * Ends the session, which releases the client's locks and deletes its instances and ephemeral nodes. If the ensemble
-   * does not confirm that within two seconds, it fails, and they expire later. It does not revoke leases.
+   * Calls the listener for each change, in order, and returns a function that unsubscribes. If the client is connected,
+   * the first change is `connected`. Closing the client and a planned move to another member are not reported.
+   */
+  onStatusChange(listener: (change: StatusChange) => unknown): () => void {
+    if (typeof listener !== 'function') throw badArgument('the listener must be a function');
+    return this.#core.announcer.subscribe(listener);
+  }
+
+  /**
+   * Shuts the client down, in this order:
+   *
+   * 1. It aborts the signals of its locks and terms. Calls that wait for one fail with `CLOSED`.
+   * 2. It waits until the functions of `withLock` and `lead` have ended. They keep their locks and can use the client
+   *    meanwhile. Each gets as long as a holder that is cut off: a tenth of the session timeout, from 100 ms to 5 s,
+   *    plus its `delayMs`.
+   * 3. It ends the session, which releases the locks and deletes the instances and ephemeral nodes, but no lease.
+   *
+   * If a function is still running after step 2, it removes the instances, leaves the session to expire with its locks,
+   * and fails with `TIMEOUT`. It also fails if the ensemble does not confirm step 3 within two seconds. Further calls
+   * wait for the first. Within such a function it resolves at once, and the shutdown completes in the background.
    */
   close(): Promise<void> {
-    if (this.#closed) return this.#closed.catch(() => {});
-    return (this.#closed = this.#core.cleanUp('close', '', {}, () => this.#core.close()));
+    const core = this.#core;
+    const isNested = isWithinWork(core);
+    const closed = this.#closed?.catch(() => {}) ?? (this.#closed = core.cleanUp('close', '', {}, () => close(core)));
+    return isNested ? Promise.resolve() : closed;
   }
 
   /** Closes the client, and ignores a failure. */
@@ -171,13 +187,24 @@ export class Client implements AsyncDisposable {
   }
 
   /**
+   * Waits for a lock like `lock`, calls `work`, and releases the lock when that has ended. `close` waits for `work`. The
+   * option `signal` also aborts the lock's signal, and `timeoutMs` limits only the wait.
+   *
+   * It returns or throws what `work` did. If that succeeded but the lock had ended, it fails with `NOT_HELD`.
+   */
+  async withLock<T>(path: string, work: (lock: Lock) => T | Promise<T>, options: LockOptions = {}): Promise<T> {
+    if (typeof work !== 'function') throw about('lock', path, badArgument('work must be a function'));
+    return runLocked(await this.#acquire('lock', LOCK_KEYS, path, options, { runsWork: true }), work, options.signal);
+  }
+
+  /**
    * Waits for a lock, also through outages and lost sessions. Calls on one client exclude each other too, so a lock is
    * not reentrant. After an error it is neither held nor awaited. At the limit of watches it fails with `LIMIT`.
+   *
+   * End the wait with `signal` or `timeoutMs`. After `Promise.race` the call goes on, and nothing would release its lock.
    */
-  lock(path: string, options: LockOptions = {}): Promise<Lock> {
-    return this.#core.run({ name: 'lock', keys: LOCK_KEYS, waits: true }, path, options, async (scope) => {
-      return new Lock(await Contender.acquire(this.#core, scope, path, options));
-    });
+  async lock(path: string, options: LockOptions = {}): Promise<Lock> {
+    return new Lock(await this.#acquire('lock', LOCK_KEYS, path, options));
   }
 
   /** Like `lock`, but fails with `HELD` instead of waiting for another holder. */
@@ -188,15 +215,24 @@ export class Client implements AsyncDisposable {
   }
 
   /** Waits for a single term as the leader of an election, as `lock` waits for a lock. */
-  campaign(path: string, value: Data, options: CampaignOptions = {}): Promise<Term> {
-    return this.#core.run({ name: 'campaign', keys: ['delayMs'], waits: true }, path, options, async (scope) => {
-      return new Term(await Contender.acquire(this.#core, scope, path, { ...options, value }));
-    });
+  async campaign(path: string, value: Data, options: CampaignOptions = {}): Promise<Term> {
+    return new Term(await this.#acquire('campaign', ['delayMs'], path, options, { value }));
+  }
+
+  /** A timeout of 0 means a try, which has the default limit of a request. */
+  #acquire(name: string, keys: string[], path: string, options: LockOptions, request?: Request): Promise<Contender> {
+    const isTry = options?.timeoutMs === 0;
+    const limits = isTry ? { ...options, timeoutMs: undefined } : options;
+    return this.#core.run({ name, keys, waits: !isTry }, path, limits, (scope) =>
+      Contender.acquire(this.#core, scope, path, { ...options, ...request, isTry }).catch((error: unknown) => {
+        throw isTry && is(error, 'HELD') ? new SynodError('TIMEOUT', '', error) : error;
+      }),
+    );
   }
 
   /**
    * Campaigns, and calls `work` for each term. If the term is lost when that ends, it ignores the outcome and campaigns
-   * again. Otherwise it resigns, and returns or throws what `work` did.
+   * again. Otherwise it resigns, and returns or throws what `work` did. `close` waits for `work`.
    *
    * It retries a refused campaign. So that a mistake shows at once, it throws the refusal if it has never been a
    * candidate, except for `QUOTA`, `LIMIT` and `NO_SPACE`.

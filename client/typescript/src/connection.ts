@@ -15,6 +15,7 @@ import { Notifier, type Scope } from './scope';
 import type { Stream } from './stream';
 
 export const HANDSHAKE_TIMEOUT_MS = 15_000;
+export const MOVING = new Error('moving to another member');
 const HELLO = [1, 1, 1, null, 0, null, 0, '', 'synod-typescript'];
 
 export class Connection {
@@ -32,12 +33,17 @@ export class Connection {
   readonly streams = new Map<number, Stream>();
   lastXid = 0;
   lastPing = 0;
+  lastPong = 0;
   lastRenewal = 0;
   lastWatch = 0;
   membership = 0n;
   /** How long the member has had no leader. */
   awayMs = 0;
   pingedAt = 0;
+  /** Bytes have arrived since the last check, if only part of a frame. */
+  hasReceived = false;
+  /** The time spent waiting for answers is accounted for up to here. */
+  countedAt = 0;
   readonly age = new Stopwatch();
   readonly silent = new Stopwatch();
   readonly unanswered = new Stopwatch();
@@ -67,6 +73,7 @@ export class Connection {
     this.#socket.on('error', (error) => this.close(error));
     this.#socket.on('close', () => this.close(new Error('the member has closed the connection')));
     this.#socket.on('data', (chunk: Buffer) => {
+      this.hasReceived = true;
       this.#reader.push(chunk);
       this.#input.notify();
     });
@@ -145,8 +152,8 @@ export class Connection {
 
   /** Logs in and proves the digest identity. */
   async authenticate(scope: Scope): Promise<void> {
-    const { login, digest } = this.identity;
-    if (login) await this.ask(scope, Op.LOGIN, login).catch(ignoring('UNSUPPORTED')); // 0.1.0 has no access control
+    const { body, digest } = this.identity.login;
+    if (body) await this.ask(scope, Op.LOGIN, body).catch(ignoring('UNSUPPORTED')); // 0.1.0 has no access control
     if (digest) await this.ask(scope, Op.AUTH_ADD, ['digest', Buffer.from(digest)]);
   }
 

@@ -4,7 +4,7 @@ import { checkInteger, checkPath, type CleanupOptions, toBytes } from './argumen
 import { Call, Consistency, Flag, Op } from './call';
 import { Backoff } from './clock';
 import type { Core } from './core';
-import { about, is, isOutage, SynodError } from './errors';
+import { about, is, isOutage, reword, SynodError } from './errors';
 import { grant, revoke } from './lease';
 import type { LockOptions } from './lock';
 import type { Hold, Owner } from './owner';
@@ -16,8 +16,12 @@ import type { WatchEvent } from './watch';
 
 export const RELEASED = new SynodError('NOT_HELD', 'it was released');
 
-interface Request extends LockOptions {
+const warnedQueues = new WeakSet<Set<Contender>>();
+
+export interface Request extends LockOptions {
   isTry?: boolean;
+  /** It is for the function of `withLock` or `lead`. */
+  runsWork?: boolean;
   onQueued?: () => void;
 }
 
@@ -49,15 +53,17 @@ export class Contender implements StreamListener {
     const rest = [checkInteger('holders', holders), checkInteger('delayMs', delayMs)];
     const body = [checkPath(path), flags, data && Buffer.from(data), [], ...rest];
     for (const pauses = new Backoff(); ; await core.pause(scope, pauses.next())) {
+      core.checkOpen();
       const contender = new Contender(core, path);
       try {
         await contender.#findOwner(scope, request);
         await contender.#enqueue(scope, body);
         request.onQueued?.();
-        await contender.#awaitGrant(scope);
+        await contender.#awaitGrant(scope, request);
         return contender;
       } catch (error) {
         contender.release();
+        if (scope.error && (error as SynodError).code === 'TIMEOUT') throw error; // it names the step that was waiting
         // EXISTS means that an earlier release has failed, which the one above has made up for.
         if (!isOutage(error) && !is(error, 'NOT_HELD', 'NO_LEASE', 'NOT_RENEWED', 'EXISTS')) throw error;
       }
@@ -75,11 +81,31 @@ export class Contender implements StreamListener {
     } else {
       if (turns.size > 0 && isTry) throw new SynodError('HELD');
       core.turns.set(path, turns.add(this));
-      if (turns.size > 1) await core.until(scope, this.#changed, () => turns.values().next().value === this);
+      if (turns.size > 1) await this.#awaitTurn(scope, turns);
       this.#owner = this.#session = await core.safeSession(scope);
     }
     this.#owner.dependents.add(this.onEnd);
     core.contenders.add(this);
+    core.checkOpen();
+  }
+
+  /** Points out a long wait, because code that holds the lock already would wait for ever. */
+  async #awaitTurn(scope: Scope, turns: Set<Contender>): Promise<void> {
+    const { core, path } = this;
+    const hint = 'another call of this client holds or awaits the lock, and locks are not reentrant';
+    const overdue = setTimeout(() => {
+      if (!warnedQueues.has(turns)) core.settings.warn(`lock ${path}: still waiting: ${hint}`);
+      warnedQueues.add(turns);
+    }, core.settings.sessionTimeoutMs);
+    try {
+      await this.#until(scope, this.#changed, () => turns.values().next().value === this);
+    } catch (error) {
+      throw error instanceof SynodError && error.code === 'TIMEOUT'
+        ? reword(error, `${error.message}: ${hint}`)
+        : error;
+    } finally {
+      clearTimeout(overdue);
+    }
   }
 
   get #lease(): bigint {
@@ -102,24 +128,33 @@ export class Contender implements StreamListener {
     await this.#until(scope, this.#changed, () => this.#isWatched);
   }
 
-  async #awaitGrant(scope: Scope): Promise<void> {
+  async #awaitGrant(scope: Scope, { delayMs = 0, runsWork }: Request): Promise<void> {
     const owner = this.#owner!;
     await this.#until(scope, this.#changed, () => this.token > 0n);
     // A grant that arrives after the deadline counts only after the next renewal.
     await this.#until(scope, this.core.changed, () => {
-      if (owner.isSafe()) this.hold = this.core.keepalive.hold(owner, () => this.release(), this.#describe);
-      return this.hold;
+      if (!owner.isSafe()) return false;
+      this.hold = this.core.keepalive.hold(owner, () => this.release(), this.#describe);
+      this.hold.delayMs = Number(delayMs);
+      this.hold.onEnd = this.#logLoss;
+      if (runsWork) this.core.working.add(this);
+      return true;
     });
   }
 
   #until(scope: Scope, changed: Notifier, poll: () => unknown): Promise<unknown> {
     return this.core.until(scope, changed, () => {
+      this.core.checkOpen();
       if (this.#lost) throw this.#lost;
       return poll();
     });
   }
 
   readonly #describe = (reason: SynodError) => about('lock', this.path, notHeld(reason));
+
+  readonly #logLoss = (reason: SynodError): void => {
+    if (reason !== RELEASED && reason.code !== 'CLOSED') this.core.settings.warn(this.#describe(reason).message);
+  };
 
   onStart(): void {
     this.#isWatched = true;
@@ -159,6 +194,7 @@ export class Contender implements StreamListener {
         call = core.submit(Call.cleanup(Op.RELEASE, [path, 0, null, [], 0, lease], this.#session));
       if (core.keepalive.drop(owner)) revoke(core, lease);
     }
+    if (core.working.delete(this)) core.changed.notify();
     this.#stream?.end(RELEASED);
     const turns = core.turns.get(path);
     if (turns?.delete(this)) {

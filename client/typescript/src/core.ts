@@ -1,11 +1,12 @@
 // The state of a client, and the path of a request: queueing, sending, retrying and giving up.
 
 import { badArgument, type CallOptions, checkDuration, checkKeys, type CleanupOptions } from './arguments';
-import { Call, decodeRefusal, decodeResponse, Op, type Response } from './call';
+import { type Call, decodeRefusal, decodeResponse, type Response } from './call';
 import { Backoff, clamp, now } from './clock';
-import type { Connection } from './connection';
+import { type Connection, MOVING } from './connection';
+import { afterDeliveries, deliveryTurn } from './delivery';
 import { Dialer } from './dialer';
-import { about, ignoring, is, isRetry, reword, succeeds, SynodError } from './errors';
+import { about, is, isRetry, reword, succeeds, SynodError, toError } from './errors';
 import { Frame, MAX_BODY_BYTES, type Message } from './frame';
 import { Keepalive } from './keepalive';
 import type { Contender } from './contender';
@@ -17,12 +18,12 @@ import { Route } from './route';
 import { Notifier, Scope } from './scope';
 import { SessionState } from './session';
 import type { Settings } from './settings';
+import { Announcer, type StatusChange } from './status';
 import { onEvent, type Stream } from './stream';
 
 const MAX_IN_FLIGHT = 2048;
 const MAX_REQUEST_HEAD = 32; // bytes before the body
 const POLL_MS = 100; // timers stand still while the machine is suspended
-const CLOSE_TIMEOUT_MS = 2000;
 
 /** How a public call is named in errors, which further options it has, and whether it waits without a default limit. */
 interface Signature {
@@ -41,14 +42,18 @@ export class Core {
   readonly monitor = new Monitor(this);
   readonly keepalive = new Keepalive(this);
   readonly route: Route;
+  readonly announcer: Announcer;
   readonly clientInfo: Buffer;
   readonly streams = new Set<Stream>();
   readonly contenders = new Set<Contender>();
+  /** Those that hold their lock for a function that `close` waits for. */
+  readonly working = new Set<Contender>();
   /** The local queue of each lock, because a session can contend only once. */
   readonly turns = new Map<string, Set<Contender>>();
   readonly registered = new Map<string, Publisher>();
 
-  isClosed = false;
+  /** While it is `stopping`, the client waits for its work, which can use everything except further locks. */
+  phase: 'open' | 'stopping' | 'closed' = 'open';
   connection?: Connection;
   /** Missing until a write needs one. */
   session?: SessionState;
@@ -74,7 +79,41 @@ export class Core {
   constructor(readonly settings: Settings) {
     this.route = new Route(settings.endpoints);
     this.clientInfo = pack([settings.name, '']);
-    this.#workers = Promise.all([this.dialer.run(), this.#runTimers()]);
+    this.announcer = new Announcer(settings);
+    this.#workers = Promise.all([
+      this.#keepRunning(() => this.dialer.run()),
+      this.#keepRunning(() => this.#runTimers()),
+    ]);
+  }
+
+  /** Restarts a loop that the session depends on after an unexpected exception, such as a failed allocation. */
+  async #keepRunning(loop: () => Promise<void>): Promise<void> {
+    for (const pauses = new Backoff(); ; await this.life.sleep(pauses.next())) {
+      try {
+        return await loop();
+      } catch (error) {
+        this.settings.warn(`reconnecting after an unexpected error: ${toError(error).message}`);
+        this.disconnect(toError(error));
+      }
+    }
+  }
+
+  get isClosed(): boolean {
+    return this.phase === 'closed';
+  }
+
+  checkOpen(): void {
+    if (this.phase !== 'open') throw new SynodError('CLOSED');
+  }
+
+  enter(phase: 'stopping' | 'closed'): void {
+    this.phase = phase;
+    if (this.isClosed) this.announcer.close();
+    this.#closing.notify();
+  }
+
+  announce(kind: StatusChange['kind'], reason?: Error): void {
+    if (!this.isClosed) this.announcer.announce(kind, reason);
   }
 
   /** Runs a public call within its signal and timeout, and names it in any error. */
@@ -91,6 +130,7 @@ export class Core {
       throw about(call.name, path, error);
     } finally {
       scope?.detach();
+      await deliveryTurn();
     }
   }
 
@@ -112,10 +152,11 @@ export class Core {
     }
   }
 
-  /** Pauses before a retry. */
+  /** Pauses before another attempt at a lock. */
   async pause(scope: Scope, ms: number, reason?: unknown): Promise<void> {
-    if (!this.isClosed) await scope.sleep(ms, this.#closing);
-    if (this.isClosed) throw new SynodError('CLOSED');
+    this.checkOpen();
+    await scope.sleep(ms, this.#closing);
+    this.checkOpen();
     if (scope.error) throw this.#interruption(scope.error, reason === scope.error ? undefined : reason);
   }
 
@@ -217,7 +258,7 @@ export class Core {
 
   /** Sends after the current code and the promises that it resolves, so that their requests share one system call. */
   #flushSoon(): void {
-    if (!this.#willFlush) process.nextTick(this.#flush);
+    if (!this.#willFlush) afterDeliveries(this.#flush);
     this.#willFlush = true;
   }
 
@@ -311,6 +352,11 @@ export class Core {
       await new Promise(setImmediate); // after a blocked event loop, read what has arrived before judging the member
       const time = now();
       this.#isWoken = false;
+      if (time - due > this.settings.sessionTimeoutMs / 2 && this.session?.id) {
+        this.settings.warn(
+          `no keepalive was sent for ${Math.round(time - due)} ms: the event loop was blocked, or the process was paused`,
+        );
+      }
       this.monitor.lateMs = clamp(time - due, (this.monitor.lateMs * 15) / 16, 1000);
       due = Math.min(time + POLL_MS, this.keepalive.expireHolds(time), this.#resumeCalls(time));
       if (this.connection) this.keepalive.renew(this.connection, time);
@@ -329,6 +375,7 @@ export class Core {
     route.cluster = connection.cluster;
     route.level = connection.level;
     connection.age.start();
+    this.announce('connected');
     this.monitor.ping(connection);
     for (const stream of this.streams) stream.request();
     connection.listen(
@@ -345,6 +392,7 @@ export class Core {
     if (!connection) return;
     this.connection = undefined;
     connection.close(reason);
+    if (reason !== MOVING) this.announce('disconnected', reason);
     for (const call of connection.inFlight.values()) if (!call.isWrite && this.#isWanted(call)) this.#ready.add(call);
     if (connection.stall) return; // the search has begun, and goes on
     this.route.onDisconnect(connection.address, reason);
@@ -392,27 +440,11 @@ export class Core {
     }
   }
 
-  async close(): Promise<void> {
-    // A standby must take these records before the end of the session deletes them.
-    const shared = [...this.registered.values()].filter((publisher) => publisher.mayHaveStandby);
-    if (shared.length > 0) await Promise.all(shared.map((publisher) => publisher.stop()));
+  /** Closes the connection, fails the remaining calls, and stops the background activities. */
+  async stop(): Promise<void> {
     const closed = new SynodError('CLOSED');
-    for (const hold of this.keepalive.holds) hold.end(closed);
-    for (const stream of this.streams) stream.end(closed);
-    for (const contender of this.contenders) contender.release();
-    for (const lease of this.keepalive.leases) this.keepalive.end(lease, closed);
-    // Releasing or revoking a lease may have to open a session.
-    const { session } = this;
-    const isNeeded = session && (session.id || [...session.waiting].some((call) => call.isCleanup));
-    const last = isNeeded && this.submit(Call.write(Op.SESSION_CLOSE, [], session));
-    this.isClosed = true;
-    this.#closing.notify();
-    try {
-      if (last) await this.confirm(last, { timeoutMs: CLOSE_TIMEOUT_MS }, Infinity).catch(ignoring('SESSION_ENDED'));
-    } finally {
-      this.life.cancel(closed);
-      this.#failCalls(closed);
-      await this.#workers;
-    }
+    this.life.cancel(closed);
+    this.#failCalls(closed);
+    await this.#workers;
   }
 }

@@ -2,9 +2,10 @@
 
 import { Op } from './call';
 import { Backoff, now } from './clock';
-import { Connection } from './connection';
+import { Connection, MOVING } from './connection';
 import type { Core } from './core';
-import { ignoring, is, SynodError, toError } from './errors';
+import { ignoring, toError } from './errors';
+import { isLoginRefusal } from './identity';
 import { Notifier, Scope, within } from './scope';
 import { type Attempt, Search } from './search';
 
@@ -26,10 +27,9 @@ export class Dialer {
       if (!connection) return;
       const error = await this.#logIn(connection);
       if (error) {
-        const isRefusal =
-          error instanceof SynodError && is(error, 'WRONG_LOGIN', 'DENIED', 'BAD_ARGUMENT', 'UNSUPPORTED');
-        // Each member has its own access key.
-        if (isRefusal && (!connection.identity.hasAccessKey || core.route.haveAllFailed)) {
+        const { identity } = connection;
+        const isEverywhere = !identity.login.hasAccessKey || core.route.haveAllFailed; // each member has its own key
+        if (isLoginRefusal(error) && isEverywhere && !core.settings.source.hasOtherLogin(identity)) {
           core.refuse(error);
           pause = REFUSED_PAUSE_MS;
         }
@@ -43,13 +43,25 @@ export class Dialer {
 
   async #logIn(connection: Connection): Promise<Error | undefined> {
     try {
-      await connection.authenticate(this.core.life);
+      await this.#authenticate(this.core.life, connection);
       return undefined;
     } catch (error) {
       connection.close();
       this.#report(this.core.life, connection.address, toError(error));
       return toError(error);
     }
+  }
+
+  async #authenticate(scope: Scope, connection: Connection): Promise<void> {
+    await connection.authenticate(scope).catch((error: Error) => this.#onRejected(connection, error));
+    this.core.settings.source.note(connection.identity);
+  }
+
+  #onRejected({ address, identity }: Connection, error: Error): never {
+    const { source, warn } = this.core.settings;
+    if (source.note(identity, error))
+      warn(`the new credentials have failed at ${address}, so the previous ones are used: ${error.message}`);
+    throw error;
   }
 
   /** Uses a connection until it ends. Returns the next one, if it has found one by then. */
@@ -63,7 +75,7 @@ export class Dialer {
     while (!next && core.connection === connection && !core.life.error) {
       next = await within(core.life, Infinity, (step) => this.#findSuccessor((connection.step = step), connection));
     }
-    core.disconnect(new Error('moving to another member'));
+    core.disconnect(MOVING);
     if (!core.life.error) core.settings.log(`left ${connection.address}: ${connection.error?.message}`);
     return next;
   }
@@ -124,7 +136,7 @@ export class Dialer {
     const socket = await names.dial(scope, address, CONNECT_TIMEOUT_MS, route.historyOf(address).dials++);
     try {
       const connection = new Connection(address, settings.source.load(settings.log), socket);
-      await connection.greet(scope);
+      await connection.greet(scope).catch((error: Error) => this.#onRejected(connection, error));
       return connection;
     } catch (error) {
       socket.destroy();
@@ -161,7 +173,7 @@ export class Dialer {
     try {
       to = await this.#greet(scope, address);
       if (this.core.route.isForeign(to) || to.member !== member) return void to.close();
-      await to.authenticate(scope);
+      await this.#authenticate(scope, to);
       // A linearizable read shows that the member has a quorum and has caught up.
       await to.ask(scope, Op.STAT, ['/']).catch(ignoring('DENIED'));
       return to;

@@ -10,6 +10,7 @@ import { Grant, type LockOptions } from './lock';
 import type { Node } from './node';
 import type { Scope } from './scope';
 import { Watch, type WatchEvent } from './watch';
+import { runWork } from './work';
 import { encodeBody, write } from './write';
 
 export type CampaignOptions = CallOptions & Pick<LockOptions, 'delayMs'>;
@@ -29,19 +30,6 @@ export interface Leader {
 
 /** One period of leadership. */
 export class Term extends Grant {
-  readonly #signal?: AbortSignal;
-
-  /** @internal */
-  constructor(contender: Contender, signal?: AbortSignal) {
-    super(contender);
-    this.#signal = signal && this.bind(signal);
-  }
-
-  /** Aborts when the term ends, like the signal of a lock, and also with the signal of `Client.lead`. */
-  override get signal(): AbortSignal {
-    return this.#signal ?? super.signal;
-  }
-
   /** Ends the term, like `Lock.release`. */
   resign(options: CleanupOptions = {}): Promise<void> {
     return this.contender.unlock('resign', options);
@@ -60,7 +48,7 @@ export class Term extends Grant {
 
 /** Runs `work` for one term, and resigns. Returns its outcome, or nothing if the term was lost. */
 async function serve<T>(contender: Contender, work: (term: Term) => T | Promise<T>, signal?: AbortSignal) {
-  const [outcome] = await Promise.allSettled([(async () => work(new Term(contender, signal)))()]);
+  const outcome = await runWork(contender, () => work(new Term(contender, signal)));
   const lost = contender.hold.reason;
   if (lost === RELEASED) return outcome;
   // A write can be fenced before the watch reports the loss. The release then reveals it.
@@ -84,10 +72,10 @@ export async function lead<T>(
   const campaign = async (scope: Scope) => {
     for (const retry = core.newRetrier(); ;) {
       try {
-        return await Contender.acquire(core, scope, path, { value, delayMs, onQueued });
+        return await Contender.acquire(core, scope, path, { value, delayMs, onQueued, runsWork: true });
       } catch (error) {
         const isTemporary = wasCandidate || is(error, 'QUOTA', 'LIMIT', 'NO_SPACE');
-        if (!(error instanceof SynodError) || !isTemporary || core.isClosed || scope.error) throw error;
+        if (!(error instanceof SynodError) || !isTemporary || core.phase !== 'open' || scope.error) throw error;
         const refusal = about('campaign', path, error);
         onRefusal?.(refusal);
         await core.pause(scope, retry(refusal), error);
@@ -101,7 +89,7 @@ export async function lead<T>(
       const result = await serve(contender, work, options.signal);
       if (result) return result;
       await core.pause(scope, 0);
-      core.settings.log(`${contender.hold.error?.message}; campaigning again`);
+      core.settings.log(`campaigning again for ${path}`);
     }
   });
   if (outcome.status === 'rejected') throw outcome.reason;

@@ -74,9 +74,20 @@ export class SynodError extends Error {
     this.errno = typeof code === 'number' ? code : CODES[code][0];
   }
 
+  /** Lets `JSON.stringify` accept the error. `revision` becomes a decimal string. */
+  toJSON(): object {
+    return { name: this.name, ...plainBigints(this), message: this.message };
+  }
+
   static {
     this.prototype.name = 'SynodError';
   }
+}
+
+/** Returns a shallow copy with decimal strings in place of bigints, which JSON lacks. */
+export function plainBigints(object: object): object {
+  const entries: [string, unknown][] = Object.entries(object);
+  return Object.fromEntries(entries.map(([key, value]) => [key, typeof value === 'bigint' ? String(value) : value]));
 }
 
 /** Returns a copy of the error with another message, and with the caller's stack. */

@@ -21,9 +21,10 @@ export interface Service {
   targets(): Targets;
 }
 
-async function createAgent(life: Scope, tls: ConnectionOptions): Promise<Agent> {
+function createAgent(life: Scope, tls: ConnectionOptions): Agent {
   void Response; // loads Node's own copy of undici first, or this one would become the process's global dispatcher
-  const { Agent, buildConnector } = await import('undici');
+  // eslint-disable-next-line @typescript-eslint/no-require-imports -- it is loaded late, and Jest refuses import()
+  const { Agent, buildConnector } = require('undici') as typeof import('undici');
   const secure = buildConnector(tls);
   const agent = new Agent({
     connect: (target, done) => {
@@ -100,14 +101,14 @@ class Router {
 
 export function createFetch(service: Service, tls: ConnectionOptions): typeof fetch {
   const base = fetch; // the program may replace the global one with the result
-  let agent: Promise<Agent> | undefined;
+  let agent: Agent | undefined;
   return async (input, init) => {
     const [url, ownSignal] = input instanceof Request ? [input.url, input.signal] : [input];
     if (new URL(url).hostname !== service.name) return base(input, init);
     service.targets(); // fetch would hide NO_INSTANCE in a TypeError
     const signal = init?.signal === undefined ? ownSignal : init.signal;
     const router = new Router(service, tls.servername ?? service.name, signal);
-    const dispatcher: unknown = (await (agent ??= createAgent(service.life, tls))).compose(router.intercept);
+    const dispatcher: unknown = (agent ??= createAgent(service.life, tls)).compose(router.intercept);
     // A copy would lose the method, headers and body of a Request that is passed as `init`.
     const get = (target: object, key: string): unknown =>
       key === 'dispatcher' ? dispatcher : Reflect.get(target, key);

@@ -4,19 +4,37 @@ import { X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import * as tls from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import { type Credentials, isFile, merge, readCredentials, readText } from './credentials';
-import { toError } from './errors';
+import { is, type SynodError, toError } from './errors';
 import type { Value } from './pack';
+import { Rotation } from './rotation';
+
+interface Login {
+  /** The body of LOGIN. */
+  body?: Value[];
+  digest?: string;
+  hasAccessKey: boolean;
+}
+
+/** The texts of the client's certificate and key. */
+interface Certificate {
+  cert?: string;
+  key?: string;
+}
 
 export interface Identity {
   /** Missing for plain TCP. */
   tls?: tls.ConnectionOptions;
-  /** The body of LOGIN. */
-  login?: Value[];
-  digest?: string;
-  hasAccessKey: boolean;
+  login: Login;
+  ca?: string;
+  certificate: Certificate;
   /** Which kinds of credentials it has. */
   parts: boolean[];
+}
+
+export function isLoginRefusal(error: unknown): error is SynodError {
+  return is(error, 'WRONG_LOGIN', 'DENIED', 'BAD_ARGUMENT', 'UNSUPPORTED');
 }
 
 function encodeLogin({ user, password, token, access_key: keyFile }: Credentials): Value[] | undefined {
@@ -31,8 +49,16 @@ function encodeLogin({ user, password, token, access_key: keyFile }: Credentials
   return [user?.toWellFormed() ?? null, secret ? Buffer.from(secret) : null, key, null];
 }
 
-function readTls({ authority, certificate, key = certificate }: Credentials): tls.ConnectionOptions | undefined {
-  if (!authority && !certificate) return undefined;
+function tlsOptions(ca: string | undefined, certificate: Certificate): tls.ConnectionOptions {
+  return { secureContext: tls.createSecureContext({ ca, ...certificate, minVersion: 'TLSv1.2' }) };
+}
+
+function readTls({
+  authority,
+  certificate,
+  key = certificate,
+}: Credentials): Pick<Identity, 'tls' | 'ca' | 'certificate'> {
+  if (!authority && !certificate) return { certificate: {} };
   const [ca, cert, privateKey] = [authority, certificate, certificate && key].map((name) => {
     const text = name && fs.readFileSync(name, 'utf8');
     if (name && !text?.includes('-----BEGIN')) throw new Error(`${name} is not in PEM format`);
@@ -40,7 +66,8 @@ function readTls({ authority, certificate, key = certificate }: Credentials): tl
   });
   try {
     if (ca) new X509Certificate(ca); // createSecureContext ignores a CA that it cannot parse
-    return { secureContext: tls.createSecureContext({ ca, cert, key: privateKey, minVersion: 'TLSv1.2' }) };
+    const own = { cert, key: privateKey };
+    return { tls: tlsOptions(ca, own), ca, certificate: own };
   } catch (cause) {
     const names = [...new Set([authority, certificate, key])].filter(Boolean).join(', ');
     throw new Error(`cannot load ${names}: ${toError(cause).message}`, { cause });
@@ -52,12 +79,14 @@ export class IdentitySource {
   readonly #file?: string;
   readonly #overrides: Credentials[];
   readonly #tls?: tls.ConnectionOptions;
+  readonly #logins = new Rotation<Login>();
+  readonly #certificates = new Rotation<Certificate>();
   #fromFile: Credentials = {};
   #latest: Identity;
 
-  constructor(file: string | undefined, overrides: Credentials[], tlsOptions?: tls.ConnectionOptions) {
+  constructor(file: string | undefined, overrides: Credentials[], given?: tls.ConnectionOptions) {
     this.#overrides = overrides;
-    this.#tls = tlsOptions && { secureContext: tls.createSecureContext(tlsOptions), ...tlsOptions };
+    this.#tls = given && { secureContext: tls.createSecureContext(given), ...given };
     if (file && !path.isAbsolute(file)) file = process.cwd() + path.sep + file; // it must survive a chdir
     if (file) this.#fromFile = readCredentials(file);
     if (file && isFile(file)) this.#file = file;
@@ -82,7 +111,26 @@ export class IdentitySource {
     };
     attempt(() => this.#reloadFile());
     attempt(() => this.#reloadIdentity());
-    return this.#latest;
+    const latest = this.#latest;
+    const [login, certificate] = [this.#logins.choose(latest.login), this.#certificates.choose(latest.certificate)];
+    if (certificate === latest.certificate) return { ...latest, login };
+    // The CA never falls back, because the operator may have stopped trusting the previous one.
+    return { ...latest, login, certificate, tls: tlsOptions(latest.ca, certificate) };
+  }
+
+  /** Takes the result of a handshake, and reports whether the client falls back because of it. */
+  note({ login, certificate }: Identity, error?: unknown): boolean {
+    if (is(error, 'UNTRUSTED')) return this.#certificates.onRejected(certificate);
+    // Each member has its own access key, and rejects the others.
+    if (error) return isLoginRefusal(error) && !login.hasAccessKey && this.#logins.onRejected(login);
+    this.#logins.onAccepted(login);
+    this.#certificates.onAccepted(certificate);
+    return false;
+  }
+
+  /** Reports whether the next connection would present another login than a rejected one. */
+  hasOtherLogin(rejected: Identity): boolean {
+    return !isDeepStrictEqual(this.load(() => {}).login, rejected.login);
   }
 
   #reloadFile(): void {
@@ -110,8 +158,8 @@ export class IdentitySource {
   #read(values: Credentials): Identity {
     const { digest, authority, certificate } = values;
     if (digest && !digest.includes(':')) throw new Error('the digest must have the form USER:PASSWORD');
-    const login = encodeLogin(values);
-    const parts = [login, authority, certificate].map(Boolean);
-    return { tls: this.#tls ?? readTls(values), login, digest, hasAccessKey: Boolean(values.access_key), parts };
+    const login = { body: encodeLogin(values), digest, hasAccessKey: Boolean(values.access_key) };
+    const parts = [login.body, authority, certificate].map(Boolean);
+    return { ...(this.#tls ? { tls: this.#tls, certificate: {} } : readTls(values)), login, parts };
   }
 }

@@ -2,7 +2,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The public API of synod-client.
 
-export { Client, type Status } from './client';
+import './bundling';
+
+export { Client } from './client';
 export { type ErrorCode, SynodError } from './errors';
 export type { CallOptions, CleanupOptions, Data } from './arguments';
 export type { Check, CheckOutcome } from './check';
@@ -15,6 +17,7 @@ export type { Listing, Node, NodeKind, ReadOptions } from './node';
 export type { RegisterOptions, Registration, RegistrationState } from './registration';
 export type { ResolveOptions, Resolver } from './resolver';
 export type { ClientOptions } from './settings';
+export type { Status, StatusChange } from './status';
 export type { Change, Watch, WatchEvent, WatchOptions } from './watch';
 export type {
   CreateOptions,

@@ -59,7 +59,8 @@ export class Keepalive {
     for (const hold of this.holds) {
       if (!hold.reason) {
         next = Math.min(next, hold.owner.deadline);
-      } else if (time >= (hold.cleanupAt ??= time + hold.owner.marginMs)) {
+      } else if (time >= (hold.cleanupAt ??= time + hold.graceMs) && this.core.phase === 'open') {
+        // Otherwise `close` decides what is released.
         this.holds.delete(hold);
         hold.cleanup?.();
       }

@@ -8,6 +8,8 @@ import { checkedSignal } from './owner';
 import { onAbort } from './scope';
 
 export interface LockOptions extends CallOptions {
+  /** Limits the wait, which has no limit by default. 0 takes a free lock, and otherwise fails with `TIMEOUT`. */
+  timeoutMs?: number;
   /** Holds the lock together with other shared holders, but never with an exclusive one. */
   shared?: boolean;
   /** Makes the lock a semaphore. All contenders must give the same number. */
@@ -25,10 +27,12 @@ export abstract class Grant implements AsyncDisposable {
   /** The condition that this grant still lasts. It also stops a process that is paused between a check and a write. */
   readonly guard: Guard;
   readonly #contender: Contender;
+  readonly #signal?: AbortSignal;
 
   /** @internal */
-  constructor(contender: Contender) {
+  constructor(contender: Contender, signal?: AbortSignal) {
     this.#contender = contender;
+    this.#signal = signal && this.bind(signal);
     this.token = contender.token;
     this.guard = { path: contender.path, token: contender.token };
   }
@@ -41,9 +45,10 @@ export abstract class Grant implements AsyncDisposable {
   /**
    * Aborts when the grant is given up or lost. If the client is cut off, that happens before the ensemble can grant
    * the lock to another. `aborted`, `reason` and `throwIfAborted` read the clock, so they need no timer to have run.
+   * Under `withLock` and `lead`, it also aborts with their option `signal`.
    */
   get signal(): AbortSignal {
-    return this.#contender.hold.signal;
+    return this.#signal ?? this.#contender.hold.signal;
   }
 
   /** Missing while the grant lasts, and then `NOT_HELD` with the reason. It reads the clock too. */

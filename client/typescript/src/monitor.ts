@@ -11,6 +11,7 @@ import { LATE_FACTOR } from './search';
 
 const PING_INTERVAL_MS = 2000;
 const RESPONSE_LIMIT_MS = 2000;
+const PROBE_DELAY_MS = 200; // how long an answer may be missing, while data arrives, before a PING tests why
 const NAME_REFRESH_MS = 300_000;
 
 export class Monitor {
@@ -30,6 +31,7 @@ export class Monitor {
 
   onPong(connection: Connection, fields: Fields): void {
     const [number, awayMs, membership] = [fields.number(), fields.number(), fields.bigint()];
+    connection.lastPong = number;
     connection.awayMs = awayMs;
     if (awayMs === 0) this.core.route.onLeader();
     if (number !== 1 && membership === connection.membership) return;
@@ -76,6 +78,7 @@ export class Monitor {
     if (time - this.#refreshedAt > NAME_REFRESH_MS) this.#refreshNames();
     if (connection.inFlight.size > 0) connection.unanswered.start();
     else connection.unanswered.stop();
+    this.#creditTransfer(connection, time);
     if (connection.stall) {
       this.#checkStall(connection, connection.stall, time);
     } else if (connection.silent.exceeds(timeout) || connection.unanswered.exceeds(1.5 * timeout)) {
@@ -90,9 +93,28 @@ export class Monitor {
     }
   }
 
+  /**
+   * Does not count the time that answers spend behind other data, such as a large state on a slow link. They are
+   * behind it if a PONG is too. A member that sends events and PONGs, but no answers, gets no credit.
+   */
+  #creditTransfer(connection: Connection, time: number): void {
+    const { hasReceived, unanswered, unrenewed } = connection;
+    connection.hasReceived = false;
+    if (hasReceived) connection.silent.stop();
+    if (connection.lastPong < connection.lastPing) {
+      if (!hasReceived) return;
+      unanswered.discount(time - connection.countedAt);
+      unrenewed.discount(time - connection.countedAt);
+    } else if (hasReceived && time - connection.pingedAt >= 2 * PROBE_DELAY_MS) {
+      if (unanswered.exceeds(PROBE_DELAY_MS) || unrenewed.exceeds(PROBE_DELAY_MS)) this.ping(connection);
+    }
+    connection.countedAt = time;
+  }
+
   /** Starts a search for another member. The current one may only be busy, so it can still win. */
   #stall(connection: Connection, reason: Error): void {
     connection.stall = { reason, since: now() };
+    this.core.announce('disconnected', reason);
     connection.step?.cancel();
     this.core.route.slowDown();
     this.core.route.onDisconnect(connection.address, reason);
@@ -102,6 +124,7 @@ export class Monitor {
   #checkStall(connection: Connection, stall: NonNullable<Connection['stall']>, time: number): void {
     if ([connection.silent, connection.unanswered, connection.unrenewed].every(({ since }) => since > stall.since)) {
       connection.stall = undefined;
+      this.core.announce('connected');
       connection.step?.cancel();
     } else if (time - stall.since > HANDSHAKE_TIMEOUT_MS) {
       this.core.disconnect(stall.reason);

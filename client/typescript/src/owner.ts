@@ -1,5 +1,6 @@
 // Sessions and leases as the client relies on them: until a deadline that it reads from the clock at each use.
 
+import { setMaxListeners } from 'node:events';
 import { clamp, now } from './clock';
 import type { Connection } from './connection';
 import { SynodError } from './errors';
@@ -58,6 +59,7 @@ export class Owner {
 export function checkedSignal(poll: () => unknown): { signal: AbortSignal; update: () => void } {
   const controller = new AbortController();
   const { signal } = controller;
+  setMaxListeners(0, signal); // each fetch that gets it adds a listener, which stays until the request is collected
   let reason: unknown;
   const update = () => {
     if (reason === undefined && (reason = poll()) !== undefined) controller.abort(reason);
@@ -77,15 +79,23 @@ export function checkedSignal(poll: () => unknown): { signal: AbortSignal; updat
 /** A reliance on an owner, which ends at its deadline at the latest, and never resumes. */
 export class Hold {
   cleanupAt?: number;
+  /** The delay of a lock. */
+  delayMs = 0;
+  onEnd?: (reason: SynodError) => void;
   #reason?: SynodError;
   #checked?: ReturnType<typeof checkedSignal>;
 
   constructor(
     readonly owner: Owner,
-    /** Runs after the user has had the margin to stop. */
+    /** Runs after the user has had the time to stop. */
     readonly cleanup?: () => void,
     readonly describe = (reason: SynodError) => reason,
   ) {}
+
+  /** The time between telling a holder that is cut off to stop, and the earliest start of a successor. */
+  get graceMs(): number {
+    return this.owner.marginMs + this.delayMs;
+  }
 
   /** Why it has ended. */
   get reason(): SynodError | undefined {
@@ -103,7 +113,10 @@ export class Hold {
   }
 
   readonly end = (reason: SynodError): void => {
-    this.#reason ??= reason;
+    if (!this.#reason) {
+      this.#reason = reason;
+      this.onEnd?.(reason);
+    }
     this.owner.dependents.delete(this.end);
     // Listeners may call the client, so they must not run in the middle of its work.
     if (this.#checked) queueMicrotask(this.#checked.update);

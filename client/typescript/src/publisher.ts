@@ -50,8 +50,13 @@ export class Publisher {
     this.#life = new Scope(core.life);
   }
 
-  get mayHaveStandby(): boolean {
-    return this.observer.isShared && this.#stream !== undefined;
+  get isPublished(): boolean {
+    return this.#stream !== undefined;
+  }
+
+  /** Reports whether an error only says that the instance of a process that drains itself has another owner. */
+  hasLeftToOthers(error: unknown): boolean {
+    return this.observer.isSelfDrained && is(error, 'TAKEN_OVER');
   }
 
   setInstance(instance: Instance): void {
@@ -111,7 +116,7 @@ export class Publisher {
         if (life.error || core.isClosed) break;
         const named = about('publish', this.path || this.servicePath, toError(error));
         if (is(error, 'TAKEN_OVER', 'REMOVED')) {
-          core.settings.log(named.message);
+          if (!this.hasLeftToOthers(error)) core.settings.warn(named.message);
           return this.#end(toError(error));
         }
         pause = retry(named);
@@ -142,10 +147,12 @@ export class Publisher {
     const { instance, maintenance, isShared, isSelfDrained, isOperatorDrained, drained } = this.observer;
     const checked = takesTraffic(instance.health) ? this.checkers.map(({ health }) => health) : [];
     const worst = HEALTHS.findLast((health) => health === instance.health || checked.includes(health))!;
+    const isOwnDrain = isSelfDrained && !isOperatorDrained;
     return {
       instance: { ...instance, health: drained.isSet ? 'draining' : worst },
       maintenance,
-      sharing: { standby: isShared, own_drain: isSelfDrained && !isOperatorDrained },
+      // "expected" lets a standby that was too slow for the offer take a draining record.
+      sharing: { standby: isShared, own_drain: isOwnDrain, expected: isOwnDrain && isShared },
       undrained: drained.isSet && !isSelfDrained ? worst : undefined,
       failures: this.checkers
         .map(({ result }) => result)
@@ -221,6 +228,14 @@ export class Publisher {
     else observer.isShared ||= isForeign && node.kind === 'ephemeral' && observer.hasSameEndpoint(stored);
     if (observer.dismissal) throw observer.dismissal;
     if (written && isForeign) return this.#standBy(scope, session, node, stored);
+    if (
+      written &&
+      node.owner === session.id &&
+      stored &&
+      (await this.#offerBeforeDrain(scope, session, node, stored))
+    ) {
+      return this.#reconcile(scope, session);
+    }
     const hasWantedState = stored?.instance.health === this.wanted().instance.health || stored?.hasHostCheck;
     if (node.owner !== session.id || !hasWantedState || !isWritten())
       await this.#store(scope, session, { unchanged: node });
@@ -272,14 +287,30 @@ export class Publisher {
 
   /** Offers the record to a standby, which would take an unannounced deletion for an operator's. */
   async #handOver(): Promise<void> {
-    const { core, observer } = this;
     const wanted = this.wanted();
     // The offer is no larger than the record, so that a quota cannot refuse it.
-    const leaving = { ...wanted, failures: [], sharing: { ...wanted.sharing, standby: false, leaving: true } };
+    const leaving = { ...wanted, failures: [], sharing: { own_drain: wanted.sharing.own_drain, leaving: true } };
     const owner = this.#submitIfOwner(Op.SET, encodeRecord(leaving))?.session?.id;
-    if (!owner) return;
-    const wait = (scope: Scope) => core.until(scope, this.changed, () => observer.known.owner !== owner);
-    await within(core.life, HANDOVER_LIMIT_MS, wait).catch(ignoring('TIMEOUT', 'CLOSED'));
+    if (owner) await this.#awaitHandover(this.core.life, owner);
+  }
+
+  async #awaitHandover(parent: Scope, owner: bigint): Promise<void> {
+    const wait = (scope: Scope) => this.core.until(scope, this.changed, () => this.observer.known.owner !== owner);
+    await within(parent, HANDOVER_LIMIT_MS, wait).catch(ignoring('TIMEOUT', 'CLOSED'));
+  }
+
+  /**
+   * Lets a standby take the record while it is still usable, so that one process's drain does not take the others out
+   * of service. Reports whether it has made that offer.
+   */
+  async #offerBeforeDrain(scope: Scope, session: SessionState, node: Node, stored: ServiceRecord): Promise<boolean> {
+    if (!this.wanted().sharing.expected || !takesTraffic(stored.instance.health) || stored.sharing.leaving)
+      return false;
+    const body = encodeBody(this.path, withSharing(node.data!, { leaving: true }), { if: { unchanged: node } });
+    if (!(await write(this.core, scope, Op.SET, body, session).catch(ignoring('TOO_LARGE', 'QUOTA', 'DENIED'))))
+      return false;
+    await this.#awaitHandover(scope, session.id);
+    return true;
   }
 
   /** Submits a write that is never abandoned, unless the current session cannot own the record. */

@@ -106,13 +106,19 @@ export class Registration implements AsyncDisposable {
       await publisher.core.until(scope, publisher.changed, () => {
         const isAttempted = publisher.published.edits >= edits;
         const error = isAttempted ? publisher.published.error : publisher.error;
+        if (publisher.hasLeftToOthers(error)) return true;
         if (error) throw error;
         return isAttempted;
       });
     });
   }
 
-  /** Makes lookups stop returning the instance. That is permanent: use the health `critical` for a pause. */
+  /**
+   * Makes lookups stop returning the instance. That is permanent: use the health `critical` for a pause.
+   *
+   * If another process stands by, such as a worker that shares the port, that takes the instance instead, and this
+   * registration ends with `TAKEN_OVER`. The call waits up to a second for that, and succeeds.
+   */
   drain(options: CallOptions = {}): Promise<void> {
     return this.update({ health: 'draining' }, options);
   }

@@ -8,7 +8,7 @@ import { addressOf, Balancer, DIAL_TIMEOUT_MS, Targets } from './balancer';
 import { Consistency } from './call';
 import { Catalog } from './catalog';
 import type { Core } from './core';
-import { about, ignoring, is, SynodError, toError } from './errors';
+import { about, ignoring, is, succeeds, SynodError, toError } from './errors';
 import { createFetch } from './fetch';
 import { type Instance, servicePath } from './instance';
 import { serviceNames } from './names';
@@ -118,7 +118,7 @@ export class Resolver implements Disposable {
     this.#error = error;
     this.#changed.notify();
     this.#nextChange.set();
-    if (!this.#life.error) this.#nextChange = new Latch();
+    this.#nextChange = new Latch();
   }
 
   #usable(): Targets {
@@ -131,9 +131,12 @@ export class Resolver implements Disposable {
     return this.#targets.instances;
   }
 
-  /** Resolves at the next change of the service, and stays resolved once the resolver is closed. */
+  /** Resolves at the next change of the service, or when the resolver is closed. After that it rejects with `CLOSED`. */
   get changed(): Promise<void> {
-    return this.#nextChange.promise;
+    if (!this.#life.error) return this.#nextChange.promise;
+    const closed = Promise.reject(about('resolve', this.#service, new SynodError('CLOSED')));
+    void succeeds(closed);
+    return closed;
   }
 
   /** Why the copy may be out of date, such as `NO_QUORUM` or `DENIED`. */

@@ -141,6 +141,7 @@ export class SessionState extends Owner {
     const reason = this.id && cause.code !== 'SESSION_ENDED' ? new SynodError('SESSION_ENDED', '', cause) : cause;
     core.session = undefined;
     core.keepalive.end(this, reason);
+    if (this.id) core.announce('session_ended', reason);
     core.connection?.forget(this.numbered);
     for (const call of this.numbered.splice(0)) core.abandon(call, reason);
     for (const call of this.waiting) {

@@ -34,7 +34,10 @@ export interface ClientOptions {
   site?: string;
   /** Where a member may send the client for better performance: `any` with a site, and otherwise `named` endpoints. */
   moves?: 'any' | 'named' | 'off';
-  /** Receives a line for each connection and each failure in the background. */
+  /**
+   * Receives a line for each connection and each failure in the background. Without it, only warnings such as the loss
+   * of a lock are reported, through `process.emitWarning`.
+   */
   log?: (line: string) => void;
 }
 
@@ -89,6 +92,8 @@ export function readSettings(options: ClientOptions) {
   if (name && (!isPrintable(name) || Buffer.byteLength(name) > 128)) {
     throw new Error('the client name must be at most 128 bytes of printable UTF-8');
   }
+  // The function runs later, so that it cannot disturb the client by calling it.
+  const send = (line: string) => log && void Promise.resolve(`synod: ${line}`).then(log).catch(warnOfLog);
   return {
     source,
     endpoints: endpoints.split(',').map(parseEndpoint),
@@ -97,7 +102,8 @@ export function readSettings(options: ClientOptions) {
     name: name ?? defaultName(),
     site,
     moves,
-    // The function runs later, so that it cannot disturb the client by calling it.
-    log: (line: string) => log && void Promise.resolve(`synod: ${line}`).then(log).catch(warnOfLog),
+    log: send,
+    /** Logs a loss that must leave a trace even without the option `log`. */
+    warn: log ? send : (line: string) => process.emitWarning(line, 'SynodWarning'),
   };
 }

@@ -1,5 +1,6 @@
 // Starts a real member for tests: the program that $SYNODD names, or the synodd in PATH or in an sbin directory.
 
+import './bundling';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';

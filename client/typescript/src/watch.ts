@@ -2,7 +2,6 @@
 
 import { badArgument, type CallOptions, checkInteger, checkPath } from './arguments';
 import { Backlog } from './backlog';
-import { TimeSlice } from './clock';
 import type { Core } from './core';
 import { is } from './errors';
 import type { Node } from './node';
@@ -57,7 +56,6 @@ export interface WatchOptions extends CallOptions {
 export class Watch<T = WatchEvent> implements AsyncIterableIterator<T>, Disposable {
   readonly #backlog: Backlog;
   readonly #read: (scope: Scope) => Promise<T>;
-  readonly #slice = new TimeSlice();
 
   /** @internal */
   constructor(backlog: Backlog, read: (scope: Scope) => Promise<T>) {
@@ -71,7 +69,6 @@ export class Watch<T = WatchEvent> implements AsyncIterableIterator<T>, Disposab
    */
   async next(options: CallOptions = {}): Promise<IteratorResult<T, undefined>> {
     const { core, stream } = this.#backlog;
-    if (this.#slice.isOver) await this.#slice.next();
     try {
       const value = await core.run({ name: 'watch', waits: true }, stream.options.path, options, this.#read);
       return { done: false, value };

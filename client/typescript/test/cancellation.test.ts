@@ -11,9 +11,7 @@ import { now } from '../dist/clock';
 import type { Client, SynodError, Term } from '../dist/index';
 import { NameTable } from '../dist/names';
 import { Scope } from '../dist/scope';
-import { countChildren, listen, run, startMember, until } from './support';
-
-const block = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+import { block, countChildren, listen, run, startMember, until } from './support';
 
 /** Returns tests that each notice a loss by themselves, at their first use. */
 async function holdAll(client: Client): Promise<(() => unknown)[]> {

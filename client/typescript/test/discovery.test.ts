@@ -242,3 +242,44 @@ test('a filter that throws excludes only that instance', async (t) => {
   assert.deepEqual([web.error, web.instances.length], [undefined, 1]);
   assert.match(lines.join('\n'), /filter has failed for web\/bare: .*startsWith/);
 });
+
+test('a loop over `changed` ends when the resolver is closed', async (t) => {
+  const client = await (await startMember(t)).connect();
+  const resolver = await client.resolve('web');
+  const pending = resolver.changed;
+  await client.close();
+  await pending;
+  await assert.rejects(resolver.changed, { code: 'CLOSED' });
+  void resolver.changed; // it is not an unhandled rejection
+});
+
+test('workers that drain leave the instance to the others', async (t) => {
+  const member = await startMember(t);
+  const register = async () => (await member.connect()).register('web', { id: 'a', port: 80 });
+  const [standby, last, owner] = [await register(), await register(), await register()];
+  await until(() => last.state === 'standby');
+  const [client, path] = [await member.connect(), '/services/web/a'];
+  const watch = await client.watch(path);
+  for (const registration of [standby, owner]) {
+    await registration.drain();
+    await registration.deregister();
+  }
+  await until(() => last.state === 'registered');
+  const { modified } = await client.get(path);
+  for await (const { changes, revision } of watch) {
+    for (const { data } of changes) assert.match(String(data), /"state":"passing"/);
+    if (revision >= modified) break;
+  }
+  await last.drain();
+  assert.match(String((await client.get(path)).data), /"state":"draining".*"expected":true/);
+});
+
+test("fetch works for a name with an underscore, and a lock's signal serves any number of requests", async (t) => {
+  const client = await (await startMember(t)).connect();
+  await client.register('my_api', { port: await listen(t, http.createServer(echo)) });
+  const [resolver, { signal }] = [await client.resolve('my_api'), await client.lock('/lock')];
+  const warn = t.mock.method(process, 'emitWarning');
+  const requests = Array.from({ length: 1600 }, () => new Request('http://my_api/', { signal }));
+  assert.equal(await (await resolver.fetch(requests[0]!)).text(), 'GET my_api / ');
+  assert.equal(warn.mock.callCount(), 0);
+});

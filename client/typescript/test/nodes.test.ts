@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import vm from 'node:vm';
 import { Backlog } from '../dist/backlog';
 import { Call, Op } from '../dist/call';
+import { close } from '../dist/close';
 import { Core } from '../dist/core';
 import { Client, type Condition } from '../dist/index';
 import { Scope } from '../dist/scope';
@@ -123,7 +124,7 @@ test('conditions select the branch of a transaction', async (t) => {
 test('a write that the member refuses does not block later ones', async (t) => {
   const core = new Core(readSettings({ endpoints: (await startMember(t)).endpoint, credentialsFile: null }));
   const refused = core.exchange(new Scope(), Call.write(250, []));
-  await core.request(new Scope(), Call.write(Op.PUT, ['/later'])).finally(() => core.close());
+  await core.request(new Scope(), Call.write(Op.PUT, ['/later'])).finally(() => close(core));
   assert.equal((await refused).error?.code, 'UNSUPPORTED');
 });
 
@@ -147,7 +148,7 @@ test('a watch that is not read pauses, and then misses nothing', async (t) => {
   const member = await startMember(t);
   const client = await member.connect();
   const core = new Core(readSettings({ endpoints: member.endpoint, credentialsFile: null }));
-  t.after(() => core.close());
+  t.after(() => close(core));
   const backlog = new Backlog(core, { path: '/a', scope: 'node', withData: true });
   await backlog.start(new Scope());
   const expected = [];

@@ -81,7 +81,7 @@ test('each connection gets the latest valid and complete login', (t) => {
     fs.writeFileSync(credentialsFile, text);
     const lines: string[] = [];
     const { login } = source.load((line) => lines.push(line));
-    assert.deepEqual([login?.[1], lines.length === 0], [Buffer.from(secret), isValid], text);
+    assert.deepEqual([login.body?.[1], lines.length === 0], [Buffer.from(secret), isValid], text);
   }
 });
 

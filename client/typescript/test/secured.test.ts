@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { inspect } from 'node:util';
 import { Client, type ClientOptions } from '../dist/index';
-import { countChildren, run, startMember, until, writeFile } from './support';
+import { countChildren, openLink, run, startMember, until, writeFile } from './support';
 
 const { SYNOD_BIN, SECURED_DIR, SECURED_PKI, SECURED_ENDPOINTS = '' } = process.env;
 const [a, b] = SECURED_ENDPOINTS.split(',');
@@ -67,6 +67,29 @@ test('connect reports mistakes in TLS', async (t) => {
     [{ tls: { ca }, endpoints: (await startMember(t)).endpoint }, 'WRONG_PROTOCOL'],
   ];
   for (const [options, code] of cases) await assert.rejects(connect(t, options), { code });
+});
+
+test('a rejected new token or certificate does not cost the lock', async (t) => {
+  const [token, own, stranger] = [await synod('user', 'token', 'bob'), `${SECURED_PKI}/admin/admin`, writeFile(t, '')];
+  const newKey = ['-newkey', 'ed25519', '-nodes', '-keyout', stranger];
+  fs.appendFileSync(stranger, (await run('openssl', ['req', '-x509', '-subj', '/CN=admin', ...newKey])).stdout);
+  for (const [valid, rejected] of [
+    [`token = ${token}`, `token = ${token.slice(0, -4)}`],
+    [`certificate = ${own}.crt\nkey = ${own}.key`, `certificate = ${stranger}`],
+  ]) {
+    const [credentialsFile, link, lines] = [
+      writeFile(t, `authority = ${authority}\n${valid}`),
+      await openLink(t, a!),
+      [] as string[],
+    ];
+    const client = await connect(t, { endpoints: link.endpoints, credentialsFile, log: (line) => lines.push(line) });
+    const lock = await client.lock('/bob/rotating');
+    fs.writeFileSync(credentialsFile, `authority = ${authority}\n${rejected}`);
+    link.drop();
+    await until(() => lines.some((line) => line.includes('the previous ones are used')));
+    await client.put('/bob', '', { if: lock.guard });
+    await lock.release();
+  }
 });
 
 test('a client moves to its site, and keeps its lock', async (t) => {

@@ -9,7 +9,7 @@ import path from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import type { Client } from '../dist/index';
+import type { Client, StatusChange } from '../dist/index';
 import { Member } from '../dist/testing';
 
 export const run = promisify(execFile);
@@ -45,6 +45,39 @@ export async function listen(t: TestContext, server: net.Server): Promise<number
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return (server.address() as net.AddressInfo).port;
 }
+
+/** Passes bytes to a member, also those of TLS. `pauseMs` follows each 8 KiB from the member, and `passes` can drop them. */
+export async function openLink(t: TestContext, target: string) {
+  const sockets: net.Socket[] = [];
+  const forward = async (client: net.Socket) => {
+    const member = net.connect(Number(target.split(':')[1]), '127.0.0.1');
+    sockets.push(client.on('error', () => {}).on('close', () => member.destroy()));
+    client.pipe(member);
+    for await (const chunk of member as AsyncIterable<Buffer>) {
+      for (let at = 0; at < chunk.length && link.passes(chunk); at += 8192) {
+        client.write(chunk.subarray(at, at + 8192));
+        if (link.pauseMs) await sleep(link.pauseMs);
+      }
+    }
+  };
+  const server = net.createServer((client) => void Promise.allSettled([forward(client)]).then(() => client.end()));
+  const link = {
+    endpoints: `127.0.0.1:${await listen(t, server)}`,
+    pauseMs: 0,
+    passes: (chunk: Buffer) => chunk.length > 0,
+    drop: () => sockets.splice(0).forEach((socket) => socket.destroy()),
+  };
+  return link;
+}
+
+/** Returns an array that grows with the client's status changes. */
+export function changesOf(client: Client): StatusChange['kind'][] {
+  const kinds: StatusChange['kind'][] = [];
+  client.onStatusChange(({ kind }) => kinds.push(kind));
+  return kinds;
+}
+
+export const block = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
 /** Returns a function that changes a few bytes of its input, the same way in every run. */
 export function mutator(seed: number): (input: Buffer) => Buffer {

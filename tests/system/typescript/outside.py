@@ -5,9 +5,16 @@ import sys
 from pathlib import Path
 
 from manual_page import BODIES, Page, Program, start_web_server
+from shutdown_example import check_shutdown
 
 TOOLS, DIRECTORY = sys.argv[2:]
 COMPILED = {"Testing": "Testing.cjs", "script": "script.cjs"}
+SECTIONS = [*BODIES, "Shutdown", "Status changes"]
+HANDLER = """
+function handler(request: http.IncomingMessage, response: http.ServerResponse) {
+  request.resume().on('end', () => response.end('finished'));
+}
+"""
 
 
 def build(programs: dict[str, str], commands: str, checks_types: bool) -> None:
@@ -15,6 +22,7 @@ def build(programs: dict[str, str], commands: str, checks_types: bool) -> None:
     subprocess.run(["bash", "-ec", commands], check=True)
     assert not list(Path("node_modules").rglob("*.node")), "a dependency has native code"
     assert "hasInstallScript" not in Path("package-lock.json").read_text()
+    assert all(Path("node_modules/synod-client", name).is_file() for name in ("README.md", "LICENSE"))
     for name, text in programs.items():
         Path(name).write_text(text)
     options = f"--strict --target es2022 --lib es2022 --module node16 --typeRoots {TOOLS}/@types".split()
@@ -23,22 +31,26 @@ def build(programs: dict[str, str], commands: str, checks_types: bool) -> None:
 
 
 def main() -> None:
-    page = Page("docs/using/typescript.md", "ts", BODIES, ["sh", "js"])
+    page = Page("docs/using/typescript.md", "ts", SECTIONS, ["sh", "js"])
     (script,) = page.others["js"]
-    sources = {f"{name}.mts": page.blocks["Connecting"] + page.blocks[name] for name in BODIES}
+    sources = {f"{name}.mts": page.blocks["Connecting"] + page.blocks[name] for name in SECTIONS}
+    sources["Shutdown.mts"] += HANDLER
     sources.update({"Testing.cts": page.blocks["Testing"], "script.cjs": script})
-    start_web_server()
     program = Program(lambda section: ["node", COMPILED.get(section, f"{section}.mjs")])
     for number, commands in enumerate(page.others["sh"]):
         Path(DIRECTORY, f"project{number}").mkdir()
         os.chdir(Path(DIRECTORY, f"project{number}"))
         build(sources, commands, checks_types=number == 0)
+        if number == 0:
+            check_shutdown(program)  # it needs the port
+            start_web_server()
         program.run("script", "hello\n")
         program.check_uses("200 web/orders\n")
     with program.running("Watches") as watch:
         assert watch.stdout.readline() == "state of 0 nodes\n"
         program.run("Nodes, transactions and leases")
         assert [watch.stdout.readline() for _ in range(2)] == ["/app created\n", "/app/owner created\n"]
+    program.run("Status changes", "connected \n")
     program.run("Testing", ".*pass 1\n.*")
 
 

@@ -15,7 +15,7 @@ ensemble_start a
 repository=$ENSEMBLE_DIR/synod
 export GIT_CONFIG_GLOBAL=/dev/null REPOSITORY=file://$repository
 git init -q "$repository"
-tar -c --exclude node_modules client/typescript | tar -x -C "$repository"
+tar -c --exclude node_modules LICENSE client/typescript | tar -x -C "$repository"
 git -C "$repository" add .
 git -C "$repository" -c user.name=test -c user.email=test@example.org commit -qm test
 

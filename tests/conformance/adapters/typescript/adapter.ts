@@ -1,14 +1,16 @@
 // The conformance suite's adapter for synod-client. tests/conformance/README.md describes its protocol.
 
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import fs from 'node:fs';
 import readline from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, type Health, type Lock, SynodError, type Term, type Watch } from 'synod-client';
 
 type Texts = 'op' | 'endpoints' | 'credentials' | 'path' | 'data' | 'lease' | 'value' | 'guard_path' | 'service';
-type MoreTexts = 'instance' | 'address' | 'tag' | 'zone' | 'check' | 'url' | 'ca';
-type Numbers = 'id' | 'on' | 'port' | 'weight' | 'holders' | 'after' | 'guard_token' | 'ttl_ms';
-type Flags = 'background' | 'ephemeral' | 'initial' | 'try' | 'shared' | 'detach';
+type MoreTexts = 'instance' | 'address' | 'tag' | 'zone' | 'check' | 'url' | 'ca' | 'journal';
+type Numbers =
+  'id' | 'on' | 'port' | 'weight' | 'holders' | 'after' | 'guard_token' | 'ttl_ms' | 'stop_ms' | 'delay_ms';
+type Flags = 'background' | 'ephemeral' | 'initial' | 'try' | 'shared' | 'detach' | 'close_client';
 
 /** An absent field means false, 0 or "". */
 interface Request extends Record<Texts | MoreTexts, string>, Record<Numbers, number>, Record<Flags, boolean> {
@@ -36,6 +38,12 @@ function state(active: boolean, ended: boolean, problem: unknown) {
   return { active, ended, problem: errorNumber(problem) };
 }
 
+async function within(timeoutMs: number, source: EventEmitter | EventTarget, event: string): Promise<void> {
+  await once(source as EventEmitter, event, { signal: AbortSignal.timeout(timeoutMs) }).catch(() => {
+    throw new SynodError('TIMEOUT');
+  });
+}
+
 function watchHandlers<T>(watch: Watch<T>, describe: (event: T) => Fields): Handlers {
   return {
     close: () => watch.close(),
@@ -52,25 +60,50 @@ function lockHandlers(lock: Lock): Handlers {
     state: () => state(!lock.signal.aborted, lock.signal.aborted, lock.error),
     close: (_, limit) => lock.release(limit),
     async wait(_, { timeoutMs }) {
-      if (lock.signal.aborted) return;
-      await once(lock.signal, 'abort', { signal: AbortSignal.timeout(timeoutMs) }).catch(() => {
-        throw new SynodError('TIMEOUT');
-      });
+      if (!lock.signal.aborted) await within(timeoutMs, lock.signal, 'abort');
     },
   };
 }
 
-function candidateHandlers(client: Client, { path, value = '' }: Request): Handlers {
+/** The work under a lock or during a term. */
+async function runWork(client: Client, request: Request, { signal, token }: Lock | Term): Promise<void> {
+  const note = (word: string) => request.journal && fs.appendFileSync(request.journal, `${word} ${token}\n`);
+  note('begin');
+  if (request.close_client) {
+    await client.close();
+    note('closed');
+  }
+  if (!signal.aborted) await once(signal, 'abort');
+  if (request.stop_ms) await sleep(request.stop_ms);
+  note('end');
+}
+
+function notificationHandlers(client: Client): Handlers {
+  const [events, arrivals] = [[] as string[], new EventEmitter()];
+  return {
+    close: client.onStatusChange(({ kind }) => {
+      events.push(kind);
+      arrivals.emit('event');
+    }),
+    async next(_, { timeoutMs }) {
+      if (events.length === 0) await within(timeoutMs, arrivals, 'event');
+      return { event: events.shift() };
+    },
+  };
+}
+
+function candidateHandlers(client: Client, request: Request): Handlers {
+  const { path, value = '', delay_ms: delayMs } = request;
   const stop = new AbortController();
   let [terms, ended] = [0, false];
   let term: Term | undefined;
   let problem: unknown;
   const work = async (next: Term) => {
     [term, terms] = [next, terms + 1];
-    if (!next.signal.aborted) await once(next.signal, 'abort');
+    await runWork(client, request, next);
   };
   const leading = client
-    .lead(path, value, work, { signal: stop.signal, onRefusal: (error) => (problem = error) })
+    .lead(path, value, work, { signal: stop.signal, delayMs, onRefusal: (error) => (problem = error) })
     .catch((error: unknown) => (problem = error))
     .finally(() => (ended = true));
   return {
@@ -137,6 +170,11 @@ function clientHandlers(client: Client): Handlers {
       return { token: lock.token };
     },
     campaign: (request) => void objects.set(request.id, candidateHandlers(client, request)),
+    work(request) {
+      const work = (lock: Lock) => runWork(client, request, lock);
+      client.withLock(request.path, work, { delayMs: request.delay_ms }).catch((error) => console.error(String(error)));
+    },
+    notifications: ({ id }) => void objects.set(id, notificationHandlers(client)),
     async register({ id, service, instance, address, port, weight, tag, check, background }, limit) {
       const fields = { id: instance, address, port, weight: weight || undefined, tags: tag ? [tag] : [] };
       const checks = check ? [{ tcp: check, intervalMs: 200 }] : [];

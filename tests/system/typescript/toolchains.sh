@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# The npm package works under Jest with its default settings, and in CommonJS and ESM bundles that have no node_modules.
+set -eu
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+# shellcheck source=tests/support/typescript.sh
+. tests/support/typescript.sh
+[ -e "$TYPESCRIPT_BUILD/toolchains/installed" ] || skip_without "Jest and esbuild" "make typescript-toolchains installs them"
+
+ensemble_prepare
+export PATH=$TYPESCRIPT_BUILD/toolchains/node_modules/.bin:$PATH SYNODD=$SYNOD_BIN/synodd TMPDIR=$ENSEMBLE_DIR
+project=$ENSEMBLE_DIR/project
+mkdir -p "$project/node_modules/synod-client"
+tar -xzf "$TYPESCRIPT_BUILD/synod-client-$(sed -n 's/^VERSION *:= *//p' Makefile).tgz" --strip-components 1 -C "$project/node_modules/synod-client"
+cp -r "$TYPESCRIPT_PACKAGE"/node_modules/{undici,@msgpack} "$project/node_modules"
+cp tests/typescript/toolchains/{package.json,*js} "$project"
+cd "$project"
+
+jest --runInBand --no-watchman
+for target in cjs:cjs esm:mjs; do
+	bundle=$ENSEMBLE_DIR/bundle.${target#*:}
+	esbuild bundle.mjs --bundle --platform=node --format="${target%:*}" --outfile="$bundle" --log-level=warning
+	output=$(node "$bundle" 2>&1 || echo "status $?")
+	[ "$output" = "done" ] || fail "the bundle of the format ${target%:*} does not work: $output"
+done
