@@ -17,7 +17,7 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 SANITIZED_TESTS = $(call system_tests, \
 	acl_clients.sh audit.sh logins.sh recover.sh doctor.sh hostile members.sh failed_sync.sh damage_alone.sh \
 	consul_agent.sh consul_isolation.sh consul_requests.sh dns.sh health_checks.sh lookups.sh sharing \
-	http_instances.sh http_protocol.sh http_tls.sh candidates forks inherited examples.sh large_requests.sh lock_paths.sh \
+	http_instances.sh http_protocol.sh http_tls.sh candidates forks inherited shutdown examples.sh large_requests.sh lock_paths.sh \
 	python_objects.sh python_registration.sh zookeeper_commands.sh zookeeper_filter.sh zookeeper_kazoo.sh)
 
 # The gate builds only the latest release.  It omits the scripts that name another, and runs a part of those that choose.
