@@ -156,8 +156,8 @@ place(struct host_list *list, const struct host_instance *item,
       const struct host_placement *placement, const char *node_address)
 {
 	bool has_own_address =
-		placement->node == NULL || (placement->address[0] != '\0' &&
-	                                    strcasecmp(placement->address, node_address) != 0);
+		record_address_is_valid(placement->address) &&
+		(placement->node == NULL || strcasecmp(placement->address, node_address) != 0);
 	struct host_names hosts;
 
 	if (placement->node != NULL)

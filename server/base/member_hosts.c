@@ -450,6 +450,33 @@ member_hosts_resolve(char host[ADDRESS_HOST_MAX + 1])
 	pthread_mutex_unlock(&mutex);
 }
 
+static void
+list_ips(const struct endpoint *endpoint, char *ips, size_t size)
+{
+	const char *end;
+
+	for (const char *at = endpoint->ips; (end = strchr(at, ' ')) != NULL; at = end + 1) {
+		char ip[IP_ADDRESS_TEXT_SIZE];
+		size_t length = strlen(ips);
+
+		snprintf(ip, sizeof ip, "%.*s", (int)(end - at), at);
+		if (!has_ip(ips, ip))
+			snprintf(ips + length, size - length, "%s ", ip);
+	}
+}
+
+void
+member_hosts_list_resolved(char *ips, size_t size)
+{
+	ips[0] = '\0';
+	pthread_mutex_lock(&mutex);
+	for (unsigned i = 0; i < ROWS_MAX && rows[i].update != 0; i++)
+		for (unsigned port = 0; port < PORT_COUNT && rows[i].is_member; port++)
+			if (!rows[i].endpoints[port].address.is_number)
+				list_ips(&rows[i].endpoints[port], ips, size);
+	pthread_mutex_unlock(&mutex);
+}
+
 bool
 member_hosts_is_local(const char *ip)
 {

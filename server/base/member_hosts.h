@@ -61,6 +61,11 @@ bool member_hosts_find_member(const char *name, bool by_loopback, struct host_no
 /* If HOST is the name in a member's peer address, replace it by its IP address if that is known. */
 void member_hosts_resolve(char host[ADDRESS_HOST_MAX + 1]);
 
+/* Store the IP addresses of all host names in members' addresses, each once and followed by a
+ * space.
+ */
+void member_hosts_list_resolved(char *ips, size_t size);
+
 /* Return true for 127.0.0.1 and ::1.  Other loopback addresses are hosts of their own. */
 bool member_hosts_is_local(const char *ip);
 

@@ -6,6 +6,7 @@
 #include "server/namespace/access/access.h"
 #include "server/namespace/acl/table.h"
 #include "server/namespace/cache.h"
+#include "server/namespace/host_drain.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/record_scan.h"
@@ -25,7 +26,9 @@
 #define RECORD_SIZE_MAX        (64U << 10) /* resolvers ignore larger records */
 #define ACCESS_DATA_SIZE_MAX   SHORT_PATH_SIZE_MAX
 #define CHECKERS_DATA_SIZE_MAX 1024
-#define NODE_OVERHEAD_BYTES    256 /* roughly what a row and its index entries take */
+#define EXEMPT_HOSTS_MAX       10000 /* node records; a drain that adds another is not exempt */
+#define HOST_FIELDS_SIZE       1024  /* of a new node record, besides the reason for its drain */
+#define NODE_OVERHEAD_BYTES    256   /* roughly what a row and its index entries take */
 
 /* ---- records of instances ---- */
 
@@ -117,6 +120,24 @@ writes_withdrawn_record(const struct operation *operation)
 	return writes_record(operation) && withdrawal_of(operation->data) != IN_SERVICE;
 }
 
+/* Can OPERATION be the first drain of a host, which creates its node record? */
+static bool
+creates_drained_host(const struct operation *operation)
+{
+	return (operation->op == OP_CREATE || operation->op == OP_PUT ||
+	        operation->op == OP_REGISTER) &&
+	       operation->data.size <= SAFETY_WITHDRAWAL_GROWTH_MAX + HOST_FIELDS_SIZE &&
+	       is_at_depth(operation->path, HOSTS_PATH, 1, 1) &&
+	       record_scan_is_draining(operation->data);
+}
+
+static bool
+creates_hosts_directory(const struct operation *operation)
+{
+	return operation->op == OP_CREATE && operation->data.size == 0 &&
+	       slice_equal(operation->path, slice_of(HOSTS_PATH));
+}
+
 /* Does OPERATION write a record with a status that a member has determined? */
 static bool
 writes_checked_record(const struct operation *operation)
@@ -189,7 +210,7 @@ screen_operation(struct screen *screen, const struct operation *operation)
 		screen->has_marker = true;
 	else if (clears_data(operation) || writes_withdrawn_record(operation) ||
 	         writes_checked_record(operation) || coordinates_checks(operation) ||
-	         is_access_write(operation, true))
+	         creates_drained_host(operation) || is_access_write(operation, true))
 		screen->has_candidate = true;
 	else if (operation->op != OP_CREATE || operation->kind != NODE_SERVICE ||
 	         operation->data.size > 0)
@@ -289,12 +310,36 @@ note_record(struct safety *safety, const struct operation *operation, const stru
 		safety->has_rewrite = true;
 }
 
+/* Set *IS_NOTED if OPERATION is a part of the first drain of a host. */
+static int
+note_new_host(struct namespace *namespace, const struct operation *operation, bool *is_noted)
+{
+	struct safety *safety = &namespace->safety;
+	struct node *hosts, *record = NULL;
+	int error;
+
+	*is_noted = false;
+	if (namespace->level < HOST_DRAIN_LEVEL || PLANTED(QUOTA_REFUSES_DRAIN) ||
+	    (!creates_hosts_directory(operation) && !creates_drained_host(operation)))
+		return SYNOD_OK;
+	error = node_find(namespace, slice_of(HOSTS_PATH), &hosts);
+	if (error == SYNOD_OK)
+		error = node_find(namespace, operation->path, &record);
+	if (error != SYNOD_OK || record != NULL ||
+	    (hosts != NULL && hosts->stat.children >= EXEMPT_HOSTS_MAX))
+		return error;
+	*is_noted = true;
+	safety->added_bytes += (int64_t)operation->data.size;
+	safety->has_new_host |= creates_drained_host(operation);
+	return SYNOD_OK;
+}
+
 int
 safety_note(struct namespace *namespace, const struct operation *operation)
 {
 	struct safety *safety = &namespace->safety;
 	struct node *node = NULL;
-	bool is_record, is_check_result;
+	bool is_record, is_check_result, is_noted;
 	int error;
 
 	if (namespace->level < 2 || op_class(operation->op) != OP_CLASS_WRITE ||
@@ -304,6 +349,9 @@ safety_note(struct namespace *namespace, const struct operation *operation)
 		return SYNOD_OK;
 	if (coordinates_checks(operation))
 		return SYNOD_OK;
+	error = note_new_host(namespace, operation, &is_noted);
+	if (error != SYNOD_OK || is_noted)
+		return error;
 	is_check_result = slice_equal(namespace->user, slice_of(ACCESS_ENSEMBLE)) &&
 	                  writes_checked_record(operation);
 	is_record = is_check_result || writes_withdrawn_record(operation);
@@ -346,8 +394,17 @@ safety_is_quota_exempt(const struct namespace *namespace)
 {
 	const struct safety *safety = &namespace->safety;
 
-	return (safety->has_withdrawal || safety->has_check_result) && !safety->has_rewrite &&
-	       !safety->has_other;
+	return (safety->has_withdrawal || safety->has_check_result || safety->has_new_host) &&
+	       !safety->has_rewrite && !safety->has_other;
+}
+
+bool
+safety_may_add_nodes(const struct namespace *namespace)
+{
+	const struct safety *safety = &namespace->safety;
+
+	return safety->has_new_host && !safety->has_marker && !safety->has_access &&
+	       safety_is_quota_exempt(namespace);
 }
 
 static bool

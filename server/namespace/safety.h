@@ -9,6 +9,7 @@
  *   a removal       DELETE, RELEASE, or a SET that removes the data of a node;
  *   a withdrawal    the record of an existing instance goes from in service to critical or
  *                   draining, or from one of these to both, or another of its checks fails;
+ *   a new host      the first drain of a host creates its node record, from feature level 5 on;
  *   an access write a rule, an existing password, the switch for access control, or a certificate
  *                   revocation, with a small value;
  *   a check result  the ensemble itself writes a record that has the result of a health check, or a
@@ -23,7 +24,7 @@
  * A REGISTER is judged by its record, unless it adds to the definitions of checks.
  *
  * A command that only removes, withdraws and writes check results is also exempt from the byte
- * limit of quotas.
+ * limit of quotas.  One that drains a new host is exempt from their limit on nodes too.
  *
  * All of this begins with feature level 2.  Before it, the leader admits the transactions that only
  * read and remove, which need no judgment.
@@ -59,6 +60,7 @@ struct safety {
 	bool has_marker;          /* ACCESS_PATH was written, as in every change of permissions */
 	bool has_access;          /* a rule, a password or a certificate revocation was written */
 	bool has_check_result;
+	bool has_new_host;
 	bool has_rewrite;    /* the record of an instance that was already out of service */
 	bool has_other;      /* any other write */
 	int64_t added_bytes; /* of data, at most */
@@ -72,6 +74,8 @@ int safety_note(struct namespace *namespace, const struct operation *operation);
 void safety_note_growth(struct namespace *namespace);
 /* Return true if the command only deleted nodes and took instances out of service. */
 bool safety_is_quota_exempt(const struct namespace *namespace);
+/* Return true if it may also exceed the number of nodes that a quota allows. */
+bool safety_may_add_nodes(const struct namespace *namespace);
 /* Set NO_SPACE in ANSWER if the disk has no room for the command.  Call it before undo_forget(). */
 void safety_judge(const struct namespace *namespace, struct answer *answer);
 

@@ -9,6 +9,7 @@
 #include "server/zookeeper/queue.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/check_nodes.h"
 #include "shared/protocol/fields.h"
 #include "shared/protocol/path.h"
 
@@ -89,7 +90,8 @@ write_stored(struct zk_stream *stream, struct zk_call *call, const struct read *
 	cursor_array(&entry);
 	zk_multi_write_header(out, read->opcode);
 	if (read->opcode == ZK_OP_GET_DATA) {
-		zk_write_data(stream, out, &entry, path_is_root(read->path));
+		zk_write_data(stream, out, &entry, path_is_root(read->path),
+		              check_is_record_path(read->path));
 		return true;
 	}
 	call->count = 0;

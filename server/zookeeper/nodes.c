@@ -2,9 +2,11 @@
 #include "server/zookeeper/nodes.h"
 
 #include "server/zookeeper/queue.h"
+#include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/utf8.h"
 #include "shared/protocol/acl.h"
+#include "shared/protocol/drained_record.h"
 #include "shared/protocol/fields.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/path_watch.h"
@@ -199,12 +201,19 @@ zk_stat_read(const struct zk_stream *stream, struct cursor *cursor, bool is_root
 /* ZooKeeper's root starts with empty data, and Synod's without any. */
 void
 zk_write_data(const struct zk_stream *stream, struct buffer *out, struct cursor *cursor,
-              bool is_root)
+              bool is_root, bool is_record)
 {
 	struct zk_stat stat = zk_stat_read(stream, cursor, is_root);
 	struct slice data = cursor_binary(cursor);
+	struct buffer drained = BUFFER_EMPTY;
 
+	if (is_record && drained_record_for_curator(&drained, data)) {
+		CHECK(!drained.failed);
+		data = buffer_slice(&drained);
+		stat.data_length = (int32_t)data.size;
+	}
 	jute_write_bytes(out,
 	                 is_root && stat.version == 0 && data.bytes == NULL ? slice_of("") : data);
+	buffer_fini(&drained);
 	jute_write_stat(out, &stat);
 }

@@ -57,8 +57,9 @@ void zk_root_on_census(struct zk_stream *stream, const struct response *response
 /* Read a native stat. */
 struct zk_stat zk_stat_read(const struct zk_stream *stream, struct cursor *cursor, bool is_root);
 
-/* Read the fields [stat, data] of a GET result, and append the record of getData. */
+/* Read the fields [stat, data] of a GET result, and append the record of getData.  If the node
+ * IS_RECORD of a drained instance, its data gets the fields by which Curator and Spring omit it. */
 void zk_write_data(const struct zk_stream *stream, struct buffer *out, struct cursor *cursor,
-                   bool is_root);
+                   bool is_root, bool is_record);
 
 #endif

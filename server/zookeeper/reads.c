@@ -7,6 +7,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/acl.h"
+#include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/path_watch.h"
 
@@ -35,7 +36,7 @@ on_node(struct zk_stream *stream, struct zk_call *call, const struct response *r
 	}
 	out = zk_response_begin(stream, call);
 	if (call->opcode == ZK_OP_GET_DATA) {
-		zk_write_data(stream, out, &result, call->is_root);
+		zk_write_data(stream, out, &result, call->is_root, call->is_record);
 	} else if (result.at == result.end) { /* see server/namespace/access/ancestors.h */
 		jute_write_stat(out, &(struct zk_stat){0});
 	} else {
@@ -52,6 +53,7 @@ static void
 send_read(struct zk_stream *stream, struct zk_call *call, const struct operation *operation)
 {
 	call->is_root = path_is_root(operation->path);
+	call->is_record = check_is_record_path(operation->path);
 	if (call->is_root)
 		zk_root_take_census(stream);
 	operation_encode(zk_native_body(stream), operation, NULL);

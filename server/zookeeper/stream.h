@@ -58,7 +58,7 @@ struct zk_call {
 	uint32_t count;    /* names collected, operations of a multi, or responses awaited */
 	uint64_t as_of;    /* the revision of a listing's first page, or 0 */
 	uint32_t restarts; /* of a listing */
-	bool is_root, sets_watch;
+	bool is_root, is_record, sets_watch;
 	size_t reads_at, reads_end, results_at; /* multiRead: offsets in `saved` */
 	size_t count_at;                        /* and that of a listing's count in `response` */
 	/* The error that the filter has found in operation `refused_index` of a write. */

@@ -20,13 +20,19 @@
 #define HOST_CHECK_ID          "_host" /* reserved: see client/record/host_check.h */
 #define HOST_DRAINED_OUTPUT    "host %.63s is drained" /* with the name of the node record */
 
-#define HOST_IP_SIZE           46
-#define HOST_NAMES_MAX         4
+/* From this feature level on, a drain applies within the write of an instance.  The leader then
+ * stores {"IP": "MEMBER", ...} at this path, for the members whose addresses are host names. */
+#define HOST_DRAIN_LEVEL      5
+#define MEMBER_ADDRESSES_PATH "/synod/checkers/addresses"
+
+#define HOST_IP_SIZE          46
+#define HOST_NAMES_MAX        4
 
 struct host_placement {
 	const char *address; /* that the instance publishes */
 	const char *node;    /* of a Consul registration; otherwise NULL */
 	const char *member;  /* the node of the member that has the address, or NULL */
+	bool is_unlisted;    /* it is on no node of Consul's catalog, so only drains apply */
 };
 
 /* The names may point into this structure. */

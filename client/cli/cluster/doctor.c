@@ -8,6 +8,7 @@
 #include "client/cli/cluster/diagnosis.h"
 #include "client/cli/cluster/role_check.h"
 #include "client/cli/cluster/roll_call.h"
+#include "client/cli/cluster/service_check.h"
 #include "client/cli/cluster/status.h"
 #include "client/cli/cluster/upgrade.h"
 #include "client/cli/util/json.h"
@@ -180,8 +181,10 @@ command_doctor(struct cli *cli)
 		roll_call_take(cli, status, &verdict, &roll_call);
 		diagnose_members(&diagnosis, &roll_call.status, &verdict, &asked,
 		                 roll_call.have_all_responded);
-		if (verdict.has_quorum && verdict.leader && verdict.foreign == 0)
+		if (verdict.has_quorum && verdict.leader && verdict.foreign == 0) {
 			role_check_run(cli, &diagnosis);
+			service_check_run(cli, &diagnosis);
+		}
 		look_at_credentials(cli, &diagnosis, asked.end_ms / 1000);
 		diagnose_here(&diagnosis, here);
 		if (cli->json)

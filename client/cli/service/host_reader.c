@@ -211,12 +211,13 @@ visit_instance(struct cli *cli, struct host_reader *reader, const char *service,
 		.address = address,
 		.node = consul != NULL ? text_or(consul, "node", address) : NULL,
 		.member = member != NULL ? member->identity.name : NULL,
+		.is_unlisted = consul == NULL && !decoded.is_valid,
 	};
 
 	(void)cli;
 	instance.is_suspect = child->stat.kind == SYNOD_SUSPECT;
 	instance.owner = child->stat.owner;
-	if (consul != NULL || decoded.is_valid)
+	if (consul != NULL || decoded.is_well_formed)
 		host_list_add_instance(&reader->list, service, decoded.record, &instance,
 		                       &placement, text_or(consul, "node_address", address));
 	decoded_record_fini(&decoded);
@@ -234,20 +235,26 @@ visit_service(struct cli *cli, struct host_reader *reader, const char *service,
 }
 
 int
-host_reader_read(struct cli *cli, struct host_reader *reader)
+host_reader_read_records(struct cli *cli, struct host_reader *reader)
 {
-	int code;
+	int code = each_child(cli, reader, CONSUL_NODES_DIRECTORY, visit_node);
 
-	*reader = (struct host_reader){0};
-	code = read_members(cli, reader);
-	if (code == 0)
-		code = each_child(cli, reader, CONSUL_NODES_DIRECTORY, visit_node);
 	if (code == 0)
 		code = each_child(cli, reader, NULL, visit_service);
 	if (reader->list.has_failed)
 		must(NULL);
 	host_list_sort(&reader->list);
 	return code;
+}
+
+int
+host_reader_read(struct cli *cli, struct host_reader *reader)
+{
+	int code;
+
+	*reader = (struct host_reader){0};
+	code = read_members(cli, reader);
+	return code != 0 ? code : host_reader_read_records(cli, reader);
 }
 
 void

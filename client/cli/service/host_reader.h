@@ -21,6 +21,8 @@ struct host_reader {
 /* Read all records that the user may read.  Returns 0 or an exit code; call host_reader_fini() in
  * either case. */
 int host_reader_read(struct cli *cli, struct host_reader *reader);
+/* The same for a zeroed READER, but without the members, whose names may be slow to resolve. */
+int host_reader_read_records(struct cli *cli, struct host_reader *reader);
 void host_reader_fini(struct host_reader *reader);
 
 /* Return the host with this node name, or that of the member with this name or address; or NULL. */

@@ -119,6 +119,7 @@ upkeep_leave(struct upkeep *upkeep)
 {
 	int error = synod_service_deregister(upkeep->service, 0);
 
+	host_notice_stop(&upkeep->host_notice);
 	upkeep->service = NULL;
 	if (error)
 		cli_warn(upkeep->subject,
@@ -169,6 +170,8 @@ tell_registered(struct upkeep *upkeep)
 	bool is_quiet = upkeep->cli->quiet;
 	char address[ADDRESS_TEXT_SIZE];
 
+	host_notice_watch(&upkeep->host_notice, upkeep->cli->synod, offer->service,
+	                  synod_service_id(upkeep->service));
 	if (upkeep->was_registered) {
 		if (!is_quiet)
 			cli_warn(upkeep->subject, "registered again");
@@ -377,6 +380,7 @@ upkeep_look(struct upkeep *upkeep)
 	if (is_news)
 		tell_news(upkeep, status, error);
 	tell_away(upkeep, error);
+	host_notice_report(&upkeep->host_notice, upkeep->subject);
 }
 
 bool

@@ -10,6 +10,7 @@
 #include <pthread.h>
 
 #include "client/cli/service/discovery_words.h"
+#include "client/cli/service/host_notice.h"
 #include "client/cli/service/offer.h"
 
 /* What a check says, and whether that is still to be told. */
@@ -25,6 +26,7 @@ struct upkeep {
 	bool has_command;
 	char *subject; /* SERVICE/ID, for messages */
 	struct synod_service *service;
+	struct host_notice host_notice;
 	pthread_mutex_t mutex; /* for what the callbacks note: */
 	enum synod_service_status status;
 	int error;

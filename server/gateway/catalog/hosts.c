@@ -24,6 +24,7 @@ catalog_placement_of(const struct catalog_instance *entry, struct host_node *hom
 		.address = entry->instance.address,
 		.node = entry->is_consul ? entry->node : NULL,
 		.member = strcasecmp(home->name, entry->instance.address) != 0 ? home->name : NULL,
+		.is_unlisted = !entry->is_listed,
 	};
 }
 
@@ -34,7 +35,8 @@ catalog_host_check_is_due(const struct catalog_view *view, const struct catalog_
 	const struct catalog_service *nodes = table_get_directory(view, CONSUL_NODES_DIRECTORY);
 
 	*wanted = (struct host_check){.status = SYNOD_PASSING};
-	if (entry->is_node || entry->is_legacy || (!entry->is_listed && entry->host_check == NULL))
+	if (entry->is_node || entry->is_legacy ||
+	    (!entry->is_listed && !entry->is_well_formed && entry->host_check == NULL))
 		return false;
 	if (nodes != NULL && nodes->counts.instances > 0) {
 		struct host_node home;

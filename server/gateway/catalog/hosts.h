@@ -17,7 +17,7 @@ bool catalog_host_check_is_due(const struct catalog_view *view,
 
 /* Visit the instances to which a record of the node NAME applies, some of them twice.  VISIT must
  * return true.  No index has the registrations of other nodes that publish NAME as a host name, or
- * a member's second address: only a drain applies to those. */
+ * a member's second address, nor unlisted instances: only a drain applies to those. */
 void catalog_each_on_host(const struct catalog_view *view, const char *name,
                           catalog_instance_visitor *visit, void *context);
 

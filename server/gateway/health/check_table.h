@@ -97,6 +97,7 @@ struct tracked_instance {
 	enum protection_state state;
 	uint64_t silent_ms;        /* when it fell silent */
 	uint64_t silent_revision;  /* of its record then */
+	uint64_t absent_revision;  /* when a probe fell silent that has not recovered; or 0 */
 	uint64_t grace_from_ms;    /* the same, or a failover since */
 	uint64_t reconnect_end_ms; /* once it is out, it stays protected until then */
 	uint64_t suspected_until_ms;

@@ -138,6 +138,17 @@ is_due(const struct check_table *table, uint64_t due_ms, uint64_t *wake_ms)
 	return table->uptime_ms >= due_ms;
 }
 
+/* Return true if the result would bring back an instance in whose place another program answers. */
+static bool
+is_answered_by_successor(const struct check_table *table, const struct tracked_check *check)
+{
+	const struct tracked_instance *instance = check->instance;
+	bool would_revive = instance->absent_revision != 0 && check->result != SYNOD_CRITICAL &&
+	                    !PLANTED(PROBE_REVIVES_REPLACED);
+
+	return (instance->is_dormant || would_revive) && table->is_address_taken(instance);
+}
+
 static enum check_action
 probe_action(const struct check_table *table, const struct tracked_check *check, uint64_t *wake_ms)
 {
@@ -152,10 +163,13 @@ probe_action(const struct check_table *table, const struct tracked_check *check,
 	if (check->is_result_failure && lacks_member && !check->stored.is_protected &&
 	    !is_due(table, table->roster_changed_ms + table->settle_ms, wake_ms))
 		return CHECK_ACTION_NONE;
-	/* Another program has answered in place of the dormant instance. */
-	if (check->instance->is_dormant && table->is_address_taken(check->instance))
-		return CHECK_ACTION_DEREGISTER;
-	return CHECK_ACTION_WRITE_RESULT;
+	if (!is_answered_by_successor(table, check))
+		return CHECK_ACTION_WRITE_RESULT;
+	/* A new registration does not drop what an explicit brake keeps. */
+	return check->instance->state == INSTANCE_KEPT && check->stored.is_protected &&
+	                       check->instance->service->brake.is_explicit
+	               ? CHECK_ACTION_NONE
+	               : CHECK_ACTION_DEREGISTER;
 }
 
 static enum check_action

@@ -10,6 +10,7 @@
 #include "server/gateway/catalog/hosts.h"
 #include "server/gateway/catalog/index.h"
 #include "server/gateway/consul_format/record_format.h"
+#include "server/gateway/health/member_addresses.h"
 #include "server/gateway/health/node_machines.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
@@ -51,6 +52,7 @@ struct host_copier {
 	struct deadlines queue;
 	unsigned writes; /* in flight */
 	struct node_machines machines;
+	struct stored_addresses addresses;
 };
 
 static uint64_t
@@ -289,14 +291,18 @@ poll_nodes(struct host_copier *copier)
 /* ---- the copier ---- */
 
 static bool
+has_level(const struct gateway_options *options, unsigned level)
+{
+	return options->feature_level == NULL || atomic_load(options->feature_level) >= level;
+}
+
+static bool
 is_responsible(const struct gateway_options *options)
 {
 	const char *role =
 		options->readiness != NULL ? atomic_load(&options->readiness->role) : "leader";
 
-	return role != NULL && strcmp(role, "leader") == 0 &&
-	       (options->feature_level == NULL ||
-	        atomic_load(options->feature_level) >= HOST_CHECK_LEVEL);
+	return role != NULL && strcmp(role, "leader") == 0 && has_level(options, HOST_CHECK_LEVEL);
 }
 
 void
@@ -314,6 +320,9 @@ host_copier_turn(struct host_copier *copier, bool has_checks)
 		host_copier_stop(copier);
 		return;
 	}
+	if (now_ms(copier) < copier->needed_until_ms &&
+	    has_level(&copier->client->options, HOST_DRAIN_LEVEL))
+		stored_addresses_turn(&copier->addresses, copier->client->synod, now_ms(copier));
 	if (copier->subscription == NULL)
 		copier->subscription = catalog_subscribe(copier->client->options.catalog, &options);
 	if (copier->view == NULL)
@@ -332,6 +341,7 @@ host_copier_stop(struct host_copier *copier)
 	struct deadline *due;
 
 	node_machines_clear(&copier->machines);
+	copier->addresses.is_current = false;
 	catalog_unsubscribe(copier->subscription);
 	copier->subscription = NULL;
 	catalog_view_release(copier->view);

@@ -1,5 +1,5 @@
 /*
- * The checkers' own nodes, all ephemeral children of /synod/checkers:
+ * The checkers' ephemeral children of /synod/checkers:
  *
  *   member.NAME          the checker of that member is alive; the data is its peer host
  *   vote.KEY.SESSION     the checker with that session sees that check fail or recover

@@ -94,12 +94,33 @@ load_history(const struct check_table *table, struct tracked_instance *instance)
 		MIN(age_ms, BRAKE_MS - (instance->state == INSTANCE_KEPT ? LOAD_GRACE_MS : 0));
 }
 
+/* A new machine at the address refuses connections before it answers, which ends the silence but
+ * not the absence. */
+static void
+track_absence(struct tracked_instance *instance)
+{
+	bool has_failed = false, is_silent = false;
+
+	for (const struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
+	     check = LIST_NEXT(check, link)) {
+		if (!check_kind_is_probe(check->stored.kind))
+			continue;
+		has_failed |= check->stored.status == SYNOD_CRITICAL;
+		is_silent |= tracked_check_is_silent(check);
+	}
+	if (!has_failed)
+		instance->absent_revision = 0;
+	else if (is_silent && instance->absent_revision == 0)
+		instance->absent_revision = instance->modified;
+}
+
 void
 protection_on_record(const struct check_table *table, struct tracked_instance *instance,
                      bool is_new)
 {
 	enum protection_state state = INSTANCE_IN_USE;
 
+	track_absence(instance);
 	/* A drained host is no failure of the instance, which can thus stay kept. */
 	for (const struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
 	     check = LIST_NEXT(check, link))

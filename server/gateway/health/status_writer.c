@@ -190,8 +190,10 @@ update_record(struct status_write *write)
 		                                                           : FAILURE_SILENT;
 	write->output = is_result ? check_strdup(check->output) : NULL;
 	if (write->action == CHECK_ACTION_DEREGISTER || write->action == CHECK_ACTION_MAKE_DORMANT)
-		log_info("deregistering an instance whose check stays critical: service=%s "
+		log_info("deregistering an instance whose %s: service=%s "
 		         "instance=%s check=%s may_return=%s",
+		         check->output != NULL ? "address and port were registered again"
+		                               : "check stays critical",
 		         check->instance->service->name, check->instance->name, check->id,
 		         write->action == CHECK_ACTION_DEREGISTER ? "no" : "yes");
 	return instance_update(write->checker->presence.client.synod,

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "shared/base/check.h"
 
@@ -108,12 +109,11 @@ find_successor(void *context, const struct catalog_instance *other)
 {
 	struct search *search = context;
 	const struct catalog_instance *silent = search->silent;
-	uint64_t since = silent->is_dormant ? silent->instance.modified : search->silent_revision;
 
 	search->is_found = other != silent && other->instance.port == silent->instance.port &&
 	                   (silent->has_ip ||
 	                    strcmp(other->instance.address, silent->instance.address) == 0) &&
-	                   registration_revision(search, other) > since;
+	                   registration_revision(search, other) > search->silent_revision;
 	return !search->is_found;
 }
 
@@ -128,6 +128,11 @@ successors_exist(const struct successors *successors, const struct catalog_view 
 
 	if (silent == NULL || silent->instance.port == 0)
 		return false;
+	if (instance->absent_revision != 0)
+		search.silent_revision = MIN(search.silent_revision, instance->absent_revision);
+	/* The instance itself may have been registered again since. */
+	search.silent_revision =
+		MAX(search.silent_revision, registration_revision(&search, silent));
 	if (silent->has_ip)
 		catalog_each_at_endpoint(view, &silent->ip, silent->instance.port, find_successor,
 		                         &search);

@@ -7,8 +7,6 @@
 #include "server/gateway/catalog/document.h"
 #include "server/gateway/catalog/request.h"
 #include "server/gateway/catalog/selection.h"
-#include "server/gateway/consul_format/record_format.h"
-#include "server/gateway/http/worker_pool.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -260,34 +258,89 @@ sd_get(struct exchange *exchange)
 
 /* ---- /v1/services ---- */
 
-static void
-on_services(void *context, const struct synod_result *result)
-{
-	struct exchange *exchange = context;
-	struct json_writer json = {0};
+struct name_listing {
+	struct catalog_document document;
+	const struct catalog_grant *grant;
+	uint64_t revision;
+};
 
-	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
+static bool
+add_service(void *document, const struct catalog_service *service)
+{
+	return catalog_document_add(document, service);
+}
+
+static void
+collect_names(struct catalog_document *document)
+{
+	catalog_each_permitted_service(document->view, ((struct name_listing *)document)->grant,
+	                               ACCESS_READ, add_service, document);
+}
+
+static int
+compare_names(const void *a, const void *b)
+{
+	return strcmp((*(const struct catalog_service *const *)a)->name,
+	              (*(const struct catalog_service *const *)b)->name);
+}
+
+static void
+begin_names(const struct catalog_document *document, struct json_writer *json)
+{
+	json_open(json, NULL, '{');
+	json_number(json, "revision", ((const struct name_listing *)document)->revision);
+	json_open(json, "services", '[');
+}
+
+static void
+write_name(const struct catalog_document *document, const void *row, struct json_writer *json)
+{
+	const struct catalog_service *service = row;
+
+	(void)document;
+	json_open(json, NULL, '{');
+	json_string(json, "name", service->name);
+	json_number(json, "instances", service->counts.instances);
+	json_close(json, '}');
+}
+
+static void
+free_names(struct catalog_document *document)
+{
+	free(document);
+}
+
+static void
+list_names(struct exchange *exchange, const struct catalog_access *access, void *unused)
+{
+	static const struct catalog_document_type type = {
+		.collect = collect_names,
+		.compare = compare_names,
+		.begin = begin_names,
+		.write = write_name,
+		.end = end_instances,
+		.free = free_names,
+	};
+	struct name_listing *listing;
+
+	(void)unused;
+	if (access == NULL)
+		return;
+	listing = check_malloc(sizeof *listing);
+	*listing = (struct name_listing){.document = {.type = &type, .view = access->view},
+	                                 .grant = access->grant,
+	                                 .revision = access->revision};
+	catalog_document_send(exchange, &listing->document);
+}
+
+/* This read has checked the permission, and has waited for the revision that was asked for. */
+static void
+on_services(void *exchange, const struct synod_result *result)
+{
+	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
 		exchange_fail(exchange, result->error, result->message);
-		return;
-	}
-	if (worker_is_needed(exchange, result->child_count)) {
-		worker_submit(exchange, services_get);
-		return;
-	}
-	json_open(&json, NULL, '{');
-	json_number(&json, "revision", result->revision);
-	json_open(&json, "services", '[');
-	for (size_t i = 0; i < result->child_count; i++) {
-		if (strcmp(result->children[i].path, CONSUL_NODES_DIRECTORY) == 0)
-			continue;
-		json_open(&json, NULL, '{');
-		json_string(&json, "name", result->children[i].path);
-		json_number(&json, "instances", result->children[i].stat.children);
-		json_close(&json, '}');
-	}
-	json_close(&json, ']');
-	json_close(&json, '}');
-	exchange_answer_json(exchange, 200, &json);
+	else
+		catalog_request_start(exchange, SYNOD_LOCAL, list_names, NULL);
 }
 
 void
@@ -295,8 +348,7 @@ services_get(struct exchange *exchange)
 {
 	struct synod *synod = exchange_synod(exchange);
 	struct synod_read_options options = {.call = {.done = on_services, .context = exchange},
-	                                     .with_stat = true,
-	                                     .limit = worker_read_limit(exchange, 0)};
+	                                     .limit = 1};
 	int error = SYNOD_NO_MEMORY;
 
 	if (!request_read_options(exchange, &options))

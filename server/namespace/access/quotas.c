@@ -164,7 +164,7 @@ find_exceeded(const struct namespace *namespace)
 
 		if (quota->recorded != namespace->undo.number || use->begins_anew)
 			continue;
-		if (has_too_many_nodes(quota) ||
+		if ((has_too_many_nodes(quota) && !safety_may_add_nodes(namespace)) ||
 		    (use->bytes > quota->limits.bytes && use->bytes > quota->before.bytes &&
 		     !safety_is_quota_exempt(namespace)))
 			return quota;

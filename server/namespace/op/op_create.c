@@ -7,6 +7,7 @@
 #include "server/namespace/cache.h"
 #include "server/namespace/cut.h"
 #include "server/namespace/drain.h"
+#include "server/namespace/host_drain.h"
 #include "server/namespace/lifetime.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
@@ -177,7 +178,7 @@ int
 op_create(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
 	struct slice path = operation->path, data = operation->data;
-	struct buffer merged = BUFFER_EMPTY;
+	struct buffer merged = BUFFER_EMPTY, drained = BUFFER_EMPTY;
 	struct node_life life;
 	struct node *node;
 	uint64_t number = 0;
@@ -200,8 +201,11 @@ op_create(struct namespace *namespace, const struct operation *operation, struct
 	if (error == SYNOD_OK)
 		error = drain_on_create(namespace, path, &data, &merged);
 	if (error == SYNOD_OK)
+		error = host_drain_apply(namespace, path, &data, &drained);
+	if (error == SYNOD_OK)
 		error = create_with_parents(namespace, path, data, &life, &node);
 	buffer_fini(&merged);
+	buffer_fini(&drained);
 	if (error != SYNOD_OK)
 		return error;
 	operation_count(namespace, operation, node);

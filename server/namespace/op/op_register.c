@@ -9,6 +9,7 @@
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/permission.h"
 #include "server/namespace/check_tree.h"
+#include "server/namespace/host_drain.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/safety.h"
@@ -317,7 +318,9 @@ run(struct namespace *namespace, struct plan *plan, struct answer *answer)
 int
 op_register(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
-	struct plan plan = {.operation = operation};
+	struct operation registration = *operation;
+	struct plan plan = {.operation = &registration};
+	struct buffer drained = BUFFER_EMPTY;
 	const char *why = NULL;
 	int error;
 
@@ -326,7 +329,10 @@ op_register(struct namespace *namespace, const struct operation *operation, stru
 	/* The paths of the check nodes are longer, and must stay within PATH_SIZE_MAX. */
 	if (path_check_short(operation->path, &why) != SYNOD_OK)
 		return answer_error(answer, SYNOD_BAD_PATH, why);
-	error = run(namespace, &plan, answer);
+	error = host_drain_apply(namespace, operation->path, &registration.data, &drained);
+	if (error == SYNOD_OK)
+		error = run(namespace, &plan, answer);
+	buffer_fini(&drained);
 	buffer_fini(&plan.directory);
 	buffer_fini(&plan.origin);
 	buffer_fini(&plan.removed);

@@ -4,6 +4,7 @@
 #include "server/namespace/access/permission.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/drain.h"
+#include "server/namespace/host_drain.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "shared/base/error.h"
@@ -12,7 +13,7 @@
 int
 op_set(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
-	struct buffer merged = BUFFER_EMPTY;
+	struct buffer merged = BUFFER_EMPTY, drained = BUFFER_EMPTY;
 	struct slice previous, data = operation->data;
 	struct node *node;
 	int error = operation_target(namespace, operation, answer, &node);
@@ -21,8 +22,11 @@ op_set(struct namespace *namespace, const struct operation *operation, struct an
 		return error;
 	previous = previous_of(namespace, operation, node);
 	drain_on_set(namespace, node, &data, &merged);
-	error = node_write(namespace, node, data);
+	error = host_drain_apply(namespace, operation->path, &data, &drained);
+	if (error == SYNOD_OK)
+		error = node_write(namespace, node, data);
 	buffer_fini(&merged);
+	buffer_fini(&drained);
 	if (error != SYNOD_OK)
 		return error;
 	operation_count(namespace, operation, node);
@@ -99,13 +103,19 @@ put_new(struct namespace *namespace, const struct operation *operation, struct a
 int
 op_put(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
+	struct buffer drained = BUFFER_EMPTY;
+	struct operation put = *operation;
 	struct node *node;
 	int error = node_find(namespace, operation->path, &node);
 
 	if (error != SYNOD_OK)
 		return error;
-	if (node == NULL)
-		return put_new(namespace, operation, answer);
-	return operation->kind == NODE_PERSISTENT ? op_set(namespace, operation, answer)
-	                                          : put_over(namespace, operation, answer);
+	if (node != NULL && operation->kind == NODE_PERSISTENT)
+		return op_set(namespace, operation, answer);
+	error = host_drain_apply(namespace, put.path, &put.data, &drained);
+	if (error == SYNOD_OK)
+		error = node == NULL ? put_new(namespace, &put, answer)
+		                     : put_over(namespace, &put, answer);
+	buffer_fini(&drained);
+	return error;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/namespace/collect.h"
+#include "server/namespace/host_drain.h"
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/node.h"
 #include "server/namespace/record_scan.h"
@@ -20,7 +21,6 @@
 #define DROPS_MAX         10000 /* per service and command; deleting these drops the next ones */
 #define HOSTS_SIZE_MAX    65536 /* of the names that one review looks up */
 #define STALE_HINTS_SLACK 1024
-#define HOSTS_PATH        SERVICES_PATH "/@nodes"
 
 /* ---- instances ---- */
 
@@ -62,7 +62,7 @@ is_healthy(struct slice path, const struct node_stat *stat, struct slice data)
 	       (!check_is_record_path(path) || record_scan_field(data, 1, "address").bytes != NULL);
 }
 
-/* Return the node of a Consul registration, or else the address. */
+/* Below HOST_DRAIN_LEVEL, an instance has one host: its Consul node, or else its address. */
 static struct slice
 host_of(struct slice data)
 {
@@ -377,15 +377,18 @@ gather_kept(void *context, const struct state_item *item)
 
 	if (item->path.size == scan->service_size)
 		return true;
-	if (scan->hosts.size < HOSTS_SIZE_MAX && is_healthy(item->path, &item->stat, item->data))
-		pack_string(&scan->hosts, host_of(item->data));
+	if (scan->hosts.size < HOSTS_SIZE_MAX && is_healthy(item->path, &item->stat, item->data)) {
+		if (scan->namespace->level >= HOST_DRAIN_LEVEL)
+			host_drain_pack(&scan->hosts, item->data);
+		else
+			pack_string(&scan->hosts, host_of(item->data));
+	}
 	if (is_kept(scan->namespace, &item->stat) && ++scan->kept <= DROPS_MAX)
 		pack_string(&scan->paths, item->path);
 	return scan->hosts.size < HOSTS_SIZE_MAX || scan->kept <= DROPS_MAX;
 }
 
-/* A record on a drained host says that it is healthy until the leader has copied the drain into it:
- * after each write by its owner, and after the rise to this level. */
+/* A record on a drained host says that it is healthy until the leader has copied the drain. */
 static int
 find_healthy(struct scan *scan)
 {
@@ -395,8 +398,17 @@ find_healthy(struct scan *scan)
 
 	CHECK(!scan->hosts.failed);
 	cursor_init(&cursor, buffer_slice(&scan->hosts));
-	while (error == SYNOD_OK && is_drained && cursor.at < cursor.end)
-		error = find_drain_of_host(scan->namespace, cursor_string(&cursor), &is_drained);
+	while (error == SYNOD_OK && is_drained && cursor.at < cursor.end) {
+		char name[CONSUL_NAME_SIZE];
+
+		if (scan->namespace->level < HOST_DRAIN_LEVEL) {
+			error = find_drain_of_host(scan->namespace, cursor_string(&cursor),
+			                           &is_drained);
+			continue;
+		}
+		error = host_drain_find(scan->namespace, &cursor, name);
+		is_drained = name[0] != '\0';
+	}
 	scan->census.healthy = !is_drained;
 	return error;
 }

@@ -34,7 +34,7 @@ if have_tool go golang-go; then
 	export FLEET_GO=$ENSEMBLE_DIR/go-resolver
 	go_build "$FLEET_GO" tests/system/discovery/fleet/resolver.go
 fi
-for seed in ${HISTORY_SEEDS:-7}; do
+for seed in ${HISTORY_SEEDS:-9}; do
 	run_history "$seed" 1 heartbeats &
 	run_history "$seed" "${HISTORY_CYCLES:-3}"
 	wait $!

@@ -85,14 +85,14 @@ synod host list --json | jq -e 'map([.host, .state, .instances]) == [["127.0.0.2
 
 echo "A drain passes a full quota, changes no owner, and has taken effect when the command returns."
 owners=$(stat_of native/2 owner),$(stat_of curator/127.0.0.2 owner)
-synod -q quota set /services/native --bytes 1
+synod -q quota set /services --bytes 1 --nodes 1
 synod host drain 127.0.0.2 --reason 'kernel upgrade' >"$out/report" 2>"$out/warning"
 grep -x 'draining 127.0.0.2: 6 instances' "$out/report"
 grep -x '  native/2' "$out/report"
 [ "$(grep 'is now empty' "$out/warning" | grep -Eo 'shared|slow|native|added' | xargs)" = 'shared slow' ]
 record native/2 '.state == "critical"'
 until_true returns 3 "${all[@]}"
-synod -q quota remove /services/native
+synod -q quota remove /services
 [ "$(stat_of native/2 owner),$(stat_of curator/127.0.0.2 owner)" = "$owners" ]
 record curator/127.0.0.2 '.enabled == false'
 synod host list | grep -E '^127.0.0.2 +127.0.0.2 +draining +6 +kernel upgrade$'
@@ -108,7 +108,11 @@ synod -q service add added --id 2 --address 127.0.0.2 --port 81 --check ttl:1h
 returns 3 added consul-web
 register late 2
 until_true record late/2 '.state == "critical"'
+[ "$(stat_of late/2 modified)" = "$(stat_of late/2 created)" ] # within the write that registered it
+until_true has "$out/late-2" 'its host is drained'
+synod doctor | grep '^note  127.0.0.2: drain: the host is drained: kernel upgrade$'
 synod -q set /services/native/2 '{"address": "127.0.0.2", "port": 80}' 2>/dev/null
+record native/2 '.state == "critical"'
 until_true returns 3 native
 [ "$(stat_of shared/127.0.0.2 version)" = "$shared_version" ] # the standbys have not taken turns
 
@@ -121,6 +125,7 @@ until_true returns 3 "${all[@]}"
 agent 2 'maintenance?enable=false'
 record native/2 '.state == "passing" and (has("checks") | not)'
 record slow/2 '.state == "warning"'
+until_true has "$out/late-2" 'the drain of its host has ended'
 record shared/127.0.0.2 '.state == "passing" and .sharing.expected'
 record curator/127.0.0.2 'has("enabled") | not'
 until_true returns 23 "${all[@]}"
@@ -142,13 +147,17 @@ until_true returns 23 "${all[@]}"
 echo "A drain covers a registration that another host has sent."
 agent 9 service/register '{"Name": "remote", "ID": "2", "Address": "127.0.0.2", "Port": 80}'
 agent 9 service/register '{"Name": "remote", "ID": "3", "Address": "127.0.0.3", "Port": 80}'
-synod host drain 127.0.0.2 --json | jq -e '.[0].affected | any(.service == "remote")'
+synod -q put -p /services/dubbo/127.0.0.2:80 '{"address": "127.0.0.2", "port": 80, "serviceType": "DYNAMIC", "registrationTimeUTC": 1}'
+synod host drain 127.0.0.2 --json | jq -e '.[0].affected | any(.service == "remote") and any(.service == "dubbo")'
+record dubbo/127.0.0.2:80 '.enabled == false'
 until_true returns 3 remote
 agent 3 'maintenance?enable=true'
 [ "$(get 'health/service/remote?passing')" = '[]' ]
 synod -q host undrain 127.0.0.2
 agent 3 'maintenance?enable=false'
 until_true returns 23 remote
+record dubbo/127.0.0.2:80 '.state == "passing"'
+synod -q delete -r /services/dubbo
 agent 9 service/deregister/2
 agent 9 service/deregister/3
 
@@ -156,6 +165,8 @@ echo "A member's host has the name of the first member there."
 register native 1
 until_true returns 123 native
 synod host drain 127.0.0.1 | grep -x 'draining a: 1 instance'
+synod -q set /services/native/1 '{"address": "127.0.0.1", "port": 80}' 2>/dev/null
+record native/1 '.state == "critical"'
 until_true returns 23 native
 synod -q host undrain b
 until_true returns 123 native

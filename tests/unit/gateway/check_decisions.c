@@ -847,6 +847,42 @@ a_kept_instance_is_dropped_when_its_address_is_taken(void **state)
 }
 
 static void
+a_probe_does_not_revive_a_silent_instance_whose_address_is_taken(void **state)
+{
+	(void)state;
+	add(5, DEFAULTS);
+	settle();
+	set_targets(0, 3, PROBE_SILENT);
+	set_targets(3, 4, PROBE_BAD_RESPONSE);
+	run(3 * INTERVAL_MS);
+	set_targets(1, 2, PROBE_BAD_RESPONSE); /* the next machine is booting */
+	run(3 * INTERVAL_MS);
+	for (unsigned i = 0; i < 5; i++)
+		world.instances[i].is_address_taken = i != 2;
+	set_targets(0, 5, PROBE_PASSING);
+	run(3 * INTERVAL_MS);
+	for (unsigned i = 0; i < 5; i++)
+		assert_int_equal(world.instances[i].is_gone, i < 2);
+	assert_int_equal(count_usable(), 3);
+}
+
+static void
+an_explicit_brake_keeps_an_instance_whose_address_is_taken_for_its_hour(void **state)
+{
+	(void)state;
+	world.brake_percent = BRAKE_PERCENT;
+	begin_outage(3);
+	world.instances[0].is_address_taken = true;
+	set_targets(0, 3, PROBE_PASSING);
+	run(5 * INTERVAL_MS);
+	assert_false(world.instances[0].is_gone);
+	assert_true(world.instances[0].check.is_protected);
+	run(BRAKE_MS);
+	assert_true(world.instances[0].is_gone);
+	assert_int_equal(count_usable(), 2);
+}
+
+static void
 silence_that_another_writer_found_is_kept_and_dropped_alike(void **state)
 {
 	(void)state;
@@ -1113,6 +1149,8 @@ main(void)
 		TEST(a_drain_of_its_host_leaves_an_instance_kept_until_another_is_healthy),
 		TEST(sessions_count_with_checks),
 		TEST(a_kept_instance_is_dropped_when_its_address_is_taken),
+		TEST(a_probe_does_not_revive_a_silent_instance_whose_address_is_taken),
+		TEST(an_explicit_brake_keeps_an_instance_whose_address_is_taken_for_its_hour),
 		TEST(silence_that_another_writer_found_is_kept_and_dropped_alike),
 		TEST(a_failover_prolongs_the_grace_period),
 		TEST(an_explicit_brake_keeps_one_generation_of_a_crash_loop),

@@ -244,6 +244,20 @@ a_record_that_lacks_the_drain_of_its_host_ends_no_outage(void **state)
 }
 
 static void
+the_rise_finds_the_drain_of_every_host(void **state)
+{
+	struct fixture *fixture = begin_outage(state, 3);
+
+	put_host(fixture, "/services/@nodes/10.0.0.1",
+	         "{\"state\":\"draining\",\"consul\":{\"node\":\"10.0.0.1\"}}");
+	put_record(fixture, 4, ",\"consul\":{\"node\":\"deployer\"}");
+	raise_level(fixture);
+	assert_int_equal(count_after(fixture, 10 * TTL_MS), 4);
+	put_host(fixture, "/services/@nodes/10.0.0.1", "{}");
+	assert_int_equal(count_after(fixture, 0), 1);
+}
+
+static void
 a_new_registration_at_its_address_and_port_drops_an_instance(void **state)
 {
 	struct fixture *fixture = begin(state);
@@ -394,7 +408,8 @@ main(void)
 		TEST(the_first_to_return_drops_the_others),
 		TEST(replaced_instances_do_not_return_when_their_replacement_fails),
 		TEST(a_replacement_ends_the_outage_only_once_it_is_healthy),
-		TEST(a_record_that_lacks_the_drain_of_its_host_ends_no_outage),
+		TEST_AT_LEVEL(a_record_that_lacks_the_drain_of_its_host_ends_no_outage, 4),
+		TEST_AT_LEVEL(the_rise_finds_the_drain_of_every_host, 3),
 		TEST(a_new_registration_at_its_address_and_port_drops_an_instance),
 		TEST(a_suspect_whose_port_was_taken_is_not_kept),
 		TEST(a_failover_during_a_partition_does_not_empty_the_service),

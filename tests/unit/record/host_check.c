@@ -12,6 +12,7 @@
 
 #include "client/record/host_check.h"
 #include "client/record/record.h"
+#include "shared/protocol/drained_record.h"
 
 #define AT     "{\"address\":\"h\",\"port\":1"
 #define NATIVE AT "}"
@@ -115,20 +116,20 @@ node_record_decides_the_check(void **state)
 	}
 }
 
+static const char *const records[] = {
+	AT ",\"state\":\"passing\",\"unknown\":[1]}",
+	AT ",\"state\":\"warning\"}",
+	AT ",\"state\":\"starting\"}",
+	AT ",\"state\":\"critical\"}",
+	AT ",\"state\":\"passing\",\"checks\":{\"of\":\"another program\"}}",
+	AT ",\"state\":\"warning\",\"checks\":[" REPORTED("t", "warning") "]}",
+	AT ",\"state\":\"passing\",\"sharing\":{\"expected\":true,\"standby\":true}}",
+	AT ",\"state\":\"passing\",\"serviceType\":\"DYNAMIC\",\"registrationTimeUTC\":1}",
+};
+
 static void
 removing_the_check_restores_the_record(void **state)
 {
-	static const char *const records[] = {
-		AT ",\"state\":\"passing\",\"unknown\":[1]}",
-		AT ",\"state\":\"warning\"}",
-		AT ",\"state\":\"starting\"}",
-		AT ",\"state\":\"critical\"}",
-		AT ",\"state\":\"passing\",\"checks\":{\"of\":\"another program\"}}",
-		AT ",\"state\":\"warning\",\"checks\":[" REPORTED("t", "warning") "]}",
-		AT ",\"state\":\"passing\",\"sharing\":{\"expected\":true,\"standby\":true}}",
-		AT ",\"state\":\"passing\",\"serviceType\":\"DYNAMIC\",\"registrationTimeUTC\":1}",
-	};
-
 	(void)state;
 	for (size_t i = 0; i < sizeof records / sizeof records[0]; i++) {
 		enum synod_health own;
@@ -146,6 +147,80 @@ removing_the_check_restores_the_record(void **state)
 		set_host(&none);
 		assert_same_json(records[i]);
 	}
+}
+
+/* Do to `text` what the state machine does. */
+static bool
+drain_in_write(void)
+{
+	struct buffer out = BUFFER_EMPTY;
+	bool has_changed = drained_record_add_host(&out, slice_of(text), "n", record->now_ms);
+
+	if (has_changed)
+		snprintf(text, sizeof text, "%.*s", (int)out.size, (const char *)out.bytes);
+	buffer_fini(&out);
+	return has_changed;
+}
+
+static void
+the_state_machine_writes_the_check_that_the_leader_removes(void **state)
+{
+	const struct host_check wanted = {SYNOD_CRITICAL, false, "host n is drained"};
+	const struct host_check *const earlier[] = {&none, &warning, &silent};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof records / sizeof records[0]; i++) {
+		for (size_t j = 0; j < sizeof earlier / sizeof earlier[0]; j++) {
+			load(records[i]);
+			set_host(earlier[j]);
+			assert_true(drain_in_write());
+			assert_true(is_current(&wanted));
+			assert_null(strstr(text, "\"sharing\":{\"expected"));
+			assert_false(drain_in_write());
+			load(text);
+			assert_false(record->has_wrong_state);
+			set_host(&none);
+			assert_same_json(records[i]);
+		}
+	}
+}
+
+static void
+assert_shown(const char *stored, const char *shown)
+{
+	struct buffer out = BUFFER_EMPTY;
+
+	assert_int_equal(drained_record_for_curator(&out, slice_of(stored)), shown != NULL);
+	if (shown != NULL) {
+		snprintf(text, sizeof text, "%.*s", (int)out.size, (const char *)out.bytes);
+		assert_same_json(shown);
+	}
+	buffer_fini(&out);
+}
+
+#define DRAINED AT ",\"state\":\"draining\""
+#define SPRING(metadata)                                                                           \
+	",\"payload\":{\"@class\":\"org.springframework.cloud.zookeeper.discovery."                \
+	"ZookeeperInstance\",\"metadata\":" metadata "}}"
+#define OUT_OF_SERVICE "\"instance_status\":\"OUT_OF_SERVICE\""
+
+static void
+zookeeper_callers_see_both_drains_in_their_own_fields(void **state)
+{
+	(void)state;
+	assert_shown(NATIVE, NULL);
+	assert_shown("{\"state\":\"draining\"}", NULL);
+	assert_shown(DRAINED ",\"x\":[}", NULL);
+	assert_shown(DRAINED ", \"enabled\" : true }\n", DRAINED ",\"enabled\":false}");
+	assert_shown(DRAINED ",\"payload\":{\"metadata\":{}}}",
+	             DRAINED ",\"enabled\":false,\"payload\":{\"metadata\":{}}}");
+	assert_shown(DRAINED SPRING("null"),
+	             DRAINED ",\"enabled\":false" SPRING("{" OUT_OF_SERVICE "}"));
+	assert_shown(DRAINED SPRING("{\"a\":\"},\\\"\",\"instance_status\":\"UP\"}"),
+	             DRAINED ",\"enabled\":false" SPRING("{\"a\":\"},\\\"\"," OUT_OF_SERVICE "}"));
+	assert_shown(AT ",\"checks\":[" EXPIRED("_host") "]}", NULL);
+	assert_shown(AT ",\"checks\":[" REPORTED("_host", "critical") "]}",
+	             AT ",\"enabled\":false,\"checks\":[" REPORTED("_host", "critical") "]}");
 }
 
 static void
@@ -260,6 +335,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(node_record_decides_the_check),
 		cmocka_unit_test(removing_the_check_restores_the_record),
+		cmocka_unit_test(the_state_machine_writes_the_check_that_the_leader_removes),
+		cmocka_unit_test(zookeeper_callers_see_both_drains_in_their_own_fields),
 		cmocka_unit_test(curator_sees_a_drained_instance_as_disabled),
 		cmocka_unit_test(standby_has_no_reason_to_take_the_record),
 		cmocka_unit_test(protection_lasts_while_the_host_is_silent),

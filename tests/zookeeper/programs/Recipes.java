@@ -13,6 +13,7 @@ import org.apache.curator.retry.RetryForever;
 import org.apache.curator.x.discovery.ServiceDiscovery;
 import org.apache.curator.x.discovery.ServiceDiscoveryBuilder;
 import org.apache.curator.x.discovery.ServiceInstance;
+import org.apache.curator.x.discovery.ServiceProvider;
 import org.apache.curator.x.discovery.details.JsonInstanceSerializer;
 
 /** Runs Curator's recipes in three sessions.  Usage: Recipes HOSTS.  Answers each line of input with one line. */
@@ -24,6 +25,7 @@ public class Recipes {
     static volatile boolean isStopping;
     static CuratorCache cache;
     static ServiceDiscovery<String> discovery;
+    static ServiceProvider<String> provider;
 
     /** Increments a counter without a version check: only the lock keeps updates from being lost. */
     static void incrementOnce(CuratorFramework client) throws Exception {
@@ -105,6 +107,13 @@ public class Recipes {
             return "";
         case "register":
             return register(words);
+        case "provide":
+            if (provider == null) {
+                provider = discovery.serviceProviderBuilder().serviceName(words[1]).build();
+                provider.start();
+            }
+            return provider.getAllInstances().stream().map(instance -> String.valueOf(instance.getPort()))
+                .sorted().collect(Collectors.joining(" "));
         case "query":
             return discovery.queryForInstances(words[1]).stream()
                 .map(instance -> instance.getId() + "@" + instance.getAddress() + ":" + instance.getPort())

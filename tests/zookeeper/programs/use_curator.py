@@ -50,6 +50,19 @@ def share_services(server, recipes):
           catalog(server, "web")[443]["Meta"] == {"ssl_port": "443", "payload": "blue"})
     until("the REST API lists them", lambda: plain.encode() in fetch(f"http://{server.http}/v1/services/web")[1])
     until("Curator sees the native instance", lambda: "@10.0.0.1:70" in recipes.ask("query web").split())
+    provide_through_drains(recipes, plain)
+
+
+def provide_through_drains(recipes, plain):
+    """The instance with only an sslPort has the port null."""
+    for kind, *names, left in (("service", "web", plain, "70 null"), ("service", "web", "native", "80 null"),
+                               ("host", "10.0.0.7", "70"), ("host", "10.0.0.1", "80 null")):
+        until("the provider has all enabled instances", lambda: recipes.ask("provide web") == "70 80 null")
+        run("synod", kind, "drain", *names)
+        until(f"the provider omits the drained {names}", lambda: recipes.ask("provide web") == left)
+        run("synod", kind, "undrain", *names)
+    until("the provider has them again", lambda: recipes.ask("provide web") == "70 80 null")
+    run("synod", "delete", "-r", "/services/@nodes")
 
 
 def test(server):

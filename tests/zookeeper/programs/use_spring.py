@@ -1,9 +1,10 @@
-"""Spring Cloud ZooKeeper: registration and load-balanced calls, with TLS and in a granted subtree."""
+"""Spring Cloud ZooKeeper: registration, load-balanced calls and drains, with TLS and in a granted subtree."""
 
+import json
 import re
 import subprocess
 
-from balancing import FIRST, LATE, balance_through_faults
+from balancing import FIRST, LATE, Caller, balance_through_faults
 from environment import Server, main
 from harness import fetch, run, start, until
 from jvm import HOST_ADDRESS, HOST_NAME, compile_class, jar_version, java_command, name_host
@@ -18,6 +19,22 @@ def call() -> str:
 
 def resolved_endpoints() -> set[str]:
     return set(re.findall(r"[\w.-]+:800\d", run("synod", "resolve", "shop")))
+
+
+def call_through_drains() -> None:
+    """The caller is the instance FIRST, which registers the name of its host. LATE registers the address."""
+    first, = (row["id"] for row in json.loads(run("synod", "resolve", "shop", "--json")) if row["port"] == FIRST)
+    caller = Caller(call)
+    caller.start()
+    run("synod", "host", "drain", HOST_ADDRESS)
+    caller.expect([FIRST], "while a host is drained")
+    run("synod", "host", "undrain", HOST_ADDRESS)
+    run("synod", "service", "drain", "shop", first)
+    caller.expect([LATE], "while an instance is drained")
+    run("synod", "service", "undrain", "shop", first)
+    caller.expect([FIRST, LATE], "after both drains")
+    caller.is_stopped.set()
+    caller.join()
 
 
 def test(server: Server) -> None:
@@ -39,6 +56,7 @@ def test(server: Server) -> None:
         records = server.dig("shop.service.synod", "SRV")
         assert any(record.endswith(f" {FIRST} {HOST_NAME}.") for record in records), records
         assert server.dig("shop.service.synod", "A") == [HOST_ADDRESS]
+        call_through_drains()
 
 
 main(test, lambda: jar_version("spring", "spring-cloud-zookeeper-discovery"))

@@ -6,7 +6,7 @@ from typing import Callable, Iterator
 
 import synod
 from lookups import CREDENTIALS, Lookups, get
-from model import OUTAGE_MINIMUM, Instance, Service, State, set_state
+from model import OUTAGE_MINIMUM, Instance, Machine, Service, State, set_state
 from programs import MEMBERS, Member, by_id
 from web import Client
 
@@ -49,13 +49,14 @@ class Comparison:
     """MEMBERS must keep running. RESOLVERS are further interfaces, by name."""
 
     def __init__(self, services: list[Service], client: synod.Client, members: list[Member],
-                 resolvers: dict[str, Callable[[str], set[str]]]) -> None:
-        self.services, self.resolvers = services, resolvers
+                 resolvers: dict[str, Callable[[str], set[str]]], is_newest_level: bool = False) -> None:
+        self.services, self.resolvers, self.is_newest_level = services, resolvers, is_newest_level
         self.connection = Client(MEMBERS[-1].http, "caller").keep_alive()
         self.lookups = {service: Lookups(service.name, members[i % len(members)], client)
                         for i, service in enumerate(services)}
         self.states: dict[Instance, State] = {}  # after the last step
         self.excluded: set[Instance] = set()
+        self.drained_hosts: set[Machine] = set()
         self.answer_count = self.open_count = 0
 
     def get(self, target: str) -> list | dict:
@@ -108,8 +109,10 @@ class Comparison:
             yield name, [resolver(service.name)]
 
     def lookup_errors(self, service: Service) -> Iterator[str]:
-        """An instance that is excluded before and after a step must not appear in between, however briefly."""
-        allowed = set(service.instances) - (self.excluded & excluded(service))
+        """An instance that is excluded before and after a step must not appear in between, however briefly. Nor must
+        one that is written or started on a host that stays drained."""
+        allowed = {instance for instance in set(service.instances) - (self.excluded & excluded(service))
+                   if not (instance.machine.is_drained and instance.machine.host in self.drained_hosts)}
         forbidden = {instance.endpoint for instance in service.instances} - {instance.endpoint for instance in allowed}
         for name, answers in self.answers(service):
             self.answer_count += len(answers)
@@ -165,6 +168,8 @@ class Comparison:
         self.wait_for(errors)
         self.states = {instance: instance.state for service in self.services for instance in service.instances}
         self.excluded = set().union(*map(excluded, self.services))
+        self.drained_hosts = {instance.machine for instance in self.states
+                              if self.is_newest_level and instance.machine.is_drained and not instance.machine.successor}
 
     def settle(self, start: float, during_grace: Callable[[], None] = lambda: None) -> None:
         """Check the outcome of a step that began at the time START."""
@@ -182,7 +187,6 @@ class Comparison:
 
 
 def excluded(service: Service) -> set[Instance]:
-    """A drain of the host is left out, because the leader repeats it only after an owner's write."""
     found = {instance for instance in service.instances
              if instance.state in (State.DROPPED, State.FAILED) or (instance.is_drained and instance.kind != "curator")}
     reused = {instance.endpoint for instance in set(service.instances) - found}

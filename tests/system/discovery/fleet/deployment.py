@@ -33,7 +33,7 @@ class Deployment:
         return [instance for instance in self.programs if instance.machine is machine]
 
     def add_machine(self, address: str, predecessor: Optional[Machine] = None) -> Machine:
-        machine = Machine(address)
+        machine = Machine(address, predecessor=predecessor)
         self._names[machine] = f"machine{next(self._numbers)}"
         if predecessor:
             predecessor.successor = machine

@@ -23,7 +23,8 @@ from steps import run_steps
 T = TypeVar("T")
 SITES, MACHINES = "xyz", 4
 SIZES = (1, 2, 3, 3, 4, 5)
-KINDS = ("session", "session", "ttl", "tcp", "consul-ttl", "consul-tcp", "curator")
+KINDS = ("session", "session", "ttl", "tcp", "consul-ttl", "consul-tcp", "remote-tcp", "curator")
+PROBED_KINDS = ("tcp", "consul-tcp", "remote-tcp")
 
 
 class Site:
@@ -108,13 +109,14 @@ class Site:
             if old.is_drained and old in self.drained_by_address:
                 self.deployment.drain_host(old, False)
             new = self.machines[self.machines.index(old)] = self.deployment.add_machine(old.address, old)
-            # A probe cannot recognize another program. Only a proxy's missing heartbeats reveal it, and late.
-            ports = [instance.port for instance in self.deployment.instances_on(old)
-                     if instance.kind != "tcp" and (instance.kind != "consul-tcp" or self.with_heartbeats)]
             service = self.random.choice(list(self.sizes))
             started.append(self.deployment.start(service, "consul-ttl", new))
-            started += [self.deployment.start(service, self.random.choice(self.kinds[service]), new, port)
-                        for port in self.some(ports)]
+            # After a definite failure, a probe cannot tell another program from a restart.
+            for gone in self.some([each for each in self.deployment.instances_on(old)
+                                   if each.has_fallen_silent or not each.kind.endswith("tcp")], 0.7):
+                gone.is_replaced = gone.kind.endswith("tcp")
+                kinds = PROBED_KINDS if gone.is_replaced else self.kinds[service]
+                started.append(self.deployment.start(service, self.random.choice(kinds), new, gone.port))
         return started
 
     def replace(self) -> list[Instance]:
@@ -211,7 +213,7 @@ def main(seed: str, cycles: str, *options: str) -> None:
         fixed = replaced_outage(deployment)
         print(next(fixed))
         go = {"go": ResolverProcess(os.environ["FLEET_GO"])} if "FLEET_GO" in os.environ else {}
-        comparison = Comparison(list(deployment.services.values()), client, MEMBERS[1:], go)
+        comparison = Comparison(list(deployment.services.values()), client, MEMBERS[1:], go, is_newest_level=True)
         comparison.settle(time.monotonic())
         is_restored = False
         for start, before, after in history(sites, fixed, seed, int(cycles)):

@@ -3,7 +3,8 @@
     An instance that falls silent is dropped after its grace period. The exception is an outage of the whole service: if
     no instance is healthy and at least three are silent, they are kept, and lookups return them. A kept instance is
     dropped once another is healthy, when its address and port are registered again, or after an hour. A dropped
-    instance returns only when it is heard again.
+    instance returns only when it is heard again, and a probe does not hear it once its address and port were registered
+    again.
 
     A host's state is written into each of its instances. Lookups read only instance records.
 
@@ -29,6 +30,7 @@ class Machine:
     is_on: bool = True
     is_cut: bool = False
     is_drained: bool = False
+    predecessor: Optional["Machine"] = None
     successor: Optional["Machine"] = None  # the next machine with this address
 
     @property
@@ -45,7 +47,8 @@ class Machine:
 class Instance:
     """KIND is how it registers: session, curator, ttl, tcp, consul-ttl, consul-tcp, or consul without a check.
 
-    The kind unready has a TTL check that never passes.
+    A deployment host registers the kind remote-tcp through Consul's API. The kind unready has a TTL check that
+    never passes.
     """
     id: str
     kind: str
@@ -56,6 +59,8 @@ class Instance:
     is_running: bool = True
     is_drained: bool = False
     state: State = State.DROPPED
+    has_fallen_silent: bool = False  # it was heard, and has given no answer since
+    is_replaced: bool = False  # another program answers its probes
 
     @property
     def endpoint(self) -> str:
@@ -71,6 +76,8 @@ class Instance:
 
     def answer(self) -> Optional[State]:
         """Return what the members hear from it now, or None for silence."""
+        if self.is_replaced:
+            return None
         if self.kind.endswith("tcp"):
             if self.is_running and self.machine.is_reachable:
                 return State.HEARD
@@ -101,6 +108,8 @@ class Service:
         # As in ZooKeeper, Curator's record ends with its session.
         outage = [instance for instance in silent if instance.detection_s == slowest_s and instance.kind != "curator"]
         for instance in self.instances:
+            instance.has_fallen_silent = not instance.answer() and (instance.has_fallen_silent or
+                                                                    instance.state is State.HEARD)
             instance.state = instance.answer() or (State.KEPT if instance.state is State.KEPT else State.DROPPED)
         if self.healthy():
             set_state(self.kept(), State.DROPPED)

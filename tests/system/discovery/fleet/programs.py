@@ -1,5 +1,6 @@
 """The hosts and programs behind the machines and instances of model.py."""
 import contextlib
+import functools
 import http.client
 import itertools
 import json
@@ -15,7 +16,8 @@ import wire
 from hosts import Host
 from model import Instance, Machine
 from servers import Gateways
-from web import tls_context
+from waiting import wait_until
+from web import Client, tls_context
 
 WORK, PKI = pathlib.Path(os.environ["ENSEMBLE_DIR"]), pathlib.Path(os.environ["ENSEMBLE_PKI"])
 DETECTION_S = 4  # the session timeout, the TTL, and two probe timeouts plus the interval
@@ -179,13 +181,20 @@ class CheckedProgram(Program):
         self.gateways = self.connect()
         self.listener: Optional[socket.socket] = None
         self.thread: Optional[threading.Thread] = None
+        self.write_again()
         if instance.kind.endswith("tcp"):
+            # Until the members know of this registration, their probes take an answer for that of a predecessor.
+            if instance.machine.predecessor:
+                wait_until(lambda: all(map(self._is_listed_by, MEMBERS)), f"all members list {instance.id}")
             with host.entered():
                 self.listener = socket.create_server(("", instance.port))
             self.thread = self.spawn(self._accept)
-        self.write_again()
         if instance.kind.endswith("ttl"):
             self.thread = self.spawn(self._report)
+
+    def _is_listed_by(self, member: Member) -> bool:
+        listing = Client(member.http, "admin").ok("GET", f"/v1/services/{self.instance.service}?all")
+        return self.instance.id in by_id(listing["instances"])
 
     def _accept(self) -> None:
         with self.listener, contextlib.suppress(OSError):
@@ -214,7 +223,7 @@ class CheckedProgram(Program):
     def write_again(self) -> None:
         instance = self.instance
         check = {"kind": "ttl", "ttl_ms": 1000 * instance.detection_s}
-        if self.listener:
+        if instance.kind.endswith("tcp"):
             check = {"kind": "tcp", "target": instance.endpoint, "interval_ms": 1000,
                      "timeout_ms": 500 * (instance.detection_s - 1)}
         self.gateways.send("PUT", f"/v1/services/{instance.service}/{instance.id}",
@@ -234,19 +243,32 @@ class ConsulProgram(CheckedProgram):
 
     def write_again(self) -> None:
         instance = self.instance
+        probe = {"TCP": instance.endpoint, "Interval": "1s", "Timeout": f"{500 * (instance.detection_s - 1)}ms"}
         checks = {"consul": [],
                   "consul-ttl": [{"TTL": f"{instance.detection_s}s"}],
-                  "consul-tcp": [{"TCP": instance.endpoint, "Interval": "1s",
-                                  "Timeout": f"{500 * (instance.detection_s - 1)}ms"}]}
+                  "consul-tcp": [probe], "remote-tcp": [probe]}
         self.gateways.send("PUT", "/v1/agent/service/register", {
             "Name": instance.service, "ID": instance.id, "Port": instance.port, "Checks": checks[instance.kind],
-            "Meta": {"id": instance.id}})
+            "Meta": {"id": instance.id}, "Address": instance.machine.address if instance.kind == "remote-tcp" else ""})
 
     def deregister(self) -> None:
         self.gateways.send("PUT", f"/v1/agent/service/deregister/{self.instance.id}")
         self.crash()
 
 
+@functools.cache
+def deployment_host() -> Host:
+    return Host(40)
+
+
+class RemoteProgram(ConsulProgram):
+    """Another host registers it, so its node is not the machine that it runs on."""
+
+    def connect(self) -> Gateways:
+        return Gateways(deployment_host(), [member.http for member in MEMBERS])
+
+
 PROGRAMS = {"session": SessionProgram, "curator": CuratorProgram,
             "ttl": CheckedProgram, "tcp": CheckedProgram, "unready": CheckedProgram,
-            "consul": ConsulProgram, "consul-ttl": ConsulProgram, "consul-tcp": ConsulProgram}
+            "consul": ConsulProgram, "consul-ttl": ConsulProgram, "consul-tcp": ConsulProgram,
+            "remote-tcp": RemoteProgram}

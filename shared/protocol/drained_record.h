@@ -1,0 +1,32 @@
+/*
+ * The text of a drained instance's record, for the parts of a member that have no JSON library.
+ *
+ * TEXT may be any bytes.  Each function appends the changed record to OUT and returns true, or
+ * returns false if the record stays as it is.  The caller checks out->failed.
+ */
+#ifndef SHARED_PROTOCOL_DRAINED_RECORD_H
+#define SHARED_PROTOCOL_DRAINED_RECORD_H
+
+#include <stdbool.h>
+
+#include "shared/base/buffer.h"
+
+/*
+ * Add the check "_host" for the drain of the node record called NODE, in the form that
+ * client/record/host_check.h removes again.  A record stays as it is if it is draining or has a
+ * critical "_host" already, or if it has no room for the check.
+ *
+ * The state machine stores the result, so it must not change for a released feature level.
+ */
+bool drained_record_add_host(struct buffer *out, struct slice text, const char *node,
+                             uint64_t now_ms);
+
+/*
+ * If the instance or its host is drained, say so in the only fields that ZooKeeper's callers read:
+ * Curator's "enabled", and Spring Cloud's "instance_status" if the record has Spring's payload.
+ *
+ * These fields are never stored, so no program has to restore them when the drain ends.
+ */
+bool drained_record_for_curator(struct buffer *out, struct slice text);
+
+#endif
