@@ -124,6 +124,11 @@ final class Clock {
             since = 0;
         }
 
+        /** Takes a duration off the elapsed time, down to 0. */
+        void discount(long duration) {
+            since = since == 0 ? 0 : Math.min(since + duration, monotonic());
+        }
+
         boolean exceeds(long duration) {
             return since != 0 && monotonic() - since > duration;
         }

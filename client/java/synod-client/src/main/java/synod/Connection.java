@@ -3,13 +3,16 @@ package synod;
 import static synod.Clock.SECOND;
 
 import java.io.BufferedOutputStream;
+import java.io.FilterInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -18,6 +21,9 @@ import java.util.stream.Stream;
 final class Connection implements AutoCloseable {
     private static final long PING_INTERVAL = 2 * SECOND;
     private static final long RESPONSE_LIMIT = 2 * SECOND;
+    /** How long an answer may be missing, while data arrives, before a PING tests why. */
+    private static final long PROBE_DELAY = SECOND / 5;
+
     private static final int BATCH_BYTES = 64 << 10;
 
     final Endpoint endpoint;
@@ -52,6 +58,11 @@ final class Connection implements AutoCloseable {
     private volatile boolean isClosed;
     private long membership;
     private long pingedAt;
+    private long lastPong;
+    /** Bytes have arrived since the last check, if only part of a frame. */
+    private final AtomicBoolean hasReceived = new AtomicBoolean();
+    /** The time spent waiting for answers is accounted for up to here. */
+    private long countedAt;
 
     Connection(Core core, Endpoint endpoint) {
         this.core = core;
@@ -94,8 +105,9 @@ final class Connection implements AutoCloseable {
     void run() {
         try {
             core.threads.start(this::runWriter);
+            InputStream input = notingArrivals(handshake.input);
             while (!isClosed) {
-                Wire.Frame frame = Wire.read(handshake.input);
+                Wire.Frame frame = Wire.read(input);
                 Consumer<Fields> handler = handler(frame);
                 Fields fields = handler == null ? null : Fields.decode(frame.body());
                 core.locked(() -> {
@@ -112,6 +124,17 @@ final class Connection implements AutoCloseable {
                 }
             });
         }
+    }
+
+    private InputStream notingArrivals(InputStream source) {
+        return new FilterInputStream(source) {
+            @Override
+            public int read(byte[] buffer, int offset, int length) throws IOException {
+                int count = super.read(buffer, offset, length);
+                hasReceived.set(true);
+                return count;
+            }
+        };
     }
 
     private void runWriter() {
@@ -166,6 +189,7 @@ final class Connection implements AutoCloseable {
     }
 
     private void onPong(Fields fields) {
+        lastPong = fields.id(0);
         away = fields.duration(1);
         if (away == 0) {
             core.route.onLeader();
@@ -196,6 +220,7 @@ final class Connection implements AutoCloseable {
         } else {
             unanswered.start();
         }
+        creditTransfer(now);
         if (isClosed) {
             core.connector.disconnect(ErrorCode.IO.error("a thread of the connection has failed"));
         } else if (stall != null) {
@@ -211,6 +236,29 @@ final class Connection implements AutoCloseable {
             ping();
             core.route.speedUp();
         }
+    }
+
+    /**
+     * Does not count the time that answers spend behind other data, such as a large state on a slow link. They are behind
+     * it if a PONG is too. A member that sends events and PONGs, but no answers, gets no credit.
+     */
+    private void creditTransfer(long now) {
+        boolean hasArrived = hasReceived.getAndSet(false);
+        if (hasArrived) {
+            silent.stop();
+        }
+        if (lastPong < lastPing) {
+            if (!hasArrived) {
+                return;
+            }
+            unanswered.discount(now - countedAt);
+            unrenewed.discount(now - countedAt);
+        } else if (hasArrived && now - pingedAt >= 2 * PROBE_DELAY) {
+            if (unanswered.exceeds(PROBE_DELAY) || unrenewed.exceeds(PROBE_DELAY)) {
+                ping();
+            }
+        }
+        countedAt = now;
     }
 
     /** Starts a search for another member. This one may only be busy, so it can still win. */
