@@ -128,6 +128,7 @@ on_state(void *context, enum synod_state state, unsigned remaining_ms)
 	(void)remaining_ms;
 	monitor_lock(&resolver->monitor);
 	is_news = resolver_set_stale(resolver, state != SYNOD_CONNECTED || !resolver->has_heard ||
+	                                               resolver->is_in_state ||
 	                                               resolver->error != SYNOD_OK);
 	monitor_unlock(&resolver->monitor);
 	if (is_news)

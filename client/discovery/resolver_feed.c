@@ -165,7 +165,9 @@ read_end(struct synod_resolver *resolver, const struct synod_event *event)
 static bool
 read_event(struct synod_resolver *resolver, const struct synod_event *event)
 {
-	bool is_news = event->kind != SYNOD_EVENT_END && resolver_set_stale(resolver, false);
+	/* Between the pieces of a state, a list is a mixture of the old and the new. */
+	bool is_partial = event->kind == SYNOD_EVENT_STATE && event->more;
+	bool is_news = event->kind != SYNOD_EVENT_END && resolver_set_stale(resolver, is_partial);
 
 	switch (event->kind) {
 	case SYNOD_EVENT_STATE: is_news |= read_state(resolver, event); break;

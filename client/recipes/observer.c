@@ -47,7 +47,8 @@ struct synod_observer {
 	/* Of the callbacks, which come one at a time. */
 	TAILQ_HEAD(contender_list, contender) contenders;
 	bool is_in_state; /* the rest of the state follows */
-	bool is_broken;   /* begin again */
+	uint64_t state_revision;
+	bool is_broken; /* begin again */
 	bool has_told;
 	int told_error; /* since the last leader was reported */
 	uint64_t told_token;
@@ -221,9 +222,11 @@ read_end(struct synod_observer *observer, const struct synod_event *event)
 static void
 read_state(struct synod_observer *observer, const struct synod_event *event)
 {
-	if (!observer->is_in_state)
+	/* After a reconnection, a state of another revision replaces an incomplete one. */
+	if (!observer->is_in_state || observer->state_revision != event->revision)
 		forget_all(observer);
 	observer->is_in_state = event->more;
+	observer->state_revision = event->revision;
 	for (size_t i = 0; i < event->node_count; i++) {
 		const struct synod_node *node = &event->nodes[i];
 		struct contender *contender;

@@ -104,7 +104,7 @@ shown_by(struct viewer *viewer, struct sighted *view)
 	};
 	for (size_t i = 0; i < all->count; i++)
 		add_shown(view, all->instances[i]);
-	if (all->count + status.malformed != status.instances)
+	if (!status.is_stale && all->count + status.malformed != status.instances)
 		fail(viewer, "it shows other instances than it counts", status.revision);
 	synod_instances_free(all);
 	return !status.is_stale;
