@@ -191,9 +191,10 @@ patience_us(const struct session *session, uint64_t third_us)
 }
 
 static uint64_t
-impatient_us(uint64_t unanswered_us, uint64_t patience)
+impatient_us(const struct session *session, uint64_t unanswered_us, uint64_t patience)
 {
-	return unanswered_us != 0 ? unanswered_us + patience : UINT64_MAX;
+	return unanswered_us != 0 ? uplink_unblocked_us(&session->uplink, unanswered_us) + patience
+	                          : UINT64_MAX;
 }
 
 /* When the member is to be left. */
@@ -201,10 +202,10 @@ static uint64_t
 leave_us(struct session *session)
 {
 	uint64_t of_session =
-		impatient_us(session->keepalive_unanswered_us,
+		impatient_us(session, session->keepalive_unanswered_us,
 	                     patience_us(session, session->timeout_ms * UINT64_C(1000) / 3));
 	uint64_t of_leases =
-		impatient_us(session->leases.unanswered_us,
+		impatient_us(session, session->leases.unanswered_us,
 	                     patience_us(session, leases_patience_us(&session->leases)));
 
 	return of_session < of_leases ? of_session : of_leases;

@@ -194,6 +194,9 @@ uint64_t uplink_bounded_us(const struct uplink *uplink, uint64_t limit_us, uint6
 
 /* How long the member may be silent while a response is due. */
 uint64_t uplink_silence_us(const struct uplink *uplink);
+/* Return when the wait for a response that is due since SINCE_US begins.  It may be behind a large
+ * frame, and no other member would send that any sooner. */
+uint64_t uplink_unblocked_us(const struct uplink *uplink, uint64_t since_us);
 
 /* Record that a response took TOOK_US. */
 void uplink_note_answer(struct uplink *uplink, uint64_t took_us);

@@ -57,6 +57,15 @@ uplink_heard_us(const struct uplink *uplink)
 	return arrived_us > uplink->heard_us ? arrived_us : uplink->heard_us;
 }
 
+uint64_t
+uplink_unblocked_us(const struct uplink *uplink, uint64_t since_us)
+{
+	uint64_t receiving_us =
+		uplink->connection != NULL ? uplink->connection->receiving_ms * UINT64_C(1000) : 0;
+
+	return receiving_us > since_us ? receiving_us : since_us;
+}
+
 void
 uplink_fail_timeout(struct uplink *uplink, uint64_t now_us)
 {

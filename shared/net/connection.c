@@ -16,6 +16,8 @@
 #define PARTIAL_MS           5000
 #define PARTIAL_BYTES_PER_MS 16
 
+#define LARGE_PARTIAL_BYTES  (16U << 10)
+
 struct accepted {
 	struct actor_item item;
 	struct connection_listener *listener;
@@ -306,6 +308,8 @@ note_arrival(struct connection *connection, uint64_t now_ms)
 	else if (starts_with_frame(connection, connection->arrived) &&
 	         !PLANTED(CORRUPT_LENGTH_IGNORED))
 		connection_refuse(connection, SYNOD_BAD_MESSAGE, NULL);
+	if (connection->partial.size >= LARGE_PARTIAL_BYTES)
+		connection->receiving_ms = connection->arrived_ms;
 }
 
 void

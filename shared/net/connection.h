@@ -41,9 +41,10 @@ struct connection {
 	void *context;
 	bool is_up;
 	uint64_t opened_ms;
-	uint64_t heard_ms;   /* last frame */
-	uint64_t arrived_ms; /* last bytes, if their frame may still become whole; 0: none yet */
-	uint64_t partial_ms; /* when the first bytes of `partial` came */
+	uint64_t heard_ms;     /* last frame */
+	uint64_t arrived_ms;   /* last bytes, if their frame may still become whole; 0: none yet */
+	uint64_t receiving_ms; /* the same, if they were part of a large frame */
+	uint64_t partial_ms;   /* when the first bytes of `partial` came */
 	uint64_t sent_ms;
 	size_t body_max;
 	bool is_closing; /* closed or refused by this side: no more frames are let through */
