@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "server/base/heap.h"
 #include "server/base/log.h"
@@ -11,31 +12,34 @@
 #include "shared/base/clock.h"
 #include "shared/net/transport_epoll.h"
 
-#define REVIEW_MS 50
+#define REVIEW_MS 100
 #define REPORT_MS 1000
 #define LINGER_MS 2000 /* reviews continue for this long after the shortage */
 
-/* Transfers age in steps of several reviews, so a pause of the member does not count. */
-#define AGE_STEP_MS      200
-#define AGE_MAX_MS       3000
-#define LARGE_AGE_MAX_MS 1000 /* with more than BUDGET_LARGE, and waiting for the client */
+/* A client has almost stopped if it moves less than so much in so much time.  That time is counted
+ * in reviews, so a pause of the member does not add to it. */
+#define STOPPED_BYTES (16U << 10)
+#define STOPPED_MS    3000
+/* On a congested link a healthy client can receive nothing for much longer. */
+#define NETWORK_FACTOR 10
 
-#define PREFERRED_BYTES  (8U << 20) /* of the budget, for each preferred connection */
+enum activity {
+	ACTIVITY_STOPPED,
+	ACTIVITY_IDLE, /* nothing has moved since the last review, for any reason */
+	ACTIVITY_MOVING,
+};
 
 struct holder {
 	struct budget_account *account; /* with a reference to its socket */
 	size_t held;
-	bool is_overdue;
-	bool is_only_requests;
+	enum activity activity;
 };
 
 struct round {
-	bool is_age_step;
 	struct holder *holders;
 	size_t count, capacity;
-	bool has_waiters;
-	size_t total;
-	size_t closing_bytes; /* of that total */
+	size_t remaining_bytes; /* of the total, without the connections that are closing */
+	size_t idle_bytes;      /* of those, held by connections that are not moving */
 };
 
 static struct {
@@ -44,102 +48,92 @@ static struct {
 	atomic_bool was_tight; /* since the last review */
 	/* The rest belongs to the timer. */
 	uint64_t tight_ms; /* when memory was last short; 0: the reviews had stopped */
-	uint64_t rounds, reported_ms;
+	uint64_t reported_ms;
 	uint64_t reported_count;
-	size_t mean_held; /* the total divided by the holders, at the last review */
-	size_t largest;   /* of the connections closed since the report */
+	size_t largest; /* of the connections closed since the report */
 	char largest_peer[ADDRESS_NUMBER_MAX];
 } review;
 
-/* Memory that requests hold becomes free as the member works through them. */
-static bool
-awaits_other_clients(const struct budget_account *account)
+static enum activity
+measure(struct budget_account *account)
 {
-	return account->wait_reviews > 0 && budget_used(BUDGET_REQUESTS) < budget_bytes() / 4;
-}
+	uint64_t before = account->moved_bytes;
+	enum stream_delay delay = epoll_delay(account->socket, &account->moved_bytes);
 
-/* Age ACCOUNT by one step, and return true if it is overdue.  Time for which the client is not
- * responsible counts less. */
-static bool
-age(struct budget_account *account, size_t held)
-{
-	unsigned step_ms = awaits_other_clients(account) ? AGE_STEP_MS / 2 : AGE_STEP_MS / 10;
-	bool awaits_peer = epoll_awaits_peer(account->socket);
-
-	/* A healthy connection can hold a little for a long time, as a blocking query does. */
-	if (!awaits_peer && held <= BUDGET_ORDINARY && held < review.mean_held / 2)
-		return false;
-	account->age_ms += awaits_peer ? AGE_STEP_MS : step_ms;
-	return account->age_ms >
-	       (awaits_peer && held > BUDGET_LARGE ? LARGE_AGE_MAX_MS : AGE_MAX_MS);
+	if (delay != STREAM_DELAY_NONE &&
+	    account->moved_bytes < account->stalled_bytes + STOPPED_BYTES) {
+		account->stalled_ms +=
+			delay == STREAM_DELAY_PEER ? REVIEW_MS : REVIEW_MS / NETWORK_FACTOR;
+	} else {
+		account->stalled_bytes = account->moved_bytes;
+		account->stalled_ms = 0;
+	}
+	if (account->stalled_ms >= STOPPED_MS)
+		return ACTIVITY_STOPPED;
+	return account->moved_bytes == before ? ACTIVITY_IDLE : ACTIVITY_MOVING;
 }
 
 static void
 visit(void *context, struct budget_account *account)
 {
 	struct round *round = context;
-	size_t held = budget_held(account);
+	struct holder holder = {account, budget_held(account), ACTIVITY_MOVING};
 
-	if (account->wait_reviews > 0) {
-		round->has_waiters = true;
-		account->wait_reviews--;
+	if (account->waited_ms != 0)
 		epoll_resume(account->socket);
-	}
-	if (account->is_closing || held == 0) {
-		round->closing_bytes += held;
-		account->age_ms = 0;
-		account->is_preferred = false;
+	if (account->is_closing) {
+		round->remaining_bytes -= MIN(holder.held, round->remaining_bytes);
 		return;
 	}
+	/* Closing would not end its requests. */
+	if (holder.held <= account->held[BUDGET_REQUESTS]) {
+		account->stalled_ms = 0;
+		return;
+	}
+	holder.activity = measure(account);
+	if (holder.activity == ACTIVITY_MOVING)
+		return;
 	stream_retain(account->socket);
 	ARRAY_RESERVE(round->holders, round->capacity, round->count + 1);
-	round->holders[round->count++] =
-		(struct holder){account, held, round->is_age_step && age(account, held),
-	                        account->held[BUDGET_REQUESTS] >= held};
+	round->holders[round->count++] = holder;
+	round->idle_bytes += holder.held;
 }
 
 static int
-largest_first(const void *a, const void *b)
+closing_order(const void *a, const void *b)
 {
 	const struct holder *one = a, *other = b;
 
+	if (one->activity != other->activity)
+		return one->activity < other->activity ? -1 : 1;
 	return (one->held < other->held) - (one->held > other->held);
 }
 
-static void
-close_down_to(struct round *round, size_t target, bool only_overdue)
+static bool
+must_close(const struct round *round, const struct holder *holder)
 {
-	for (size_t i = 0; i < round->count && round->total > target + round->closing_bytes; i++) {
-		const struct holder *holder = &round->holders[i];
-		struct stream *socket = holder->account->socket;
+	size_t bytes = budget_bytes();
 
-		if (holder->account->is_closing || (only_overdue && !holder->is_overdue))
-			continue;
-		/* Closing would not end its requests. */
-		if (!holder->is_overdue && holder->is_only_requests)
-			continue;
-		if (holder->held > review.largest) {
-			review.largest = holder->held;
-			epoll_peer_address(socket, review.largest_peer, sizeof review.largest_peer);
-		}
-		round->closing_bytes += holder->held;
-		epoll_evict(socket);
-	}
+	if (holder->activity == ACTIVITY_STOPPED && budget_has_waiters() &&
+	    round->remaining_bytes > bytes / 4 * 3)
+		return true;
+	/* A message that is larger than the budget does not exhaust it on its own. */
+	return round->remaining_bytes >= (2 * bytes) + (holder->held > bytes ? holder->held : 0) &&
+	       round->idle_bytes > bytes / 2;
 }
 
-/* The largest partial messages are the closest to being complete. */
 static void
-choose_preferred(const struct round *round)
+close_holder(struct round *round, const struct holder *holder)
 {
-	size_t left = 1 + (budget_bytes() / PREFERRED_BYTES);
+	struct stream *socket = holder->account->socket;
 
-	for (size_t i = 0; i < round->count; i++) {
-		struct budget_account *account = round->holders[i].account;
-		bool is_preferred = left > 0 && account->held[BUDGET_INPUT] > BUDGET_SMALL;
-
-		account->is_preferred = is_preferred;
-		left -= is_preferred;
+	if (holder->held > review.largest) {
+		review.largest = holder->held;
+		epoll_peer_address(socket, review.largest_peer, sizeof review.largest_peer);
 	}
+	round->remaining_bytes -= MIN(holder->held, round->remaining_bytes);
+	round->idle_bytes -= holder->held;
+	epoll_evict(socket);
 }
 
 static void
@@ -148,8 +142,8 @@ report(uint64_t now_ms)
 	uint64_t count = budget_review_closed() - review.reported_count;
 
 	if (count > 0)
-		log_warning("closed the connections that held the most memory, because the member "
-		            "has reached connection_memory_bytes: count=%" PRIu64
+		log_warning("closed stalled connections, because the member has reached "
+		            "connection_memory_bytes: count=%" PRIu64
 		            " largest=%s largest_bytes=%zu",
 		            count, review.largest > 0 ? review.largest_peer : "?", review.largest);
 	review.reported_count += count;
@@ -158,27 +152,20 @@ report(uint64_t now_ms)
 	heap_trim();
 }
 
-/* Return true if a connection has waited recently, and needs further reviews. */
-static bool
+static void
 review_all(void)
 {
-	struct round round = {.is_age_step = review.rounds++ % (AGE_STEP_MS / REVIEW_MS) == 0,
-	                      .total = budget_total()};
+	struct round round = {.remaining_bytes = budget_total()};
 
 	budget_each(visit, &round);
-	if (round.count == 0)
-		return round.has_waiters;
-	review.mean_held = round.total / round.count;
-	qsort(round.holders, round.count, sizeof *round.holders, largest_first);
-	if (budget_level() >= BUDGET_TIGHT)
-		close_down_to(&round, budget_bytes() / 4 * 3, true);
-	if (budget_level() == BUDGET_EXHAUSTED)
-		close_down_to(&round, budget_bytes() / 4 * 7, false);
-	choose_preferred(&round);
-	for (size_t i = 0; i < round.count; i++)
+	if (round.count > 1)
+		qsort(round.holders, round.count, sizeof *round.holders, closing_order);
+	for (size_t i = 0; i < round.count; i++) {
+		if (must_close(&round, &round.holders[i]))
+			close_holder(&round, &round.holders[i]);
 		stream_release(round.holders[i].account->socket);
+	}
 	free(round.holders);
-	return round.has_waiters;
 }
 
 static void
@@ -202,9 +189,10 @@ on_timer(void *context)
 		            "unfinished requests; see connection_memory_bytes",
 		            budget_bytes());
 	}
-	if (atomic_exchange(&review.was_tight, false) || budget_level() >= BUDGET_TIGHT)
+	if (atomic_exchange(&review.was_tight, false) || budget_level() != BUDGET_AMPLE)
 		review.tight_ms = now_ms;
-	is_last = !review_all() && now_ms >= review.tight_ms + LINGER_MS;
+	review_all();
+	is_last = !budget_has_waiters() && now_ms >= review.tight_ms + LINGER_MS;
 	if (is_last || now_ms >= review.reported_ms + REPORT_MS)
 		report(now_ms);
 	if (!is_last) {

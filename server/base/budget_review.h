@@ -1,8 +1,10 @@
 /*
  * Enforces the memory budget (shared/net/budget.h).  While memory is short, a timer reviews all
- * connections: it resumes those that may read again, and closes those that have kept their memory
- * too long, the largest first.  A transfer that advances slowly holds as much as one that has
- * stopped, so progress does not count.
+ * connections.  It resumes those that may read again.  If a transfer waits for memory, it closes
+ * the connections whose clients have almost stopped, the largest first.
+ *
+ * Thousands of connections can exhaust the reserve with what they hold without asking.  Only then
+ * are connections closed at once, and only those on which nothing moves.
  */
 #ifndef SERVER_BASE_BUDGET_REVIEW_H
 #define SERVER_BASE_BUDGET_REVIEW_H

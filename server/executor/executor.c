@@ -60,6 +60,7 @@ on_tick(struct executor *executor)
 	backups_tick(&executor->snapshots, clock_now_ms(executor->options.clock));
 	if (!executor->is_down)
 		apply_notify_member(executor);
+	transfer_queue_tick(executor->transfers);
 	watches_tick(executor->watches, clock_now_ms(executor->options.clock));
 	stall_end(&executor->meter, STALL_UPKEEP);
 	respond_released(executor);
@@ -89,7 +90,8 @@ on_item(void *owner, struct actor_item *item)
 	case ITEM_TICK: on_tick(executor); return;
 	case ITEM_RESUME_READS:
 		executor->is_resume_reads_posted = false;
-		watches_resume_gateways(executor->watches);
+		watches_resume(executor->watches);
+		read_unpark(executor, clock_now_ms(executor->options.clock));
 		read_serve_waiting(executor);
 		return;
 	case ITEM_NEXT_READS:
@@ -131,7 +133,7 @@ on_idle(void *owner)
 	read_schedule_catch_up(executor);
 	flusher_flush(&executor->flusher);
 	read_resume_if_drained(executor);
-	if (watches_await_gateway(executor->watches))
+	if (watches_are_waiting(executor->watches) || executor->parked != NULL)
 		executor->awaits_client = true;
 	report_progress(executor);
 	commit_if_due(executor, now_ms);
@@ -158,7 +160,9 @@ executor_new(const struct executor_options *options)
 	executor->waiting_end = &executor->waiting;
 	executor->parked_end = &executor->parked;
 	ordered_init(&executor->ordered);
-	executor->watches = watches_new(&executor->flusher, options->watch_output_max);
+	executor->transfers = transfer_queue_new(options->clock);
+	executor->watches =
+		watches_new(&executor->flusher, executor->transfers, options->watch_output_max);
 	watches_allow_large_states(executor->watches, options->disk, options->directory);
 	watches_tick(executor->watches, clock_now_ms(options->clock));
 	stall_meter_init(&executor->meter, options->stalls, options->mode == ACTOR_THREAD);
@@ -367,6 +371,7 @@ executor_free(struct executor *executor)
 	held_chunks_free(executor->held.detached);
 	ordered_fini(&executor->ordered);
 	watches_free(executor->watches);
+	transfer_queue_free(executor->transfers);
 	admissions_fini(&executor->admissions);
 	lease_guard_free(executor->lease_guard);
 	free(executor->session_events);

@@ -40,6 +40,7 @@ struct executor {
 	struct namespace *namespace;
 	struct database *database;
 	struct watches *watches;
+	struct transfer_queue *transfers;
 	struct flusher flusher;
 	struct buffer result;
 	struct buffer scratch;
@@ -58,8 +59,9 @@ struct executor {
 
 	/* Reading. */
 	struct pending *waiting, **waiting_end; /* for their slot, in order of arrival */
-	struct pending *parked, **parked_end; /* wait for memory, and are looked at once per tick */
-	struct readers readers;               /* a fair queue of client reads */
+	struct pending *parked,
+		**parked_end;   /* large reads that were not admitted: see read_unpark() */
+	struct readers readers; /* a fair queue of client reads */
 	struct ordered_reads ordered;
 	uint64_t relayed; /* the highest slot that a relayed response has waited for */
 	struct actor_item next_reads_item;

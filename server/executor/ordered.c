@@ -9,6 +9,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/net/budget.h"
 
 /* How long a queue may wait for its client to receive earlier responses, or to resend a write. */
 #define CLIENT_WAIT_MAX_MS 30000
@@ -303,7 +304,11 @@ expire_list(struct executor *executor, struct ordered_list *list, uint64_t now_m
 		                           : read_wait_max_ms(executor, queue->first);
 
 		next = TAILQ_NEXT(queue, link);
-		if (now_ms < queue->blocked_ms + wait_ms)
+		/* A refusal would cost the read its place, and a ZooKeeper client its connection.
+		 */
+		if (now_ms < queue->blocked_ms + wait_ms ||
+		    (now_ms != UINT64_MAX && queue->awaits_client &&
+		     budget_has_waited(queue->first->connection->stream)))
 			continue;
 		fail_all(executor, queue);
 		queue_free(&executor->ordered, queue);

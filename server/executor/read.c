@@ -1,5 +1,6 @@
 /* Serves reads once their slot is applied, with fair queuing and backpressure. */
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "server/executor/internal.h"
 #include "server/executor/login_lookup.h"
@@ -264,7 +265,7 @@ response_size(struct executor *executor, const struct pending *pending)
 	if (pending->op == OP_PATH_WATCH)
 		return 0;
 	if (pending->op == OP_WATCH)
-		return watches_initial_size(executor->namespace, pending);
+		return watches_initial_size(executor->watches, executor->namespace, pending);
 	if (pending->op == OP_LIST && operation_decode(OP_LIST, body, &list, NULL) == SYNOD_OK &&
 	    list.as_of != 0)
 		return BUDGET_LARGE;
@@ -273,23 +274,37 @@ response_size(struct executor *executor, const struct pending *pending)
 	buffer_clear(&executor->result);
 	namespace_read_as(executor->namespace, &caller, pending->op, body, &error, &revision,
 	                  &executor->result);
-	return error == SYNOD_TOO_LARGE ? SIZE_MAX : executor->result.size;
+	return error == SYNOD_TOO_LARGE ? STREAM_OUTPUT_MAX : executor->result.size;
 }
 
+/* A response that takes several reads has had its turn, and has its memory, from the first. */
 static bool
-waits_for_memory(struct executor *executor, struct pending *pending)
+continues_response(const struct pending *pending)
 {
-	const struct stream *stream = pending->connection->stream;
+	const struct budget_account *account = pending->connection->stream->account;
+
+	return account != NULL && account->collecting > 0;
+}
+
+/* Return true if the response is large, and has to wait for memory or for its turn. */
+static bool
+waits_for_admission(struct executor *executor, struct pending *pending)
+{
+	struct connection *connection = pending->connection;
+	bool is_watch = pending->op == OP_WATCH;
 	size_t size = pending->awaited_bytes;
 
-	if (budget_admits(stream, SIZE_MAX) || is_abandoned(pending))
+	if (is_abandoned(pending) || continues_response(pending))
+		return false;
+	if (size == 0 && transfer_queue_is_open(executor->transfers, connection) &&
+	    !(is_watch && watches_spools_are_busy(executor->watches)))
 		return false;
 	if (size == 0)
 		size = response_size(executor, pending);
-	if (budget_admits(stream, size))
+	if (is_watch ? watches_admit_state(executor->watches, connection, size)
+	             : transfer_queue_admits(executor->transfers, connection, size))
 		return false;
 	pending->awaited_bytes = size;
-	budget_note_wait(stream);
 	return true;
 }
 
@@ -314,11 +329,10 @@ read_is_client_behind(struct executor *executor, struct pending *pending)
 	executor->reads_to_check -= executor->reads_to_check > 0;
 	if ((unsent_before(pending) + watches_held_bytes(executor->watches, pending) <
 	             budget_allowance(pending->connection->stream, ANSWERS_UNSENT_MAX) &&
-	     !waits_for_memory(executor, pending)) ||
+	     !waits_for_admission(executor, pending)) ||
 	    PLANTED(ANSWERS_WITHOUT_BOUND))
 		return false;
-	if (pending->awaited_bytes == 0 || pending->connection->stream->account == NULL)
-		executor->awaits_client = true; /* otherwise the next tick is enough */
+	executor->awaits_client = true;
 	return true;
 }
 
@@ -332,8 +346,8 @@ is_readable(struct executor *executor, struct pending *pending)
 	if (pending->op == OP_STATUS || pending->op == OP_MEMBERS)
 		return true; /* any state will do */
 	applied = namespace_applied(executor->namespace);
-	if (pending->op == OP_WATCH &&
-	    (!watches_may_start(executor->watches, pending) || waits_for_memory(executor, pending)))
+	if (pending->op == OP_WATCH && (!watches_may_start(executor->watches, pending) ||
+	                                waits_for_admission(executor, pending)))
 		return false;
 	return applied >= pending->read_slot && applied >= executor->floor &&
 	       namespace_applied_revision(executor->namespace) >= pending->index &&
@@ -372,12 +386,11 @@ uses_fair_queue(const struct pending *pending)
 	       op_class(pending->op) == OP_CLASS_READ;
 }
 
-/* Thousands of reads may wait for memory.  They must not slow down each pass over the others. */
+/* Thousands of large reads may wait.  They must not slow down each pass over the others. */
 static bool
 must_park(const struct pending *pending)
 {
-	return uses_fair_queue(pending) && pending->awaited_bytes > 0 &&
-	       budget_has_waited(pending->connection->stream);
+	return uses_fair_queue(pending) && pending->awaited_bytes > 0;
 }
 
 static void
@@ -470,6 +483,21 @@ read_wait_max_ms(const struct executor *executor, const struct pending *pending)
 	               : READ_WAIT_MAX_MS;
 }
 
+/* A client that gets BUSY sends all of its reads again, and ignores their responses.  So its large
+ * reads wait as long as some are served, and are then refused together. */
+static bool
+is_overdue(const struct executor *executor, const struct pending *pending, uint64_t now_ms)
+{
+	struct client_reads *reads;
+
+	if (pending->awaited_bytes == 0 || pending->connection->stream->account == NULL)
+		return now_ms - pending->started_ms >= read_wait_max_ms(executor, pending);
+	reads = &pending->client->reads;
+	if (now_ms >= MAX(pending->started_ms, reads->served_ms) + TRANSFER_WAIT_MAX_MS)
+		reads->refused_ms = now_ms;
+	return reads->refused_ms == now_ms;
+}
+
 void
 read_expire_waiting(struct executor *executor, uint64_t now_ms)
 {
@@ -480,7 +508,7 @@ read_expire_waiting(struct executor *executor, uint64_t now_ms)
 		bool is_full = reports_full_disk(executor, pending);
 		int error = pending->awaited_bytes > 0 ? SYNOD_BUSY : SYNOD_RETRY;
 
-		if (now_ms - pending->started_ms < read_wait_max_ms(executor, pending)) {
+		if (!is_overdue(executor, pending, now_ms)) {
 			link = &pending->next;
 			continue;
 		}

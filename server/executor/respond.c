@@ -1,23 +1,28 @@
 /* Sends responses in order, each after the watch events that it reflects. */
 #include "server/executor/internal.h"
+#include "shared/net/budget.h"
 
-static bool
-is_answered_by_member(const struct pending *pending)
+/* The response is still in the scratch buffer. */
+static void
+note_write(struct executor *executor, const struct pending *pending)
 {
-	return pending->op == OP_SESSION_OPEN || pending->op == OP_SESSION_ATTACH ||
-	       pending->op == OP_SESSION_RESUME || pending->op == OP_SESSION_CLOSE ||
-	       pending->op == OP_SESSIONS || pending->op == OP_LOGIN || pending->op == OP_TRANSFER;
+	flusher_touch(&executor->flusher, pending->connection);
+	if (pending->client != NULL && executor->scratch.size > BUDGET_ORDINARY) {
+		pending->client->reads.served_ms = pending->answered_us / 1000;
+		transfer_queue_note_write(executor->transfers, pending->connection,
+		                          executor->scratch.size);
+	}
 }
 
 /* Send the packed response, unless the member does, and add the request to the next report. */
 static void
 send_packed(struct executor *executor, struct pending *pending)
 {
-	if (!is_answered_by_member(pending)) {
+	if (!pending_is_answered_by_member(pending)) {
 		pending->answered_us = clock_now_us(executor->options.clock);
 		pending_write(pending, buffer_slice(&pending->response), &executor->scratch);
 		buffer_fini(&pending->response);
-		flusher_touch(&executor->flusher, pending->connection);
+		note_write(executor, pending);
 	}
 	pending->next = executor->done;
 	executor->done = pending;
@@ -60,7 +65,7 @@ respond_result(struct executor *executor, struct pending *pending, int error, ui
 
 	pending->applied_us = pending->answered_us = clock_now_us(executor->options.clock);
 	buffer_clear(&pending->response);
-	if (is_held || is_answered_by_member(pending)) {
+	if (is_held || pending_is_answered_by_member(pending)) {
 		response_encode_head(&pending->response, pending->xid, error, revision, stale_ms);
 		if (result.size > 0)
 			pack_raw(&pending->response, result);
@@ -73,7 +78,7 @@ respond_result(struct executor *executor, struct pending *pending, int error, ui
 		return;
 	}
 	pending_answer(pending, error, revision, stale_ms, result, &executor->scratch);
-	flusher_touch(&executor->flusher, pending->connection);
+	note_write(executor, pending);
 	pending->next = executor->done;
 	executor->done = pending;
 }

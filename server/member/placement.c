@@ -10,6 +10,7 @@
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
+#include "shared/net/budget.h"
 #include "shared/protocol/placement.h"
 
 #define ROUND_MS      1000 /* of balancing; longer than a report of the result takes */
@@ -321,7 +322,9 @@ examine(struct member *member, struct placed *placed)
 	int64_t *budget =
 		choice.reason == MOVE_TO_LEADER ? &placement->writers_budget : &placement->budget;
 
-	if (choice.target == NULL || *budget <= 0 || !is_due(member, placed, &choice))
+	/* A large transfer would start again at the next member. */
+	if (choice.target == NULL || *budget <= 0 || !is_due(member, placed, &choice) ||
+	    budget_has_waited(placed->client->connection->stream))
 		return;
 	send_hint(member, placed, &choice);
 	*budget -= placed->client->admission != NULL ? SECRET_COST : HINT_COST;

@@ -32,6 +32,8 @@ struct client_reads {
 	struct pending *first, *last;
 	struct client *next;
 	int64_t credit_us;
+	uint64_t served_ms;  /* when it last got a large response */
+	uint64_t refused_ms; /* when a read last got BUSY instead */
 };
 
 /* Belongs to server/member/session/keepalives.c. */

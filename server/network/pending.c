@@ -75,7 +75,12 @@ pending_write(struct pending *pending, struct slice packed, struct buffer *scrat
 
 	if (response_decode(packed, &response) == SYNOD_OK)
 		note_outcome(pending, response.error, response.revision, response.result);
-	pack_raw(scratch, packed);
+	if (pending->is_overdue) {
+		response_encode_head(scratch, pending->xid, SYNOD_BUSY, 0, 0);
+		pack_string(scratch, slice_of("the response waits for a large state or event"));
+	} else {
+		pack_raw(scratch, packed);
+	}
 	frame_end(scratch, begin);
 	CHECK(!scratch->failed);
 	if (!pending->is_silent)

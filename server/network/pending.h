@@ -61,16 +61,17 @@ struct pending {
 	uint64_t read_slot;   /* and up to this slot: a confirmed read index */
 	uint64_t slot;        /* a write that was proposed: its own */
 	uint64_t stale_ms;    /* a local read */
-	size_t awaited_bytes; /* not 0: its response has had to wait for so much memory */
+	size_t awaited_bytes; /* not 0: its response has had to wait, and has so many bytes */
 	/* The response as one packed element, where it is not written at once: SESSION_OPEN and
 	 * SESSION_ATTACH are answered through the member, which binds the connection first; others
 	 * wait for the events that they reflect. */
 	struct buffer response;
 	struct pending_outcome outcome;
-	bool has_moved;        /* SESSION_ATTACH: the session is recorded with another address */
-	bool is_silent;        /* the member made the request: the client gets no response */
-	bool is_paid_for;      /* a session or a watch was taken for it, see network/limits.h */
-	bool sets_watch;       /* it may set path watches: server/member/request/watch_shares.h */
+	bool has_moved;   /* SESSION_ATTACH: the session is recorded with another address */
+	bool is_silent;   /* the member made the request: the client gets no response */
+	bool is_overdue;  /* its response was held for too long: the client gets BUSY instead */
+	bool is_paid_for; /* a session or a watch was taken for it, see network/limits.h */
+	bool sets_watch;  /* it may set path watches: server/member/request/watch_shares.h */
 	unsigned watch_shares; /* taken for them, and not yet used */
 	struct buffer note;    /* what the audit trail is to say: server/member/request/audit.h */
 	struct admission *admission; /* a LOGIN: what it would be let in by */
@@ -99,6 +100,14 @@ static inline struct requester
 pending_caller(const struct pending *pending)
 {
 	return (struct requester){pending_user(pending), pending->identities, pending->session};
+}
+
+static inline bool
+pending_is_answered_by_member(const struct pending *pending)
+{
+	return pending->op == OP_SESSION_OPEN || pending->op == OP_SESSION_ATTACH ||
+	       pending->op == OP_SESSION_RESUME || pending->op == OP_SESSION_CLOSE ||
+	       pending->op == OP_SESSIONS || pending->op == OP_LOGIN || pending->op == OP_TRANSFER;
 }
 
 /* A WATCH has begun, or never will. */

@@ -109,6 +109,9 @@ event_write(struct watches *watches, struct watch *watch, uint8_t kind, uint64_t
 {
 	encode_event(&watches->scratch, watch, kind, revision, more, items, count, compacted);
 	write_frame(watches, watch->subscriber, &watches->scratch, false);
+	if (kind == EVENT_CHANGES)
+		transfer_queue_note_write(watches->transfers, watch->subscriber->connection,
+		                          items.size);
 }
 
 void
@@ -216,6 +219,8 @@ tell_composed(struct watches *watches, struct watch *watch, struct composed *com
 	}
 	write_frame(watches, watch->subscriber, &composed->frame,
 	            pacing_delays(watches, watch, composed->frame.size));
+	transfer_queue_note_write(watches->transfers, watch->subscriber->connection,
+	                          composed->frame.size);
 }
 
 /* Too much for one event. */

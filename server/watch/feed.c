@@ -137,7 +137,7 @@ tell_slice(struct watches *watches, const struct namespace *namespace, struct po
 		if (!is_reading(namespace, watch, begin) ||
 		    !position_is_before(watch->position, watches->run.end))
 			continue;
-		if (watch_must_wait(watches, watch, 0)) {
+		if (watch_must_wait(watches, watch)) {
 			run_forget(watch);
 			queue_park(watches, watch);
 		} else {
@@ -174,20 +174,23 @@ read_slice(struct watches *watches, struct namespace *namespace, struct watch *f
 static int
 make_up(struct watches *watches, struct namespace *namespace, struct watch *watch)
 {
+	const struct state *state = &watches->state;
 	int failure = state_gather(watches, namespace, watch);
 
 	if (failure != SYNOD_OK)
 		return failure;
-	if (watch_must_wait(watches, watch, watches->state.items.size)) {
-		state_discard(watch);
-		queue_for_state(watches, watch);
+	queue_for_state(watches, watch);
+	if (state->refusal == SYNOD_BUSY ||
+	    (!state->needs_file &&
+	     !watches_admit_state(watches, watch->subscriber->connection, state->size_bytes))) {
+		watch->awaited_bytes = (uint32_t)state->size_bytes;
 		queue_park(watches, watch);
 		return SYNOD_OK;
 	}
 	queue_remove(watches, watch);
 	watch_miss_nothing(watch);
 	watch->visibility = watch_visibility(namespace, watch);
-	if (!watches->state.is_too_large) {
+	if (state->refusal == SYNOD_OK) {
 		state_tell(watches, watch, true);
 	} else {
 		event_end(watches, watch, SYNOD_COMPACTED, (struct slice){0});
@@ -204,7 +207,7 @@ watches_catch_up(struct watches *watches, struct namespace *namespace)
 	int failure;
 
 	CHECK(namespace_applied_revision(namespace) == watches->told);
-	while (first && watch_must_wait(watches, first, first->subscriber->awaited_bytes)) {
+	while (first && watch_must_wait(watches, first)) {
 		queue_park(watches, first);
 		first = watches->queue;
 	}

@@ -1,4 +1,6 @@
 /* Watches that are not live: those that wait for their turn, and those whose connection is slow. */
+#include <sys/param.h>
+
 #include "server/watch/table.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
@@ -46,6 +48,15 @@ queue_add(struct watches *watches, struct watch *watch, struct position position
 }
 
 void
+queue_fall_behind(struct watches *watches, struct watch *watch, uint64_t revision)
+{
+	if (watch->queue == QUEUE_NONE)
+		queue_add(watches, watch, (struct position){revision, 0});
+	else if (watch_is_current(watch))
+		watch->position.revision = MAX(revision, watch->spool->next_revision);
+}
+
+void
 queue_for_state(struct watches *watches, struct watch *watch)
 {
 	const struct position begin = {0};
@@ -77,14 +88,15 @@ void
 queue_park(struct watches *watches, struct watch *watch)
 {
 	struct subscriber *subscriber = watch->subscriber;
+	struct watch **list = subscriber->is_slow ? &subscriber->parked : &watches->awaiting;
 
 	if (watch->queue != QUEUE_NONE)
 		take_out(watches, watch);
-	watch->queue_next = subscriber->parked;
-	watch->queue_link = &subscriber->parked;
+	watch->queue_next = *list;
+	watch->queue_link = list;
 	if (watch->queue_next)
 		watch->queue_next->queue_link = &watch->queue_next;
-	subscriber->parked = watch;
+	*list = watch;
 	watch->queue = QUEUE_PARKED;
 }
 
@@ -103,15 +115,6 @@ has_more_unsent(const struct subscriber *subscriber, size_t usual_max)
 	return connection_unsent(connection) > budget_allowance(connection->stream, usual_max);
 }
 
-static bool
-waits_for_memory(const struct subscriber *subscriber)
-{
-	if (budget_admits(subscriber->connection->stream, subscriber->awaited_bytes))
-		return false;
-	budget_note_wait(subscriber->connection->stream);
-	return true;
-}
-
 static size_t
 size_of_hits(const struct run *run, const struct watch *watch)
 {
@@ -127,26 +130,47 @@ size_of_hits(const struct run *run, const struct watch *watch)
 	return size;
 }
 
-bool
-watch_must_wait(struct watches *watches, const struct watch *watch, size_t more_bytes)
+static bool
+is_admitted(struct watches *watches, const struct watch *watch)
 {
-	struct subscriber *subscriber = watch->subscriber;
-	bool is_tight = budget_level() >= BUDGET_TIGHT;
+	struct connection *connection = watch->subscriber->connection;
+	size_t size = watch->awaited_bytes;
 
-	if (subscriber->is_slow || (!is_tight && subscriber->awaited_bytes == 0 &&
+	/* A state that is in memory must not wait for more. */
+	if (watch->spool != NULL && watch->spool->file == NULL)
+		return transfer_queue_has_turn(watches->transfers, connection,
+		                               state_piece_bytes(watches));
+	if (watch->spool != NULL)
+		size = state_piece_bytes(watches);
+	else if (watch->queue != QUEUE_NONE && watch->position.revision == 0)
+		return watches_admit_state(watches, connection, size);
+	return size <= BUDGET_SMALL || transfer_queue_admits(watches->transfers, connection, size);
+}
+
+static bool
+is_slow(struct watches *watches, struct subscriber *subscriber)
+{
+	if (subscriber->is_slow || (budget_level() == BUDGET_AMPLE &&
 	                            subscriber->unlooked_size < watches->output_max / LOOK_SHARE))
 		return subscriber->is_slow;
 	subscriber->unlooked_size = 0;
-	subscriber->awaited_bytes = is_tight ? size_of_hits(&watches->run, watch) + more_bytes : 0;
-	if (!has_more_unsent(subscriber, watches->output_max) && !waits_for_memory(subscriber)) {
-		subscriber->awaited_bytes = 0;
+	if (!has_more_unsent(subscriber, watches->output_max))
 		return false;
-	}
 	subscriber->is_slow = true;
-	watches->has_slow_gateway |= stream_is_in_process(subscriber->connection->stream);
 	subscriber->next_slow = watches->slow;
 	watches->slow = subscriber;
 	return true;
+}
+
+bool
+watch_must_wait(struct watches *watches, struct watch *watch)
+{
+	if (watch->first_hit != NO_HIT)
+		watch->awaited_bytes = (uint32_t)size_of_hits(&watches->run, watch);
+	if (is_slow(watches, watch->subscriber) || !is_admitted(watches, watch))
+		return true;
+	watch->awaited_bytes = 0;
+	return false;
 }
 
 static void
@@ -161,24 +185,36 @@ wake(struct watches *watches, struct subscriber *subscriber)
 	}
 }
 
+bool
+watches_are_waiting(const struct watches *watches)
+{
+	return watches->slow != NULL || watches->awaiting != NULL;
+}
+
 void
-slow_look(struct watches *watches)
+watches_resume(struct watches *watches)
 {
 	struct subscriber **at = &watches->slow;
+	struct watch *next;
 
-	watches->has_slow_gateway = false;
 	while (*at) {
 		struct subscriber *subscriber = *at;
 
-		if (has_more_unsent(subscriber, watches->output_max / DRAINED_SHARE) ||
-		    waits_for_memory(subscriber)) {
-			watches->has_slow_gateway |=
-				stream_is_in_process(subscriber->connection->stream);
+		subscriber->waited_ms = watches->now_ms;
+		if (has_more_unsent(subscriber, watches->output_max / DRAINED_SHARE)) {
 			at = &subscriber->next_slow;
 			continue;
 		}
 		*at = subscriber->next_slow;
 		wake(watches, subscriber);
+	}
+	for (struct watch *watch = watches->awaiting; watch != NULL; watch = next) {
+		next = watch->queue_next;
+		watch->subscriber->waited_ms = watches->now_ms;
+		if (!is_admitted(watches, watch))
+			continue;
+		take_out(watches, watch);
+		append(watches, watch);
 	}
 }
 
@@ -209,6 +245,33 @@ precedes_a_watch(const struct pending *pending)
 	       !PLANTED(ANSWER_BEFORE_WATCH);
 }
 
+/* Return the first revision whose responses wait for WATCH.  Responses may pass a first state,
+ * which replaces nothing that the client knows.  A later state stands for changes of any age. */
+static uint64_t
+first_held(const struct watch *watch)
+{
+	if (watch->queue == QUEUE_NONE)
+		return UINT64_MAX;
+	if (watch->spool != NULL && watch->spool->is_compacted &&
+	    !PLANTED(RESPONSE_PASSES_LATER_STATE))
+		return 0;
+	if (watch->spool != NULL && PLANTED(RESPONSE_PASSES_CHANGE))
+		return UINT64_MAX;
+	return watch->position.revision;
+}
+
+static uint64_t
+first_behind(const struct subscriber *subscriber)
+{
+	uint64_t first = UINT64_MAX;
+
+	if (subscriber->behind_count == 0)
+		return first;
+	for (const struct watch *watch = subscriber->watches; watch; watch = watch->next_of)
+		first = MIN(first, first_held(watch));
+	return first;
+}
+
 bool
 watches_must_hold(const struct watches *watches, const struct pending *pending, uint64_t revision)
 {
@@ -221,15 +284,7 @@ watches_must_hold(const struct watches *watches, const struct pending *pending, 
 	subscriber = watch_table_subscriber(&watches->table, pending->connection->id);
 	if (!subscriber)
 		return false;
-	if (subscriber->held)
-		return true;
-	if (subscriber->behind_count == 0)
-		return false;
-	for (const struct watch *watch = subscriber->watches; watch; watch = watch->next_of) {
-		if (watch->queue != QUEUE_NONE && watch->position.revision <= revision)
-			return true;
-	}
-	return false;
+	return subscriber->held != NULL || first_behind(subscriber) <= revision;
 }
 
 static void
@@ -260,6 +315,8 @@ watches_keep_back(struct watches *watches, struct pending *pending, uint64_t rev
 		subscriber->is_bare = true;
 	}
 	set_held_bytes(subscriber, subscriber->held_bytes + pending->response.size);
+	if (subscriber->held == NULL)
+		subscriber->held_ms = watches->now_ms;
 	pending->index = revision;
 	pending->next = NULL;
 	*subscriber->held_end = pending;
@@ -271,21 +328,43 @@ watches_keep_back(struct watches *watches, struct pending *pending, uint64_t rev
 	watches->holding = subscriber;
 }
 
+static void
+release_first(struct watches *watches, struct subscriber *subscriber)
+{
+	struct pending *pending = subscriber->held;
+
+	set_held_bytes(subscriber, subscriber->held_bytes - pending->response.size);
+	subscriber->held = pending->next;
+	subscriber->held_ms = watches->now_ms;
+	if (!subscriber->held)
+		subscriber->held_end = &subscriber->held;
+	pending->next = NULL;
+	*watches->released_end = pending;
+	watches->released_end = &pending->next;
+}
+
 /* Hand out the answers that are true before REVISION, up to the first that is not. */
 static void
 release_before(struct watches *watches, struct subscriber *subscriber, uint64_t revision)
 {
-	while (subscriber->held && subscriber->held->index < revision) {
-		struct pending *pending = subscriber->held;
+	while (subscriber->held && subscriber->held->index < revision)
+		release_first(watches, subscriber);
+}
 
-		set_held_bytes(subscriber, subscriber->held_bytes - pending->response.size);
-		subscriber->held = pending->next;
-		pending->next = NULL;
-		*watches->released_end = pending;
-		watches->released_end = &pending->next;
+/* Without any response a client changes its member, and a long transfer would begin again and
+ * again. So it is told to resend its requests.  A resent write gets its stored response. */
+static void
+refuse_overdue(struct watches *watches, struct subscriber *subscriber)
+{
+	if (watches->now_ms < subscriber->held_ms + TRANSFER_WAIT_MAX_MS ||
+	    subscriber->waited_ms <= subscriber->held_ms ||
+	    stream_is_in_process(subscriber->connection->stream))
+		return;
+	while (subscriber->held && !pending_is_answered_by_member(subscriber->held) &&
+	       !subscriber->held->is_ordered && !subscriber->held->sets_watch) {
+		subscriber->held->is_overdue = true;
+		release_first(watches, subscriber);
 	}
-	if (!subscriber->held)
-		subscriber->held_end = &subscriber->held;
 }
 
 static bool
@@ -307,20 +386,6 @@ drop_if_bare(struct watches *watches, struct subscriber *subscriber)
 	table_remove_subscriber(&watches->table, subscriber);
 }
 
-static uint64_t
-first_behind(const struct subscriber *subscriber)
-{
-	uint64_t first = UINT64_MAX;
-
-	if (subscriber->behind_count == 0)
-		return first;
-	for (const struct watch *watch = subscriber->watches; watch; watch = watch->next_of) {
-		if (watch->queue != QUEUE_NONE && watch->position.revision < first)
-			first = watch->position.revision;
-	}
-	return first;
-}
-
 void
 holding_release(struct watches *watches)
 {
@@ -332,6 +397,7 @@ holding_release(struct watches *watches)
 		/* Once its login has ended, it misses the events that they reflect. */
 		if (!awaits_a_watch(subscriber) && !admission_end(subscriber->admission))
 			release_before(watches, subscriber, first_behind(subscriber));
+		refuse_overdue(watches, subscriber);
 		if (subscriber->held) {
 			at = &subscriber->next_holding;
 			continue;

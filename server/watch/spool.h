@@ -1,23 +1,29 @@
 /*
- * A spool keeps the end of a large state in an unlinked file, until the watch's client has read the
- * beginning.  The state thus shows one revision, and needs no more memory than a smaller one.
+ * A spool keeps a large state until the watch's client has received it, a piece at a time.  The
+ * state thus shows one revision, and other messages can pass between its pieces.
  *
- * The file is a sequence of parts: a struct with their item count and size, then the encoded items.
+ * A spool is in memory or in an unlinked file.  Both are a sequence of pieces: a struct
+ * piece_header, and then the encoded items.
  */
 #ifndef SERVER_WATCH_SPOOL_H
 #define SERVER_WATCH_SPOOL_H
 
 #include "server/storage/disk.h"
-#include "shared/base/buffer.h"
+#include "shared/net/transport.h"
 
-/* Of all spools of a member. */
+/* Of all files of a member. */
 #define SPOOLS_MAX       128
 #define SPOOLS_BYTES_MAX (UINT64_C(1) << 30)
 /* Spools leave this much of the disk free, because a failed write to the journal is fatal. */
 #define SPOOLS_FREE_BYTES_MIN (UINT64_C(1) << 30)
 
+struct piece_header {
+	uint32_t count;
+	uint32_t size_bytes;
+};
+
 struct spools {
-	struct disk *disk; /* NULL: there can be none */
+	struct disk *disk; /* NULL: there can be no files */
 	const char *directory;
 	unsigned count;
 	uint64_t size_bytes;
@@ -25,7 +31,10 @@ struct spools {
 
 struct spool {
 	struct spools *spools;
-	struct disk_file *file;
+	struct disk_file *file; /* NULL: it is in memory */
+	struct buffer memory;
+	const struct stream *stream; /* is charged for that: shared/net/budget.h */
+	size_t charged;
 	uint64_t size_bytes;
 	uint64_t read_bytes;
 	/* Of the state. */
@@ -34,15 +43,21 @@ struct spool {
 	bool is_compacted;
 };
 
-/* Return an empty spool, or NULL at a limit or after a disk error. */
-struct spool *spool_new(struct spools *spools);
+/* Return SYNOD_OK if there is room for another file of SIZE_BYTES, SYNOD_BUSY if other files have
+ * to be sent first, or SYNOD_NO_SPACE. */
+int spools_check_room(const struct spools *spools, uint64_t size_bytes);
+
+/* Append PIECES to the file of *SPOOL, which is created if it is NULL.  Returns the same errors. */
+int spool_write(struct spools *spools, struct spool **spool, struct slice pieces);
+
+/* Return a spool in memory, which takes over PIECES.  STREAM must outlive it. */
+struct spool *spool_keep(struct buffer *pieces, const struct stream *stream);
+
 void spool_free(struct spool *spool);
 
-/* Append COUNT encoded ITEMS as one part.  Returns false at a limit or after a disk error. */
-bool spool_append(struct spool *spool, struct slice items, uint32_t count);
-
-/* Replace ITEMS with the next part.  Returns SYNOD_OK, or the error of the disk. */
-int spool_read(struct spool *spool, struct buffer *items, uint32_t *count);
+/* Read the next piece.  *ITEMS may point into SCRATCH.  Returns SYNOD_OK, or the error of the disk.
+ */
+int spool_read(struct spool *spool, struct buffer *scratch, struct slice *items, uint32_t *count);
 
 static inline bool
 spool_has_more(const struct spool *spool)

@@ -1,140 +1,34 @@
-/* The present state of what a watch is about, in events that are not too large. */
+/* The present state of what a watch is about, in pieces between which other messages can pass. */
+#include <string.h>
+
 #include "server/watch/node_acls.h"
 #include "server/watch/table.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/budget.h"
 
-static void
-encode_item(struct buffer *out, const struct state_item *item, bool with_data)
-{
-	bool is_shown = with_data && !access_hides_data(item->path);
-
-	pack_array(out, 3);
-	pack_string(out, item->path);
-	stat_encode(out, &item->stat);
-	pack_binary(out, is_shown ? item->data : (struct slice){0});
-}
+/* Fractions of the bound of a connection's output. */
+#define PIECE_SHARE   16
+#define AT_ONCE_SHARE 4 /* a state up to this size is one event, and needs no spool */
 
 static bool
-flush_spooled(struct state *state)
+is_gateway(const struct watch *watch)
 {
-	bool is_written;
-
-	CHECK(!state->spooled.failed);
-	is_written = spool_append(state->watch->spool, buffer_slice(&state->spooled),
-	                          state->spooled_count);
-	buffer_clear(&state->spooled);
-	state->spooled_count = 0;
-	return is_written;
+	return stream_is_in_process(watch->subscriber->connection->stream);
 }
 
-/* Add an item of about SIZE bytes to the watch's spool.  Returns false if the state is too large.
- */
-static bool
-spool_item(struct state *state, const struct state_item *item, size_t size)
+size_t
+state_piece_bytes(const struct watches *watches)
 {
-	struct watch *watch = state->watch;
-
-	/* A gateway would hold the whole state in this process's memory. */
-	if (stream_is_in_process(watch->subscriber->connection->stream) ||
-	    state->size_bytes + size > WATCH_LARGE_STATE_SIZE_MAX ||
-	    state->node_count > WATCH_LARGE_STATE_NODES_MAX)
-		return false;
-	if (watch->spool == NULL)
-		watch->spool = spool_new(&state->spools);
-	if (watch->spool == NULL)
-		return false;
-	if (state->spooled_count > 0 && state->spooled.size + size > EVENT_SIZE_MAX &&
-	    !flush_spooled(state))
-		return false;
-	encode_item(&state->spooled, item, state->with_data);
-	state->spooled_count++;
-	state->size_bytes = state->items.size + watch->spool->size_bytes + state->spooled.size;
-	return true;
+	return watches->output_max / PIECE_SHARE;
 }
 
-static bool
-gather_item(void *context, const struct state_item *item)
+/* ---- sizes ---- */
+
+static uint32_t *
+size_hint(struct state *state, struct slice path, bool with_data)
 {
-	struct state *state = context;
-	struct state_part *part = &state->parts[state->part_count - 1];
-	struct state_item shown = *item;
-	size_t size = item->path.size + (state->with_data ? item->data.size : 0);
-	size_t begin = state->part_count > 1 ? part[-1].end : 0;
-	enum acl_view view;
-
-	if (!namespace_permits(state->namespace, state->user, ACCESS_READ, item->path)) {
-		if (!state->is_owned)
-			return true;
-		shown.data = (struct slice){0};
-	}
-	view = watch_acl_view(state->namespace, state->watch, item->path);
-	if (view == ACL_VIEW_NOTHING)
-		return true;
-	if (view == ACL_VIEW_STAT) {
-		shown.data = (struct slice){0};
-		size = item->path.size;
-	}
-	namespace_mask(state->namespace, state->user, item->path, &shown.stat);
-	state->node_count++;
-	if (state->watch->spool != NULL || state->items.size + size > WATCH_STATE_SIZE_MAX) {
-		state->is_too_large = !spool_item(state, &shown, size);
-		return !state->is_too_large;
-	}
-	if (part->count > 0 && state->items.size - begin + size > EVENT_SIZE_MAX) {
-		CHECK(state->part_count < STATE_PARTS_MAX);
-		part = &state->parts[state->part_count++];
-		*part = (struct state_part){0};
-	}
-	encode_item(&state->items, &shown, state->with_data);
-	part->count++;
-	state->size_bytes = part->end = state->items.size;
-	return true;
-}
-
-/* Read the state into watches->state; is_too_large: there is none. */
-int
-state_gather(struct watches *watches, struct namespace *namespace, struct watch *watch)
-{
-	struct state *state = &watches->state;
-	uint64_t session = 0;
-	struct slice path = watch_path(watch, &session);
-	int failure;
-
-	CHECK(watch->spool == NULL);
-	buffer_clear(&state->items);
-	buffer_clear(&state->spooled);
-	state->size_bytes = state->node_count = state->spooled_count = 0;
-	state->part_count = 1;
-	state->parts[0] = (struct state_part){0};
-	state->namespace = namespace;
-	state->watch = watch;
-	watch->was_withheld = false;
-	state->user = slice_of(watch->subscriber->user);
-	state->is_owned = watch->scope == WATCH_OWNED || watch->is_of_contender;
-	state->with_data = watch->with_data;
-	state->is_too_large = false;
-	state->revision = namespace_revision(namespace);
-	if (watch->scope == WATCH_OWNED)
-		failure = namespace_each_owned(namespace, session, gather_item, state);
-	else
-		failure = namespace_each_node(namespace, path, watch->scope, gather_item, state);
-	CHECK(!state->items.failed);
-	if (failure == SYNOD_OK)
-		failure = namespace_acl_fault(namespace);
-	if (watch->spool != NULL && failure == SYNOD_OK && !state->is_too_large)
-		state->is_too_large = !flush_spooled(state);
-	if (failure != SYNOD_OK || state->is_too_large)
-		state_discard(watch);
-	return failure;
-}
-
-void
-state_discard(struct watch *watch)
-{
-	spool_free(watch->spool);
-	watch->spool = NULL;
+	return &state->size_hints[(hash_bytes(path) + with_data) % STATE_HINT_COUNT];
 }
 
 struct estimate {
@@ -154,12 +48,14 @@ estimate_item(void *context, const struct state_item *item)
 
 /* A failure repeats when the watch starts. */
 size_t
-watches_initial_size(struct namespace *namespace, const struct pending *pending)
+watches_initial_size(struct watches *watches, struct namespace *namespace,
+                     const struct pending *pending)
 {
 	struct slice body = {pending->body, pending->body_size};
 	struct estimate estimate = {0};
 	struct watch_request request;
 	const char *why;
+	size_t hint;
 
 	if (watch_request_decode(body, &request, &why) != SYNOD_OK ||
 	    !(request.flags & WATCH_INITIAL))
@@ -170,71 +66,246 @@ watches_initial_size(struct namespace *namespace, const struct pending *pending)
 		                    &estimate);
 	else if (pending->session != 0)
 		namespace_each_owned(namespace, pending->session, estimate_item, &estimate);
-	return estimate.size;
+	hint = *size_hint(&watches->state, request.path, estimate.with_data);
+	return estimate.size >= BUDGET_LARGE && hint > estimate.size ? hint : estimate.size;
+}
+
+bool
+watches_spools_are_busy(const struct watches *watches)
+{
+	return watches->state.spools.count == SPOOLS_MAX ||
+	       watches->state.spools.size_bytes + WATCH_LARGE_STATE_SIZE_MAX > SPOOLS_BYTES_MAX;
+}
+
+bool
+watches_admit_state(struct watches *watches, struct connection *connection, size_t size)
+{
+	const struct spools *spools = &watches->state.spools;
+
+	if (size <= watches->output_max / AT_ONCE_SHARE || stream_is_in_process(connection->stream))
+		return transfer_queue_admits(watches->transfers, connection, size);
+	if (size > WATCH_STATE_SIZE_MAX)
+		return !watches_spools_are_busy(watches) ||
+		       spools_check_room(spools, size) != SYNOD_BUSY;
+	if (budget_admits(connection->stream, size) ||
+	    (size >= BUDGET_LARGE && spools_check_room(spools, size) == SYNOD_OK))
+		return true;
+	budget_note_wait(connection->stream);
+	return false;
+}
+
+/* ---- gathering ---- */
+
+static void
+encode_item(struct buffer *out, const struct state_item *item, bool with_data)
+{
+	bool is_shown = with_data && !access_hides_data(item->path);
+
+	pack_array(out, 3);
+	pack_string(out, item->path);
+	stat_encode(out, &item->stat);
+	pack_binary(out, is_shown ? item->data : (struct slice){0});
+}
+
+static void
+begin_piece(struct state *state)
+{
+	state->piece = (struct piece_header){0};
+	state->piece_at = state->pieces.size;
+	buffer_append(&state->pieces, &state->piece, sizeof state->piece);
+}
+
+/* Only a file can take a state beyond WATCH_STATE_SIZE_MAX, and it is written in large steps. */
+static bool
+end_piece(struct state *state, bool is_last)
+{
+	int error;
+
+	CHECK(!state->pieces.failed);
+	memcpy(state->pieces.bytes + state->piece_at, &state->piece, sizeof state->piece);
+	if (!state->needs_file || (!is_last && state->pieces.size < EVENT_SIZE_MAX))
+		return true;
+	error = spool_write(&state->spools, &state->watch->spool, buffer_slice(&state->pieces));
+	state->pieces.size = 0;
+	if (error != SYNOD_OK)
+		state->refusal = error == SYNOD_BUSY ? SYNOD_BUSY : SYNOD_TOO_LARGE;
+	return error == SYNOD_OK;
+}
+
+/* Add an item of about SIZE bytes.  Returns false if the state is refused. */
+static bool
+add_item(struct state *state, const struct state_item *item, size_t size)
+{
+	size_t begin;
+
+	state->node_count++;
+	state->needs_file |= state->size_bytes + size > WATCH_STATE_SIZE_MAX;
+	/* A gateway would hold the whole state in this process's memory. */
+	if (state->needs_file &&
+	    (is_gateway(state->watch) || state->size_bytes + size > WATCH_LARGE_STATE_SIZE_MAX ||
+	     state->node_count > WATCH_LARGE_STATE_NODES_MAX)) {
+		state->refusal = SYNOD_TOO_LARGE;
+		return false;
+	}
+	if ((state->piece.size_bytes >= state->piece_bytes &&
+	     state->size_bytes > state->at_once_bytes) ||
+	    (state->piece.count > 0 && state->piece.size_bytes + size > EVENT_SIZE_MAX)) {
+		if (!end_piece(state, false))
+			return false;
+		begin_piece(state);
+	}
+	begin = state->pieces.size;
+	encode_item(&state->pieces, item, state->with_data);
+	state->piece.count++;
+	state->piece.size_bytes += (uint32_t)(state->pieces.size - begin);
+	state->size_bytes += state->pieces.size - begin;
+	return true;
+}
+
+static bool
+gather_item(void *context, const struct state_item *item)
+{
+	struct state *state = context;
+	struct state_item shown = *item;
+	size_t size = item->path.size + (state->with_data ? item->data.size : 0);
+	enum acl_view view;
+
+	if (!namespace_permits(state->namespace, state->user, ACCESS_READ, item->path)) {
+		if (!state->is_owned)
+			return true;
+		shown.data = (struct slice){0};
+	}
+	view = watch_acl_view(state->namespace, state->watch, item->path);
+	if (view == ACL_VIEW_NOTHING)
+		return true;
+	if (view == ACL_VIEW_STAT) {
+		shown.data = (struct slice){0};
+		size = item->path.size;
+	}
+	namespace_mask(state->namespace, state->user, item->path, &shown.stat);
+	return add_item(state, &shown, size);
+}
+
+int
+state_gather(struct watches *watches, struct namespace *namespace, struct watch *watch)
+{
+	struct state *state = &watches->state;
+	uint64_t session = 0;
+	struct slice path = watch_path(watch, &session);
+	int failure;
+
+	CHECK(watch->spool == NULL);
+	buffer_clear(&state->pieces);
+	begin_piece(state);
+	state->piece_bytes = is_gateway(watch) ? EVENT_SIZE_MAX : state_piece_bytes(watches);
+	state->at_once_bytes = watches->output_max / AT_ONCE_SHARE;
+	state->size_bytes = state->node_count = 0;
+	state->namespace = namespace;
+	state->watch = watch;
+	watch->was_withheld = false;
+	state->user = slice_of(watch->subscriber->user);
+	state->is_owned = watch->scope == WATCH_OWNED || watch->is_of_contender;
+	state->with_data = watch->with_data;
+	state->needs_file = false;
+	state->refusal = SYNOD_OK;
+	state->revision = namespace_revision(namespace);
+	if (watch->scope == WATCH_OWNED)
+		failure = namespace_each_owned(namespace, session, gather_item, state);
+	else
+		failure = namespace_each_node(namespace, path, watch->scope, gather_item, state);
+	if (failure == SYNOD_OK)
+		failure = namespace_acl_fault(namespace);
+	if (failure == SYNOD_OK && state->refusal == SYNOD_OK)
+		end_piece(state, true);
+	if (state->refusal == SYNOD_BUSY) /* the rest was not read */
+		state->size_bytes = WATCH_LARGE_STATE_SIZE_MAX;
+	if (state->size_bytes >= BUDGET_LARGE)
+		*size_hint(state, path, watch->with_data) = (uint32_t)state->size_bytes;
+	if (failure != SYNOD_OK || state->refusal != SYNOD_OK)
+		state_discard(watch);
+	return failure;
+}
+
+void
+state_discard(struct watch *watch)
+{
+	spool_free(watch->spool);
+	watch->spool = NULL;
+}
+
+/* ---- sending ---- */
+
+static int
+send_piece(struct watches *watches, struct watch *watch, struct spool *spool)
+{
+	struct slice items = {0};
+	uint32_t count = 0;
+	int error = spool_read(spool, &watches->state.scratch, &items, &count);
+
+	if (error == SYNOD_OK)
+		event_write(watches, watch, EVENT_STATE, spool->revision, spool_has_more(spool),
+		            items, count, spool->is_compacted);
+	return error;
+}
+
+/* Memory is quicker, but a file leaves the budget to transfers that have no choice. */
+static void
+spool_pieces(struct state *state, struct watch *watch)
+{
+	if (budget_bytes() > 0 && budget_total() + state->pieces.size > budget_bytes() / 2 &&
+	    spool_write(&state->spools, &watch->spool, buffer_slice(&state->pieces)) == SYNOD_OK)
+		return;
+	state_discard(watch);
+	watch->spool = spool_keep(&state->pieces, watch->subscriber->connection->stream);
 }
 
 void
 state_tell(struct watches *watches, struct watch *watch, bool compacted)
 {
-	const struct state *state = &watches->state;
-	size_t begin = 0;
+	struct state *state = &watches->state;
+	struct spool whole = {.memory = state->pieces,
+	                      .size_bytes = state->pieces.size,
+	                      .revision = state->revision,
+	                      .is_compacted = compacted};
 
-	for (unsigned i = 0; i < state->part_count; i++) {
-		const struct state_part *part = &state->parts[i];
-		struct slice items = {state->items.bytes + begin, part->end - begin};
-
-		if (part->count == 0)
-			items = (struct slice){NULL, 0};
-		event_write(watches, watch, EVENT_STATE, state->revision,
-		            i + 1 < state->part_count || watch->spool != NULL, items, part->count,
-		            compacted);
-		begin = part->end;
-	}
 	watch->owes_rest = false;
-	if (watch->spool == NULL)
+	if (is_gateway(watch) || state->size_bytes <= state->at_once_bytes) {
+		while (spool_has_more(&whole))
+			send_piece(watches, watch, &whole);
+		transfer_queue_note_write(watches->transfers, watch->subscriber->connection,
+		                          state->size_bytes);
 		return;
+	}
+	if (watch->spool == NULL)
+		spool_pieces(state, watch);
 	watch->spool->revision = state->revision;
 	watch->spool->next_revision =
 		(state->revision > watches->told ? state->revision : watches->told) + 1;
 	watch->spool->is_compacted = compacted;
-	/* This position holds back the responses that reflect the state. */
-	queue_add(watches, watch, (struct position){state->revision, 0});
+	queue_add(watches, watch, (struct position){NOTHING_MISSED, 0});
 }
 
-/* Continue with the changes since the state, unless queue_for_state() has asked for another. */
-static void
-finish_spool(struct watches *watches, struct watch *watch)
-{
-	if (watch->position.revision != 0)
-		watch->position.revision = watch->spool->next_revision;
-	state_discard(watch);
-	if (watch->position.revision > watches->told)
-		queue_remove(watches, watch);
-}
-
+/* Each piece is a transfer of its own, so large states advance together. */
 void
 state_send_spooled(struct watches *watches, struct watch *watch)
 {
-	struct buffer *items = &watches->state.spooled;
-	struct spool *spool = watch->spool;
-	uint64_t end = spool->read_bytes + WATCH_STATE_SIZE_MAX - EVENT_SIZE_MAX;
+	uint64_t begin = watch->spool->read_bytes;
+	int error = send_piece(watches, watch, watch->spool);
 
-	do {
-		uint32_t count = 0;
-		int error = spool_read(spool, items, &count);
-
-		if (error != SYNOD_OK) {
-			event_end(watches, watch, error,
-			          slice_of("the member cannot read the state from its disk"));
-			queue_remove(watches, watch);
-			watch_table_remove(&watches->table, watch);
-			return;
-		}
-		event_write(watches, watch, EVENT_STATE, spool->revision, spool_has_more(spool),
-		            buffer_slice(items), count, spool->is_compacted);
-	} while (spool_has_more(spool) && spool->read_bytes < end &&
-	         budget_level() == BUDGET_AMPLE);
+	if (error != SYNOD_OK) {
+		event_end(watches, watch, error,
+		          slice_of("the member cannot read the state from its disk"));
+		queue_remove(watches, watch);
+		watch_table_remove(&watches->table, watch);
+		return;
+	}
+	transfer_queue_note_write(watches->transfers, watch->subscriber->connection,
+	                          watch->spool->read_bytes - begin);
+	budget_note_delay(watch->subscriber->connection->stream);
 	queue_rotate(watches, watch);
-	if (!spool_has_more(spool))
-		finish_spool(watches, watch);
+	if (spool_has_more(watch->spool))
+		return;
+	state_discard(watch);
+	if (watch->position.revision > watches->told)
+		queue_remove(watches, watch);
 }

@@ -21,12 +21,15 @@ position_is_before(struct position a, struct position b)
 	return a.revision != b.revision ? a.revision < b.revision : a.ordinal < b.ordinal;
 }
 
-#define NO_HIT UINT32_MAX
+/* The revision in the position of a watch that is receiving a state, until a change is for it. */
+#define NOTHING_MISSED UINT64_MAX
+
+#define NO_HIT         UINT32_MAX
 
 enum watch_queue {
 	QUEUE_NONE,     /* live */
 	QUEUE_CATCHING, /* waits for its turn */
-	QUEUE_PARKED,   /* waits for its connection to drain */
+	QUEUE_PARKED, /* waits for its connection to drain, or until a large transfer is admitted */
 };
 
 struct watch {
@@ -39,6 +42,7 @@ struct watch {
 	uint64_t number;
 	struct position position;     /* unless live */
 	uint32_t first_hit, last_hit; /* in the run of changes that is being told */
+	uint32_t awaited_bytes;       /* of the event or state that was not admitted */
 	uint8_t scope;
 	uint8_t queue; /* enum watch_queue */
 	bool with_data;
@@ -52,7 +56,7 @@ struct watch {
 	 * others at or below a place (NULL: none). */
 	bool has_missed_reserved;
 	struct place *missed;
-	struct spool *spool; /* the unsent end of a state; such a watch is not live */
+	struct spool *spool; /* of a state that is being sent; such a watch is not live */
 	uint64_t visibility; /* watch_visibility() when it began, or last received the state */
 };
 
@@ -100,7 +104,8 @@ struct subscriber {
 	/* Answers, in their order; pending->index is their revision. */
 	struct pending *held, **held_end;
 	size_t held_bytes, charged; /* of their responses: shared/net/budget.h */
-	size_t awaited_bytes;       /* of the event that waits for memory */
+	uint64_t held_ms;           /* since when they have not advanced */
+	uint64_t waited_ms;         /* when one of its watches last waited for the output */
 	uint64_t marked;            /* the last mark told */
 	uint64_t marked_ms;
 	uint32_t count;
@@ -195,30 +200,28 @@ struct run {
 	struct composed composed[2]; /* without and with data */
 };
 
-struct state_part {
-	size_t end; /* offset */
-	uint32_t count;
-};
-
-#define STATE_PARTS_MAX 64
+#define STATE_HINT_COUNT 64
 
 /* The present state of what a watch is about. */
 struct state {
-	struct buffer items;
-	struct state_part parts[STATE_PARTS_MAX];
-	unsigned part_count;
-	/* Of all items, including those beyond WATCH_STATE_SIZE_MAX, which go to the watch's spool.
-	 */
-	size_t size_bytes, node_count;
+	struct buffer pieces;      /* as in a spool; without those that are in the watch's file */
+	struct piece_header piece; /* the last one, */
+	size_t piece_at;           /* and its offset */
+	size_t at_once_bytes;      /* the first piece has more, unless it is the last */
+	size_t piece_bytes;        /* at which a piece is complete */
+	size_t size_bytes, node_count; /* of all items */
 	struct spools spools;
-	struct buffer spooled; /* the part that is being written to a spool, or was read from one */
-	uint32_t spooled_count;
+	struct buffer scratch;
+	/* The sizes of recent large states, by a hash of their path.  A request that has to wait is
+	 * repeated, and must not read its whole state each time. */
+	uint32_t size_hints[STATE_HINT_COUNT];
 	const struct namespace *namespace;
 	struct watch *watch;
 	struct slice user;
 	bool is_owned; /* by the watch's session */
 	bool with_data;
-	bool is_too_large;
+	bool needs_file;
+	int refusal; /* SYNOD_TOO_LARGE, or SYNOD_BUSY until other states have been sent */
 	uint64_t revision;
 };
 
@@ -232,15 +235,16 @@ struct watches {
 	struct watch_table table;
 	struct path_watches *paths;
 	struct flusher *flusher;
+	struct transfer_queue *transfers;
 	size_t output_max; /* beyond it a connection is slow */
 	struct run run;
 	struct pacing pacing;
-	bool has_slow_gateway; /* an in-process connection is slow */
 	struct state state;
 	struct watch *begun; /* by watches_start(); its first events are still to be told */
 	uint64_t told;       /* the last revision published */
 	uint64_t ruled;      /* namespace_ruled() then */
 	struct watch *queue, **queue_end;
+	struct watch *awaiting; /* parked until they are admitted */
 	struct subscriber *slow;
 	struct subscriber *holding;
 	struct subscriber *mark_next; /* to be looked at for a mark */
@@ -258,10 +262,16 @@ void queue_for_state(struct watches *watches, struct watch *watch);
 /* To its end. */
 void queue_rotate(struct watches *watches, struct watch *watch);
 void queue_park(struct watches *watches, struct watch *watch);
-/* Return true if its client is not reading, or if there is no memory for its hits and MORE_BYTES.
- */
-bool watch_must_wait(struct watches *watches, const struct watch *watch, size_t more_bytes);
-void slow_look(struct watches *watches); /* which have drained? */
+/* Return true unless WATCH has to read the next changes in the history. */
+static inline bool
+watch_is_current(const struct watch *watch)
+{
+	return watch->queue == QUEUE_NONE || watch->position.revision == NOTHING_MISSED;
+}
+/* If WATCH is current, make it read the history from REVISION on. */
+void queue_fall_behind(struct watches *watches, struct watch *watch, uint64_t revision);
+/* Return true if its client is not reading, or if its hits, or what it awaits, are not admitted. */
+bool watch_must_wait(struct watches *watches, struct watch *watch);
 void slow_forget(struct watches *watches, struct subscriber *subscriber);
 void holding_forget(struct watches *watches, struct subscriber *subscriber);
 void holding_release(struct watches *watches);
@@ -309,12 +319,15 @@ bool pacing_delays(struct watches *watches, const struct watch *watch, size_t si
 void pacing_tick(struct watches *watches);
 
 /* watch_state.c */
+size_t state_piece_bytes(const struct watches *watches);
+/* Read the state into watches->state, unless that has a refusal. */
 int state_gather(struct watches *watches, struct namespace *namespace, struct watch *watch);
 /* Forget a state that was gathered for WATCH, and will not be sent. */
 void state_discard(struct watch *watch);
-/* Send the state.  If its end is in a spool, WATCH is queued for state_send_spooled(). */
+/* Send the state.  If it is large, it goes to a spool, and WATCH is queued for
+ * state_send_spooled(). */
 void state_tell(struct watches *watches, struct watch *watch, bool compacted);
-/* Send more of the spool.  After a disk error WATCH is ended and removed. */
+/* Send the next piece.  After a disk error WATCH is ended and removed. */
 void state_send_spooled(struct watches *watches, struct watch *watch);
 
 #endif

@@ -19,11 +19,12 @@
 #define MARKS_MAX      256
 
 struct watches *
-watches_new(struct flusher *flusher, size_t output_max)
+watches_new(struct flusher *flusher, struct transfer_queue *transfers, size_t output_max)
 {
 	struct watches *watches = check_calloc(1, sizeof *watches);
 
 	watches->flusher = flusher;
+	watches->transfers = transfers;
 	watches->paths = path_watches_new(flusher, &watches->ended);
 	watches->output_max = output_max > 0 ? output_max : WATCH_OUTPUT_MAX;
 	watches->queue_end = &watches->queue;
@@ -47,8 +48,8 @@ watches_free(struct watches *watches)
 	path_watches_free(watches->paths);
 	watch_table_fini(&watches->table);
 	run_fini(&watches->run);
-	buffer_fini(&watches->state.items);
-	buffer_fini(&watches->state.spooled);
+	buffer_fini(&watches->state.pieces);
+	buffer_fini(&watches->state.scratch);
 	buffer_fini(&watches->ended);
 	buffer_fini(&watches->scratch);
 	free(watches);
@@ -93,6 +94,15 @@ refuse(int *error, int refusal, const char *why, struct buffer *result)
 	if (why)
 		pack_string(result, slice_of(why));
 	return SYNOD_OK;
+}
+
+static int
+refuse_state(int *error, int refusal, struct buffer *result)
+{
+	return refuse(error, refusal,
+	              refusal == SYNOD_BUSY ? "the member is sending too many large states"
+	                                    : "the initial state of the watch is too large to send",
+	              result);
 }
 
 static int
@@ -224,15 +234,13 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 	watch->visibility = watch_visibility(namespace, watch);
 	if (request.flags & WATCH_INITIAL) {
 		failure = state_gather(watches, namespace, watch);
-		if (failure == SYNOD_OK && !watches->state.is_too_large) {
+		if (failure == SYNOD_OK && watches->state.refusal == SYNOD_OK) {
 			watches->begun = watch;
 		} else {
 			remove_watch(watches, watch);
 			if (failure != SYNOD_OK)
 				return failure;
-			return refuse(error, SYNOD_TOO_LARGE,
-			              "the initial state of the watch is too large to send",
-			              result);
+			return refuse_state(error, watches->state.refusal, result);
 		}
 	} else if (from <= applied && from <= *revision) {
 		if (PLANTED(WATCH_OFF_BY_ONE) && from < applied)
@@ -301,7 +309,9 @@ watches_may_start(const struct watches *watches, const struct pending *pending)
 	const struct subscriber *subscriber =
 		watch_table_subscriber(&watches->table, pending->connection->id);
 
-	return !subscriber || !subscriber->is_slow;
+	/* A connection that is receiving a large state is slow most of the time. */
+	return !subscriber || !subscriber->is_slow ||
+	       connection_unsent(subscriber->connection) <= watches->output_max + FRAME_CLIENT_MAX;
 }
 
 /* ---- publishing ---- */
@@ -319,8 +329,10 @@ hit_if_live(void *context, struct watch *watch)
 	struct publication *publication = context;
 	enum watch_verdict verdict;
 
-	if (watch->queue != QUEUE_NONE)
+	if (watch->queue != QUEUE_NONE) {
+		queue_fall_behind(publication->watches, watch, publication->change_told->revision);
 		return;
+	}
 	if (!watch_may_know(publication->namespace, watch, publication->change_told)) {
 		watch_miss(watch, publication->change_told->path);
 		return;
@@ -359,7 +371,7 @@ tell_live(struct watches *watches, struct watch *watch, uint64_t revision)
 {
 	if (watch->queue != QUEUE_NONE) /* it gets the state instead */
 		return;
-	if (!watch_must_wait(watches, watch, 0)) {
+	if (!watch_must_wait(watches, watch)) {
 		run_tell(watches, watch);
 		return;
 	}
@@ -384,10 +396,8 @@ static void
 all_fall_behind(struct watches *watches, uint64_t revision)
 {
 	for (struct subscriber *at = watches->table.first; at; at = at->next) {
-		for (struct watch *watch = at->watches; watch; watch = watch->next_of) {
-			if (watch->queue == QUEUE_NONE)
-				queue_add(watches, watch, (struct position){revision, 0});
-		}
+		for (struct watch *watch = at->watches; watch; watch = watch->next_of)
+			queue_fall_behind(watches, watch, revision);
 	}
 }
 
@@ -403,12 +413,12 @@ fall_behind_cuts(struct watches *watches, struct namespace *namespace, uint64_t 
 			struct slice path = watch_path(watch, &owner);
 			bool is_concerned = false;
 
-			if (watch->queue != QUEUE_NONE)
+			if (!watch_is_current(watch))
 				continue;
 			failure = namespace_cut_concerns(namespace, revision, path, watch->scope,
 			                                 owner, &is_concerned);
 			if (is_concerned)
-				queue_add(watches, watch, (struct position){revision, 0});
+				queue_fall_behind(watches, watch, revision);
 		}
 	}
 	return failure;
@@ -425,8 +435,7 @@ publish_large(struct watches *watches, struct namespace *namespace, uint64_t rev
 		struct watch *watch = watches->run.touched[i];
 
 		run_forget(watch);
-		if (watch->queue == QUEUE_NONE)
-			queue_add(watches, watch, (struct position){revision, 0});
+		queue_fall_behind(watches, watch, revision);
 	}
 	if (failure == SYNOD_OK)
 		failure = namespace_acl_fault(namespace);
@@ -574,22 +583,9 @@ watches_tick(struct watches *watches, uint64_t now_ms)
 	watches->now_ms = now_ms;
 	path_watches_tick(watches->paths);
 	pacing_tick(watches);
-	slow_look(watches);
+	watches_resume(watches);
 	holding_release(watches);
 	send_marks(watches);
-}
-
-bool
-watches_await_gateway(const struct watches *watches)
-{
-	return watches->has_slow_gateway;
-}
-
-void
-watches_resume_gateways(struct watches *watches)
-{
-	if (watches->has_slow_gateway)
-		slow_look(watches);
 }
 
 /* ---- the end ---- */

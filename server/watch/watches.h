@@ -13,11 +13,15 @@
  * is that of the watches, never that of the events.  If the history was trimmed
  * meanwhile they get the present state, marked as compacted.
  *
+ * A large state is sent in pieces from a spool (spool.h).  Large events and these pieces
+ * take turns with other transfers (server/network/transfer_queue.h).
+ *
  * On one connection an event precedes every answer that reflects it.  Publishing
  * comes before answering; and while a watch of a connection is catching up,
  * answers to it of revisions beyond the watch's position are held.  So are those that
  * a leader has to know while a watch that was asked for has not begun.  Whatever comes
- * behind an answer that is held waits as well: answers keep their order.
+ * behind an answer that is held waits as well: answers keep their order.  Only the
+ * pieces of a watch's first state can be passed.
  *
  * A watch whose user loses the permission on its path ends with DENIED.  If rules hide or
  * reveal only paths below it, it gets the present state, marked as compacted.  Node ACLs work
@@ -39,6 +43,7 @@
 #include "server/namespace/namespace.h"
 #include "server/network/flusher.h"
 #include "server/network/pending.h"
+#include "server/network/transfer_queue.h"
 #include "server/watch/path_watches.h"
 
 /* A connection with more output than this unsent is slow, unless another bound was set. */
@@ -62,7 +67,8 @@ struct disk;
 struct watches;
 
 /* OUTPUT_MAX: see WATCH_OUTPUT_MAX; 0: that. */
-struct watches *watches_new(struct flusher *flusher, size_t output_max);
+struct watches *watches_new(struct flusher *flusher, struct transfer_queue *transfers,
+                            size_t output_max);
 void watches_free(struct watches *watches);
 
 /* Let states exceed WATCH_STATE_SIZE_MAX, with temporary files in DIRECTORY, which is borrowed. */
@@ -87,8 +93,13 @@ int watches_end(struct watches *watches, const struct pending *pending, struct b
 struct path_watches *watches_paths(struct watches *watches, const struct namespace *namespace);
 struct path_watch_counts watches_path_counts(const struct watches *watches);
 
-/* Estimate the size of the state with which the watch of PENDING begins, up to BUDGET_LARGE. */
-size_t watches_initial_size(struct namespace *namespace, const struct pending *pending);
+/* Estimate the size of the state with which the watch of PENDING begins. */
+size_t watches_initial_size(struct watches *watches, struct namespace *namespace,
+                            const struct pending *pending);
+/* Return true if CONNECTION may be given a state of SIZE bytes now. */
+bool watches_admit_state(struct watches *watches, struct connection *connection, size_t size);
+/* Return true if a very large state might have to wait for others. */
+bool watches_spools_are_busy(const struct watches *watches);
 
 /* May a watch of this connection be started, or is there too much unsent? */
 bool watches_may_start(const struct watches *watches, const struct pending *pending);
@@ -121,10 +132,10 @@ bool watches_want_to_catch_up(const struct watches *watches, uint64_t applied);
  * that are due.  Answers may be released. */
 void watches_tick(struct watches *watches, uint64_t now_ms);
 
-/* A gateway drains its connection in less than a tick.  While watches_await_gateway() returns true,
- * call watches_resume_gateways() between the ticks. */
-bool watches_await_gateway(const struct watches *watches);
-void watches_resume_gateways(struct watches *watches);
+/* A connection can drain in less than a tick.  While watches_are_waiting() returns true, call
+ * watches_resume() between the ticks. */
+bool watches_are_waiting(const struct watches *watches);
+void watches_resume(struct watches *watches);
 
 /* The connection is gone, with all its watches. */
 void watches_forget(struct watches *watches, uint64_t connection);

@@ -132,6 +132,15 @@ zk_may_restart(struct zk_stream *stream, struct zk_call *call)
 	return false;
 }
 
+/* Reserve the memory for all COUNT names, so that the later pages need not wait for it. */
+static void
+expect_names(struct zk_stream *stream, const struct zk_call *call, uint32_t count)
+{
+	size_t size = call->count > 0 ? call->response.size * count / call->count : 0;
+
+	stream->queue.expected_bytes = size < NAMES_SIZE_MAX ? size : NAMES_SIZE_MAX;
+}
+
 static void
 on_children(struct zk_stream *stream, struct zk_call *call, const struct response *response)
 {
@@ -156,6 +165,7 @@ on_children(struct zk_stream *stream, struct zk_call *call, const struct respons
 	if (zk_refuse_if_too_large(stream, call))
 		return;
 	if (cursor_bool(&result)) {
+		expect_names(stream, call, (uint32_t)stat.num_children);
 		zk_ask_next_page(stream, call, buffer_slice(&call->saved), last);
 		return;
 	}

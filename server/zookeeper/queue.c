@@ -7,6 +7,7 @@
 #include "server/zookeeper/session.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
+#include "shared/net/budget.h"
 
 #define CAPACITY_MIN 4
 
@@ -257,6 +258,8 @@ set_answered(struct zk_queue *queue, struct zk_call *call)
 	call->is_answered = true;
 	queue->barriers -= call->is_barrier;
 	queue->large_reads -= call->large_reads;
+	if (queue->barriers == 0)
+		queue->expected_bytes = 0;
 }
 
 /* Remove the first call, whose response is in the output. */
@@ -356,6 +359,30 @@ zk_respond(struct zk_stream *stream, struct zk_call *call, int error)
 	if (call->opcode == ZK_OP_SASL) /* the Java client reads a token even from a refusal */
 		jute_write_bytes(out, (struct slice){NULL, 0});
 	zk_response_end(stream, call);
+}
+
+void
+zk_respond_to_ping(struct zk_stream *stream, struct zk_call *call)
+{
+	struct zk_queue *queue = &stream->queue;
+	size_t begin;
+
+	if (call->id == queue->first || !budget_has_waited(stream->inner)) {
+		zk_respond(stream, call, ZK_OK);
+		return;
+	}
+	begin = jute_packet_begin(&stream->output);
+	jute_write_int(&stream->output, call->xid);
+	jute_write_long(&stream->output, (int64_t)stream->session.zxid);
+	jute_write_int(&stream->output, ZK_OK);
+	jute_packet_end(&stream->output, begin);
+	set_answered(queue, call);
+	call->response.size = 0;
+	if (call->id + 1 < queue->next)
+		return;
+	queue->next--; /* or the pings of a long wait would fill the window */
+	queue->cost -= call->cost;
+	zk_count_response(stream, call);
 }
 
 void

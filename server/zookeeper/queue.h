@@ -55,6 +55,9 @@ void zk_respond(struct zk_stream *stream, struct zk_call *call, int error);
 void zk_respond_and_close(struct zk_stream *stream, struct zk_call *call, int error,
                           enum zookeeper_close_cause cause, const char *why);
 
+/* The response passes a large read that waits for its turn.  Clients recognize it by its xid. */
+void zk_respond_to_ping(struct zk_stream *stream, struct zk_call *call);
+
 /* End the first call, whose response the caller has put into the output. */
 void zk_call_end_first(struct zk_stream *stream);
 

@@ -189,6 +189,7 @@ zk_requests_take(struct zk_stream *stream, struct slice bytes)
 			zk_session_on_connect(stream, packet);
 		else
 			take_request(stream, packet);
+		budget_expect(stream->inner, 0);
 		taken += used;
 	}
 	return bytes.size;

@@ -352,7 +352,7 @@ zk_session_on_alive(struct zk_stream *stream, struct slice body)
 	if (cursor_u64(&cursor) != SYNOD_OK)
 		zk_session_on_ended(stream);
 	if (call != NULL && call->opcode == ZK_OP_PING && stream->phase != ZK_PHASE_ENDED)
-		zk_respond(stream, call, ZK_OK);
+		zk_respond_to_ping(stream, call);
 }
 
 /* ---- the end ---- */

@@ -13,6 +13,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "server/zookeeper/queue.h"
 #include "server/zookeeper/session.h"
@@ -20,6 +21,7 @@
 #include "shared/base/error.h"
 #include "shared/net/budget.h"
 
+#define DRAIN_POLL_MS    250
 #define POLL_MS          10   /* the inner stream does not say when its output has drained */
 #define IDLE_MS          1000 /* after this long without traffic the buffers are freed */
 #define TIMER_STEP_MS    50   /* streams share the timer's rounds */
@@ -94,6 +96,17 @@ zk_stream_unsent(struct zk_stream *stream)
 	       stream->inner->ops->pending(stream->inner);
 }
 
+static size_t
+undelivered_bytes(struct zk_stream *stream)
+{
+	const struct budget_account *account = stream->inner->account;
+	enum stream_delay delay = STREAM_DELAY_NONE;
+
+	return zk_stream_unsent(stream) +
+	       (account != NULL ? account->socket->ops->unacknowledged(account->socket, &delay)
+	                        : 0);
+}
+
 /* ---- the memory budget ---- */
 
 /* Free BUFFER if it is empty and larger than KEPT, and return its memory. */
@@ -110,19 +123,21 @@ charge(struct zk_stream *stream)
 {
 	const struct zk_queue *queue = &stream->queue;
 	size_t kept = budget_level() == BUDGET_AMPLE ? BUFFER_KEPT : 0;
-	size_t collected = queue->barriers > 0 ? zk_queue_bytes(queue) : 0;
+	size_t collected =
+		queue->barriers > 0 ? MAX(zk_queue_bytes(queue), queue->expected_bytes) : 0;
 
+	if (stream->inner->account != NULL)
+		stream->inner->account->collecting = collected > BUDGET_ORDINARY ? collected : 0;
 	stream->body.size = 0;
 	budget_charge(stream->inner, BUDGET_INPUT, &stream->charged_input,
-	              trim(&stream->input, kept) + collected);
+	              trim(&stream->input, kept));
 	budget_charge(stream->inner, BUDGET_REQUESTS, &stream->charged_requests,
 	              trim(&stream->body, kept) + trim(&stream->frames, kept) +
 	                      trim(&stream->delivered, kept) + queue->cost +
 	                      (queue->capacity * sizeof *queue->calls));
 	budget_charge(stream->inner, BUDGET_OUTPUT, &stream->charged_output,
 	              trim(&stream->output, kept) + trim(&stream->spare, kept) +
-	                      budget_size(&queue->events) +
-	                      (collected > 0 ? 0 : queue->held_bytes));
+	                      budget_size(&queue->events) + MAX(collected, queue->held_bytes));
 }
 
 /* ---- input ---- */
@@ -173,6 +188,8 @@ write_output(struct zk_stream *stream)
 		return false;
 	piece.bytes = stream->spare.bytes + stream->spare.size - stream->writing_size;
 	piece.size = stream->writing_size < PIECE_SIZE ? stream->writing_size : PIECE_SIZE;
+	if (piece.size > BUDGET_ORDINARY && stream->inner->account != NULL)
+		stream->polled_size = undelivered_bytes(stream);
 	stream->is_writing = true;
 	unlock(stream);
 	stream_write(stream->inner, piece);
@@ -252,6 +269,8 @@ schedule(struct zk_stream *stream)
 
 	if (stream->active_ms != 0 && stream->active_ms + IDLE_MS < due_ms)
 		due_ms = stream->active_ms + IDLE_MS;
+	if (stream->polled_size > 0)
+		due_ms = MIN(due_ms, stream->now_ms + DRAIN_POLL_MS);
 	if (due_ms != ZK_NEVER)
 		due_ms += TIMER_STEP_MS - due_ms % TIMER_STEP_MS;
 	if ((stream->is_blocked && stream->needs_polling) ||
@@ -295,11 +314,13 @@ free_if_idle(struct zk_stream *stream)
 	zk_queue_clear(stream);
 }
 
-/* The client's pings wait behind its unsent responses, so taking those renews the session too. */
+/* The client's pings wait behind its unsent responses, and some clients send none while they read a
+ * large one.  So taking those renews the session too. */
 static void
 renew_if_draining(struct zk_stream *stream)
 {
-	size_t size = stream->is_blocked && stream->needs_polling ? zk_stream_unsent(stream) : 0;
+	bool is_polled = stream->polled_size > 0 || (stream->is_blocked && stream->needs_polling);
+	size_t size = is_polled ? undelivered_bytes(stream) : 0;
 
 	if (size > 0 && size < stream->polled_size)
 		zk_session_touch(stream);

@@ -79,6 +79,7 @@ struct zk_queue {
 	uint32_t refused_count; /* calls with `was_refused` */
 	uint32_t held_count;    /* calls with `has_revision` */
 	size_t held_bytes;      /* of complete responses */
+	size_t expected_bytes;  /* of a listing whose pages are being collected */
 	struct buffer events;   /* [long revision, packet]... */
 	size_t events_at;
 	struct buffer *open; /* the response that is being written, and its offset */

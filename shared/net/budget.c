@@ -4,8 +4,9 @@
 #include <pthread.h>
 #include <sys/param.h>
 
-#define WAIT_REVIEWS    20 /* for so many reviews, a connection counts as having waited */
-#define RESERVE_SHARE   32 /* a message may take this fraction of the free reserve */
+#include "shared/base/clock.h"
+
+#define WAITED_MS       1000
 
 #define TLS_STATE_BYTES (22U << 10) /* in OpenSSL 3.0, with a client certificate */
 #define TLS_SHARE_BYTES (4U << 10)  /* of that comes out of the budget */
@@ -16,6 +17,7 @@ static struct {
 	void *context;
 	atomic_size_t total, used[BUDGET_PARTS];
 	atomic_int tls_connections;
+	_Atomic uint64_t waited_ms;
 	pthread_mutex_t mutex; /* for the list */
 	LIST_HEAD(, budget_account) accounts;
 } budget = {.mutex = PTHREAD_MUTEX_INITIALIZER};
@@ -61,18 +63,10 @@ budget_level(void)
 
 	if (total < bytes || bytes == 0)
 		return BUDGET_AMPLE;
-	if (total < bytes / 4 * 5)
-		return BUDGET_TIGHT;
-	return total < bytes * 2 ? BUDGET_FULL : BUDGET_EXHAUSTED;
+	return total < bytes * 2 ? BUDGET_TIGHT : BUDGET_EXHAUSTED;
 }
 
 /* ---- charging ---- */
-
-static bool
-is_between_transfers(const struct budget_account *account)
-{
-	return budget_held(account) == account->held[BUDGET_REQUESTS];
-}
 
 void
 budget_set(struct budget_account *account, enum budget_part part, size_t *charged, size_t bytes)
@@ -87,9 +81,6 @@ budget_set(struct budget_account *account, enum budget_part part, size_t *charge
 		account->held[part] += growth;
 	budget.used[part] += growth;
 	before = atomic_fetch_add(&budget.total, growth);
-	if (account != NULL && account->age_ms > 0 && before + growth < before &&
-	    is_between_transfers(account))
-		account->age_ms = 0;
 	limit = budget_bytes();
 	if (before + growth > before && before < limit && before + growth >= limit)
 		budget.on_tight(budget.context);
@@ -127,6 +118,7 @@ budget_allowance(const struct stream *stream, size_t usual)
 	return stream->account != NULL && budget_level() >= BUDGET_TIGHT ? BUDGET_SMALL : usual;
 }
 
+/* Transfers that have waited leave more, so that a crowd of them does not delay a new one. */
 static bool
 fits(size_t size, size_t granted, bool has_waited)
 {
@@ -134,64 +126,59 @@ fits(size_t size, size_t granted, bool has_waited)
 
 	if (budget_level() == BUDGET_AMPLE && granted <= bytes / 8)
 		return true;
-	if (!has_waited && total + MIN(size, bytes / 4) < bytes / 4 * 5)
-		return true;
-	return total < end && size <= (end - total) / RESERVE_SHARE / (has_waited ? 2 : 1);
+	return total < end && size <= (end - total) / (has_waited ? 4 : 2);
+}
+
+/* The reserve is also for a large message that would otherwise wait for no other transfer: idle
+ * requests and the first bytes of waiting uploads can fill the rest. */
+static bool
+may_use_reserve(size_t size, bool is_alone)
+{
+	if (budget_level() == BUDGET_EXHAUSTED)
+		return size <= BUDGET_SMALL;
+	return size <= BUDGET_ORDINARY || (is_alone && size != SIZE_MAX);
 }
 
 static bool
-is_ordinary(size_t size)
+admits_output(size_t size, size_t granted, bool has_waited)
 {
-	return size <= (budget_level() == BUDGET_EXHAUSTED ? BUDGET_SMALL : BUDGET_ORDINARY);
+	return fits(size, granted, has_waited) ||
+	       may_use_reserve(size, budget.used[BUDGET_OUTPUT] + granted < budget_bytes() / 16);
 }
 
 bool
 budget_has_room(size_t size)
 {
-	return fits(size, 0, false) || is_ordinary(size);
+	return admits_output(size, 0, false);
 }
 
 bool
 budget_has_room_again(size_t size, size_t granted)
 {
-	return fits(size, granted, true) || is_ordinary(size);
-}
-
-/* Partial messages free nothing until some are complete.  But complete requests end only when the
- * member has executed them, so they must not pile up. */
-static bool
-has_room_for_requests(void)
-{
-	return budget.used[BUDGET_REQUESTS] < budget_bytes() / 8 * 5;
+	return admits_output(size, granted, true);
 }
 
 bool
 budget_admits(const struct stream *stream, size_t size)
 {
-	if (budget_bytes() == 0 || is_ordinary(size))
-		return true;
+	if (stream->account != NULL)
+		return budget_level() == BUDGET_AMPLE ||
+		       admits_output(size, 0, budget_has_waited(stream));
 	/* A gateway always reads, and serves many clients: it waits only for other gateways.  It
 	 * copies what it reads, so that needs a bound before memory is short. */
-	if (stream->account == NULL)
-		return !stream_is_in_process(stream) ||
-		       budget.used[BUDGET_IN_PROCESS] < budget_bytes() / 4;
-	return budget_level() == BUDGET_AMPLE || fits(size, 0, budget_has_waited(stream)) ||
-	       (stream->account->is_preferred && has_room_for_requests());
+	return budget_bytes() == 0 || !stream_is_in_process(stream) ||
+	       may_use_reserve(size, false) || budget.used[BUDGET_IN_PROCESS] < budget_bytes() / 4;
 }
 
+/* Complete requests end only when the member has executed them, so they must not fill the reserve.
+ */
 bool
-budget_admits_input(const struct stream *stream, size_t at_least)
+budget_admits_input(const struct stream *stream, size_t size)
 {
-	const struct budget_account *account = stream->account;
-	size_t size;
-
-	if (account == NULL || budget_level() == BUDGET_AMPLE)
-		return true;
-	/* A buffer can have twice the size of its contents. */
-	size = MAX(at_least, account->held[BUDGET_INPUT] / 2);
-	size = MAX(size, account->expected);
-	return fits(size, 0, budget_has_waited(stream)) ||
-	       ((is_ordinary(size) || account->is_preferred) && has_room_for_requests());
+	return stream->account == NULL || budget_level() == BUDGET_AMPLE ||
+	       fits(size, 0, budget_has_waited(stream)) ||
+	       (may_use_reserve(size, budget.used[BUDGET_RESERVED] == 0) &&
+	        budget.used[BUDGET_REQUESTS] < budget_bytes() / 8 * 5);
 }
 
 bool
@@ -201,17 +188,37 @@ budget_admits_handshake(const struct stream *stream)
 	       budget_bytes() + (budget_has_waited(stream) ? 0 : budget_bytes() / 4);
 }
 
+static bool
+is_recent(uint64_t time_ms)
+{
+	return time_ms != 0 && clock_now_ms(clock_real()) < time_ms + WAITED_MS;
+}
+
+void
+budget_note_delay(const struct stream *stream)
+{
+	if (stream != NULL && stream->account != NULL)
+		stream->account->waited_ms = clock_now_ms(clock_real());
+}
+
 void
 budget_note_wait(const struct stream *stream)
 {
-	if (stream->account != NULL)
-		stream->account->wait_reviews = WAIT_REVIEWS;
+	budget_note_delay(stream);
+	if (stream == NULL || stream->account != NULL)
+		budget.waited_ms = clock_now_ms(clock_real());
 }
 
 bool
 budget_has_waited(const struct stream *stream)
 {
-	return stream->account != NULL && stream->account->wait_reviews > 0;
+	return stream->account != NULL && is_recent(stream->account->waited_ms);
+}
+
+bool
+budget_has_waiters(void)
+{
+	return is_recent(budget.waited_ms);
 }
 
 /* ---- the list of accounts ---- */

@@ -2,14 +2,16 @@
  * The memory budget: what a member holds for its connections and probes.
  *
  * Each accepted socket has an account.  Every layer above it states what it holds for the
- * connection, and asks before it takes much more.  What happens depends on the total:
+ * connection, and asks before a large transfer begins.  A transfer that has begun never waits.
  *
- *     TIGHT      at the budget  Connections with unread output get no more.  Those that keep their
- *                               memory too long are closed (server/base/budget_review.h).
- *     FULL       at 5/4 of it   Large messages wait.  The quarter above is a reserve, of which one
- *                               message may take a fraction of what is left.  So messages of one
- *                               size, however many, leave memory for smaller ones.
- *     EXHAUSTED  at twice       The largest connections are closed at once.
+ *     below the budget   Any transfer may begin.
+ *     up to 3/2 of it    A message may take half of what is left.  So messages of one size, however
+ *                        many, leave memory for smaller ones.  Connections with unread output get
+ *                        no more.
+ *     up to twice        The reserve for small messages.
+ *
+ * While a transfer waits, the connections of clients that have stopped are closed
+ * (server/base/budget_review.h).
  *
  * A process has one budget.  Until budget_start(), as in the library and the simulator, streams
  * have no account and everything is admitted.  All functions may be called from any thread.
@@ -24,12 +26,13 @@
 
 #define BUDGET_UNIT     2048 /* charges are rounded down, so small requests write no shared memory */
 #define BUDGET_SMALL    4096        /* a message up to this size never waits */
-#define BUDGET_ORDINARY (32U << 10) /* output up to this size waits only at EXHAUSTED */
+#define BUDGET_ORDINARY (32U << 10) /* up to this size it may use the reserve */
 #define BUDGET_LARGE    (1U << 20)  /* the size to assume for a large message of unknown size */
 
 enum budget_part {
 	BUDGET_OUTPUT,     /* that the client has not read */
 	BUDGET_INPUT,      /* messages that are not complete yet */
+	BUDGET_RESERVED,   /* for the rest of those */
 	BUDGET_REQUESTS,   /* received and not answered */
 	BUDGET_TLS,        /* unfinished handshakes and records */
 	BUDGET_IN_PROCESS, /* between the gateways and the member */
@@ -39,20 +42,24 @@ enum budget_part {
 
 enum budget_level {
 	BUDGET_AMPLE,
-	BUDGET_TIGHT,
-	BUDGET_FULL,
-	BUDGET_EXHAUSTED
+	BUDGET_TIGHT,     /* at the budget */
+	BUDGET_EXHAUSTED, /* at twice the budget */
 };
 
 struct budget_account {
 	struct stream *socket;
 	atomic_size_t held[BUDGET_PARTS];
-	atomic_size_t share;      /* of output that is charged once for several connections */
-	atomic_size_t expected;   /* the declared size of the partial message */
-	atomic_uint age_ms;       /* of its present transfer, as the review counts it */
-	atomic_uint wait_reviews; /* not 0: it was refused recently; each review counts down */
-	atomic_bool is_preferred; /* it may finish its message while others wait */
+	atomic_size_t share;        /* of output that is charged once for several connections */
+	atomic_size_t collecting;   /* the expected size of a response that takes several reads */
+	atomic_size_t expected;     /* the declared size of the partial message, */
+	atomic_bool is_reserved;    /* and whether it has its memory */
+	_Atomic uint64_t waited_ms; /* when a transfer last had to wait */
 	atomic_bool is_closing;
+
+	/* These belong to the review. */
+	uint64_t moved_bytes;   /* in both directions, at the last review */
+	uint64_t stalled_bytes; /* the same when stalled_ms began */
+	unsigned stalled_ms;
 
 	/* Guarded by the list's mutex. */
 	LIST_ENTRY(budget_account) link;
@@ -105,8 +112,10 @@ budget_trim(struct buffer *buffer)
 static inline void
 budget_expect(const struct stream *stream, size_t size)
 {
-	if (stream->account != NULL)
-		atomic_store_explicit(&stream->account->expected, size, memory_order_relaxed);
+	if (stream->account == NULL || stream->account->expected == size)
+		return;
+	stream->account->expected = size;
+	stream->account->is_reserved = false;
 }
 
 size_t budget_held(const struct budget_account *account);
@@ -128,18 +137,24 @@ bool budget_has_room(size_t size);
  * caller has admitted and is not charged yet. */
 bool budget_has_room_again(size_t size, size_t granted);
 
-/* Return true if STREAM may take memory for SIZE bytes of output now. */
+/* Return true if STREAM may take memory for SIZE bytes of output now.  SIZE_MAX: for any size. */
 bool budget_admits(const struct stream *stream, size_t size);
 
-/* The same for the rest of its partial message, or for AT_LEAST bytes if that is more. */
-bool budget_admits_input(const struct stream *stream, size_t at_least);
+/* The same for SIZE bytes of input. */
+bool budget_admits_input(const struct stream *stream, size_t size);
 
 /* The same for a TLS handshake, which waits only for other handshakes. */
 bool budget_admits_handshake(const struct stream *stream);
 
-/* Record that a large message of STREAM was not admitted.  The caller asks again later. */
+/* Record that a transfer of STREAM, which may be NULL, waits for memory.  The caller asks again
+ * within a second. */
 void budget_note_wait(const struct stream *stream);
+/* The same if it waits for its turn, or for its next piece. */
+void budget_note_delay(const struct stream *stream);
+/* Return true after either call, for a second. */
 bool budget_has_waited(const struct stream *stream);
+/* Return true while any transfer waits for memory. */
+bool budget_has_waiters(void);
 
 /* ---- the list of accounts; no stream may be locked ---- */
 

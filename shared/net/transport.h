@@ -76,6 +76,14 @@ struct proof {
 	bool is_member;             /* the authority of members vouches for it */
 };
 
+/* Why the system still has some of a stream's output. */
+enum stream_delay {
+	STREAM_DELAY_NONE,
+	STREAM_DELAY_NETWORK,     /* it is on its way */
+	STREAM_DELAY_UNREACHABLE, /* the peer has not acknowledged several retransmissions */
+	STREAM_DELAY_PEER,        /* the peer has to read */
+};
+
 struct transport_ops {
 	/* Streams with this table come from this process (shared/net/transport_local.h). */
 	bool is_in_process;
@@ -103,6 +111,9 @@ struct transport_ops {
 	void (*flush)(struct stream *stream);
 	/* Bytes written and not yet taken by the system. */
 	size_t (*pending)(struct stream *stream);
+	/* Bytes that the system has taken and the peer has not received.  Only an account's socket
+	 * has this. */
+	size_t (*unacknowledged)(struct stream *stream, enum stream_delay *delay);
 	/* Close: on_close follows, asynchronously or at once. */
 	void (*close)(struct stream *stream);
 	/* Send what was written, discard what still arrives, and close when the peer has closed,

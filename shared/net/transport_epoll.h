@@ -106,8 +106,8 @@ struct epoll_stream {
 	unsigned room_count; /* times it was said to have some */
 
 	struct budget_account account; /* used if base.account is set */
-	size_t charged_input, charged_output;
-	uint64_t received_bytes;
+	size_t charged_input, charged_rest, charged_output;
+	uint64_t received_bytes, sent_bytes;
 	struct poller_task waking; /* has a reference while it is posted */
 	bool is_waking;
 	bool is_paused; /* its input waits for memory */
@@ -152,9 +152,9 @@ int epoll_error(int system_error);
 
 /* ---- for the memory budget; any thread, and no handler is called from inside ---- */
 
-/* Return true if the peer has to read output, or to send the rest of a message.  The socket must
- * still be open. */
-bool epoll_awaits_peer(struct stream *base);
+/* Return what the stream waits for, which may also be the rest of a message from the peer.
+ * *MOVED_BYTES is what it has delivered and received so far. */
+enum stream_delay epoll_delay(struct stream *base, uint64_t *moved_bytes);
 /* Return how many bytes the socket is likely to take at once. */
 size_t epoll_room(struct stream *base);
 /* Continue to read, if the input has waited for memory and is admitted now. */
@@ -181,6 +181,7 @@ void epoll_receive(struct stream *stream);
 void epoll_write(struct stream *stream, struct slice bytes);
 void epoll_flush(struct stream *stream);
 size_t epoll_pending(struct stream *stream);
+size_t epoll_unacknowledged(struct stream *base, enum stream_delay *delay);
 void epoll_close(struct stream *stream);
 void epoll_finish(struct stream *stream);
 void epoll_allow_half_close(struct stream *stream);

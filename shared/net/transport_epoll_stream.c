@@ -19,11 +19,13 @@
 #include <errno.h>
 #include <linux/sock_diag.h>
 #include <linux/sockios.h>
+#include <linux/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include "shared/base/check.h"
@@ -93,17 +95,55 @@ evict(struct epoll_stream *stream)
 	epoll_stream_fail(stream, SYNOD_BUSY, "the member has reached connection_memory_bytes", 0);
 }
 
-/* Only the rest of a large message waits, and first bytes, which may begin a TLS handshake. */
+/* The memory that a complete message of SIZE bytes takes: a buffer doubles when it grows. */
+static size_t
+memory_of(size_t size)
+{
+	size_t capacity = BUDGET_SMALL;
+
+	while (capacity < size && capacity < BUDGET_LARGE)
+		capacity *= 2;
+	return MAX(capacity, size);
+}
+
+static void
+charge_rest(struct epoll_stream *stream)
+{
+	const struct budget_account *account = &stream->account;
+	size_t rest = 0;
+
+	if (account->is_reserved && !stream->is_closing) {
+		size_t size = memory_of(account->expected), held = account->held[BUDGET_INPUT];
+
+		rest = size > held + BUDGET_UNIT ? size - held : BUDGET_UNIT;
+	}
+	budget_charge(&stream->base, BUDGET_RESERVED, &stream->charged_rest, rest);
+}
+
+/* A message that declares its size gets all of its memory at once, and then never waits. */
+static bool
+may_receive(struct epoll_stream *stream)
+{
+	struct budget_account *account = &stream->account;
+	size_t expected = account->expected, held = account->held[BUDGET_INPUT];
+
+	if (stream->received_bytes == 0) /* these bytes may begin a TLS handshake */
+		return budget_admits_handshake(&stream->base);
+	if (account->is_reserved || stream->is_finishing)
+		return true;
+	if (expected <= BUDGET_SMALL)
+		return held <= BUDGET_SMALL || budget_admits_input(&stream->base, held);
+	if (!budget_admits_input(&stream->base, memory_of(expected)))
+		return false;
+	account->is_reserved = true;
+	charge_rest(stream);
+	return true;
+}
+
 static bool
 pause_if_needed(struct epoll_stream *stream)
 {
-	if (stream->base.account == NULL)
-		return false;
-	if (stream->received_bytes == 0)
-		stream->is_paused = !budget_admits_handshake(&stream->base);
-	else
-		stream->is_paused = stream->account.held[BUDGET_INPUT] > BUDGET_SMALL &&
-		                    !stream->is_finishing && !budget_admits_input(&stream->base, 0);
+	stream->is_paused = stream->base.account != NULL && !may_receive(stream);
 	if (stream->is_paused)
 		budget_note_wait(&stream->base);
 	return stream->is_paused;
@@ -208,6 +248,7 @@ epoll_stream_settle(struct epoll_stream *stream)
 	if (is_end) {
 		stream->is_closed = true;
 		forget_output(stream);
+		charge_rest(stream);
 	}
 	pthread_mutex_unlock(&stream->mutex);
 	if (!is_end)
@@ -229,7 +270,7 @@ make_input(struct epoll_stream *stream)
 		stream->input_capacity = INPUT_SIZE_MIN;
 		stream->quiet_receives = 0;
 	}
-	if (stream->input_capacity > BUDGET_SMALL &&
+	if (stream->input_capacity > BUDGET_SMALL && !stream->account.is_reserved &&
 	    !budget_admits_input(&stream->base, stream->input_capacity))
 		stream->input_capacity = BUDGET_SMALL;
 	stream->input = malloc(stream->input_capacity);
@@ -340,6 +381,7 @@ epoll_receive(struct stream *base)
 		return;
 	}
 	forget_input(stream);
+	charge_rest(stream);
 	stream->turn = EPOLL_TURN_SOCKET;
 	if (being_told == stream || !stream->is_readable || stream->is_closing) {
 		epoll_stream_settle(stream);
@@ -367,12 +409,14 @@ send_once(struct epoll_stream *stream)
 	            stream->output.sending.size - stream->output.sent, MSG_DONTWAIT | MSG_NOSIGNAL);
 	error = errno;
 	pthread_mutex_lock(&stream->mutex);
-	if (sent >= 0)
+	if (sent >= 0) {
 		stream->output.sent += (size_t)sent;
-	else if (error == EAGAIN)
+		stream->sent_bytes += (size_t)sent;
+	} else if (error == EAGAIN) {
 		stream->is_full = stream->room_count == room_count;
-	else if (error != EINTR)
+	} else if (error != EINTR) {
 		fail_by_system(stream, error);
+	}
 }
 
 /* Locked; unlocks in between; the caller has a reference or settles with care.  After the last
@@ -424,9 +468,9 @@ epoll_flush(struct stream *base)
 	pthread_mutex_lock(&stream->mutex);
 	if (!stream->is_closing && (stream->output.filling.size > 0 || stream->is_finishing))
 		send_all(stream);
-	/* A writer that cannot wait may be faster than the review, which closes the largest. */
+	/* A writer that cannot wait may be faster than the review. */
 	if (stream->is_full && stream->charged_output > BUDGET_SMALL &&
-	    budget_total() > budget_bytes() / 4 * 9)
+	    budget_total() > (budget_bytes() / 4 * 9) + budget_held(&stream->account))
 		evict(stream);
 	epoll_stream_settle(stream);
 }
@@ -576,20 +620,59 @@ epoll_allow_half_close(struct stream *base)
 /* ---- for the review of the memory budget ---- */
 
 /* The kernel's queues decide, because the stream's own thread may be the one that is late. */
-bool
-epoll_awaits_peer(struct stream *base)
+enum stream_delay
+epoll_delay(struct stream *base, uint64_t *moved_bytes)
 {
 	struct epoll_stream *stream = (struct epoll_stream *)base;
-	bool is_partial = stream->account.held[BUDGET_INPUT] + stream->account.held[BUDGET_TLS] > 0;
-	int queued = 0, unread = -1;
+	const atomic_size_t *held = stream->account.held;
+	bool is_partial = held[BUDGET_INPUT] + held[BUDGET_RESERVED] + held[BUDGET_TLS] > 0;
+	enum stream_delay delay = STREAM_DELAY_NONE;
+	size_t queued = epoll_unacknowledged(base, &delay);
+	int unread = -1;
 
 	pthread_mutex_lock(&stream->mutex);
-	if (stream->is_full)
-		ioctl(stream->socket.descriptor.fd, SIOCOUTQ, &queued);
-	else if (is_partial && stream->turn == EPOLL_TURN_SOCKET && !budget_has_waited(base))
+	if (is_partial && stream->turn == EPOLL_TURN_SOCKET && !stream->is_paused)
 		ioctl(stream->socket.descriptor.fd, SIOCINQ, &unread);
+	*moved_bytes =
+		stream->received_bytes + stream->sent_bytes - MIN(queued, stream->sent_bytes);
 	pthread_mutex_unlock(&stream->mutex);
-	return queued > 0 || unread == 0;
+	return unread == 0 ? STREAM_DELAY_PEER : delay;
+}
+
+/* If the interface's queue is full and drops a socket's only packets, the kernel tries again after
+ * pauses that soon last seconds.  Setting this option makes it try at once: tcp(7). */
+static void
+push_output(const struct epoll_stream *stream)
+{
+	const int yes = 1;
+
+	setsockopt(stream->socket.descriptor.fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+}
+
+/* Kernels before 5.4 do not report the peer's window, which then counts as open. */
+size_t
+epoll_unacknowledged(struct stream *base, enum stream_delay *delay)
+{
+	struct epoll_stream *stream = (struct epoll_stream *)base;
+	struct tcp_info info = {.tcpi_snd_wnd = UINT32_MAX};
+	socklen_t size = sizeof info;
+	int queued = 0;
+
+	pthread_mutex_lock(&stream->mutex);
+	if (!stream->is_closing)
+		ioctl(stream->socket.descriptor.fd, SIOCOUTQ, &queued);
+	if (queued > 0)
+		getsockopt(stream->socket.descriptor.fd, IPPROTO_TCP, TCP_INFO, &info, &size);
+	if (queued > 0 && info.tcpi_unacked == 0 && info.tcpi_snd_wnd >= info.tcpi_snd_mss)
+		push_output(stream);
+	pthread_mutex_unlock(&stream->mutex);
+	if (info.tcpi_snd_wnd < info.tcpi_snd_mss)
+		*delay = STREAM_DELAY_PEER;
+	else if (info.tcpi_unacked > 0 && info.tcpi_backoff >= 2)
+		*delay = STREAM_DELAY_UNREACHABLE;
+	else
+		*delay = queued > 0 ? STREAM_DELAY_NETWORK : STREAM_DELAY_NONE;
+	return (size_t)queued;
 }
 
 /* The kernel counts its overhead against the buffer too, and allows half for it: socket(7). */

@@ -14,6 +14,15 @@
 /* The copies that all connections together may have in their streams. */
 #define COPIES_SIZE (budget_bytes() / 8)
 
+bool
+shared_body_is_blocked(const struct http_server *server, size_t size, size_t granted)
+{
+	size_t quarter = budget_bytes() / 4;
+
+	return quarter > 0 && size > quarter && (server->oversized != NULL || granted > 0) &&
+	       budget_total() + granted + size > 6 * quarter;
+}
+
 /* One body at a time counts as at most a quarter of the budget, so that a client can read a
  * response of any allowed size without holding up the others. */
 struct shared_body *
@@ -27,7 +36,8 @@ shared_body_new(struct http_server *server, struct buffer *text)
 	if (is_oversized)
 		size = quarter;
 	if (text->size > SHARED_BODY_SIZE_MAX ||
-	    (text->size > BODY_CHUNK_SIZE && quarter > 0 && budget_total() + size > 7 * quarter)) {
+	    (text->size > BODY_CHUNK_SIZE && budget_total() + size > 7 * quarter &&
+	     !budget_has_room(size))) {
 		buffer_fini(text);
 		return NULL;
 	}
@@ -87,8 +97,6 @@ body_stream_stop(struct http_connection *connection)
 	shared_body_release(connection->body);
 	connection->body = NULL;
 	update_share(connection);
-	if (connection->stream->account != NULL)
-		connection->stream->account->age_ms = 0;
 }
 
 static void

@@ -25,6 +25,10 @@ struct shared_body {
 	size_t charged; /* shared/net/budget.h */
 };
 
+/* Return true if a body of SIZE bytes must wait for another very large one.  GRANTED bytes are not
+ * charged yet. */
+bool shared_body_is_blocked(const struct http_server *server, size_t size, size_t granted);
+
 /* Take ownership of TEXT and return a body with one reference.  If it is large and memory is
  * short, free TEXT and return NULL. */
 struct shared_body *shared_body_new(struct http_server *server, struct buffer *text);

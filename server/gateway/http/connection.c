@@ -48,6 +48,15 @@ set_state(struct http_connection *connection, enum http_state state)
 	connection->since_ms = connection->server->loop.now_ms;
 }
 
+/* A chunked body does not declare its size, so a large one reserves the most that it may have. */
+static size_t
+expected_size(const struct exchange *exchange)
+{
+	if (!exchange->head.has_chunks)
+		return exchange->head.body_size;
+	return exchange->body.size > BUDGET_ORDINARY ? BODY_SIZE_MAX : 0;
+}
+
 static void
 charge(struct http_connection *connection)
 {
@@ -58,7 +67,7 @@ charge(struct http_connection *connection)
 		input = exchange_size(exchange) - exchange->body.size;
 	else if (exchange != NULL)
 		request = exchange_size(exchange);
-	budget_expect(connection->stream, input > 0 ? exchange->head.body_size : 0);
+	budget_expect(connection->stream, input > 0 ? expected_size(exchange) : 0);
 	budget_trim(&connection->input);
 	budget_charge(connection->stream, BUDGET_INPUT, &connection->charged_input,
 	              input + budget_size(&connection->input));
@@ -470,7 +479,9 @@ http_connection_tick(struct http_connection *connection, uint64_t now_ms)
 	switch (connection->state) {
 	case HTTP_READING_HEAD: tick_between_requests(connection, waited_ms); break;
 	case HTTP_READING_BODY:
-		if (waited_ms > READ_TIMEOUT_MS + connection->exchange->body.size)
+		if (budget_has_waited(connection->stream))
+			connection->since_ms = now_ms;
+		else if (waited_ms > READ_TIMEOUT_MS + connection->exchange->body.size)
 			refuse_incomplete(connection, 408, "timed out while reading the request");
 		break;
 	case HTTP_SENDING_EVENTS:

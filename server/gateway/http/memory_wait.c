@@ -1,6 +1,7 @@
 /* The queue of exchanges that wait for memory. */
 #include "server/gateway/http/memory_wait.h"
 
+#include "server/gateway/http/body_stream.h"
 #include "server/gateway/http/connection.h"
 #include "server/gateway/http/server.h"
 #include "shared/base/check.h"
@@ -17,9 +18,11 @@ unread_size(const struct exchange *exchange)
 bool
 memory_wait_is_needed(const struct exchange *exchange, size_t size)
 {
-	if (budget_level() == BUDGET_AMPLE || exchange->job != NULL)
+	if (exchange->job != NULL)
 		return false;
-	return !budget_has_room(size) || unread_size(exchange) > BUDGET_SMALL;
+	return shared_body_is_blocked(exchange->user->server, size, 0) ||
+	       (budget_level() != BUDGET_AMPLE &&
+	        (!budget_has_room(size) || unread_size(exchange) > BUDGET_SMALL));
 }
 
 void
@@ -67,11 +70,10 @@ repeat(struct exchange *exchange)
 	synod_trace_use(NULL);
 }
 
-/* A very large response may itself be what fills the budget, and would be repeated forever. */
 bool
 memory_wait_repeats(struct exchange *exchange, size_t size)
 {
-	if (exchange->repeat == NULL || size <= BUDGET_SMALL || size > budget_bytes() / 4 ||
+	if (exchange->repeat == NULL || size <= BUDGET_SMALL || size > SHARED_BODY_SIZE_MAX ||
 	    !memory_wait_is_needed(exchange, size) || user_context_is_closing(exchange->user))
 		return false;
 	buffer_clear(&exchange->fields);
@@ -79,6 +81,20 @@ memory_wait_repeats(struct exchange *exchange, size_t size)
 	exchange->on_gone = on_gone;
 	memory_wait_start(exchange, size, repeat);
 	return true;
+}
+
+static bool
+may_retry(const struct exchange *exchange, size_t granted)
+{
+	size_t size = exchange->memory_wait.size;
+
+	if (unread_size(exchange) > BUDGET_SMALL)
+		return false;
+	if (budget_has_room_again(size, granted) &&
+	    !shared_body_is_blocked(exchange->user->server, size, granted))
+		return true;
+	budget_note_wait(NULL);
+	return false;
 }
 
 /* A route may need a call to the member before it takes its memory, so the retries are paced.
@@ -99,8 +115,7 @@ memory_waits_turn(struct http_server *server)
 			return;
 		retry = exchange->memory_wait.retry;
 		memory_wait_cancel(exchange);
-		if (!budget_has_room_again(exchange->memory_wait.size, granted) ||
-		    unread_size(exchange) > BUDGET_SMALL) {
+		if (!may_retry(exchange, granted)) {
 			memory_wait_start(exchange, exchange->memory_wait.size, retry);
 		} else {
 			granted += exchange->memory_wait.size;

@@ -215,6 +215,7 @@ reopen_watch(struct exchange *exchange, int error, const char *why, bool initial
 static void
 resume_watch(struct exchange *exchange, int error, const char *why)
 {
+	exchange->repeat = NULL;
 	reopen_watch(exchange, error, why, false);
 }
 
@@ -257,6 +258,7 @@ static void
 delegate_snapshot(struct exchange *exchange)
 {
 	exchange->resume = resume_watch;
+	exchange->repeat = delegate_snapshot;
 	worker_submit(exchange, write_snapshot);
 }
 

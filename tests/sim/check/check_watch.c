@@ -22,6 +22,7 @@ struct check {
 	size_t next;
 	uint64_t position;  /* the next revision to be told; 0: not known yet */
 	uint64_t resume;    /* from where the library would resume at least; 0: not known */
+	uint64_t answered;  /* the highest revision of a response that has passed the first state */
 	bool is_in_event;   /* the rest of its last revision must follow */
 	size_t state_first; /* of `told`: where the state begins that is being told */
 	bool is_in_state;
@@ -284,7 +285,11 @@ check_one(struct check *check, size_t index)
 		else
 			check_change(check, told);
 		break;
-	case SYNOD_EVENT_STATE: check_state(check, index); break;
+	case SYNOD_EVENT_STATE:
+		check_state(check, index);
+		check_told(check, check->answered,
+		           "a response passed a change that follows the first state");
+		break;
 	case SYNOD_EVENT_MARK:
 		check_told(check, told->revision, "a mark is ahead of what was told");
 		if (check->position == 0 || check->position <= told->revision)
@@ -304,6 +309,8 @@ check_barrier(struct check *check, const struct barrier *barrier)
 	check_told(check, barrier->revision, "an answer came before an event that it reflects");
 	if (check->position == 0 && !check->watcher->options.initial)
 		begin_at(check, barrier->revision + 1);
+	else if (check->position == 0 && barrier->revision > check->answered)
+		check->answered = barrier->revision;
 }
 
 /* The library goes by what the watch was told, and not by answers, which say more of where it must

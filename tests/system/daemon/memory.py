@@ -314,6 +314,18 @@ def peak_mib() -> int:
         return int(status.read().split("VmHWM:")[1].split()[0]) // 1024
 
 
+def closed_count() -> float:
+    return metrics()["memory_closed_connections_total"]
+
+
+def transfers_close_others(before: dict[str, float]) -> bool:
+    """Stalled clients are closed only while another transfer waits."""
+    call("PUT", "/v1/tree/other", bytes(MIB))
+    assert len(call("GET", "/v1/tree/other")[0]) == MIB
+    time.sleep(0.5)
+    return closed_count() > before["memory_closed_connections_total"]
+
+
 def load(names: str) -> None:
     kinds = [KINDS[name] for name in names.split("+")]
     before = metrics()
@@ -332,8 +344,7 @@ def load(names: str) -> None:
         elif any(kind.reads for kind in kinds):
             wait_for_use(MIB / 4, clients)  # open connections keep nothing of what they have sent
         else:
-            closed = "memory_closed_connections_total"
-            wait_until(lambda: time.sleep(0.5) or metrics()[closed] > before[closed], "connections are closed")
+            wait_until(lambda: transfers_close_others(before), "stalled connections are closed")
     for client in clients:
         client.connection.close()
     wait_for_use(1)
@@ -345,17 +356,24 @@ def load(names: str) -> None:
 
 
 def hold_answers() -> None:
-    """Answers that wait behind unread events count too, and all arrive once the client reads."""
+    """Responses that wait behind unread events count too, until the client is told to resend its requests."""
+    def are_charged() -> bool:
+        connection.sendall(native_get("/ordinary") * 10)
+        return metrics()["memory_output_bytes"] > events + 5 * len(ORDINARY)
+
     with connect("native") as connection:
         connection.sendall(NATIVE_WATCH)
         receive_frame(connection)
         for _ in range(6):
             change_node()
         events = metrics()["memory_output_bytes"]
-        connection.sendall(native_get("/large") * 2)
-        wait_until(lambda: metrics()["memory_output_bytes"] > events + len(VALUE), "the answers are charged")
-        receive(connection, 8 * len(VALUE))
-        wait_for_use(1)
+        wait_until(are_charged, "the responses are charged")
+        wait_for_use(events + 5 * len(ORDINARY))
+        frames = []
+        while sum(len(body) > len(VALUE) for body in frames) < 6:
+            frames.append(receive_frame(connection))
+        assert any(body[2] == BUSY for body in frames) and not any(ORDINARY in body for body in frames)
+    wait_for_use(1)
 
 
 def send_large_hello() -> None:
@@ -426,64 +444,71 @@ def make_ordinary_requests() -> None:
             receive_until(connection, ORDINARY)
 
 
-def serves_ordinary_requests() -> bool:
-    """While others hold the memory, ordinary requests are served, and a large one fails as overload.
-
-    The holders are closed after 30 s, so a very slow machine needs another attempt.
-    """
+def serve_beside_idle_requests() -> None:
+    """Blocking queries hold the memory.  They are not closed, and requests of any size are served."""
     index = call("GET", "/v1/kv/ordinary")[1]
     query = format_request("GET", f"/v1/kv/ordinary?index={index}", bytes(500_000))
-    closed = metrics()["memory_closed_connections_total"]
+    closed = closed_count()
     with contextlib.ExitStack() as stack:
         for _ in range(4):
             stack.enter_context(send("http", query))
         # A header never waits, so these take the total to any level.
         query = format_request("GET", f"/v1/kv/ordinary?index={index}&padding={'p' * 3500}")
-        while (now := metrics())["connection_memory_bytes"] < 1.26 * now["connection_memory_limit_bytes"]:
+        while (now := metrics())["connection_memory_bytes"] < 1.5 * now["connection_memory_limit_bytes"]:
             for _ in range(8):
                 stack.enter_context(send("http", query))
-        large = stack.enter_context(send("native", native_get("/large")))
         make_ordinary_requests()
-        error = receive_frame(large)[2]
-        is_valid = metrics()["memory_closed_connections_total"] == closed
+        assert call("GET", "/v1/tree/large")[0].startswith(VALUE)
+        assert closed_count() == closed
     wait_for_use(1)
-    assert error == BUSY or not is_valid
-    return is_valid
+
+
+def stall_alone() -> None:
+    """Clients that have stopped keep their connections while no other transfer waits."""
+    closed, request = closed_count(), KINDS["http-partial"].request
+    with contextlib.ExitStack() as stack:
+        stalled = []
+        while (now := metrics())["connection_memory_bytes"] < now["connection_memory_limit_bytes"]:
+            stalled.append(stack.enter_context(send("http", request)))
+            wait_until(lambda: metrics()["memory_input_bytes"] > len(stalled) * len(VALUE))
+        time.sleep(4)  # longer than a client may stall
+        for connection in stalled:
+            connection.sendall(b"v")
+            receive_until(connection, b"200 OK")
+    assert closed_count() == closed
+    wait_for_use(1)
 
 
 def transfer_slowly() -> None:
-    """Clients that transfer steadily but slowly are closed, and reconnect.  The others are served."""
-    done, durations = threading.Event(), []
+    """Clients that transfer slowly but steadily take turns, and all finish.  The others are served meanwhile."""
+    durations = []
 
     def run(kind: Kind) -> None:
-        while not done.is_set():
-            with contextlib.suppress(OSError), connect(kind.port) as connection:
-                connection.settimeout(4)
-                for start in range(0, len(kind.request), 4096):
-                    connection.sendall(kind.request[start:start + 4096])
-                    if done.wait(0.15):
-                        return
-                while not done.wait(0.15) and connection.recv(4096):
-                    pass
+        with connect(kind.port) as connection:
+            for start in range(0, len(kind.request), 16384):
+                connection.sendall(kind.request[start:start + 16384])
+                time.sleep(0.1)
+            for _ in range(kind.reads // 16384):
+                receive(connection, 16384)
+                time.sleep(0.1)
+            assert receive(connection, 12) != b"HTTP/1.1 503"
 
-    def is_served_until(closed: float) -> bool:
+    def is_served_until_the_end() -> bool:
         start = time.monotonic()
         call("PUT", "/v1/kv/ordinary", ORDINARY + os.urandom(4).hex().encode())
         make_ordinary_requests()
         durations.append(time.monotonic() - start)
         time.sleep(0.7)
-        return metrics()["memory_closed_connections_total"] >= closed
+        return all(future.done() for future in futures)
 
-    kinds = [KINDS[f"{port}-{way}"] for port in ("native", "zookeeper", "http") for way in ("unread", "partial")]
-    goal = metrics()["memory_closed_connections_total"] + options.count // 3
+    kinds = [KINDS["zookeeper-reading"], KINDS["tree-reading"], KINDS["http-uploading"]]
+    closed = closed_count()
     with ThreadPoolExecutor(options.count) as pool:
         futures = [pool.submit(run, kinds[number % len(kinds)]) for number in range(options.count)]
-        try:
-            wait_until(lambda: is_served_until(goal), "slow clients are closed")
-        finally:
-            done.set()
+        wait_until(is_served_until_the_end, "the slow clients finish")
     for future in futures:
         future.result()
+    assert closed_count() == closed
     wait_for_use(1)
     print(f"slow-transfers: peak {peak_mib()} MiB, slowest round of 13 requests {max(durations):.2f} s", flush=True)
 
@@ -516,7 +541,7 @@ def share_user() -> None:
 
 
 CASES = {"filters": filter_catalog, "slow-transfers": transfer_slowly, "shared-user": share_user,
-         "ordinary": lambda: wait_until(serves_ordinary_requests, "requests are served before memory is freed"),
+         "idle-requests": serve_beside_idle_requests, "stalled-alone": stall_alone,
          "probes": hang_probes, "held-answers": hold_answers, "large-hello": send_large_hello}
 
 

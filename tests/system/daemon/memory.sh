@@ -14,13 +14,14 @@ load() {
 }
 
 load 100 shared-user
-load 24 ordinary slow-transfers {native,zookeeper,http}-partial
+load 48 idle-requests stalled-alone slow-transfers
+load 24 {native,zookeeper,http}-partial
 load 40 {native,zookeeper,http,events,state,resolve,catalog}-reading http-uploading native-{unread,watch} zookeeper-unread \
 	http-{unread,events} probes
 load 120 large-hello held-answers dns-unread tls-handshake
 load 40 tree-reading+subtree-reading+kv-reading
 load 200 filters
 grep -q 'applying backpressure' "$ENSEMBLE_DIR/a.log"
-grep -q 'closed the connections that held the most memory.* largest=127.0.0.1:' "$ENSEMBLE_DIR/a.log"
+grep -q 'closed stalled connections.* largest=127.0.0.1:' "$ENSEMBLE_DIR/a.log"
 kill "${MEMBER_PID[a]}"
 wait "${MEMBER_PID[a]}"

@@ -60,7 +60,7 @@ messages_of_one_size_leave_memory_for_smaller_ones(void **state)
 	for (size_t size = 16 * MIB; size > BUDGET_ORDINARY; size /= 2) {
 		while (budget_has_room(size))
 			budget_set(NULL, BUDGET_OUTPUT, &charged, charged + size);
-		assert_true(budget_has_room(size < MIB ? size / 2 : MIB / 4));
+		assert_true(budget_has_room(size / 4));
 		assert_true(charged < 96 * MIB);
 	}
 	budget_set(NULL, BUDGET_OUTPUT, &charged, 127 * MIB);
@@ -91,17 +91,28 @@ gateways_get_a_quarter_of_the_budget_even_if_it_is_unused(void **state)
 }
 
 static void
-each_transfer_has_its_own_age(void **state)
+a_large_message_proceeds_alone_beside_memory_that_no_transfer_holds(void **state)
 {
-	struct budget_account account = {.age_ms = 800};
-	size_t charged = 0;
+	struct budget_account account = {0};
+	const struct stream stream = {.account = &account};
+	size_t waiting = 0, output = 0, reserved = 0;
+	unsigned calls = 0;
 
 	(void)state;
-	budget_set(&account, BUDGET_OUTPUT, &charged, 2 * MIB);
-	budget_set(&account, BUDGET_OUTPUT, &charged, MIB);
-	assert_int_equal(account.age_ms, 800);
-	budget_set(&account, BUDGET_OUTPUT, &charged, 0);
-	assert_int_equal(account.age_ms, 0);
+	budget_start(64 * MIB, count_call, &calls);
+	budget_set(NULL, BUDGET_INPUT, &waiting, 100 * MIB);
+	assert_true(budget_admits(&stream, 200 * MIB));
+	assert_false(budget_admits(&stream, SIZE_MAX));
+	budget_set(NULL, BUDGET_OUTPUT, &output, 4 * MIB);
+	assert_false(budget_admits(&stream, MIB));
+	assert_true(budget_admits_input(&stream, MIB));
+	budget_set(NULL, BUDGET_RESERVED, &reserved, BUDGET_UNIT);
+	assert_false(budget_admits_input(&stream, MIB));
+	assert_true(budget_admits_input(&stream, BUDGET_ORDINARY));
+	budget_set(NULL, BUDGET_INPUT, &waiting, 0);
+	budget_set(NULL, BUDGET_OUTPUT, &output, 0);
+	budget_set(NULL, BUDGET_RESERVED, &reserved, 0);
+	budget_stop();
 }
 
 int
@@ -112,7 +123,8 @@ main(void)
 		cmocka_unit_test(a_budget_that_falls_below_its_use_starts_the_review),
 		cmocka_unit_test(messages_of_one_size_leave_memory_for_smaller_ones),
 		cmocka_unit_test(gateways_get_a_quarter_of_the_budget_even_if_it_is_unused),
-		cmocka_unit_test(each_transfer_has_its_own_age),
+		cmocka_unit_test(
+			a_large_message_proceeds_alone_beside_memory_that_no_transfer_holds),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Large frames, and states whose end waits in a spool. */
+/* Large frames, and states that are sent from a spool. */
 #include "server/watch/table.h"
 #include "tests/support/disk_memory.h"
 #include "tests/unit/namespace/rules.h"
@@ -113,7 +113,7 @@ receive(void)
 static void
 receive_all(void)
 {
-	for (unsigned i = 0; i < 10; i++)
+	for (unsigned i = 0; i < 100; i++)
 		receive();
 }
 
@@ -149,8 +149,9 @@ a_spooled_state_shows_one_revision_and_precedes_later_changes(void **state)
 	hall_put(&hall, "/a/new", "");
 	hall_put(&hall, "/a/newer", "");
 	hall_settle(&hall);
-	assert_true(reader.sink.sent.size <= WATCH_STATE_SIZE_MAX);
-	assert_true(holds_response(revision));
+	assert_true(reader.sink.sent.size <= WATCH_OUTPUT_MAX + VALUE_SIZE);
+	assert_false(holds_response(revision));
+	assert_true(holds_response(revision + 1));
 	receive_all();
 	assert_int_equal(received.state_revision, revision);
 	assert_int_equal(received.nodes, NODE_COUNT + 1);
@@ -164,10 +165,10 @@ static void
 the_watch_is_live_after_the_last_part(void **state)
 {
 	(void)state;
-	put_large(NODE_COUNT, 20); /* the spool is sent in two turns */
+	put_large(NODE_COUNT, 20);
 	assert_int_equal(watch_state(), SYNOD_OK);
 	receive();
-	assert_true(connection_unsent(reader.sink.connection) <= WATCH_STATE_SIZE_MAX);
+	assert_true(connection_unsent(reader.sink.connection) <= WATCH_OUTPUT_MAX + VALUE_SIZE);
 	receive_all();
 	assert_int_equal(received.nodes, NODE_COUNT + 20 + 1);
 	assert_false(holds_response(hall.fixture.slot));
@@ -175,6 +176,72 @@ the_watch_is_live_after_the_last_part(void **state)
 	receive_all();
 	assert_int_equal(received.changes, 1);
 	assert_int_equal(received.complete_states, 1);
+}
+
+static void
+a_response_passes_the_first_state_but_no_change(void **state)
+{
+	(void)state;
+	assert_int_equal(watch_state(), SYNOD_OK);
+	receive();
+	hall_put(&hall, "/b", "");
+	assert_false(holds_response(hall.fixture.slot));
+	hall_put(&hall, "/a/new", "");
+	assert_true(holds_response(hall.fixture.slot));
+	assert_false(holds_response(hall.fixture.slot - 1));
+	receive_all();
+	assert_int_equal(received.changes, 1);
+	assert_false(holds_response(hall.fixture.slot));
+}
+
+static void
+a_held_response_is_replaced_by_busy(void **state)
+{
+	struct pending pending = {.op = OP_PUT, .xid = 7, .connection = reader.sink.connection};
+	struct buffer scratch = BUFFER_EMPTY;
+	struct response response;
+	struct sink sink;
+
+	(void)state;
+	assert_int_equal(watch_state(), SYNOD_OK);
+	hall_put(&hall, "/a/new", "");
+	hall_settle(&hall);
+	response_encode_head(&pending.response, pending.xid, SYNOD_OK, hall.fixture.slot, 0);
+	pack_nil(&pending.response);
+	watches_keep_back(hall.watches, &pending, hall.fixture.slot);
+	hall_tick(&hall, TRANSFER_WAIT_MAX_MS - 1);
+	assert_null(watches_released(hall.watches));
+	hall_tick(&hall, 1);
+	assert_ptr_equal(watches_released(hall.watches), &pending);
+
+	sink_init(&sink);
+	pending.connection = sink.connection;
+	pending_write(&pending, buffer_slice(&pending.response), &scratch);
+	connection_flush(sink.connection);
+	assert_true(sink_response(&sink, &response));
+	assert_int_equal(response.xid, 7);
+	assert_int_equal(response.error, SYNOD_BUSY);
+	assert_int_equal(response.revision, 0);
+	assert_int_equal(pending.outcome.error, SYNOD_OK); /* for the audit log */
+	sink_fini(&sink);
+	buffer_fini(&scratch);
+	buffer_fini(&pending.response);
+}
+
+static void
+a_state_waits_while_others_fill_the_spools(void **state)
+{
+	struct spools *spools = &hall.watches->state.spools;
+
+	(void)state;
+	spools->size_bytes = SPOOLS_BYTES_MAX - WATCH_STATE_SIZE_MAX;
+	assert_int_equal(watch_state(), SYNOD_BUSY);
+	assert_false(watches_admit_state(hall.watches, reader.sink.connection,
+	                                 (size_t)NODE_COUNT * VALUE_SIZE));
+	assert_true(
+		watches_admit_state(hall.watches, reader.sink.connection, WATCH_STATE_SIZE_MAX));
+	spools->size_bytes = 0;
+	assert_int_equal(watch_state(), SYNOD_OK);
 }
 
 static void
@@ -202,6 +269,22 @@ a_change_of_permissions_is_followed_by_another_state(void **state)
 	assert_int_equal(received.complete_states, 2);
 	assert_int_equal(received.compacted_states, 1);
 	assert_int_equal(received.nodes, NODE_COUNT);
+}
+
+static void
+no_response_passes_a_later_state(void **state)
+{
+	(void)state;
+	begin_as_alice();
+	receive_all();
+	grant(&hall.fixture, "/a/000", "alice", "none");
+	publish(&hall);
+	for (unsigned i = 0; i < 3; i++)
+		receive();
+	assert_true(received.is_inside_state);
+	assert_true(holds_response(1));
+	receive_all();
+	assert_false(holds_response(hall.fixture.slot));
 }
 
 static void
@@ -282,6 +365,10 @@ main(void)
 		TEST(a_spooled_state_shows_one_revision_and_precedes_later_changes),
 		TEST(the_watch_is_live_after_the_last_part),
 		TEST(a_change_of_permissions_is_followed_by_another_state),
+		TEST(a_response_passes_the_first_state_but_no_change),
+		TEST(no_response_passes_a_later_state),
+		TEST(a_held_response_is_replaced_by_busy),
+		TEST(a_state_waits_while_others_fill_the_spools),
 		TEST(losing_the_permission_ends_the_state),
 		TEST(a_read_error_ends_the_watch),
 		TEST(nothing_is_spooled_on_a_nearly_full_disk),

@@ -46,7 +46,7 @@ bench_set_up(void **state)
 	struct bench *bench = check_calloc(1, sizeof *bench);
 
 	fixture_open(&bench->fixture);
-	bench->watches = watches_new(&bench->flusher, 0);
+	bench->watches = watches_new(&bench->flusher, NULL, 0);
 	for (struct peer *peer = bench->peers; peer < bench->peers + PEERS; peer++) {
 		sink_init(&peer->sink);
 		peer->ops = *peer->sink.base.ops;

@@ -112,11 +112,11 @@ a_gateway_is_refilled_between_ticks(void **state)
 	bystander.sink.base.ops = &ops;
 	bystander.sink.is_stuck = true;
 	change(6, WATCH_OUTPUT_MAX / 4);
-	watches_resume_gateways(hall.watches);
-	assert_true(watches_await_gateway(hall.watches));
+	watches_resume(hall.watches);
+	assert_true(watches_are_waiting(hall.watches));
 	hear_all(&hall, &bystander);
-	watches_resume_gateways(hall.watches);
-	assert_false(watches_await_gateway(hall.watches));
+	watches_resume(hall.watches);
+	assert_false(watches_are_waiting(hall.watches));
 	hall_settle(&hall);
 	hear_all(&hall, &bystander);
 	assert_told_up_to(&hall, &bystander.views[0], hall.fixture.slot);

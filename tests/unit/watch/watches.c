@@ -257,7 +257,7 @@ a_large_state_comes_in_parts_and_a_very_large_one_is_refused(void **state)
 	assert_int_equal(watch_from(&hall, &onlooker, 1, "/a", WATCH_SUBTREE,
 	                            WATCH_INITIAL | WATCH_WITH_DATA, 0),
 	                 SYNOD_OK);
-	flusher_flush(&hall.flusher);
+	hall_settle(&hall);
 	for (bool more = true; more; parts++) {
 		struct event event;
 
@@ -380,8 +380,13 @@ a_slow_connection_is_told_everything_once_it_reads_again(void **state)
 		assert_all_told(&hall, &quick);
 		assert_true(slow.sink.sent.size < WATCH_OUTPUT_MAX + 300000);
 	}
+	assert_true(watches_may_start(hall.watches,
+	                              &(struct pending){.connection = slow.sink.connection}));
+	buffer_reserve(&slow.sink.written, FRAME_CLIENT_MAX);
+	slow.sink.written.size = FRAME_CLIENT_MAX;
 	assert_false(watches_may_start(hall.watches,
 	                               &(struct pending){.connection = slow.sink.connection}));
+	slow.sink.written.size = 0;
 	while (hear_all(&hall, &slow) > 0) {
 		hall_tick(&hall, 100);
 		hall_settle(&hall);
@@ -484,7 +489,9 @@ write_released(struct hall *hall)
 	while (pending) {
 		struct pending *next = pending->next;
 
-		pending_answer(pending, SYNOD_OK, pending->index, 0, (struct slice){0}, &scratch);
+		if (!pending->is_overdue) /* BUSY reflects no event */
+			pending_answer(pending, SYNOD_OK, pending->index, 0, (struct slice){0},
+			               &scratch);
 		flusher_touch(&hall->flusher, pending->connection);
 		free(pending);
 		pending = next;

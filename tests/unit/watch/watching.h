@@ -24,7 +24,9 @@ struct view {
 	bool is_alices;
 	size_t next; /* of all changes, the first that it was not told or that is not its */
 	unsigned event_count, state_count, compacted_count;
-	int ended; /* the error of END */
+	int ended;            /* the error of END */
+	struct buffer pieces; /* the items of a state that is incomplete */
+	uint32_t piece_items;
 };
 
 struct onlooker {
@@ -39,6 +41,7 @@ struct onlooker {
 struct hall {
 	struct fixture fixture;
 	struct flusher flusher;
+	struct transfer_queue *transfers;
 	struct watches *watches;
 	uint64_t now_ms;
 	struct change *changes; /* all there ever were */
@@ -54,7 +57,8 @@ hall_open(struct hall *hall, const struct namespace_options *options)
 	*hall = (struct hall){.now_ms = 1000};
 	fixture_open_with(&hall->fixture, ":memory:", options);
 	hall->fixture.acknowledged = 0;
-	hall->watches = watches_new(&hall->flusher, 0);
+	hall->transfers = transfer_queue_new(clock_real());
+	hall->watches = watches_new(&hall->flusher, hall->transfers, 0);
 	watches_tick(hall->watches, hall->now_ms);
 	assert_int_equal(
 		watches_publish(hall->watches, hall->fixture.namespace, hall->fixture.slot, true),
@@ -66,6 +70,7 @@ hall_close(struct hall *hall)
 {
 	watches_end_all(hall->watches);
 	watches_free(hall->watches);
+	transfer_queue_free(hall->transfers);
 	flusher_flush(&hall->flusher);
 	fixture_close(&hall->fixture);
 	for (size_t i = 0; i < hall->change_count; i++) {
@@ -292,12 +297,11 @@ is_shown(const struct hall *hall, const struct view *view, const struct change *
 
 /* The items are the nodes in scope, each once, parents that may be read before children. */
 static inline void
-hear_state(struct hall *hall, struct view *view, struct event *event)
+hear_whole_state(struct hall *hall, struct view *view, struct event *event)
 {
 	static struct slice paths[4096];
 	size_t expected = 0;
 
-	assert_false(event->more);
 	for (uint32_t i = 0; i < event->item_count; i++) {
 		struct state_item item;
 
@@ -329,6 +333,23 @@ hear_state(struct hall *hall, struct view *view, struct event *event)
 	view->next = first_after(hall, event->revision);
 	view->state_count++;
 	view->compacted_count += event->compacted;
+}
+
+static inline void
+hear_state(struct hall *hall, struct view *view, struct event *event)
+{
+	const uint8_t *begin = event->items.at;
+
+	cursor_skip(&event->items, event->item_count);
+	buffer_append(&view->pieces, begin, (size_t)(event->items.at - begin));
+	view->piece_items += event->item_count;
+	if (event->more)
+		return;
+	cursor_init(&event->items, buffer_slice(&view->pieces));
+	event->item_count = view->piece_items;
+	hear_whole_state(hall, view, event);
+	buffer_fini(&view->pieces);
+	view->piece_items = 0;
 }
 
 static inline struct view *
@@ -436,6 +457,8 @@ onlooker_go(struct hall *hall, struct onlooker *onlooker)
 {
 	struct pending *dropped;
 
+	for (unsigned i = 0; i < VIEWS_MAX; i++)
+		buffer_fini(&onlooker->views[i].pieces);
 	watches_forget(hall->watches, onlooker->sink.connection->id);
 	dropped = watches_released(hall->watches);
 	while (dropped) {
@@ -517,8 +540,10 @@ unwatch(struct hall *hall, struct onlooker *onlooker, uint64_t number)
 	buffer_clear(&hall->result);
 	error = watches_end(hall->watches, &pending, &hall->result);
 	buffer_fini(&body);
-	if (error == SYNOD_OK && view != NULL)
+	if (error == SYNOD_OK && view != NULL) {
 		view->number = 0;
+		buffer_fini(&view->pieces);
+	}
 	return error;
 }
 

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# Clients that hold locks load large data through one limited link, from this build and from an earlier release in turn.
+#
+# BENCH_POINTS: KIND:CLIENTS:MEGABYTES:MEGABITS..., see tests/system/daemon/transfers.py.
+# BENCH_RELEASES: the members, each with its own library.  BENCH_LIBRARY: one release's library for all of them.
+set -eu
+# shellcheck source=tests/support/transfers.sh
+. tests/support/transfers.sh
+
+# HTTP sends a subtree of up to 16 MiB, and ZooKeeper's protocol a listing of up to 24 MiB.
+points=(
+	{state,listing,values,http-values,zookeeper-values,zookeeper-pipeline}:{1:100:20,1:100:1000,10:100:1000}
+	{state,listing,values,http-{state,listing,values},zookeeper-{listing,values,pipeline}}:{100:1:20,36:14:100,100:10:1000}
+	state:{1:100:100,100:100:1000}
+)
+for point in ${BENCH_POINTS:-${points[*]}}; do
+	for release in ${BENCH_RELEASES:-0.4.0 current}; do
+		library=${BENCH_LIBRARY:-$release}
+		for needed in "$release" "$library"; do
+			[ "$needed" = current ] || released_build "$needed"
+		done
+		printf '%-8s' "$release"
+		(
+			[ "$release" = current ] || SYNOD_BIN=${RELEASED_BIN[$release]}
+			transfers_start
+			transfers_run "$library" --report "$point"
+		)
+	done
+done

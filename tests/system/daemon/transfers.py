@@ -1,0 +1,245 @@
+"""Clients that hold locks load large data through one limited link.
+
+usage: transfers.py [--report] NATIVE HTTP ZOOKEEPER KIND:CLIENTS:MEGABYTES:MEGABITS...
+
+A KIND is a key of KINDS.  Each client reads MEGABYTES, and all share a link of MEGABITS per second.  Every client must
+finish and keep its lock, and the members must send little more than that.  With --report a failure is only printed.
+"""
+import argparse
+import contextlib
+import functools
+import http.client
+import json
+import os
+import subprocess
+import threading
+import time
+from concurrent.futures import Future, wait
+
+import synod
+from hosts import BRIDGE, Host
+from kazoo.client import KazooClient
+from web import split_address, tls_context
+
+MB = 1_000_000
+NODE_BYTES = 100_000
+NAME_BYTES = 246  # and four for its length
+OVERHEAD_MAX = 1.2
+TIMEOUT_S = 600
+
+parser = argparse.ArgumentParser()
+parser.add_argument("--report", action="store_true")
+for name in "native", "http", "zookeeper":
+    parser.add_argument(name)
+parser.add_argument("points", nargs="+")
+options = parser.parse_args()
+PKI = os.environ["ENSEMBLE_PKI"]
+CREDENTIALS = f"{PKI}/reader/credentials"
+host = Host(11)
+with host.entered():  # all clients share the threads that the first one starts
+    admin = synod.Client(options.native, timeout=TIMEOUT_S)
+context = tls_context("reader")
+
+# ---- the data ----
+
+
+@functools.cache
+def subtree(megabytes, node_bytes=NODE_BYTES):
+    path = f"/data/nodes-{megabytes}-{node_bytes}"
+    for number in range(megabytes * MB // node_bytes):
+        admin.put(f"{path}/{number}", b"v" * node_bytes, parents=True)
+    return path
+
+
+def large_value(_megabytes):
+    return subtree(1, MB) + "/0"
+
+
+@functools.cache
+def many_names(megabytes):
+    path = f"/data/names-{megabytes}"
+    admin.put(path, parents=True)
+    for batch in range(megabytes * 4):
+        puts = [{"op": "put", "path": f"{path}/{batch}-{i}-".ljust(len(path) + 1 + NAME_BYTES, "n")}
+                for i in range(1000)]
+        with contextlib.closing(connect_http(tls_context("admin"))) as connection:
+            connection.request("POST", "/v1/txn", json.dumps({"then": puts}))
+            assert connection.getresponse().status == 200
+    return path
+
+
+# ---- the clients ----
+
+class Native:
+    def __init__(self):
+        self.client = synod.Client(options.native, timeout=TIMEOUT_S, credentials=CREDENTIALS)
+        self.lock = self.client.lock(f"/data/locks/{os.urandom(8).hex()}")
+
+    def has_lock(self):
+        return not self.lock.wait_lost(0)
+
+    def close(self):
+        self.client.close()
+
+    def cache(self, path, megabytes):
+        with self.client.cache(path, wait=None) as cache:
+            assert cache.get(f"{path}/{(megabytes * MB // NODE_BYTES) - 1}").data == b"v" * NODE_BYTES
+
+    def listing(self, path, megabytes):
+        assert sum(len(child.data) for child in self.client.list(path)) == megabytes * MB
+
+    def values(self, path, megabytes):
+        for _ in range(megabytes):
+            assert len(self.client.get(path).data) == MB
+
+    def write(self, watch, last, path):
+        """Return the revision of a write, and the last event that came before its response."""
+        revision = start(self.client.put, path, b"v" * NODE_BYTES)
+        while True:
+            is_answered = revision.done()
+            event = watch.next(0 if is_answered else 0.05)
+            if is_answered and not event:
+                return revision.result(), last
+            last = event or last
+
+    def first_state(self, path, _megabytes):
+        version = self.client.get(f"{path}/0").stat.version
+        with self.client.watch(path, scope="subtree", initial=True) as watch:
+            _, last = self.write(watch, watch.next(TIMEOUT_S), "/data/elsewhere")
+            assert last.more, "a write waited for a state that it does not affect"
+            revision, last = self.write(watch, last, f"{path}/0")
+            assert last[:2] == ("changes", revision), "a response passed the event that it reflects"
+        assert self.client.get(f"{path}/0").stat.version == version + 1
+
+    def later_state(self, path, _megabytes):
+        with self.client.watch(path, scope="subtree") as watch:
+            subprocess.run([os.environ["ENSEMBLE_SYNOD"], "--endpoints", options.native, "access", "grant", "reader",
+                            "none", f"{path}/{os.urandom(4).hex()}"], check=True, capture_output=True)
+            _, last = self.write(watch, watch.next(TIMEOUT_S), "/data/elsewhere")
+            assert last.compacted and not last.more, "a response passed a state that replaces changes"
+
+
+def connect_http(tls):
+    return http.client.HTTPSConnection(*split_address(options.http.split(",")[0]), timeout=TIMEOUT_S, context=tls)
+
+
+class Http(Native):
+    def download(self, target, size):
+        with contextlib.closing(connect_http(context)) as connection:
+            connection.request("GET", target)
+            response = connection.getresponse()
+            assert response.status == 200, (response.status, response.read())
+            while size > 0:
+                chunk = response.read1(1 << 18)
+                assert chunk and b"event: end" not in chunk, "the response is incomplete"
+                size -= len(chunk)
+
+    def state(self, path, megabytes):
+        self.download(f"/v1/watch{path}?initial&data&recurse", megabytes * MB)
+
+    def listing(self, path, megabytes):
+        self.download(f"/v1/tree{path}?recurse&data", megabytes * MB)
+
+    def values(self, path, megabytes):
+        for _ in range(megabytes):
+            self.download(f"/v1/tree{path}", MB)
+
+
+class ZooKeeper:
+    def __init__(self):
+        self.states = []
+        self.client = KazooClient(options.zookeeper, use_ssl=True, ca=f"{PKI}/reader/members.crt",
+                                  certfile=f"{PKI}/reader/reader.crt", keyfile=f"{PKI}/reader/reader.key")
+        self.client.start(TIMEOUT_S)
+        self.client.create(f"/data/locks/{os.urandom(8).hex()}", ephemeral=True)
+        self.client.add_listener(self.states.append)
+
+    def has_lock(self):
+        return not self.states
+
+    def close(self):
+        self.client.stop()
+        self.client.close()
+
+    def listing(self, path, megabytes):
+        assert len(self.client.get_children(path)) == megabytes * 4000
+
+    def values(self, path, megabytes):
+        for _ in range(megabytes):
+            assert len(self.client.get(path)[0]) == MB
+
+    def pipeline(self, path, megabytes):
+        results = [self.client.get_async(f"{path}/{i}") for i in range(megabytes * MB // NODE_BYTES)]
+        assert all(len(result.get()[0]) == NODE_BYTES for result in results)
+
+
+KINDS = {
+    "state": (Native, Native.cache, subtree),
+    "listing": (Native, Native.listing, subtree),
+    "values": (Native, Native.values, large_value),
+    "first-state": (Native, Native.first_state, subtree),
+    "later-state": (Native, Native.later_state, subtree),
+    "http-state": (Http, Http.state, subtree),
+    "http-listing": (Http, Http.listing, subtree),
+    "http-values": (Http, Http.values, large_value),
+    "zookeeper-listing": (ZooKeeper, ZooKeeper.listing, many_names),
+    "zookeeper-values": (ZooKeeper, ZooKeeper.values, large_value),
+    "zookeeper-pipeline": (ZooKeeper, ZooKeeper.pipeline, subtree),
+}
+
+# ---- one point ----
+
+
+def tc(command):
+    return subprocess.run(["tc", "-json", "-s", *command.split()], check=True, capture_output=True, text=True).stdout
+
+
+@contextlib.contextmanager
+def limited_link(megabits):
+    """Yield a function that returns the bytes sent to the clients."""
+    tc(f"qdisc add dev {BRIDGE} root tbf rate {megabits}mbit burst {megabits + 10}kb latency 50ms")
+    try:
+        yield lambda: json.loads(tc(f"qdisc show dev {BRIDGE}"))[0]["bytes"]
+    finally:
+        tc(f"qdisc del dev {BRIDGE} root")
+
+
+def start(function, *arguments):
+    """A client that never finishes must not keep the process alive."""
+    future = Future()
+
+    def run():
+        try:
+            future.set_result(function(*arguments))
+        except Exception as error:
+            future.set_exception(error)
+
+    threading.Thread(target=run, daemon=True).start()
+    return future
+
+
+def measure(point):
+    kind, *numbers = point.split(":")
+    count, megabytes, megabits = map(int, numbers)
+    client_class, load, prepare = KINDS[kind]
+    path = prepare(megabytes)
+    with host.entered():
+        clients = [client_class() for _ in range(count)]
+    link_s = count * megabytes * 8 / megabits
+    with limited_link(megabits) as sent_bytes:
+        began = time.monotonic()
+        with host.entered():
+            loads = [start(load, client, path, megabytes) for client in clients]
+        done = wait(loads, link_s * 2 + 20 if options.report else TIMEOUT_S).done
+        took_s, overhead = time.monotonic() - began, sent_bytes() / (count * megabytes * MB)
+        errors = [repr(future.exception()) for future in done if future.exception()]
+        finished, kept = len(done) - len(errors), sum(client.has_lock() for client in clients)
+    wait([start(client.close) for client in clients], TIMEOUT_S)
+    print(f"{kind:18} {count:3} x {megabytes:3} MB at {megabits:4} Mbit/s: {finished:3} finished in {took_s:5.1f} s "
+          f"(link {link_s:5.1f} s), {kept:3} locks kept, {overhead:.2f} times the payload sent", *errors[:1], flush=True)
+    assert options.report or (finished == kept == count and 1 <= overhead <= OVERHEAD_MAX)
+
+
+admin.put("/data/locks", parents=True)
+for each_point in options.points:
+    measure(each_point)

@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# Large transfers through a slow link all finish, and cost no lock.  `make bench-transfers` has more combinations.
+set -eu
+# shellcheck source=tests/support/transfers.sh
+. tests/support/transfers.sh
+released_build "$LATEST_RELEASE" || skip "the git history does not contain $LATEST_RELEASE"
+MEMBER_OPTIONS=(--connection-memory-bytes 16M)
+transfers_start
+
+# Each of these takes longer than a client waits for a response.
+transfers_run "$LATEST_RELEASE" {first,later}-state:1:20:20 values:24:1:20
+transfers_run current state:8:6:100 http-{state,listing}:8:6:200 zookeeper-listing:4:2:50
