@@ -119,6 +119,16 @@ class Native:
             assert last.compacted and not last.more, "a response passed a state that replaces changes"
 
 
+class Unlocked(Native):
+    """For a value that takes longer to arrive than a lock lasts without keepalives."""
+
+    def __init__(self):
+        self.client = synod.Client(options.native, timeout=60, credentials=CREDENTIALS)
+
+    def has_lock(self):
+        return True
+
+
 def connect_http(tls):
     return http.client.HTTPSConnection(*split_address(options.http.split(",")[0]), timeout=TIMEOUT_S, context=tls)
 
@@ -177,6 +187,7 @@ KINDS = {
     "state": (Native, Native.cache, subtree),
     "listing": (Native, Native.listing, subtree),
     "values": (Native, Native.values, large_value),
+    "unlocked-values": (Unlocked, Native.values, large_value),
     "first-state": (Native, Native.first_state, subtree),
     "later-state": (Native, Native.later_state, subtree),
     "http-state": (Http, Http.state, subtree),

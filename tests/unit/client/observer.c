@@ -230,6 +230,18 @@ after_compaction_the_leader_is_told_if_it_is_another(void **state)
 }
 
 static void
+a_state_of_another_revision_replaces_an_incomplete_one(void **state)
+{
+	const struct synod_node former = node(A, SYNOD_CONTENDER, 5, "a");
+
+	(void)state;
+	send_state(10, &former, 1, true);
+	send_state(12, NULL, 0, false);
+	assert_int_equal(told_count, 1);
+	assert_told(0, 0, "-");
+}
+
+static void
 begins_again_when_the_watch_ends(void **state)
 {
 	const struct synod_node other = node(B, SYNOD_CONTENDER, 70, "b");
@@ -348,6 +360,7 @@ main(void)
 		TEST(no_leader_is_missed_in_an_event_of_many_revisions),
 		TEST(what_others_do_is_not_told),
 		TEST(after_compaction_the_leader_is_told_if_it_is_another),
+		TEST(a_state_of_another_revision_replaces_an_incomplete_one),
 		TEST(begins_again_when_the_watch_ends),
 		TEST(reports_a_lost_permission_once_and_then_the_leader_again),
 		TEST(may_be_closed_by_what_it_tells),

@@ -303,7 +303,9 @@ a_state_in_parts_is_seen_as_a_whole(void **state)
 	send_state(20, &second, 1, false);
 	assert_int_equal(status().usable, 2);
 	send_state(21, &second, 1, true); /* begins anew: */
+	assert_true(status().is_stale);
 	send_state(25, &first, 1, false);
+	assert_false(status().is_stale);
 	assert_int_equal(status().usable, 1);
 	assert_string_equal(listed(NULL), "a");
 	assert_int_equal(status().revision, 25);
