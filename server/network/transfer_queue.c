@@ -40,7 +40,8 @@ struct lane {
 	/* A round measures the counted transfers, and grants the turns. */
 	uint64_t round, round_ms;
 	size_t committed_bytes; /* in transit, or granted */
-	bool is_full;           /* a waiter did not fit */
+	uint64_t blocked_ms; /* since when the first waiter that does not fit has waited; 0: all fit
+	                      */
 };
 
 struct transfer {
@@ -62,7 +63,7 @@ struct transfer {
 	TAILQ_ENTRY(transfer) waiting_link;
 	struct lane *waits_in; /* NULL: it does not wait */
 	size_t awaited_bytes;
-	uint64_t asked_ms;
+	uint64_t waiting_ms, asked_ms;
 	uint64_t granted_round;
 };
 
@@ -204,7 +205,7 @@ fits(struct transfer_queue *queue, struct lane *lane, size_t size)
 static bool
 is_in_order(const struct lane *lane, const struct transfer *transfer)
 {
-	return !lane->is_full || transfer == NULL || transfer->written_bytes == 0;
+	return lane->blocked_ms == 0 || transfer == NULL || transfer->written_bytes == 0;
 }
 
 /* A frame counts in full until its end has arrived: that is how long a keepalive may wait. */
@@ -216,7 +217,7 @@ run_round(struct transfer_queue *queue, struct lane *lane)
 	lane->round++;
 	lane->round_ms = queue->now_ms;
 	lane->committed_bytes = 0;
-	lane->is_full = false;
+	lane->blocked_ms = 0;
 	for (transfer = LIST_FIRST(&lane->counted); transfer != NULL; transfer = next) {
 		next = LIST_NEXT(transfer, counted_link);
 		measure_if_due(queue, transfer);
@@ -235,8 +236,8 @@ run_round(struct transfer_queue *queue, struct lane *lane)
 		if (fits(queue, lane, transfer->awaited_bytes)) {
 			transfer->granted_round = lane->round;
 			lane->committed_bytes += cost_of(transfer->awaited_bytes);
-		} else {
-			lane->is_full = true;
+		} else if (lane->blocked_ms == 0) {
+			lane->blocked_ms = transfer->waiting_ms;
 		}
 	}
 }
@@ -273,6 +274,17 @@ may_begin(struct transfer_queue *queue, struct transfer *transfer, size_t size)
 	if (!has_room(queue, transfer, size) && lane_of(queue, transfer)->round_ms != queue->now_ms)
 		run_round(queue, lane_of(queue, transfer));
 	return has_room(queue, transfer, size);
+}
+
+/* A connection keeps its rate without further turns, unless that keeps others waiting. */
+static bool
+may_continue(struct transfer_queue *queue, struct transfer *transfer, size_t size)
+{
+	const struct lane *lane = lane_of(queue, transfer);
+
+	return transfer->undelivered_bytes + size <=
+	               meter_add(&transfer->meter, queue->now_ms, 0) &&
+	       (lane->blocked_ms == 0 || queue->now_ms < lane->blocked_ms + (2 * PERIOD_MS));
 }
 
 static void
@@ -350,11 +362,11 @@ transfer_queue_has_turn(struct transfer_queue *queue, struct connection *connect
 	transfer = find_or_add(queue, connection);
 	transfer->asked_ms = queue->now_ms;
 	transfer->awaited_bytes = size = MIN(size, STREAM_OUTPUT_MAX);
-	if (may_begin(queue, transfer, size) ||
-	    transfer->undelivered_bytes + size <= meter_add(&transfer->meter, queue->now_ms, 0))
+	if (may_begin(queue, transfer, size) || may_continue(queue, transfer, size))
 		return true;
 	if (transfer->waits_in == NULL && transfer->undelivered_bytes < NEARLY_DONE_BYTES) {
 		transfer->waits_in = lane_of(queue, transfer);
+		transfer->waiting_ms = queue->now_ms;
 		TAILQ_INSERT_TAIL(&transfer->waits_in->waiting, transfer, waiting_link);
 	}
 	budget_note_delay(connection->stream);

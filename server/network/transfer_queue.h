@@ -6,7 +6,8 @@
  * long, and every client loses its locks.  The queue therefore keeps about as much in transit as
  * the link has delivered in the last half second:
  *
- *   - A connection may always have in transit what it has itself received in that time.
+ *   - A connection may have in transit what it has itself received in that time, until another has
+ *     waited for about as long.
  *   - Otherwise it must have received nearly everything, and then waits for its turn.  Turns are
  *     given while the transfers in transit fit into a window: a fixed size, plus what all of them
  *     have delivered in that time.

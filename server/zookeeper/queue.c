@@ -362,20 +362,26 @@ zk_respond(struct zk_stream *stream, struct zk_call *call, int error)
 }
 
 void
+zk_write_ping_response(struct zk_stream *stream)
+{
+	size_t begin = jute_packet_begin(&stream->output);
+
+	jute_write_int(&stream->output, ZK_XID_PING);
+	jute_write_long(&stream->output, (int64_t)stream->session.zxid);
+	jute_write_int(&stream->output, ZK_OK);
+	jute_packet_end(&stream->output, begin);
+}
+
+void
 zk_respond_to_ping(struct zk_stream *stream, struct zk_call *call)
 {
 	struct zk_queue *queue = &stream->queue;
-	size_t begin;
 
 	if (call->id == queue->first || !budget_has_waited(stream->inner)) {
 		zk_respond(stream, call, ZK_OK);
 		return;
 	}
-	begin = jute_packet_begin(&stream->output);
-	jute_write_int(&stream->output, call->xid);
-	jute_write_long(&stream->output, (int64_t)stream->session.zxid);
-	jute_write_int(&stream->output, ZK_OK);
-	jute_packet_end(&stream->output, begin);
+	zk_write_ping_response(stream);
 	set_answered(queue, call);
 	call->response.size = 0;
 	if (call->id + 1 < queue->next)

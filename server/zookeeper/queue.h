@@ -57,6 +57,8 @@ void zk_respond_and_close(struct zk_stream *stream, struct zk_call *call, int er
 
 /* The response passes a large read that waits for its turn.  Clients recognize it by its xid. */
 void zk_respond_to_ping(struct zk_stream *stream, struct zk_call *call);
+/* Send such a response at once, without a call. */
+void zk_write_ping_response(struct zk_stream *stream);
 
 /* End the first call, whose response the caller has put into the output. */
 void zk_call_end_first(struct zk_stream *stream);

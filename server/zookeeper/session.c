@@ -16,6 +16,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/net/budget.h"
 
 #define RENEWALS_PER_TIMEOUT 8
 #define RENEWAL_MAX_MS       1000
@@ -351,8 +352,12 @@ zk_session_on_alive(struct zk_stream *stream, struct slice body)
 	session->unconfirmed_ms = stream->now_ms;
 	if (cursor_u64(&cursor) != SYNOD_OK)
 		zk_session_on_ended(stream);
-	if (call != NULL && call->opcode == ZK_OP_PING && stream->phase != ZK_PHASE_ENDED)
+	if (stream->phase == ZK_PHASE_ENDED)
+		return;
+	if (call != NULL && call->opcode == ZK_OP_PING)
 		zk_respond_to_ping(stream, call);
+	else if (stream->is_blocked && !session->is_closing && budget_has_waited(stream->inner))
+		zk_write_ping_response(stream); /* a ping may be unread, behind a long pipeline */
 }
 
 /* ---- the end ---- */

@@ -247,7 +247,8 @@ def measure(point):
         finished, kept = len(done) - len(errors), sum(client.has_lock() for client in clients)
     wait([start(client.close) for client in clients], TIMEOUT_S)
     print(f"{kind:18} {count:3} x {megabytes:3} MB at {megabits:4} Mbit/s: {finished:3} finished in {took_s:5.1f} s "
-          f"(link {link_s:5.1f} s), {kept:3} locks kept, {overhead:.2f} times the payload sent", *errors[:1], flush=True)
+          f"(link {link_s:5.1f} s), {kept:3} locks kept, {overhead:.2f} times the payload sent",
+          *errors[:1], flush=True)
     assert options.report or (finished == kept == count and 1 <= overhead <= OVERHEAD_MAX)
 
 

@@ -9,4 +9,5 @@ transfers_start
 
 # Each of these takes longer than a client waits for a response.
 transfers_run "$LATEST_RELEASE" {first,later}-state:1:20:20 values:24:1:20
-transfers_run current state:8:6:100 http-{state,listing}:8:6:200 zookeeper-{listing:4:2:50,values:24:1:20} unlocked-values:1:1:1
+transfers_run current state:8:6:100 http-{state,listing}:8:6:200 \
+	zookeeper-{listing:4:2:50,values:24:1:20,pipeline:8:3:20} unlocked-values:1:1:1

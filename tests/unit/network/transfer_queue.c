@@ -155,6 +155,23 @@ a_slow_shared_link_stays_busy_and_delivers_each_message_quickly(void **state)
 }
 
 static void
+clients_that_pipeline_their_reads_advance_together(void **state)
+{
+	(void)state;
+	shared_rate_bytes = 32 * MB / 8;
+	for (unsigned i = 0; i < 12; i++)
+		peers[i].message_bytes = MB / 10;
+	want(0, 8, 1000, UNLIMITED);
+	for (unsigned i = 0; i < 20000 / STEP_MS; i++) {
+		if (i == 5000 / STEP_MS)
+			want(8, 4, 1000, UNLIMITED);
+		step();
+		for (unsigned k = 0; i >= 7000 / STEP_MS && k < 12; k++)
+			assert_true(now_ms - peers[k].written_ms < 2000);
+	}
+}
+
+static void
 a_fast_link_is_soon_full(void **state)
 {
 	(void)state;
@@ -253,6 +270,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_slow_shared_link_stays_busy_and_delivers_each_message_quickly),
+		TEST(clients_that_pipeline_their_reads_advance_together),
 		TEST(a_fast_link_is_soon_full),
 		TEST(one_client_fills_its_link_with_little_in_transit),
 		TEST(clients_with_slow_links_of_their_own_are_served_together),
