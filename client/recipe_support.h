@@ -27,6 +27,9 @@ bool hook_set_on_stop(struct synod_hook *hook, void (*on_stop)(void *context));
 bool hook_begin_work(struct synod_hook *hook);
 void hook_end_work(struct synod_hook *hook, bool has_stopped);
 
+/* In on_close: return true if the session is not going to be ended. */
+bool handle_is_left_to_expire(struct synod *synod);
+
 /* In a callback: return false if the member runs 0.1.0, which ignores the lease of a contender. */
 bool handle_has_lease_contenders(struct synod *synod);
 

@@ -17,6 +17,12 @@ handle_margin_ms(struct synod *synod)
 }
 
 bool
+handle_is_left_to_expire(struct synod *synod)
+{
+	return atomic_load(&synod->session->is_left_to_expire);
+}
+
+bool
 handle_has_lease_contenders(struct synod *synod)
 {
 	return synod->session->uplink.level >= 1;

@@ -193,7 +193,7 @@ async def test_asyncio_waits_for_the_work(ensemble, other, path, form, closer):
     await client.close()
 
 
-async def test_asyncio_leaves_the_session_of_stuck_work_to_expire(ensemble, other, path, caplog):
+async def test_asyncio_leaves_the_session_of_stuck_work_to_expire(ensemble, other, path, name, caplog):
     client, entered = ensemble.aio_client(session_timeout=20), asyncio.Event()
 
     async def work():
@@ -203,7 +203,9 @@ async def test_asyncio_leaves_the_session_of_stuck_work_to_expire(ensemble, othe
 
     worker = asyncio.create_task(work())
     await entered.wait()
+    await client.register(name, "127.0.0.1", 80)
     await client.close()
+    await async_until(lambda: not other.names("/services/" + name))
     assert re.search(f"{path}.*left to expire", caplog.text)
     worker.cancel()
     await asyncio.wait([worker])

@@ -8,10 +8,12 @@
 
 #include "client/base/cancel.h"
 #include "client/own_address.h"
+#include "client/recipe_support.h"
 #include "shared/base/descriptor.h"
 #include "shared/net/wildcard.h"
 
-#define HANDOVER_MAX_MS 60000
+#define DELETE_AT_CLOSE_MS 1000
+#define HANDOVER_MAX_MS    60000
 
 /* ---- all registrations of all handles: one per record and handle ---- */
 
@@ -215,6 +217,23 @@ await_handover(struct synod_service *service)
 	monitor_unlock(&service->monitor);
 }
 
+/* Callers must not be sent here until the session expires.  A shared record takes two writes. */
+static void
+delete_record(struct synod_service *service)
+{
+	bool waits = registration_may_wait() && synod_session_remaining_ms(service->synod) > 0;
+
+	monitor_lock(&service->monitor);
+	service->leave_timeout_ms = DELETE_AT_CLOSE_MS;
+	registration_leave(service);
+	monitor_unlock(&service->monitor);
+	registration_proceed(service);
+	monitor_lock(&service->monitor);
+	while (waits && service->phase != PHASE_OVER && !service->is_left_open)
+		monitor_wait(&service->monitor);
+	monitor_unlock(&service->monitor);
+}
+
 /* Everything goes with the session.  Threads that wait for the service return. */
 static void
 on_close(void *context)
@@ -223,6 +242,8 @@ on_close(void *context)
 
 	if (registration_may_wait())
 		await_handover(service);
+	if (handle_is_left_to_expire(service->synod))
+		delete_record(service);
 	monitor_lock(&service->monitor);
 	service->departure = DEPARTURE_DONE;
 	service->is_orphan = !service->is_released;

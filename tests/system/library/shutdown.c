@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/discovery.h"
 #include "tests/support/ensemble.h"
 
 #define WAIT_MS  60000
@@ -136,6 +137,9 @@ a_thread_that_closes_ends_its_own_term(void **state)
 static void
 work_that_outlasts_the_wait_can_still_make_calls(void **state)
 {
+	const struct synod_service_options web = {
+		.instance = {.id = "one", .address = "127.0.0.1", .port = 80}, .shared = 1};
+	struct synod_service *service;
 	struct synod_result *lease;
 	uint64_t session;
 
@@ -145,8 +149,10 @@ work_that_outlasts_the_wait_can_still_make_calls(void **state)
 	session = synod_session_id(leader.synod);
 	assert_int_equal(synod_lease_grant(leader.synod, NEVER_MS, NULL, &lease), SYNOD_OK);
 	assert_int_equal(synod_lease_keep(leader.synod, lease->id, NEVER_MS, NULL, NULL), SYNOD_OK);
+	assert_int_equal(synod_service_register(leader.synod, "web", &web, &service), SYNOD_OK);
 	synod_close(leader.synod);
 	assert_true(leader.is_deposed && leader.has_warned);
+	UNTIL(synod_stat(other, "/services/web/one", NULL, NULL) == SYNOD_NOT_FOUND);
 
 	assert_int_equal(guarded_put(), SYNOD_CLOSED);
 	assert_int_equal(synod_candidate_remaining_ms(leader.candidate, leader.term.token), 0);

@@ -139,6 +139,13 @@ hook_end_work(struct synod_hook *hook, bool has_stopped)
 }
 
 bool
+handle_is_left_to_expire(struct synod *synod)
+{
+	(void)synod;
+	return false;
+}
+
+bool
 handle_has_lease_contenders(struct synod *synod)
 {
 	(void)synod;
