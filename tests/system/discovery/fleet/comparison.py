@@ -168,8 +168,8 @@ class Comparison:
         self.wait_for(errors)
         self.states = {instance: instance.state for service in self.services for instance in service.instances}
         self.excluded = set().union(*map(excluded, self.services))
-        self.drained_hosts = {instance.machine for instance in self.states
-                              if self.is_newest_level and instance.machine.is_drained and not instance.machine.successor}
+        self.drained_hosts = {each.machine for each in self.states
+                              if self.is_newest_level and each.machine.is_drained and not each.machine.successor}
 
     def settle(self, start: float, during_grace: Callable[[], None] = lambda: None) -> None:
         """Check the outcome of a step that began at the time START."""
