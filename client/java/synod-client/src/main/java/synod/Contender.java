@@ -46,6 +46,7 @@ final class Contender {
     /** Waits for a lock, also through outages and lost sessions. After a failure, it is neither held nor awaited. */
     static Step<Contender> lock(Core core, Scope scope, String path, LockOption.Values options) {
         Text.checkPath(path);
+        core.shutdown.checkNotBegun();
         scope.limit(options.timeout > 0 ? options.timeout : core.settings.requestTimeout);
         if (options.isExclusive() && !options.isTry()) {
             checkNesting(core, path, scope.caller);

@@ -30,7 +30,6 @@ final class GuardedWork {
 
     /** Waits for a lock. Its work is known to the client from the moment of the grant. */
     static Step<GuardedWork> acquire(Core core, Scope scope, String path, LockOption.Values options) {
-        core.shutdown.checkNotBegun();
         return Contender.lock(core, scope, path, options).map(GuardedWork::new);
     }
 

@@ -26,7 +26,7 @@ final class Shutdown {
         return hasBegun;
     }
 
-    /** Throws CLOSED unless new guarded work may start. */
+    /** Throws CLOSED unless a lock or a term may still be granted. */
     void checkNotBegun() {
         core.checkOpen();
         ErrorCode.CLOSED.require(!hasBegun, "");

@@ -19,11 +19,11 @@ final class Signal {
     /** Any number of calls in one change of state cause one test. */
     void fire() {
         if (!isFired && !waiters.isEmpty()) {
-            isFired = true;
             core.later(() -> {
                 isFired = false;
                 List.copyOf(waiters.keySet()).forEach(this::test);
             });
+            isFired = true; // last, so that a lack of memory cannot silence it for good
         }
     }
 

@@ -35,8 +35,12 @@ public final class StatusSubscription implements AutoCloseable {
 
     /** Runs without the lock. */
     private void deliver() {
-        for (StatusChange change = core.read(this::take); change != null; change = core.read(this::take)) {
+        while (true) {
             try {
+                StatusChange change = core.read(this::take);
+                if (change == null) {
+                    return;
+                }
                 listener.accept(change);
             } catch (RuntimeException | Error e) {
                 Threads.reportUncaught(e);

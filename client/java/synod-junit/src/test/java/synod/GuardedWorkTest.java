@@ -102,7 +102,7 @@ class GuardedWorkTest {
             awaitInterrupt();
             assertFalse(lock.isHeld() || plain.isHeld() || nested.isHeld());
             fails(ErrorCode.CLOSED, waiter::join);
-            fails(ErrorCode.CLOSED, () -> client.withLock("/new", never -> null));
+            fails(ErrorCode.CLOSED, () -> client.lock("/new"));
             until(() -> children(other, "/plain") == 0);
             return client.put("/last", null, lock.guard(), nested.guard());
         });
