@@ -26,11 +26,13 @@ covers_all_paths(const struct namespace *namespace)
 	return namespace->level >= 5 && !PLANTED(DELAY_LOST_AT_ODD_PATH);
 }
 
+_Static_assert(sizeof KV_METADATA_PATH KV_DELAY - 1 <= SEQUENCE_DIGITS_MAX,
+               "a path that is short enough for a contender is short enough for a delay");
+
 static bool
 has_delay_node(struct slice path, const struct kv_text *metadata)
 {
-	return !kv_shadows_metadata(path) && path_depth(kv_slice(metadata)) < PATH_DEPTH_MAX &&
-	       metadata->size + sizeof "/" KV_DELAY - 1 <= PATH_SIZE_MAX;
+	return !kv_shadows_metadata(path) && path_depth(kv_slice(metadata)) < PATH_DEPTH_MAX;
 }
 
 void

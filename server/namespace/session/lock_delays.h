@@ -4,7 +4,7 @@
  * The delay of a native lock is stored in the lock's node.  If that is deleted, the delay moves to
  * the KV_DELAY node of the same path, which native and Consul locks both obey (kv/exclusion.h).
  *
- * Some paths have no such node: it would be too long, or belong to another key.  Consul's sessions
+ * Some paths have no such node: it would be too deep, or belong to another key.  Consul's sessions
  * cannot lock them.  From level 5 on, their delay is that of LOCK_DELAYS_SUBSTITUTES/HASH, where
  * HASH is the path's XXH3-128 in hexadecimal.  Level 4 loses it.
  */

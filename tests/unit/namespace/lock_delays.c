@@ -198,15 +198,14 @@ from_level_5_the_delay_holds_where_no_consul_key_can_have_one(void **state)
 	}
 }
 
-/* The longest path that can be locked, and some on either side of the longest with metadata. */
+/* The longest path that can be locked, and the deepest that has a delay node of its own. */
 static void
 the_delay_holds_at_the_longest_paths(void **state)
 {
 	const unsigned longest = PATH_SIZE_MAX - 1 - SEQUENCE_DIGITS_MAX;
 
 	(void)state;
-	for (unsigned size = longest - 4; size <= longest; size++)
-		assert_delete_keeps_delay(LEVEL_NEWEST, repeated("/a/", "b", size - 3), "/a");
+	assert_delete_keeps_delay(LEVEL_NEWEST, repeated("/a/", "b", longest - 3), "/a");
 	assert_delete_keeps_delay(LEVEL_NEWEST, repeated("/a", "/b", 252), "/a");
 }
 
