@@ -466,7 +466,7 @@ enum synod_acl_permission {
 struct synod_acl_entry {
 	unsigned permissions;
 	/* "world" with the id "anyone"; "digest" with "USER:HASH"; "ip" with "ADDRESS[/BITS]";
-	 * "x509" with the subject of a client certificate; or,
+	 * "x509" with the subject of a client certificate; "sasl" with a SASL login; or,
 	 * in a write, "auth", which stands for the digest identities of the handle. */
 	const char *scheme;
 	const char *id; /* NULL: "" */

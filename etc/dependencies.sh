@@ -27,6 +27,9 @@ sqlite     sqlite3            sqlite3             3.37 sqlite3.h      libsqlite3
 libsodium  libsodium          sodium              -    sodium.h       libsodium-dev
 libconfuse libconfuse         confuse             -    confuse.h      libconfuse-dev
 ldns       ldns,libldns       ldns                -    ldns/ldns.h    libldns-dev
+libsasl2   libsasl2           sasl2               -    sasl/sasl.h    libsasl2-dev
+krb5       -                  krb5                -    krb5.h         libkrb5-dev
+gssapi     -                  gssapi_krb5         -    gssapi/gssapi_krb5.h libkrb5-dev
 cmocka     cmocka             cmocka              -    cmocka.h       libcmocka-dev
 libuv      libuv              uv                  -    uv.h           libuv1-dev
 '
@@ -45,9 +48,11 @@ libcjson-dev          cjson-devel       cjson
 libcmocka-dev         libcmocka-devel   cmocka
 libconfuse-dev        libconfuse-devel  confuse
 libcurl4-openssl-dev  libcurl-devel     curl
+libkrb5-dev           krb5-devel        krb5
 libldns-dev           ldns-devel        ldns
 libmsgpack-dev        msgpack-devel     msgpack-c
 libnng-dev            nng-devel         nng
+libsasl2-dev          cyrus-sasl-devel  libsasl
 libsodium-dev         libsodium-devel   libsodium
 libsqlite3-dev        sqlite-devel      sqlite
 libssl-dev            openssl-devel     openssl

@@ -140,7 +140,7 @@ NEEDS_package := dpkg-dev=dpkg-shlibdeps pkg-config=pkg-config
 $(eval $(call dependency_rule,package,deps-build))
 NEEDS_lintian := lintian=lintian
 $(eval $(call dependency_rule,lintian,deps-package))
-NEEDS_image := busybox=busybox libcurl4=file:/usr/share/doc/libcurl4/copyright \
+NEEDS_image := $(SASL_PLUGINS) busybox=busybox libcurl4=file:/usr/share/doc/libcurl4/copyright \
                ca-certificates=file:/usr/sbin/update-ca-certificates
 $(eval $(call dependency_rule,image,deps-build))
 NEEDS_wheel := python3=python3 python3-venv=python:ensurepip

@@ -11,14 +11,16 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	crowd partial_faults.sh replace_all.sh demo.sh gateway_stress.sh typescript/toolchains.sh \
 	$(foreach name,go java typescript,$(name)/outside.sh) java/versions.sh python_learners.sh python_recipes.sh python_stress.sh \
 	$(patsubst %,lifecycle_%.sh,backup full_disk members recover restart shrink) \
-	damage.sh snapshots.sh trimming.sh encryption.sh queue_released.sh zookeeper_differential.sh)
+	damage.sh snapshots.sh trimming.sh encryption.sh queue_released.sh zookeeper_differential.sh \
+	$(patsubst %,zookeeper_sasl_%.sh,faults import level))
 
 # These run under ASan instead: parsers, protocols and the library.
 SANITIZED_TESTS = $(call system_tests, \
 	acl_clients.sh audit.sh logins.sh recover.sh doctor.sh hostile members.sh failed_sync.sh damage_alone.sh \
 	consul_agent.sh consul_isolation.sh consul_requests.sh dns.sh health_checks.sh lookups.sh sharing \
 	http_instances.sh http_protocol.sh http_tls.sh candidates forks inherited shutdown examples.sh large_requests.sh lock_paths.sh \
-	python_objects.sh python_registration.sh zookeeper_commands.sh zookeeper_filter.sh zookeeper_kazoo.sh)
+	python_objects.sh python_registration.sh zookeeper_commands.sh zookeeper_filter.sh zookeeper_kazoo.sh \
+	zookeeper_sasl.sh)
 
 # The gate builds only the latest release.  It omits the scripts that name another, and runs a part of those that choose.
 LATEST_RELEASE  = $(shell sed -n 's/^declare_release \([0-9.]*\) .*/\1/p' tests/support/released.sh | tail -n 1)

@@ -31,7 +31,7 @@ TESTS_ABOUT_tls        := unit/shared/tls% unit/shared/transport_tls unit/auth/r
 TESTS_ABOUT_typescript := $(CONFORMANCE)
 TESTS_ABOUT_upgrade     = unit/member/level% unit/namespace/level% unit/member/released_levels %/released \
                           $(shell grep -lE 'released_build|use_release' $(SYSTEM_SCRIPTS) tests/property/*.sh)
-TESTS_ABOUT_zookeeper  := unit/zookeeper/% unit/cli/zookeeper_import fuzz/zookeeper
+TESTS_ABOUT_zookeeper  := unit/zookeeper/% unit/auth/sasl_files unit/cli/zookeeper_import fuzz/zookeeper
 
 TARGETS_ABOUT_consul     := check-consul-clients
 TARGETS_ABOUT_ensemble   := sim-planted

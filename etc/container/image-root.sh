@@ -36,13 +36,15 @@ add_programs() {
 	add_package_record busybox
 }
 
-# ldd does not list what is loaded at run time: libcurl by health checks, and libgcc_s by glibc's threads.
+# ldd does not list what is loaded at run time: libcurl by health checks, libgcc_s by glibc's threads, and SASL's plugins.
 add_libraries() {
-	local curl unwinder linked libraries library packages package
+	local curl unwinder sasl plugins linked libraries library packages package
 	curl=$(find_library libcurl.so.4)
 	unwinder=$(find_library libgcc_s.so.1)
-	linked=$(ldd "$root"/usr/bin/* "$root/bin/busybox" "$curl" | sed -n 's,.*[[:space:]]\(/[^ ]*\) (0x.*,\1,p')
-	mapfile -t libraries < <(printf '%s\n' "$curl" "$unwinder" "$linked" | sort -u)
+	sasl=$(realpath "$(find_library libsasl2.so.2)")
+	plugins=("${sasl%/*}"/sasl2/lib{digestmd5,gssapiv2}.so)
+	linked=$(ldd "$root"/usr/bin/* "$root/bin/busybox" "$curl" "${plugins[@]}" | sed -n 's,.*[[:space:]]\(/[^ ]*\) (0x.*,\1,p')
+	mapfile -t libraries < <(printf '%s\n' "$curl" "$unwinder" "${plugins[@]}" "$linked" | sort -u)
 	for library in "${libraries[@]}"; do install -D "$library" "$root$library"; done
 	packages=$(packages_of "${libraries[@]}")
 	for package in $packages; do add_package_record "$package"; done

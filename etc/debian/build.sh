@@ -130,6 +130,9 @@ package synod-server net "$curl, ca-certificates, procps, $sysusers, synod (>= $
 This package contains synodd, which runs one member of an ensemble, and the systemd units for the member and for
 scheduled backups. The units are not enabled on installation." \
 	usr/sbin usr/share/man/man5 usr/share/man/man8 usr/lib/sysusers.d lib/systemd etc/synod.conf
+# Only SASL on the ZooKeeper port, and imports that use it, load these plugins.
+sasl="Recommends: libsasl2-modules, libsasl2-modules-gssapi-mit"
+field synod-server "$sasl"
 echo /etc/synod.conf >"$work/synod-server/DEBIAN/conffiles"
 for script in postinst prerm postrm; do
 	install -m 755 "etc/debian/synod-server.$script" "$work/synod-server/DEBIAN/$script"
@@ -139,6 +142,7 @@ rest=()
 while IFS= read -r path; do rest+=("$path"); done < <(cd "$root" && find . \( -type f -o -type l \) -printf '%P\n')
 package synod net "$curl" "coordination and service discovery - command-line client
 This package contains the synod command, its shell completions and the manual." "${rest[@]}"
+field synod "$sasl"
 field synod "Suggests: synod-server, sqlite3"
 # The servers of these releases depend on the command's exact version, but work with this one.
 field synod "Provides: synod (= 0.3.0), synod (= 0.4.0)"

@@ -508,6 +508,15 @@ check_zookeeper(struct config *config, char *why)
 			"zookeeper_tls needs the member's certificates: set tls to on or optional");
 		return SYNOD_BAD_CONFIG;
 	}
+	if ((config->zookeeper_sasl_required || config->zookeeper_sasl_users[0] != '\0') &&
+	    config->zookeeper_sasl_keytab[0] == '\0' && config->zookeeper_sasl_secrets[0] == '\0') {
+		snprintf(why, CONFIG_WHY_SIZE,
+		         "%s needs a SASL mechanism: set zookeeper_sasl_keytab or "
+		         "zookeeper_sasl_secrets",
+		         config->zookeeper_sasl_required ? "zookeeper_sasl_required"
+		                                         : "zookeeper_sasl_users");
+		return SYNOD_BAD_CONFIG;
+	}
 	if (config->zookeeper_timeout_min_ms > config->zookeeper_timeout_max_ms) {
 		snprintf(why, CONFIG_WHY_SIZE,
 		         "zookeeper_timeout_min_ms %" PRIu64

@@ -10,6 +10,7 @@
 
 #include <sodium.h>
 
+#include "server/auth/sasl/store.h"
 #include "server/auth/trail.h"
 #include "server/base/budget_review.h"
 #include "server/base/failed_sync.h"
@@ -60,8 +61,9 @@
 #define DIRECT_AFTER 8
 
 static bool is_log_in_file;
-static struct trail *trail;    /* NULL: there is none */
-static struct tallies tallies; /* the member's metrics */
+static struct trail *trail;           /* NULL: there is none */
+static struct sasl_store *sasl_store; /* NULL: SASL is off */
+static struct tallies tallies;        /* the member's metrics */
 static atomic_bool has_access_control;
 static atomic_uint feature_level;
 static struct readiness readiness;
@@ -137,7 +139,25 @@ zookeeper_options_of(const struct config *config)
 			config->zookeeper_tls != CONFIG_TLS_OFF && config->tls_clients[0],
 		.timeout_min_ms = (unsigned)config->zookeeper_timeout_min_ms,
 		.timeout_max_ms = (unsigned)config->zookeeper_timeout_max_ms,
+		.sasl = sasl_store,
+		.requires_sasl = config->zookeeper_sasl_required,
 	};
+}
+
+/* Returns false if SASL is off. */
+static bool
+sasl_options_of(const struct config *config, struct sasl_store_options *options)
+{
+	*options = (struct sasl_store_options){
+		.files[SASL_FILE_KEYTAB] = config->zookeeper_sasl_keytab,
+		.files[SASL_FILE_SECRETS] = config->zookeeper_sasl_secrets,
+		.files[SASL_FILE_USERS] = config->zookeeper_sasl_users,
+		.directory = config->data,
+		.shortening.removes_host = config->zookeeper_sasl_remove_host,
+		.shortening.removes_realm = config->zookeeper_sasl_remove_realm,
+	};
+	return config->zookeeper[0] &&
+	       (config->zookeeper_sasl_keytab[0] || config->zookeeper_sasl_secrets[0]);
 }
 
 static void
@@ -206,21 +226,23 @@ reload(struct encryption *encryption)
 	log_reopen();
 	trail_reopen(trail);
 	encryption_tick(encryption, true);
+	sasl_store_reload(sasl_store);
 	changed_settings_report();
 	notify_ready();
 }
 
-/* Wait for SIGTERM or SIGINT.  SIGHUP reopens the log and the audit log, and reloads certificates.
- * All signals are blocked in every thread and taken here, so that no handler ever runs.  Return
- * true if the member wants to be restarted instead. */
+/* Wait for SIGTERM or SIGINT.  SIGHUP reopens the log and the audit log, and reloads certificates
+ * and SASL's files.  All signals are blocked in every thread and taken here, so that no handler
+ * ever runs.  Return true if the member wants to be restarted instead. */
 static bool
 wait_for_the_end(const sigset_t *signals, struct encryption *encryption)
 {
 	const struct timespec tick = {.tv_nsec = 0, .tv_sec = ENCRYPTION_TICK_MS / 1000};
 
 	for (;;) {
-		int received = encryption->members != NULL ? sigtimedwait(signals, NULL, &tick)
-		                                           : sigwaitinfo(signals, NULL);
+		int received = encryption->members != NULL || sasl_store != NULL
+		                       ? sigtimedwait(signals, NULL, &tick)
+		                       : sigwaitinfo(signals, NULL);
 
 		if (received == SIGHUP && atomic_exchange(&wants_restart, false)) {
 			notify_starting("Finishing the restore");
@@ -230,6 +252,7 @@ wait_for_the_end(const sigset_t *signals, struct encryption *encryption)
 			reload(encryption);
 		} else if (received < 0) {
 			encryption_tick(encryption, false);
+			sasl_store_tick(sasl_store);
 		} else {
 			notify_stopping();
 			log_info("stopping: %s", strsignal(received));
@@ -654,6 +677,7 @@ static int
 start(const struct config *config)
 {
 	long cpus = sysconf(_SC_NPROCESSORS_ONLN);
+	struct sasl_store_options sasl;
 	bool is_restarting = false;
 	unsigned wanted, found;
 	char why[MEMBER_WHY_SIZE];
@@ -708,9 +732,12 @@ start(const struct config *config)
 	check_on_failure = say_last_words;
 	for (unsigned i = 0; i < config->warning_count; i++)
 		log_warning("%s", config->warnings[i]);
+	if (sasl_options_of(config, &sasl))
+		sasl_store = sasl_store_open(&sasl);
 	status = open_trail(config) == SYNOD_OK ? run(config, &signals, &is_restarting) : 1;
 	while (status == 0 && is_restarting)
 		status = run(config, &signals, &is_restarting);
+	sasl_store_close(sasl_store);
 	trail_close(trail);
 	log_close();
 	return status;
@@ -746,6 +773,7 @@ static int
 check(const struct config *config)
 {
 	struct member_options options;
+	struct sasl_store_options sasl;
 	struct identity identity;
 	char text[FOUNDING_TEXT_SIZE] = "";
 	char why[MEMBER_WHY_SIZE];
@@ -755,6 +783,7 @@ check(const struct config *config)
 	for (unsigned i = 0; i < config->warning_count; i++)
 		complain(LOG_LEVEL_WARNING, "%s", config->warnings[i]);
 	if (encryption_check(config, why) != SYNOD_OK ||
+	    (sasl_options_of(config, &sasl) && !sasl_store_check(&sasl, why, sizeof why)) ||
 	    (rejoin_has_secret(config) && rejoin_read_key(config, rejoin_key, why) != SYNOD_OK)) {
 		complain(LOG_LEVEL_ERROR, "%s", why);
 		return 1;

@@ -31,6 +31,7 @@
 #include "server/member/startup/startup.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/listener.h"
+#include "server/member/zookeeper/sasl_logins.h"
 #include "server/namespace/settings.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -523,6 +524,7 @@ member_stop(struct member *member)
 	snapshots_stop(member);
 	executor_stop(member->executor);
 	verifier_stop(member->verifier);
+	sasl_logins_stop(member);
 	recorder_stop(member->recorder);
 	if (member->shutdown.is_closed)
 		free_timer(member);

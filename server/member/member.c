@@ -31,6 +31,7 @@
 #include "server/member/trimming.h"
 #include "server/member/zookeeper/commands.h"
 #include "server/member/zookeeper/listener.h"
+#include "server/member/zookeeper/sasl_logins.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
 
@@ -317,6 +318,7 @@ on_item(void *owner, struct actor_item *item)
 		zookeeper_command_finish(member, (struct summary_item *)item);
 		return;
 	case VERIFIER_ITEM_DONE: logins_on_verified(member, (struct verification *)item); return;
+	case SASL_LOGINS_ITEM_STEPPED: sasl_logins_on_stepped(member, item); return;
 	case FETCHER_ITEM_FETCHED:
 		snapshots_on_fetched(member, (struct fetched_item *)item);
 		return;

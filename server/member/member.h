@@ -38,6 +38,8 @@ struct member_zookeeper_options {
 	const char *user;            /* of connections without a certificate; may be NULL */
 	bool verifies_certificates;  /* TRANSPORT accepts those of clients */
 	unsigned timeout_min_ms, timeout_max_ms; /* of sessions; zero selects the default */
+	struct sasl_store *sasl;                 /* NULL: SASL is off; must outlive the member */
+	bool requires_sasl;
 };
 
 struct member_options {

@@ -25,6 +25,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/acl.h"
 
 /* ---- for a planted bug ---- */
 
@@ -155,6 +156,20 @@ execute_write(struct namespace *namespace, struct session *session, const struct
 	return run_and_keep(namespace, session, command, answer, applied);
 }
 
+/* A SASL login follows the opening of its session, so the command names its user. */
+static struct slice
+writer_of(const struct namespace *namespace, const struct session *session,
+          const struct command *command)
+{
+	struct slice user;
+
+	if (namespace->level >= ACL_SASL_LEVEL &&
+	    acl_identities_find(command->identities, ACL_USER, &user) &&
+	    access_name_is_good(user, NULL))
+		return user;
+	return session_user(session);
+}
+
 /* Each number of a session is executed once, and in order. */
 static int
 apply_write(struct namespace *namespace, const struct command *command, struct answer *answer,
@@ -175,7 +190,7 @@ apply_write(struct namespace *namespace, const struct command *command, struct a
 	if (is_orphan && command->op != OP_SESSION_CLOSE)
 		return answer_error(answer, SYNOD_SESSION_ENDED,
 		                    "the credentials that opened this session are no longer valid");
-	namespace->user = session_user(session);
+	namespace->user = writer_of(namespace, session, command);
 	namespace->identities = command->identities;
 	if (PLANTED(DEDUPE_BY_SEQ_ALONE))
 		session = session_oldest(&namespace->sessions);

@@ -17,7 +17,8 @@
  *     4    0.5.0   error messages are not replicated state; the lock delay follows every grant
  *                  that the holder did not end; a released lock blocks no other path;
  *                  suspects are kept only in an outage of their whole service
- *     5    0.6.0   the lock delay holds at every path; former addresses are in the membership
+ *     5    0.6.0   the lock delay holds at every path; former addresses are in the membership;
+ *                  sasl entries in ACLs; a write runs as the user of its SASL login
  *
  * The leader proposes a higher level (RECORD_LEVEL in command.h) once every voter
  * is linked with it and has said in its HELLO that it knows that level.  Whoever

@@ -393,17 +393,30 @@ charge_anonymous_gateway(struct entry *entry, uint8_t op)
 	return false;
 }
 
-/* ZooKeeper's protocol has no login, so an anonymous client could never become a user. */
+/* Return true if the ZooKeeper filter sends OP for the handshake, for SASL, or to give up. */
 static bool
-refuse_anonymous_zookeeper(struct entry *entry)
+precedes_sasl_login(const struct client *client, uint8_t op)
 {
-	static const char why[] = "access control is enabled, but this ZooKeeper client has no "
-				  "certificate that names a user: issue one, or set zookeeper_user";
+	return op == OP_SESSION_OPEN || op == OP_SESSION_RESUME || op == OP_AUTH_ADD ||
+	       op == OP_SESSION_CLOSE || (op == OP_READ_TXN && client->session == 0);
+}
+
+/* OP is that of a request, or 0 for any other frame. */
+static bool
+refuse_anonymous_zookeeper(struct entry *entry, uint8_t op)
+{
 	const struct clients_zookeeper_options *options = &entry->clients->zookeeper.options;
+	const char *why;
 
 	if (!entry->client.is_zookeeper || entry->client.user[0] != '\0' ||
-	    !options->requires_user(options->owner))
+	    !options->requires_user(options->owner) ||
+	    (options->offers_sasl && precedes_sasl_login(&entry->client, op)))
 		return false;
+	why = options->offers_sasl
+	              ? "access control is enabled, but neither a SASL login nor a certificate "
+	                "names this client's user: see zookeeper_sasl_users, or set zookeeper_user"
+	              : "access control is enabled, but this ZooKeeper client has no "
+	                "certificate that names a user: issue one, or set zookeeper_user";
 	tell_login(entry, SYNOD_DENIED, why);
 	refuse(entry, SYNOD_DENIED, why);
 	return true;
@@ -423,6 +436,8 @@ take_request(struct entry *entry, struct slice body)
 	}
 	if (error != SYNOD_OK)
 		return error;
+	if (refuse_anonymous_zookeeper(entry, request.op))
+		return SYNOD_OK;
 	if (client->in_progress >= CLIENT_REQUESTS_MAX) {
 		clients_answer_error(client, request.xid, SYNOD_BUSY,
 		                     "too many requests in flight on this connection");
@@ -545,7 +560,8 @@ on_frame(struct connection *connection, const struct frame *frame)
 		on_hello(entry, frame);
 		return SYNOD_OK;
 	}
-	if (admission_end(entry->client.admission) != NULL || refuse_anonymous_zookeeper(entry))
+	if (admission_end(entry->client.admission) != NULL ||
+	    (frame->type != FRAME_REQUEST && refuse_anonymous_zookeeper(entry, 0)))
 		return SYNOD_OK;
 	switch (frame->type) {
 	case FRAME_REQUEST: return on_request(entry, frame);

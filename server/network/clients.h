@@ -129,6 +129,7 @@ struct clients_zookeeper_options {
 	struct transport *transport;
 	const char *listen_address;
 	const char *user; /* of connections without a certificate; NULL: they are anonymous */
+	bool offers_sasl; /* so an anonymous connection may become a user after its handshake */
 	/* Take over an accepted STREAM, and return one that carries frames; or NULL. */
 	struct stream *(*wrap)(void *owner, struct stream *stream);
 	/* Return true while anonymous connections must be refused. */

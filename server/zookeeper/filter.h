@@ -22,6 +22,7 @@ struct zookeeper_filter_options {
 	struct transport *transport; /* for timers; must outlive the filter and its streams */
 	struct clock *clock;
 	unsigned timeout_min_ms, timeout_max_ms; /* of sessions */
+	bool requires_sasl;                      /* before every request but auth */
 	/*
 	 * The next two are called only from the member's stream_write() or stream_flush() of its
 	 * HELLO, so they run in the member's actor.

@@ -3,6 +3,7 @@
 
 #include "server/zookeeper/operations.h"
 #include "server/zookeeper/queue.h"
+#include "server/zookeeper/session.h"
 #include "shared/base/error.h"
 #include "shared/base/utf8.h"
 #include "shared/protocol/acl.h"
@@ -48,7 +49,8 @@ zk_auth(struct zk_stream *stream, struct zk_call *call, struct jute_reader *read
 	secret = jute_read_bytes(reader);
 	if (reader->failed)
 		zk_stream_fail(stream, ZOOKEEPER_CLOSE_BAD_INPUT, "an auth request is malformed");
-	else if (scheme.size == 0 || !utf8_is_valid(scheme))
+	else if (scheme.size == 0 || !utf8_is_valid(scheme) ||
+	         slice_equal(scheme, slice_of(ACL_SASL)))
 		refuse_auth(stream, call);
 	else
 		send_identity(stream, call, scheme, secret, on_authenticated);
@@ -56,13 +58,41 @@ zk_auth(struct zk_stream *stream, struct zk_call *call, struct jute_reader *read
 	stream->session.has_digest |= slice_equal(scheme, slice_of(ACL_DIGEST));
 }
 
+/* A throttled client only loses its connection: it would give up for good after a refusal. */
+static void
+on_token(struct zk_stream *stream, struct zk_call *call, const struct response *response)
+{
+	bool is_required = zk_filter_options(stream->filter)->requires_sasl;
+	struct cursor result = zk_native_result(response);
+	struct slice token = {NULL, 0};
+
+	if (response->error == SYNOD_LIMIT) {
+		zk_stream_fail(stream, ZOOKEEPER_CLOSE_LIMIT, "its SASL logins are throttled");
+		return;
+	}
+	if (response->error != SYNOD_OK) {
+		zk_respond_and_close(stream, call, is_required ? ZK_SASL_REQUIRED : ZK_AUTH_FAILED,
+		                     ZOOKEEPER_CLOSE_AUTH_FAILED, "the SASL login failed");
+		return;
+	}
+	if (!cursor_nil(&result))
+		token = cursor_binary(&result);
+	stream->session.has_sasl = cursor_bool(&result);
+	if (stream->session.has_sasl)
+		zk_session_touch(stream);
+	jute_write_bytes(zk_response_begin(stream, call), token);
+	zk_response_end(stream, call);
+}
+
 void
 zk_sasl(struct zk_stream *stream, struct zk_call *call, struct jute_reader *reader)
 {
-	(void)reader;
-	zk_respond_and_close(
-		stream, call, ZK_AUTH_FAILED, ZOOKEEPER_CLOSE_AUTH_FAILED,
-		"SASL is not supported: use a client certificate or the digest scheme");
+	struct slice token = jute_read_bytes(reader);
+
+	if (reader->failed)
+		zk_stream_fail(stream, ZOOKEEPER_CLOSE_BAD_INPUT, "a sasl request is malformed");
+	else
+		send_identity(stream, call, slice_of(ACL_SASL), token, on_token);
 }
 
 /* A digest identity is shown without its hash. */

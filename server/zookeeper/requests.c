@@ -80,6 +80,13 @@ zk_request_is_malformed(struct zk_stream *stream, struct zk_call *call,
 	return true;
 }
 
+static bool
+lacks_required_sasl(const struct zk_stream *stream, int32_t opcode)
+{
+	return zk_filter_options(stream->filter)->requires_sasl && !stream->session.has_sasl &&
+	       opcode != ZK_OP_SASL && opcode != ZK_OP_AUTH;
+}
+
 static void
 take_request(struct zk_stream *stream, struct slice packet)
 {
@@ -93,8 +100,16 @@ take_request(struct zk_stream *stream, struct slice packet)
 		return;
 	}
 	stream->local_run++;
-	/* The responses to these two come from the leader. */
-	if (opcode != ZK_OP_PING && opcode != ZK_OP_CLOSE_SESSION) {
+	if (lacks_required_sasl(stream, opcode)) {
+		zk_respond_and_close(
+			stream, zk_call_new(stream, xid, opcode, packet.size), ZK_SASL_REQUIRED,
+			ZOOKEEPER_CLOSE_AUTH_FAILED,
+			"zookeeper_sasl_required is on, but the client has not logged in");
+		return;
+	}
+	/* The responses to the first two come from the leader.  The third shows no state, and its
+	 * client may not be allowed to renew the session yet. */
+	if (opcode != ZK_OP_PING && opcode != ZK_OP_CLOSE_SESSION && opcode != ZK_OP_SASL) {
 		if (zk_session_close_if_stale(stream))
 			return;
 		zk_session_touch(stream);
@@ -150,7 +165,8 @@ waits_for_earlier_calls(const struct zk_stream *stream, struct slice packet)
 
 	jute_read_int(&reader);
 	translation = translation_of(jute_read_int(&reader));
-	if (translation == zk_auth && !PLANTED(ZK_RESEND_GAINS_IDENTITY))
+	if ((translation == zk_auth || translation == zk_sasl) &&
+	    !PLANTED(ZK_RESEND_GAINS_IDENTITY))
 		return zk_queue_count(&stream->queue) > 0;
 	return stream->queue.large_reads > 0 &&
 	       (stream->queue.large_reads > READS_BEFORE_WRITE_MAX ||

@@ -89,8 +89,8 @@ static bool
 is_authenticated(const struct zk_stream *stream)
 {
 	struct buffer subject = BUFFER_EMPTY;
-	bool has_identity =
-		stream->session.has_digest || tls_client_subject(stream->inner, &subject);
+	bool has_identity = stream->session.has_digest || stream->session.has_sasl ||
+	                    tls_client_subject(stream->inner, &subject);
 
 	buffer_fini(&subject);
 	return has_identity;

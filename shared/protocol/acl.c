@@ -207,8 +207,24 @@ is_subject(struct slice id)
 	return type_size > 0 && type_size < id.size;
 }
 
+/* ZooKeeper accepts any text without @, and otherwise NAME@REALM or NAME/HOST@REALM. */
+static bool
+is_sasl_id(struct slice id)
+{
+	size_t name_size = before(id, '@').size, slashes = 0;
+
+	if (name_size == id.size)
+		return true;
+	for (size_t i = 0; i < id.size; i++) {
+		if (i > name_size && (id.bytes[i] == '/' || id.bytes[i] == '@'))
+			return false;
+		slashes += id.bytes[i] == '/';
+	}
+	return slashes <= 1;
+}
+
 static const char *
-entry_problem(const struct acl_entry *entry, bool knows_x509)
+entry_problem(const struct acl_entry *entry, unsigned level)
 {
 	struct network network;
 
@@ -224,19 +240,25 @@ entry_problem(const struct acl_entry *entry, bool knows_x509)
 		               : "an id of the scheme ip must be a numeric ADDRESS or ADDRESS/BITS";
 	if (is_text(entry->scheme, ACL_AUTH))
 		return NULL;
-	if (!knows_x509)
+	if (level < ACL_X509_LEVEL)
 		return "the scheme of an ACL entry must be world, auth, digest or ip";
 	if (is_text(entry->scheme, ACL_X509))
 		return is_subject(entry->id)
 		               ? NULL
 		               : "an id of the scheme x509 must be a subject, such as CN=app";
-	return "the scheme of an ACL entry must be world, auth, digest, ip or x509";
+	if (level < ACL_SASL_LEVEL)
+		return "the scheme of an ACL entry must be world, auth, digest, ip or x509";
+	if (is_text(entry->scheme, ACL_SASL))
+		return is_sasl_id(entry->id) ? NULL
+		                             : "an id of the scheme sasl must be NAME, NAME@REALM "
+		                               "or NAME/HOST@REALM";
+	return "the scheme of an ACL entry must be world, auth, digest, ip, x509 or sasl";
 }
 
 const char *
 acl_entry_problem(const struct acl_entry *entry)
 {
-	return entry_problem(entry, true);
+	return entry_problem(entry, ACL_SASL_LEVEL);
 }
 
 static bool
@@ -253,7 +275,7 @@ is_among(const struct acl_entry *entry, const struct acl_entry *others, uint32_t
 #define TOO_LONG "an ACL can have at most 256 entries and 16384 bytes"
 
 static const char *
-read_distinct(struct slice acl, bool knows_x509, struct acl_entry entries[ACL_ENTRIES_MAX],
+read_distinct(struct slice acl, unsigned level, struct acl_entry entries[ACL_ENTRIES_MAX],
               uint32_t *count)
 {
 	struct acl_reader reader;
@@ -265,7 +287,7 @@ read_distinct(struct slice acl, bool knows_x509, struct acl_entry entries[ACL_EN
 	if (acl_begin(&reader, acl) > ACL_ENTRIES_MAX || acl.size > ACL_SIZE_MAX)
 		return TOO_LONG;
 	while (acl_next(&reader, &entry)) {
-		const char *problem = entry_problem(&entry, knows_x509);
+		const char *problem = entry_problem(&entry, level);
 
 		if (problem != NULL)
 			return problem;
@@ -280,12 +302,12 @@ read_distinct(struct slice acl, bool knows_x509, struct acl_entry entries[ACL_EN
 
 /* Return the number of entries that ENTRY stands for, and append them unless OUT is NULL. */
 static uint32_t
-expand(struct buffer *out, const struct acl_entry *entry, struct slice identities, bool knows_x509)
+expand(struct buffer *out, const struct acl_entry *entry, struct slice identities, unsigned level)
 {
 	struct acl_identity identity;
 	struct cursor cursor;
 	uint32_t count = 0;
-	bool takes_x509 = knows_x509 && is_text(entry->id, ACL_X509);
+	bool takes_x509 = level >= ACL_X509_LEVEL && is_text(entry->id, ACL_X509);
 
 	if (!is_text(entry->scheme, ACL_AUTH)) {
 		if (out != NULL)
@@ -294,6 +316,7 @@ expand(struct buffer *out, const struct acl_entry *entry, struct slice identitie
 	}
 	for (cursor_init(&cursor, identities); acl_identity_next(&cursor, &identity);) {
 		if (!is_text(identity.scheme, ACL_DIGEST) &&
+		    !(level >= ACL_SASL_LEVEL && is_text(identity.scheme, ACL_SASL)) &&
 		    !(takes_x509 && is_text(identity.scheme, ACL_X509)))
 			continue;
 		if (out != NULL)
@@ -305,16 +328,16 @@ expand(struct buffer *out, const struct acl_entry *entry, struct slice identitie
 }
 
 int
-acl_resolve(struct buffer *out, struct slice acl, struct slice identities, bool knows_x509,
+acl_resolve(struct buffer *out, struct slice acl, struct slice identities, unsigned level,
             const char **why)
 {
 	struct acl_entry entries[ACL_ENTRIES_MAX];
 	size_t start = out->size;
 	uint32_t count, total = 0;
 
-	*why = read_distinct(acl, knows_x509, entries, &count);
+	*why = read_distinct(acl, level, entries, &count);
 	for (uint32_t i = 0; i < count && *why == NULL; i++) {
-		uint32_t expanded = expand(NULL, &entries[i], identities, knows_x509);
+		uint32_t expanded = expand(NULL, &entries[i], identities, level);
 
 		total += expanded;
 		if (expanded == 0)
@@ -326,7 +349,7 @@ acl_resolve(struct buffer *out, struct slice acl, struct slice identities, bool 
 		return SYNOD_BAD_ACL;
 	pack_array(out, total);
 	for (uint32_t i = 0; i < count && out->size - start <= ACL_SIZE_MAX; i++)
-		expand(out, &entries[i], identities, knows_x509);
+		expand(out, &entries[i], identities, level);
 	if (out->size - start <= ACL_SIZE_MAX)
 		return SYNOD_OK;
 	out->size = start;
@@ -350,14 +373,20 @@ read_identities(struct slice identities, struct acl_identity all[ACL_IDENTITIES_
 }
 
 static bool
+id_matches(const struct acl_entry *entry, struct slice id)
+{
+	if (is_text(entry->scheme, ACL_IP))
+		return network_contains(entry->id, id);
+	return slice_equal(entry->id, id) ||
+	       (is_text(entry->scheme, ACL_SASL) && is_text(id, ACL_SUPER));
+}
+
+static bool
 matches(const struct acl_entry *entry, const struct acl_identity *identities, unsigned count)
 {
-	bool is_ip = is_text(entry->scheme, ACL_IP);
-
 	for (unsigned i = 0; i < count; i++)
 		if (slice_equal(identities[i].scheme, entry->scheme) &&
-		    (is_ip ? network_contains(entry->id, identities[i].id)
-		           : slice_equal(entry->id, identities[i].id)))
+		    id_matches(entry, identities[i].id))
 			return true;
 	return is_text(entry->scheme, ACL_WORLD);
 }
@@ -448,15 +477,26 @@ acl_identities_are_valid(struct slice identities)
 }
 
 bool
-acl_identities_have(struct slice identities, const char *scheme)
+acl_identities_find(struct slice identities, const char *scheme, struct slice *id)
 {
 	struct acl_identity identity;
 	struct cursor cursor;
 
-	for (cursor_init(&cursor, identities); acl_identity_next(&cursor, &identity);)
-		if (is_text(identity.scheme, scheme))
+	for (cursor_init(&cursor, identities); acl_identity_next(&cursor, &identity);) {
+		if (is_text(identity.scheme, scheme)) {
+			*id = identity.id;
 			return true;
+		}
+	}
 	return false;
+}
+
+bool
+acl_identities_have(struct slice identities, const char *scheme)
+{
+	struct slice id;
+
+	return acl_identities_find(identities, scheme, &id);
 }
 
 void

@@ -9,8 +9,9 @@
  *   digest  USER:BASE64             the identity of that name; BASE64 is the SHA-1 of USER:PASSWORD
  *   ip      ADDRESS[/BITS]          a client at an address in that IPv4 or IPv6 network
  *   x509    SUBJECT                 a client whose certificate has exactly that subject
- *   auth    any                     in requests only: replaced by the caller's digest identities,
- *                                   and by its certificate if the id is x509
+ *   sasl    NAME                    a ZooKeeper client that has logged in as NAME, or as super
+ *   auth    any                     in requests only: replaced by the caller's digest and sasl
+ *                                   identities, and by its certificate if the id is x509
  *
  * The identity `super` has every permission.  An ACL concerns one node and is not inherited; CREATE
  * and DELETE concern the node's children.  Nothing here does I/O or keeps state.
@@ -32,7 +33,16 @@
 #define ACL_DIGEST              "digest"
 #define ACL_IP                  "ip"
 #define ACL_X509                "x509"
+#define ACL_SASL                "sasl"
 #define ACL_SUPER               "super"
+
+/* An identity that no entry can name: the user to which a SASL login is mapped.  A write runs as
+ * that user instead of its session's. */
+#define ACL_USER "user"
+
+/* The feature levels that bring schemes. */
+#define ACL_X509_LEVEL 3
+#define ACL_SASL_LEVEL 5 /* and ACL_USER */
 
 enum acl_permission {
 	ACL_READ = 1 << 0,  /* the data, the children's names, and the ACL with its hashes masked */
@@ -78,9 +88,9 @@ const char *acl_entry_problem(const struct acl_entry *entry);
 /*
  * Validate the ACL of a request, and append the list to store: duplicates are dropped, and then
  * `auth` is replaced from IDENTITIES.  Returns SYNOD_OK, or SYNOD_BAD_ACL with a static text in
- * *WHY. Without KNOWS_X509 the results and texts are those of feature level 2.
+ * *WHY.  The results and texts are those of the feature level LEVEL.
  */
-int acl_resolve(struct buffer *out, struct slice acl, struct slice identities, bool knows_x509,
+int acl_resolve(struct buffer *out, struct slice acl, struct slice identities, unsigned level,
                 const char **why);
 
 /* ---- matching; ACL is a stored list ---- */
@@ -104,6 +114,8 @@ bool acl_identity_next(struct cursor *cursor, struct acl_identity *identity);
 /* Return true if IDENTITIES is well formed and within the limits. */
 bool acl_identities_are_valid(struct slice identities);
 bool acl_identities_have(struct slice identities, const char *scheme);
+/* Set *ID to that of the first identity of SCHEME.  Returns false if there is none. */
+bool acl_identities_find(struct slice identities, const char *scheme, struct slice *id);
 
 /* Append the digest id, USER:BASE64, that SECRET proves.  USER is SECRET up to its first colon. */
 void acl_digest_id(struct buffer *out, struct slice secret);

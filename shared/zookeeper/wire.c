@@ -64,6 +64,7 @@ zk_error_text(int error)
 	case ZK_SESSION_MOVED: return "the session has moved to another server";
 	case ZK_NO_WATCHER: return "no such watch";
 	case ZK_RECONFIG_DISABLED: return "reconfiguration is disabled";
+	case ZK_SASL_REQUIRED: return "the server requires SASL";
 	case ZK_QUOTA_EXCEEDED: return "quota exceeded";
 	case ZK_THROTTLED: return "the request was throttled";
 	default: return "unknown error";

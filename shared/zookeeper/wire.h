@@ -13,6 +13,10 @@
 #define ZK_ANY_VERSION     (-1)
 #define ZK_STATE_CONNECTED 3 /* in an event */
 
+/* The names that clients use in DIGEST-MD5, whatever the server's address. */
+#define ZK_SASL_SERVICE     "zookeeper"
+#define ZK_SASL_DIGEST_HOST "zk-sasl-md5"
+
 enum zk_opcode {
 	ZK_OP_CLOSE_SESSION = -11,
 	ZK_OP_CREATE_SESSION = -10, /* not sent by clients; names the handshake in statistics */
@@ -74,6 +78,7 @@ enum zk_error {
 	ZK_SESSION_MOVED = -118,
 	ZK_NO_WATCHER = -121,
 	ZK_RECONFIG_DISABLED = -123,
+	ZK_SASL_REQUIRED = -124,
 	ZK_QUOTA_EXCEEDED = -125,
 	ZK_THROTTLED = -127,
 };

@@ -19,6 +19,10 @@ def test_default_command_serves_checks_health_and_keeps_its_data(image, network)
     run(*synod, "service", "add", "web", "--address", member.address, "--port", "7480", "--check-interval", "1",
         "--check", "http://single:7480/livez")
     assert run(*synod, "resolve", "web", "--wait", "60", "--pick", "two-choices") == f"{member.address}:7480"
+    # So are the plugins of SASL.  An empty file is a valid list of secrets.
+    run(*member.exec_prefix(), "sh", "-c", "touch /data/secrets && ls /usr/lib/*/sasl2/libgssapiv2.so")
+    run(*member.exec_prefix(), "synodd", "-n", "--data=/data/new", "--zookeeper=127.0.0.1:2181",
+        "--zookeeper-sasl-secrets=/data/secrets")
     assert member.stop() == 0
 
     member = Container(image, "single", network.attach(), image.command, mounts)

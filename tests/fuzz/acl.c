@@ -39,7 +39,7 @@ check_request(struct slice acl)
 	const char *why = NULL;
 
 	CHECK(acl_identities_are_valid(identities));
-	if (acl_resolve(&stored, acl, identities, true, &why) == SYNOD_OK)
+	if (acl_resolve(&stored, acl, identities, ACL_SASL_LEVEL, &why) == SYNOD_OK)
 		check_stored(buffer_slice(&stored), identities);
 	else
 		CHECK(why != NULL && stored.size == 0);

@@ -252,12 +252,11 @@ name_of(const struct synod_member_status *member)
 	return member->name && member->name[0] ? member->name : member->endpoint;
 }
 
-/* Return the action at the end of PROBLEM if that concerns the permissions of DNS, or NULL. */
+/* Return the action at the end of PROBLEM if that starts with PREFIX, or NULL. */
 static const char *
-action_for_dns(const char *problem)
+action_in(const char *problem, const char *prefix)
 {
-	static const char prefix[] = "DNS cannot answer: ";
-	const char *end = problem != NULL && strncmp(problem, prefix, sizeof prefix - 1) == 0
+	const char *end = problem != NULL && strncmp(problem, prefix, strlen(prefix)) == 0
 	                          ? strstr(problem, "; ")
 	                          : NULL;
 
@@ -268,6 +267,8 @@ static void
 judge_health(struct diagnosis *diagnosis, const struct synod_member_status *member,
              const struct verdict *verdict)
 {
+	const char *dns_action = action_in(member->problem, "DNS cannot answer: ");
+	const char *sasl_action = action_in(member->problem, "SASL logins ");
 	char why[VERDICT_WHY_SIZE];
 
 	if (verdict_is_foreign(verdict, member) && verdict_is_idle(verdict, member, why))
@@ -277,8 +278,11 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 		add(diagnosis, member->name, "health", NEXT_CRASH_LOOP, "%s", member->problem);
 	else if (member->problem && strstr(member->problem, "state hash mismatch") != NULL)
 		add(diagnosis, member->name, "health", NEXT_HASH_MISMATCH, "%s", member->problem);
-	else if (action_for_dns(member->problem) != NULL)
-		add(diagnosis, member->name, "roles", action_for_dns(member->problem), "%.*s",
+	else if (dns_action != NULL)
+		add(diagnosis, member->name, "roles", dns_action, "%.*s",
+		    (int)strcspn(member->problem, ";"), member->problem);
+	else if (sasl_action != NULL)
+		add(diagnosis, member->name, "sasl", sasl_action, "%.*s",
 		    (int)strcspn(member->problem, ";"), member->problem);
 	else if (member->problem && strstr(member->problem, "name lookup of ") != NULL)
 		add(diagnosis, member->name, "health",

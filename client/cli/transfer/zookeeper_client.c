@@ -22,7 +22,8 @@ struct zk_client {
 	struct transport *plain, *transport;
 	struct stream *stream; /* NULL: not connected */
 	size_t host;
-	bool has_closed; /* the stream has reported its end */
+	size_t failed_logins; /* in the last attempt to connect */
+	bool has_closed;      /* the stream has reported its end */
 	int close_error;
 	struct buffer input, output;
 	size_t input_used;
@@ -114,6 +115,13 @@ fail_closed(struct zk_client *client)
 }
 
 /* ---- packets ---- */
+
+static int32_t
+next_xid(int32_t *xid)
+{
+	*xid = *xid % INT32_MAX + 1;
+	return *xid;
+}
 
 static size_t
 begin_request(struct zk_client *client, int32_t xid, enum zk_opcode opcode)
@@ -277,6 +285,46 @@ authenticate(struct zk_client *client, const char *secret)
 	return client->stream != NULL;
 }
 
+/* Send OUT, and return the server's token in *IN. */
+static void
+trade_tokens(struct zk_client *client, struct slice out, struct slice *in)
+{
+	size_t begin = begin_request(client, next_xid(&client->sent_xid), ZK_OP_SASL);
+	struct zk_response response;
+
+	jute_write_bytes(&client->output, out);
+	jute_packet_end(&client->output, begin);
+	if (!zk_client_receive(client, &response))
+		return;
+	*in = jute_read_bytes(&response.record);
+	if (response.error == ZK_OK && !response.record.failed)
+		return;
+	client->failed_logins++;
+	zk_client_fail(client, "the server refused the SASL login");
+}
+
+/* The server responds to every token, also to the last one of Kerberos. */
+static bool
+log_in(struct zk_client *client)
+{
+	struct zk_sasl *sasl =
+		zk_sasl_new(&client->options.sasl, client->options.hosts[client->host]);
+	enum zk_sasl_state state = ZK_SASL_CONTINUES;
+	struct slice in = {NULL, 0}, out;
+
+	while (state == ZK_SASL_CONTINUES && client->stream != NULL) {
+		state = zk_sasl_step(sasl, in, &out);
+		if (state == ZK_SASL_FAILED) {
+			client->failed_logins++;
+			zk_client_fail(client, zk_sasl_why(sasl));
+		} else if (state == ZK_SASL_CONTINUES || out.size > 0) {
+			trade_tokens(client, out, &in);
+		}
+	}
+	zk_sasl_free(sasl);
+	return client->stream != NULL;
+}
+
 static bool
 connect_to_host(struct zk_client *client, unsigned wait_ms)
 {
@@ -296,7 +344,8 @@ connect_to_host(struct zk_client *client, unsigned wait_ms)
 		zk_client_fail(client, error_text(error));
 		return false;
 	}
-	if (!open_session(client, wait_ms))
+	if (!open_session(client, wait_ms) ||
+	    (zk_sasl_is_wanted(&client->options.sasl) && !log_in(client)))
 		return false;
 	for (size_t i = 0; i < client->options.secret_count; i++)
 		if (!authenticate(client, client->options.secrets[i]))
@@ -311,6 +360,7 @@ zk_client_connect(struct zk_client *client)
 	unsigned wait_ms = (unsigned)(client->options.timeout_ms / count);
 
 	disconnect(client);
+	client->failed_logins = 0;
 	for (size_t i = 0; i < count; i++) {
 		client->host = (client->host + 1) % count;
 		if (connect_to_host(client,
@@ -366,6 +416,12 @@ zk_client_why(const struct zk_client *client)
 	return client->why;
 }
 
+bool
+zk_client_was_refused(const struct zk_client *client)
+{
+	return client->failed_logins == client->options.host_count;
+}
+
 uint64_t
 zk_client_zxid(const struct zk_client *client)
 {
@@ -373,13 +429,6 @@ zk_client_zxid(const struct zk_client *client)
 }
 
 /* ---- requests ---- */
-
-static int32_t
-next_xid(int32_t *xid)
-{
-	*xid = *xid % INT32_MAX + 1;
-	return *xid;
-}
 
 void
 zk_client_send(struct zk_client *client, enum zk_opcode opcode, const char *path)

@@ -8,6 +8,7 @@
 #ifndef CLIENT_CLI_ZOOKEEPER_CLIENT_H
 #define CLIENT_CLI_ZOOKEEPER_CLIENT_H
 
+#include "client/cli/transfer/zookeeper_sasl.h"
 #include "shared/tls/tls.h"
 #include "shared/zookeeper/jute.h"
 
@@ -18,6 +19,7 @@ struct zk_client_options {
 	size_t host_count;
 	char **secrets; /* "USER:PASSWORD", for the digest scheme */
 	size_t secret_count;
+	struct zk_sasl_options sasl;
 	struct tls *tls;     /* NULL: plain text */
 	unsigned timeout_ms; /* for connecting to any host, and for each response */
 	void (*on_event)(void *context, struct slice path);
@@ -42,6 +44,9 @@ void zk_client_fail(struct zk_client *client, const char *why);
 
 /* The host and the cause of the last failure. */
 const char *zk_client_why(const struct zk_client *client);
+
+/* Return true if the last zk_client_connect() failed at the SASL login on every host. */
+bool zk_client_was_refused(const struct zk_client *client);
 
 /* The highest zxid in any response. */
 uint64_t zk_client_zxid(const struct zk_client *client);

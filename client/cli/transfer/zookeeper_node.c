@@ -96,11 +96,9 @@ entries_equal(const struct zk_acl *a, const struct zk_acl *b, bool ignores_hash)
 const char *
 zk_acl_problem(const struct zk_acl *entry)
 {
-	if (has_scheme(entry, "sasl"))
-		return "its ACL has a sasl entry, and Synod has no SASL";
 	if (!has_scheme(entry, "world") && !has_scheme(entry, "digest") &&
-	    !has_scheme(entry, "ip") && !has_scheme(entry, "x509"))
-		return "its ACL has a scheme other than world, digest, ip and x509";
+	    !has_scheme(entry, "ip") && !has_scheme(entry, "x509") && !has_scheme(entry, "sasl"))
+		return "its ACL has a scheme other than world, digest, ip, x509 and sasl";
 	if (is_masked(entry))
 		return "ZooKeeper masks the digests in its ACL: give credentials with the admin "
 		       "permission, or the super user's, with --source-auth";

@@ -69,26 +69,25 @@ read_source(struct zk_import *import)
 
 /* One USER:PASSWORD on each line.  Messages never quote it. */
 static int
-parse_secrets(struct zk_import *import, const char *origin, const char *text)
+parse_secrets(struct zk_names *secrets, const char *origin, const char *text)
 {
 	for (size_t size; text[0] != '\0'; text += size + strspn(text + size, "\r\n")) {
 		size = strcspn(text, "\r\n");
 		if (size == 0)
 			continue;
 		if (memchr(text, ':', size) == NULL || size > ACL_SECRET_SIZE_MAX)
-			return cli_refuse(
-				origin, SYNOD_BAD_CONFIG, "a line is not USER:PASSWORD",
-				"put each digest identity for ZooKeeper on a line of its own");
-		zk_names_add(&import->secrets, (struct slice){(const uint8_t *)text, size});
+			return cli_refuse(origin, SYNOD_BAD_CONFIG, "a line is not USER:PASSWORD",
+			                  "put each identity for ZooKeeper on a line of its own");
+		zk_names_add(secrets, (struct slice){(const uint8_t *)text, size});
 	}
-	if (import->secrets.count == 0)
+	if (secrets->count == 0)
 		return cli_refuse(origin, SYNOD_BAD_CONFIG, "it has no credentials",
 		                  "put USER:PASSWORD on a line of its own");
 	return 0;
 }
 
 static int
-read_secret_file(struct zk_import *import, const char *file)
+read_secret_file(struct zk_names *secrets, const char *file)
 {
 	FILE *in = fopen(file, "re");
 	struct buffer text = BUFFER_EMPTY;
@@ -108,7 +107,7 @@ read_secret_file(struct zk_import *import, const char *file)
 		                  "put USER:PASSWORD on a line of its own");
 	} else {
 		buffer_append(&text, "", 1);
-		code = parse_secrets(import, file, must(text.failed ? NULL : text.bytes));
+		code = parse_secrets(secrets, file, must(text.failed ? NULL : text.bytes));
 	}
 	fclose(in);
 	buffer_fini(&text);
@@ -123,8 +122,29 @@ read_secrets(struct zk_import *import)
 	const char *variable = getenv(AUTH_VARIABLE);
 
 	if (file != NULL)
-		return read_secret_file(import, file);
-	return variable != NULL && variable[0] ? parse_secrets(import, AUTH_VARIABLE, variable) : 0;
+		return read_secret_file(&import->secrets, file);
+	return variable != NULL && variable[0]
+	               ? parse_secrets(&import->secrets, AUTH_VARIABLE, variable)
+	               : 0;
+}
+
+static int
+read_sasl(struct zk_import *import)
+{
+	const char *file = import->cli->options.text[OPTION_SOURCE_SASL];
+	const char *service = import->cli->options.text[OPTION_SOURCE_GSSAPI];
+	int code;
+
+	if (file != NULL && service != NULL)
+		return cli_usage(import->cli, "--source-sasl cannot be used with --source-gssapi");
+	if (service != NULL && (strcspn(service, "/") == 0 || strchr(service, '@') != NULL))
+		return cli_usage(import->cli, "--source-gssapi: expected SERVICE or SERVICE/HOST "
+		                              "without a realm, such as zookeeper");
+	code = file != NULL ? read_secret_file(&import->sasl_secrets, file) : 0;
+	if (!code && import->sasl_secrets.count > 1)
+		return cli_refuse(file, SYNOD_BAD_CONFIG, "it has more than one line",
+		                  "a connection has one SASL login: give one NAME:SECRET");
+	return code;
 }
 
 static int
@@ -173,6 +193,8 @@ zk_options_read(struct zk_import *import)
 	code = read_source(import);
 	if (!code)
 		code = read_secrets(import);
+	if (!code)
+		code = read_sasl(import);
 	return code ? code : read_tls(import);
 }
 

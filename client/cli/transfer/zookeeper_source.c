@@ -8,7 +8,6 @@
 #include "shared/protocol/acl.h"
 
 #define RECONNECT_PAUSE_MS 250
-#define ZK_NEEDS_SASL      (-124)
 
 /* One round of requests.  Returns false if the connection was lost. */
 typedef bool round_function(struct zk_import *import, void *items, size_t count);
@@ -52,6 +51,11 @@ run_round(struct zk_import *import, round_function *round, void *items, size_t c
 		bool persists =
 			import->follows && import->pass > 0 && !zk_follow_is_stopping(import);
 
+		if (!persists && zk_client_was_refused(import->client))
+			return cli_refuse(
+				"ZooKeeper", SYNOD_WRONG_LOGIN, zk_client_why(import->client),
+				"check --source-sasl, or --source-gssapi and `klist`; the "
+				"same command resumes the import");
 		if (deadline_ns == 0 && !import->cli->quiet)
 			cli_warn("ZooKeeper", "%s: still trying", zk_client_why(import->client));
 		if (deadline_ns == 0 || persists)
@@ -80,9 +84,10 @@ receive(struct zk_import *import, struct zk_response *response)
 	if (!zk_client_receive(import->client, response))
 		return false;
 	switch (response->error) {
-	case ZK_NEEDS_SASL:
+	case ZK_SASL_REQUIRED:
 		zk_client_fail(import->client,
-		               "the server requires another kind of authentication");
+		               "the server requires another kind of authentication: for SASL, give "
+		               "--source-sasl or --source-gssapi");
 		return false;
 	case ZK_CONNECTION_LOSS:
 	case ZK_SESSION_EXPIRED:

@@ -12,7 +12,9 @@
 
 #define ATTEMPTS_MAX 10
 #define AS_ADMIN     "; import as an administrator, or with --access-key"
-#define UNREADABLE   "ZooKeeper denies reading it: give credentials with --source-auth"
+#define UNREADABLE                                                                                 \
+	"ZooKeeper denies reading it: give credentials with --source-auth, --source-sasl or "      \
+	"--source-gssapi"
 /* ZooKeeper 3.9 also denies the Stat, and nothing else shows the kind of a node. */
 #define MAYBE_EPHEMERAL ", or, if it is ephemeral, import again after its session has ended"
 

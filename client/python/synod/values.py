@@ -71,7 +71,7 @@ class Node(_NodeFields):
 
 class AclEntry(NamedTuple):
     """An entry of a node's ACL, such as ("world", "anyone", "r") or ("auth", "", "cdrwa")."""
-    scheme: str  # "world", "digest", "ip", "x509", or "auth" for the client's own digests
+    scheme: str  # "world", "digest", "ip", "x509", "sasl", or "auth" for the client's own digests
     id: str
     permissions: str  # c, d: create and delete children; r: read; w: write; a: set the ACL
 

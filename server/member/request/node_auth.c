@@ -1,7 +1,7 @@
 /*
  * Derives the identities of connections.  A client never names one: `ip` comes from its address,
  * `x509` from its certificate, `digest` from a password that goes no further than this file, and
- * `super` from the digest that the member's settings name.
+ * `super` from the digest that the member's settings name.  sasl_logins.c adds `sasl` and `user`.
  */
 #include "server/member/request/node_auth.h"
 
@@ -11,6 +11,7 @@
 #include "server/member/request/origin.h"
 #include "server/member/request/pending.h"
 #include "server/member/state.h"
+#include "server/member/zookeeper/sasl_logins.h"
 #include "server/network/identities.h"
 #include "server/zookeeper/filter.h"
 #include "shared/base/check.h"
@@ -134,6 +135,7 @@ add(struct member *member, struct client *client, const struct operation *auth)
 	return why;
 }
 
+/* List the identities that concern ACLs. */
 static void
 pack_identities(struct buffer *out, struct slice identities)
 {
@@ -142,10 +144,12 @@ pack_identities(struct buffer *out, struct slice identities)
 	uint32_t count = 0;
 
 	for (cursor_init(&cursor, identities); acl_identity_next(&cursor, &identity);)
-		count++;
+		count += !slice_equal(identity.scheme, slice_of(ACL_USER));
 	pack_array(out, 1);
 	pack_array(out, count);
-	buffer_append(out, identities.bytes, identities.size);
+	for (cursor_init(&cursor, identities); acl_identity_next(&cursor, &identity);)
+		if (!slice_equal(identity.scheme, slice_of(ACL_USER)))
+			acl_identity_encode(out, &identity);
 	CHECK(!out->failed);
 }
 
@@ -159,6 +163,11 @@ node_auth_add(struct member *member, struct pending *pending, const struct reque
 	if (request_body_decode(OP_AUTH_ADD, request->body, &auth, NULL) != SYNOD_OK) {
 		pending_fail(member, pending, SYNOD_BAD_MESSAGE,
 		             "AUTH_ADD requires [scheme, secret]");
+		return;
+	}
+	if (client->is_zookeeper && slice_equal(auth.scheme, slice_of(ACL_SASL))) {
+		sasl_logins_take(member, pending,
+		                 auth.secret.size > 0 ? auth.secret : slice_of(""));
 		return;
 	}
 	why = add(member, client, &auth);

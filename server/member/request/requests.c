@@ -26,6 +26,7 @@
 #include "server/member/session/keepalives.h"
 #include "server/member/session/location.h"
 #include "server/member/state.h"
+#include "server/member/zookeeper/sasl_logins.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -71,9 +72,10 @@ hide_secret(struct member *member, const struct pending *pending, struct request
 	operation.user = (struct slice){NULL, 0};
 	if (request->op == OP_SESSION_RESUME)
 		bindings_expect(&member->bindings, pending->client, operation.owner);
-	if ((request->op == OP_SESSION_OPEN || request->op == OP_SESSION_RESUME) &&
-	    pending_user(pending).size > 0)
-		operation.user = logins_for_session(member, pending, login);
+	if (request->op == OP_SESSION_OPEN || request->op == OP_SESSION_RESUME)
+		operation.user = pending_user(pending).size > 0
+		                         ? logins_for_session(member, pending, login)
+		                         : sasl_logins_session_owner(member, pending->client);
 	buffer_clear(&member->body);
 	request_body_encode(&member->body, &operation);
 	request->body = buffer_slice(&member->body);
@@ -590,6 +592,7 @@ on_gone(void *owner, struct client *client)
 		payers_give(&client->payers, LIMIT_WATCHES);
 	bindings_forget(&member->bindings, client);
 	placement_forget(member->placement, client);
+	sasl_logins_forget(member, client);
 	/* Its requests go on; their answers are dropped with the connection. */
 	if (!client->is_watching)
 		return;

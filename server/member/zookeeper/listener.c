@@ -5,10 +5,12 @@
 #include <string.h>
 
 #include "server/auth/access_setup.h"
+#include "server/auth/sasl/store.h"
 #include "server/member/feed.h"
 #include "server/member/levels.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/commands.h"
+#include "server/member/zookeeper/sasl_logins.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -48,15 +50,17 @@ zookeeper_listener_problem(const struct member *member)
 		return NULL;
 	if (member->level < REQUIRED_LEVEL)
 		return level_too_low(member);
-	if (member->access.is_enabled && options->user == NULL && !options->verifies_certificates)
+	if (member->access.is_enabled && options->user == NULL && !options->verifies_certificates &&
+	    (options->sasl == NULL || !sasl_store_maps_users(options->sasl)))
 		return "access control refuses all ZooKeeper clients: set zookeeper_user, or use "
-		       "TLS with tls_clients";
-	return NULL;
+		       "TLS with tls_clients, or SASL with zookeeper_sasl_users";
+	return sasl_logins_problem(member);
 }
 
 void
 zookeeper_listener_tick(struct member *member)
 {
+	sasl_logins_tick(member);
 	if (member->options.readiness != NULL)
 		atomic_store(&member->options.readiness->zookeeper_problem,
 		             zookeeper_listener_problem(member));
@@ -115,11 +119,13 @@ listener_new(struct member *member, struct transport *transport)
 		.clock = member->options.clock,
 		.timeout_min_ms = listener->timeout_min_ms,
 		.timeout_max_ms = listener->timeout_max_ms,
+		.requires_sasl = options->requires_sasl,
 		.admit = admit,
 		.on_command = on_command,
 		.owner = member,
 	});
 	CHECK(listener->filter != NULL);
+	listener->sasl = sasl_logins_new(member);
 	return listener;
 }
 
@@ -132,6 +138,7 @@ zookeeper_listener_open(struct member *member, char *why)
 	                                                : member->options.clients_transport,
 		.listen_address = options->address,
 		.user = options->user,
+		.offers_sasl = options->sasl != NULL,
 		.wrap = wrap,
 		.requires_user = requires_user,
 		.owner = member,
@@ -148,6 +155,7 @@ zookeeper_listener_free(struct zookeeper_listener *listener)
 {
 	if (listener == NULL)
 		return;
+	sasl_logins_free(listener->sasl);
 	zookeeper_filter_free(listener->filter);
 	free(listener);
 }

@@ -12,6 +12,7 @@
 
 struct zookeeper_listener {
 	struct zookeeper_filter *filter;
+	struct sasl_logins *sasl; /* NULL: SASL is off */
 	unsigned timeout_min_ms, timeout_max_ms;
 	/* Four-letter commands that wait for the executor, and those among them that scan nodes. */
 	unsigned command_count, scan_count;
@@ -27,10 +28,10 @@ void zookeeper_listener_free(struct zookeeper_listener *listener);
 /* Return why no session can be served now, as a static text; or NULL. */
 const char *zookeeper_listener_refusal(const struct member *member);
 
-/* Return why the port serves no clients even while the member serves others; or NULL. */
+/* Return why the port refuses clients even while the member serves others; or NULL. */
 const char *zookeeper_listener_problem(const struct member *member);
 
-/* Publish that problem for /readyz. */
+/* Publish that problem for /readyz, and apply a reload of SASL's files. */
 void zookeeper_listener_tick(struct member *member);
 
 /* Return the port number, or 0 if there is no listener. */

@@ -220,7 +220,7 @@ acl_prepare(struct namespace *namespace, const struct operation *operation, stru
 	buffer_clear(resolved);
 	if (slice_equal(operation->acl, acl_open()))
 		buffer_append(resolved, operation->acl.bytes, operation->acl.size);
-	else if (acl_resolve(resolved, operation->acl, namespace->identities, namespace->level >= 3,
+	else if (acl_resolve(resolved, operation->acl, namespace->identities, namespace->level,
 	                     &why) != SYNOD_OK)
 		answer_error(answer, SYNOD_BAD_ACL, why);
 	else if (path_is_reserved(operation->path))

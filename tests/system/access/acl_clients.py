@@ -34,7 +34,7 @@ def acls(client):
     raises(synod.Conflict, client.set_acl, "/library", PRIVATE, when={"access_version": 1})
     assert client.set_acl("/library", PRIVATE, when={"access_version": 0}) == 1
     raises(synod.BadAcl, client.set_acl, "/library", [])
-    raises(synod.BadAcl, client.set_acl, "/library", [("sasl", "ann", "r")])
+    raises(synod.BadAcl, client.set_acl, "/library", [("user", "ann", "r")])
     raises(synod.BadArgument, client.put, "/library/b", acl=PRIVATE)
     raises(synod.BadArgument, client.add_digest, "a:b", "c")
     for number in range(14):

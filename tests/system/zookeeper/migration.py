@@ -247,17 +247,17 @@ class Migration(unittest.TestCase):
         write(wire.create("/bad"), wire.create("/bad/open"), wire.create("/bad/private", acl=digest_acl("ann:pw")),
               wire.create("/bad/private/child"), wire.create("/bad/masked", acl=digest_acl("ann:pw") + READ_ONLY),
               wire.create("/bad/sasl", acl=((wire.ALL, "sasl", "kafka"),) + READ_ONLY), wire.create(long))
-        failed = [long, "/bad/masked", "/bad/private", "/bad/sasl"]
+        failed = [long, "/bad/masked", "/bad/private"]
         report = run_import("/bad", secret="", status=1)
         self.assertEqual(report["paths"], failed)
         self.assertTrue(all(f"{path}: not imported" in report["errors"] for path in failed[1:]), report)
-        self.assertEqual(set(tree(TARGET, "/bad")), {"/bad", "/bad/open"})
+        self.assertEqual(set(tree(TARGET, "/bad")), {"/bad", "/bad/open", "/bad/sasl"})
 
         with tempfile.NamedTemporaryFile("w") as secrets:
             secrets.write("bob:other\r\nann:pw\n")
             secrets.flush()
             report = run_import("/bad", "--source-auth", secrets.name, status=1)
-        self.assertEqual(report["paths"], [long, "/bad/sasl"])
+        self.assertEqual(report["paths"], [long])
 
         # Without credentials the protected copies stay, but one that is now more open than its source goes.
         write(wire.set_acl("/bad/open", digest_acl("ann:pw")))

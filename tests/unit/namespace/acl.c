@@ -565,6 +565,44 @@ certificates_count_from_level_3(void **state)
 	assert_int_equal(set_acl(fixture, "/both", OPEN), SYNOD_OK);
 }
 
+#define KAFKA                                                                                      \
+	"\x92\xa4sasl\xa5"                                                                         \
+	"kafka"
+#define AS_ANN                                                                                     \
+	"\x92\xa4user\xa3"                                                                         \
+	"ann"
+
+static void
+sasl_logins_count_from_level_5(void **state)
+{
+	struct fixture *fixture = *state;
+
+	identify(fixture, KAFKA AS_ANN);
+	assert_int_equal(create_with_acl(fixture, "/named", "", "sasl:kafka:r"), SYNOD_BAD_ACL);
+	assert_int_equal(create_with_acl(fixture, "/own", "", "auth::r"), SYNOD_BAD_ACL);
+	raise_level_to(fixture, 5);
+	assert_int_equal(create_with_acl(fixture, "/named", "", "sasl:kafka:r"), SYNOD_OK);
+	assert_int_equal(create_with_acl(fixture, "/own", "", "auth::r"), SYNOD_OK);
+	assert_acl(fixture, "/own", "sasl:kafka:r");
+	identify(fixture, ALICE);
+	assert_int_equal(ask(fixture, OP_GET, 0, "/named"), SYNOD_DENIED);
+}
+
+static void
+a_write_runs_as_the_mapped_user_from_level_5(void **state)
+{
+	struct fixture *fixture = *state;
+	struct person root = {.name = "root"};
+
+	close_ensemble(fixture, &root);
+	grant(fixture, "/ann", "ann", "create,write");
+	identify(fixture, AS_ANN);
+	assert_int_equal(put(fixture, "/other", ""), SYNOD_OK);
+	raise_level_to(fixture, 5);
+	assert_int_equal(put(fixture, "/other", ""), SYNOD_DENIED);
+	assert_int_equal(put(fixture, "/ann", ""), SYNOD_OK);
+}
+
 int
 main(void)
 {
@@ -580,6 +618,8 @@ main(void)
 		TEST(the_history_stays_hidden_whatever_happens_to_the_node),
 		TEST(a_listing_snapshot_keeps_what_was_protected),
 		TEST_AT_LEVEL(certificates_count_from_level_3, 2),
+		TEST_AT_LEVEL(sasl_logins_count_from_level_5, 4),
+		TEST_AT_LEVEL(a_write_runs_as_the_mapped_user_from_level_5, 4),
 		TEST(keys_of_consul_obey_acls),
 		TEST(a_forged_lock_does_not_change_a_protected_key),
 		TEST(a_large_prefix_delete_keeps_protected_folders),

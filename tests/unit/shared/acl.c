@@ -98,7 +98,10 @@ malformed_text_is_refused(void **state)
 		"world:anyone:x",
 		"world:me:r",
 		"world:anyone:r,",
-		"sasl:a:r",
+		"user:a:r",
+		"sasl:a@B@C:r",
+		"sasl:a/b/c@D:r",
+		"sasl:a@B/c:r",
 		"x509::r",
 		"x509:app:r",
 		"x509:CN=a:r,",
@@ -143,15 +146,15 @@ resolving_drops_duplicates_and_expands_auth(void **state)
 	(void)state;
 	assert_null(acl_parse(&acl, slice_of("world:anyone:r,auth:ignored:aw,world:anyone:r")));
 	add_identity(&identities, "ip", "10.0.0.1");
-	assert_int_equal(
-		acl_resolve(&stored, buffer_slice(&acl), buffer_slice(&identities), true, &why),
-		SYNOD_BAD_ACL);
+	assert_int_equal(acl_resolve(&stored, buffer_slice(&acl), buffer_slice(&identities),
+	                             ACL_SASL_LEVEL, &why),
+	                 SYNOD_BAD_ACL);
 	add_identity(&identities, "digest", "a:1");
 	add_identity(&identities, "super", "");
 	add_identity(&identities, "digest", "b:2");
-	assert_int_equal(
-		acl_resolve(&stored, buffer_slice(&acl), buffer_slice(&identities), true, &why),
-		SYNOD_OK);
+	assert_int_equal(acl_resolve(&stored, buffer_slice(&acl), buffer_slice(&identities),
+	                             ACL_SASL_LEVEL, &why),
+	                 SYNOD_OK);
 	acl_format(&text, buffer_slice(&stored));
 	assert_text(&text, "world:anyone:r,digest:a:1:wa,digest:b:2:wa");
 	assert_int_equal(acl_summary(buffer_slice(&stored)),
@@ -180,6 +183,20 @@ subjects_keep_their_commas_and_match_exactly(void **state)
 	assert_int_equal(permissions_of(acl, "digest", "CN=a"), 0);
 }
 
+static void
+sasl_ids_match_exactly_or_as_super(void **state)
+{
+	const char *acl = "sasl:a:r,sasl:a/h@R:w,digest:a:h:c";
+
+	(void)state;
+	assert_int_equal(permissions_of(acl, "sasl", "a"), ACL_READ);
+	assert_int_equal(permissions_of(acl, "sasl", "a/h@R"), ACL_WRITE);
+	assert_int_equal(permissions_of(acl, "sasl", "super"), ACL_READ | ACL_WRITE);
+	assert_int_equal(permissions_of(acl, "sasl", "a@R"), 0);
+	assert_int_equal(permissions_of(acl, "user", "a"), 0);
+	assert_int_equal(permissions_of(acl, "digest", "super"), 0);
+}
+
 /* Resolve COUNT different entries of the scheme auth for one identity with an id of ID_SIZE. */
 static int
 resolve_many(uint32_t count, size_t id_size)
@@ -194,7 +211,8 @@ resolve_many(uint32_t count, size_t id_size)
 	pack_array(&acl, count);
 	for (uint32_t i = 0; i < count; i++)
 		acl_entry_encode(&acl, &(struct acl_entry){i, slice_of("auth"), slice_of("")});
-	error = acl_resolve(&stored, buffer_slice(&acl), buffer_slice(&identities), true, &why);
+	error = acl_resolve(&stored, buffer_slice(&acl), buffer_slice(&identities), ACL_SASL_LEVEL,
+	                    &why);
 	assert_true((error == SYNOD_OK) == (stored.size > 0));
 	buffer_fini(&acl);
 	buffer_fini(&identities);
@@ -221,6 +239,7 @@ main(void)
 		cmocka_unit_test(malformed_text_is_refused),
 		cmocka_unit_test(resolving_drops_duplicates_and_expands_auth),
 		cmocka_unit_test(subjects_keep_their_commas_and_match_exactly),
+		cmocka_unit_test(sasl_ids_match_exactly_or_as_super),
 		cmocka_unit_test(lists_have_limits),
 	};
 

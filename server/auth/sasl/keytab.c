@@ -1,0 +1,154 @@
+/* Loads a keytab with MIT Kerberos. */
+#include "server/auth/sasl/keytab.h"
+
+#include <errno.h>
+#include <gssapi/gssapi_ext.h>
+#include <gssapi/gssapi_krb5.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "shared/base/check.h"
+
+struct keytab {
+	krb5_context context;
+	krb5_keytab memory;
+	gss_cred_id_t credential;
+	char name[48];                 /* of `memory`, unique in this process */
+	char realm[SASL_NAME_MAX + 1]; /* of the first key; empty without one */
+};
+
+/* Return "TYPE:FILE", so that a colon in FILE has no meaning. */
+static char *
+with_type(const char *type, const char *file)
+{
+	size_t size = strlen(type) + strlen(file) + 2;
+	char *name = check_malloc(size);
+
+	snprintf(name, size, "%s:%s", type, file);
+	return name;
+}
+
+static krb5_error_code
+copy_entries(struct keytab *keytab, krb5_keytab source)
+{
+	krb5_keytab_entry entry;
+	krb5_kt_cursor cursor;
+	krb5_error_code error = krb5_kt_start_seq_get(keytab->context, source, &cursor);
+
+	if (error != 0)
+		return error;
+	while (error == 0) {
+		error = krb5_kt_next_entry(keytab->context, source, &entry, &cursor);
+		if (error != 0)
+			break;
+		if (keytab->realm[0] == '\0')
+			snprintf(keytab->realm, sizeof keytab->realm, "%.*s",
+			         (int)entry.principal->realm.length, entry.principal->realm.data);
+		error = krb5_kt_add_entry(keytab->context, keytab->memory, &entry);
+		krb5_free_keytab_entry_contents(keytab->context, &entry);
+	}
+	krb5_kt_end_seq_get(keytab->context, source, &cursor);
+	return error == KRB5_KT_END ? 0 : error;
+}
+
+static bool
+copy_file(struct keytab *keytab, const char *file, char *why)
+{
+	char *name = with_type("FILE", file);
+	krb5_keytab source = NULL;
+	krb5_error_code error = krb5_kt_resolve(keytab->context, keytab->name, &keytab->memory);
+
+	if (error == 0)
+		error = krb5_kt_resolve(keytab->context, name, &source);
+	if (error == 0) {
+		error = copy_entries(keytab, source);
+		krb5_kt_close(keytab->context, source);
+	}
+	free(name);
+	if (error != 0) {
+		const char *message = krb5_get_error_message(keytab->context, error);
+
+		snprintf(why, SASL_WHY_SIZE, "%s", message);
+		krb5_free_error_message(keytab->context, message);
+	} else if (keytab->realm[0] == '\0') {
+		snprintf(why, SASL_WHY_SIZE, "the keytab has no keys");
+	}
+	return error == 0 && keytab->realm[0] != '\0';
+}
+
+static bool
+acquire(struct keytab *keytab, const char *replay_cache, char *why)
+{
+	char *cache = with_type("file2", replay_cache);
+	gss_key_value_element_desc elements[] = {{"keytab", keytab->name}, {"rcache", cache}};
+	const gss_key_value_set_desc store = {2, elements};
+	OM_uint32 minor;
+	OM_uint32 major =
+		gss_acquire_cred_from(&minor, GSS_C_NO_NAME, GSS_C_INDEFINITE, gss_mech_set_krb5,
+	                              GSS_C_ACCEPT, &store, &keytab->credential, NULL, NULL);
+
+	free(cache);
+	if (GSS_ERROR(major))
+		snprintf(why, SASL_WHY_SIZE, "GSSAPI cannot use the keys (status %u, %u)", major,
+		         minor);
+	return !GSS_ERROR(major);
+}
+
+struct keytab *
+keytab_read(const char *file, const char *replay_cache, char why[SASL_WHY_SIZE])
+{
+	struct keytab *keytab = check_calloc(1, sizeof *keytab);
+	struct stat status;
+
+	snprintf(keytab->name, sizeof keytab->name, "MEMORY:synod-%p", (void *)keytab);
+	if (stat(file, &status) != 0)
+		snprintf(why, SASL_WHY_SIZE, "%s", strerror(errno));
+	else if (!S_ISREG(status.st_mode))
+		snprintf(why, SASL_WHY_SIZE, "not a regular file");
+	else if (krb5_init_context(&keytab->context) != 0)
+		snprintf(why, SASL_WHY_SIZE, "Kerberos cannot read its configuration, krb5.conf");
+	else if (copy_file(keytab, file, why) && acquire(keytab, replay_cache, why))
+		return keytab;
+	keytab_free(keytab);
+	return NULL;
+}
+
+void
+keytab_free(struct keytab *keytab)
+{
+	OM_uint32 minor;
+
+	if (keytab == NULL)
+		return;
+	if (keytab->credential != GSS_C_NO_CREDENTIAL)
+		gss_release_cred(&minor, &keytab->credential);
+	if (keytab->memory != NULL)
+		krb5_kt_close(keytab->context, keytab->memory);
+	if (keytab->context != NULL)
+		krb5_free_context(keytab->context);
+	free(keytab);
+}
+
+void *
+keytab_credential(const struct keytab *keytab)
+{
+	return keytab->credential;
+}
+
+bool
+keytab_default_realm(const struct keytab *keytab, char realm[SASL_NAME_MAX + 1])
+{
+	krb5_context context;
+	char *configured = NULL;
+
+	if (krb5_init_context(&context) != 0)
+		return false;
+	if (krb5_get_default_realm(context, &configured) != 0)
+		configured = NULL;
+	snprintf(realm, SASL_NAME_MAX + 1, "%s", configured != NULL ? configured : keytab->realm);
+	krb5_free_default_realm(context, configured);
+	krb5_free_context(context);
+	return true;
+}

@@ -1,0 +1,29 @@
+/* The names of Kerberos principals: SERVICE@REALM or SERVICE/HOST@REALM. */
+#ifndef SERVER_AUTH_SASL_PRINCIPAL_H
+#define SERVER_AUTH_SASL_PRINCIPAL_H
+
+#include <stdbool.h>
+
+#include "shared/base/buffer.h"
+
+/* ZooKeeper's kerberos.removeHostFromPrincipal and kerberos.removeRealmFromPrincipal. */
+struct principal_shortening {
+	bool removes_host, removes_realm;
+};
+
+/* Return false for a name that is ambiguous or proves nothing: one with escaped characters, with
+ * more than two components, without a realm, or of an anonymous ticket. */
+bool principal_is_acceptable(const char *name);
+
+/* Write the id that ACLs name.  NAME is acceptable, and ID has room for it.  As with ZooKeeper's
+ * default rule, only principals of DEFAULT_REALM are shortened. */
+void principal_shorten(const char *name, const char *default_realm,
+                       struct principal_shortening shortening, char *id);
+
+/* Write NAME with * as its host; PATTERN has room for NAME.  Returns false if NAME has no host. */
+bool principal_with_any_host(const char *name, char *pattern);
+
+/* Return true if TEXT has no * other than one that is the whole host. */
+bool principal_is_pattern(struct slice text);
+
+#endif
