@@ -74,7 +74,7 @@ check-zookeeper-clients: programs deps-all $(CLIENT_FILES)/complete $(if $(filte
 
 # Solr and Flink come from conda-forge, because Solr needs a newer Java than Debian's.  The others come from Maven Central:
 # java, curator and examples are the tests above, with the newest client and Curator.
-APPLICATIONS        ?= java curator examples spring dubbo kafka solr flink
+APPLICATIONS        ?= java curator examples spring dubbo kafka solr flink sasl_digest sasl_kerberos sasl_kafka sasl_hbase
 APPLICATION_SERVERS ?= synod zookeeper
 APPLICATIONS_PREFIX := $(abspath $(BUILD))/programs/java
 $(APPLICATIONS_PREFIX)/complete:
@@ -87,10 +87,16 @@ $(MAVEN_JARS)/%/complete: tests/zookeeper/programs/pom.xml | deps-jars
 	$(Q)rm -rf $(@D)
 	$(Q)mvn -B -q -f $< -P $* dependency:copy-dependencies -DoutputDirectory=$(@D)
 	$(Q)touch $@
-APPLICATION_FILES := $(patsubst %,$(MAVEN_JARS)/%/complete,zookeeper $(filter spring dubbo kafka,$(APPLICATIONS))) \
+NEEDS_sasl-client := $(ZOOKEEPER_C)
+$(eval $(call dependency_rule,sasl-client,deps-all))
+SASL_C_CLIENT := $(abspath $(BUILD))/programs/zookeeper-c
+$(SASL_C_CLIENT)/libzookeeper_sasl.a: tests/zookeeper/programs/build_c_client.sh | deps-sasl-client
+	$(Q)$< $(@D)
+APPLICATION_FILES := $(patsubst %,$(MAVEN_JARS)/%/complete,zookeeper $(filter spring dubbo kafka hbase,$(APPLICATIONS:sasl_%=%))) \
+                     $(if $(filter sasl_digest sasl_kerberos,$(APPLICATIONS)),$(SASL_C_CLIENT)/libzookeeper_sasl.a) \
                      $(if $(filter examples,$(APPLICATIONS)),$(CLIENT_FILES)/complete) \
                      $(if $(filter solr flink,$(APPLICATIONS)),$(APPLICATIONS_PREFIX)/complete)
 .PHONY: check-zookeeper-applications
 check-zookeeper-applications: programs deps-all $(APPLICATION_FILES) ## run current Java programs on the ZooKeeper port, or APPLICATIONS="spring kafka" (as root)
 	+$(Q)$(RUN_ENV) APPLICATIONS_PREFIX=$(APPLICATIONS_PREFIX) MAVEN_JARS=$(MAVEN_JARS) NODE_PATH=$(CLIENT_FILES)/node_modules \
-		tests/applications/all.sh "$(APPLICATIONS)" "$(APPLICATION_SERVERS)" tests/zookeeper/programs/run.sh
+		SASL_C_CLIENT=$(SASL_C_CLIENT) tests/applications/all.sh "$(APPLICATIONS)" "$(APPLICATION_SERVERS)" tests/zookeeper/programs/run.sh

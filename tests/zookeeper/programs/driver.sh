@@ -3,6 +3,7 @@
 #
 #     test_on_ensemble PROGRAM open|secured|plain    plain: secured, except that the ZooKeeper port has no TLS
 #     test_on_ensemble PROGRAM optional              secured, and the ZooKeeper port also accepts plaintext
+#     test_on_ensemble PROGRAM sasl                  plain, and the logins of tests/support/sasl.sh are the program's user
 #     test_on_zookeeper PROGRAM                      a standalone server
 #     test_on_zookeeper_ensemble PROGRAM             three members, which the test cannot crash
 
@@ -58,12 +59,20 @@ serve_faults() {
 	done
 }
 
+use_sasl() {
+	printf '%s:program\n' kafka bob super 'hbase/*@SYNOD.TEST' alice@SYNOD.TEST admin/x@OTHER.TEST >"$SASL_DIR/users"
+	MEMBER_OPTIONS=(--zookeeper-tls off --zookeeper-sasl-required on --zookeeper-sasl-users "$SASL_DIR/users"
+		--zookeeper-sasl-keytab "$SASL_DIR/zookeeper.keytab" --zookeeper-sasl-secrets "$SASL_DIR/secrets"
+		--zookeeper-sasl-remove-host on --zookeeper-sasl-remove-realm on)
+}
+
 test_on_ensemble() {
 	local arguments test
 	ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes
 	ENSEMBLE_SAN=localhost # the client 3.9 verifies the reverse DNS name of an address
 	[ "$2" != plain ] || MEMBER_OPTIONS=(--zookeeper-tls off --zookeeper-user program)
 	[ "$2" != optional ] || MEMBER_OPTIONS=(--zookeeper-tls optional --zookeeper-user program)
+	[ "$2" != sasl ] || use_sasl
 	[ "$2" != open ] || ENSEMBLE_SECURE=no # most of these programs cannot use TLS with ZooKeeper
 	ensemble_start a b c
 	export SYNOD_ENDPOINTS=$ENDPOINTS PATH=$SYNOD_BIN:$PATH

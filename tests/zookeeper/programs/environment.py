@@ -26,6 +26,7 @@ class Server:
         self.is_synod = arguments.http is not None
         self.hosts = arguments.hosts or control.address
         self.addresses = self.hosts.split(",")
+        self.kazoo_options = {}
         self.first_pids = arguments.pids  # in the order of the addresses; crash() does not update them
         self.http, self.dns, self.credentials = arguments.http, arguments.dns, arguments.credentials
 
@@ -46,6 +47,10 @@ class Server:
         """Restart the members one by one."""
         self._inject("restart_members")
 
+    def use_host_name(self) -> None:
+        """Kerberos clients derive the server's principal from it."""
+        self.hosts = self.hosts.replace("127.0.0.1", "localhost")
+
     def grant(self, *paths: str) -> None:
         """Let the program use these subtrees, if access control is enabled."""
         for path in paths if "SYNOD_CREDENTIALS" in os.environ else ():
@@ -59,6 +64,7 @@ class Server:
         return sorted(int(record.split()[2]) for record in self.dig(f"{service}.service.synod", "SRV"))
 
     def kazoo(self, **options):
+        options = {**self.kazoo_options, **options}
         if self.credentials:
             options.update(use_ssl=True, ca=f"{self.credentials}/members.crt",
                            certfile=f"{self.credentials}/program.crt", keyfile=f"{self.credentials}/program.key")
@@ -82,15 +88,15 @@ def run_uninterrupted(*command):
     assert status == 0, f"{command[0]} exited with status {status}"
 
 
-def main(test, version):
+def main(test, version, control_options=None):
     """Call TEST with a Server, in a temporary directory.  VERSION returns that of the program."""
     parser = argparse.ArgumentParser()
     for name in "hosts", "http", "dns", "credentials":
         parser.add_argument(f"--{name}")
     parser.add_argument("--pids", type=int, nargs="+")
     arguments = parser.parse_args()
-    control = contextlib.nullcontext() if arguments.hosts else ZooKeeper(properties={
-        "znode.container.checkIntervalMs": 200})
+    control = contextlib.nullcontext() if arguments.hosts else ZooKeeper(**control_options or {
+        "properties": {"znode.container.checkIntervalMs": 200}})
     with control as reference, scratch_directory():
         print("version:", version().splitlines()[0], flush=True)
         server = Server(arguments, reference)

@@ -52,6 +52,10 @@ def java_command(server: Server, profile: str = "zookeeper") -> list[str]:
     return [*command, *(f"-Dzookeeper.{name}={value}" for name, value in tls.items())]
 
 
+def java_options(properties: dict[str, str]) -> list[str]:
+    return [f"-D{name}={value}" for name, value in properties.items()]
+
+
 def name_host() -> str:
     """Give this network namespace an address and a name for frameworks to register.  Returns an option of Java."""
     run("ip", "address", "add", f"{HOST_ADDRESS}/32", "dev", "lo")

@@ -15,11 +15,11 @@ from zookeeper_server import ZooKeeper
 class Migration(contextlib.ExitStack):
     """The program connects to `hosts`.  The source stops at the end of the `with` block."""
 
-    def __init__(self, server: Server) -> None:
+    def __init__(self, server: Server, *import_options: str, **source_options) -> None:
         super().__init__()
         self._server = server
-        source = self.enter_context(ZooKeeper()).address if server.is_synod else server.hosts
-        self._command = ["synod", "import", "--from-zookeeper", source]
+        source = self.enter_context(ZooKeeper(**source_options)).address if server.is_synod else server.hosts
+        self._command = ["synod", "import", "--from-zookeeper", source, *import_options]
         self._relays = [Relay(source) for _ in server.addresses]
         self.hosts = ",".join(relay.address for relay in self._relays)
 

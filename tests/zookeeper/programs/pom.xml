@@ -36,6 +36,13 @@
     </profile>
 
     <profile>
+      <id>hbase</id>
+      <dependencies>
+        <dependency><groupId>org.apache.hbase</groupId><artifactId>hbase-server</artifactId><version>2.6.3</version></dependency>
+      </dependencies>
+    </profile>
+
+    <profile>
       <id>dubbo</id>
       <dependencyManagement>
         <dependencies>

@@ -9,10 +9,13 @@
 #
 # With MAVEN_JARS, the directory of the jars in pom.xml, the Java client, Curator and the control are those versions
 # instead of Debian's.  Solr and Flink are in APPLICATIONS_PREFIX, with their own Java.
+# SASL_C_CLIENT is the directory of build_c_client.sh.
 set -eu
 program=$1 server=$2
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
+# shellcheck source=tests/support/sasl.sh
+. tests/support/sasl.sh
 # shellcheck source=tests/zookeeper/programs/driver.sh
 . tests/zookeeper/programs/driver.sh
 
@@ -23,6 +26,7 @@ if [ -z "${APPLICATION_IS_ISOLATED:-}" ]; then
 fi
 ip link set lo up
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
+[[ $program != sasl_* ]] || sasl_enter "$@"
 
 if [ "$program" = solr ] || [ "$program" = flink ]; then
 	export JAVA_HOME=$APPLICATIONS_PREFIX/lib/jvm PATH=$APPLICATIONS_PREFIX/lib/jvm/bin:$PATH
@@ -36,6 +40,8 @@ elif [ "$server" = zookeeper ]; then
 	test_on_zookeeper "$program"
 elif [[ $program =~ ^(java|spring|dubbo)$ ]]; then
 	test_on_ensemble "$program" secured
+elif [[ $program = sasl_* ]]; then
+	test_on_ensemble "$program" sasl
 elif [ "$program" = kafka ]; then
 	test_on_ensemble "$program" optional
 elif [ "$program" = examples ]; then

@@ -22,11 +22,11 @@ def address(broker: int) -> str:
     return f"127.0.0.1:{9090 + broker}"
 
 
-def start_broker(broker: int, hosts: str, **settings: object) -> "subprocess.Popen[bytes]":
+def start_broker(broker: int, hosts: str, *java_options: str, **settings: object) -> "subprocess.Popen[bytes]":
     settings = {"broker.id": broker, "listeners": f"PLAINTEXT://{address(broker)}", "zookeeper.connect": hosts,
                 "log.dirs": os.path.abspath(f"broker-{broker}"), "min.insync.replicas": 2, **settings}
     write(f"broker-{broker}.properties", "".join(f"{name}={value}\n" for name, value in settings.items()))
-    return start(f"broker-{broker}", *KAFKA, "kafka.Kafka", f"broker-{broker}.properties")
+    return start(f"broker-{broker}", *KAFKA, *java_options, "kafka.Kafka", f"broker-{broker}.properties")
 
 
 def tls_settings(server: Server) -> dict[str, str]:
@@ -148,4 +148,5 @@ def test(server: Server) -> None:
     start_new_cluster(server)
 
 
-main(test, lambda: jar_version("kafka", "kafka_2.13"))
+if __name__ == "__main__":
+    main(test, lambda: jar_version("kafka", "kafka_2.13"))
