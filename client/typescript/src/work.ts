@@ -10,6 +10,7 @@ import { Lock } from './lock';
 
 /** The contenders whose functions have called the current code. */
 const callers = new AsyncLocalStorage<Contender[]>();
+let runningCount = 0;
 
 const runningCallers = () => (callers.getStore() ?? []).filter((contender) => contender.core.working.has(contender));
 
@@ -25,7 +26,10 @@ export async function runWork<T>(contender: Contender, work: () => T | Promise<T
     if (contender.core.phase !== 'open') throw about('lock', contender.path, new SynodError('CLOSED'));
     return callers.run([...runningCallers(), contender], work);
   };
-  return (await Promise.allSettled([start()]))[0];
+  runningCount++;
+  const [outcome] = await Promise.allSettled([start()]);
+  if (--runningCount === 0) callers.disable(); // before Node 24, it slows down every promise of the process
+  return outcome;
 }
 
 /** Runs a function under a lock that was just granted, and releases that. */
