@@ -55,7 +55,7 @@ run_more-containers() { make check-containers; }
 
 run_install() { make installcheck; }
 
-build_release() { OLD_RELEASES=no make releases java-client typescript-client; }
+build_release() { OLD_RELEASES=no make releases java-client spring-newest typescript-client; }
 run_release() { make check-gate; }
 build_more-release() { make releases; }
 run_more-release() { make check-nightly; }

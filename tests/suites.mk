@@ -44,6 +44,8 @@ prerequisites = deps-test $(addprefix $(B)/,$(filter-out %.sh,$(1))) \
                 $(if $(filter %/typescript/toolchains.sh,$(1)),typescript-toolchains) \
                 $(foreach name,java typescript,$(if $(filter tests/system/$(name)/% tests/system/conformance/%,$(1)),$(name)-client)) \
                 $(if $(filter %/java/versions.sh,$(1)),java-runtimes) \
+                $(if $(filter %/spring.sh %/spring_restarts.sh,$(1)),spring-newest) \
+                $(if $(filter %/spring_page.sh %/spring_versions.sh,$(1)),spring-versions) \
                 $(if $(filter $(LIFECYCLE_TESTS),$(1)),releases) \
                 $(if $(filter %/abi.sh,$(1)),$(B)/abi/interface.so) \
                 $(if $(findstring crash_loop,$(filter %.sh,$(1)))$(filter %/divergence.sh,$(1)),$(B)/synodd-crashing) \

@@ -130,6 +130,13 @@
   </build>
 
   <profiles>
+    <!-- Optional, because it downloads Spring. -->
+    <profile>
+      <id>spring</id>
+      <modules>
+        <module>synod-spring-boot-starter</module>
+      </modules>
+    </profile>
     <!-- For `make lint-java format-java`. It covers all modules and the conformance adapter from here. -->
     <profile>
       <id>lint</id>

@@ -1,0 +1,142 @@
+package synod.spring;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.springframework.cloud.client.DefaultServiceInstance;
+import org.springframework.cloud.client.ServiceInstance;
+import org.springframework.cloud.client.discovery.DiscoveryClient;
+import org.springframework.cloud.client.discovery.ReactiveDiscoveryClient;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+import synod.ErrorCode;
+import synod.Instance;
+import synod.Node;
+import synod.Resolver;
+import synod.SynodClient;
+import synod.SynodException;
+
+/** Gives Spring Cloud the usable instances of services. Only the first lookup of a service waits for the ensemble. */
+final class Discovery implements DiscoveryClient {
+    private final SynodClient client;
+    /** They end with the client, and its limit on watches bounds their number. */
+    private final Map<String, CompletableFuture<Resolver>> resolvers = new ConcurrentHashMap<>();
+
+    Discovery(SynodClient client) {
+        this.client = client;
+    }
+
+    @Override
+    public String description() {
+        return "Synod";
+    }
+
+    /** Lets instances that the application's properties list take precedence. */
+    @Override
+    public int getOrder() {
+        return DEFAULT_ORDER + 1;
+    }
+
+    /** Callers share the future, so they must not cancel it. A failed load is not kept. */
+    private CompletableFuture<Resolver> resolver(String service) {
+        CompletableFuture<Resolver> resolver = resolvers.get(service);
+        if (resolver != null) {
+            return resolver;
+        }
+        CompletableFuture<Resolver> loading = new CompletableFuture<>();
+        resolver = resolvers.putIfAbsent(service, loading);
+        if (resolver != null) {
+            return resolver;
+        }
+        client.resolveAsync(service).whenComplete((loaded, error) -> {
+            if (error == null) {
+                loading.complete(loaded);
+            } else {
+                resolvers.remove(service);
+                loading.completeExceptionally(error);
+            }
+        });
+        return loading;
+    }
+
+    @Override
+    public List<ServiceInstance> getInstances(String service) {
+        return instances(service, resolver(service).join());
+    }
+
+    private static List<ServiceInstance> instances(String service, Resolver resolver) {
+        return resolver.instances().stream()
+                .map(instance -> convert(service, instance))
+                .toList();
+    }
+
+    /** Spring's balancers read the weight and the zone from the metadata, and its URIs need IPv6 hosts in brackets. */
+    private static ServiceInstance convert(String service, Instance instance) {
+        Map<String, String> metadata = new HashMap<>(instance.metadata());
+        metadata.putIfAbsent("weight", Integer.toString(instance.weight()));
+        if (!instance.zone().isEmpty()) {
+            metadata.put("zone", instance.zone());
+        }
+        String host = instance.hostPort().substring(0, instance.hostPort().lastIndexOf(':'));
+        boolean isSecure = Boolean.parseBoolean(metadata.get("secure"));
+        return new DefaultServiceInstance(instance.id(), service, host, instance.port(), isSecure, metadata);
+    }
+
+    @Override
+    public List<String> getServices() {
+        try {
+            return client.list("/services").children().stream().map(Node::name).toList();
+        } catch (SynodException e) {
+            if (e.code() == ErrorCode.NOT_FOUND) {
+                return List.of();
+            }
+            throw e;
+        }
+    }
+
+    /** Sends no request: the default lists all services, which few users may do. HealthReport covers the connection. */
+    @Override
+    public void probe() {}
+
+    /** Returns why one of the local copies may be out of date. */
+    Optional<SynodException> problem() {
+        return resolvers.values().stream()
+                .filter(resolver -> resolver.isDone() && !resolver.isCompletedExceptionally())
+                .flatMap(resolver -> resolver.join().problem().stream())
+                .findFirst();
+    }
+
+    /** The same lookups without blocking. The balancer uses these if WebClient is on the class path. */
+    final class Reactive implements ReactiveDiscoveryClient {
+        @Override
+        public String description() {
+            return Discovery.this.description();
+        }
+
+        @Override
+        public int getOrder() {
+            return Discovery.this.getOrder();
+        }
+
+        @Override
+        public Flux<ServiceInstance> getInstances(String service) {
+            return Mono.fromFuture(() -> resolver(service), true)
+                    .flatMapIterable(resolver -> instances(service, resolver));
+        }
+
+        @Override
+        public Flux<String> getServices() {
+            return Flux.defer(() -> Flux.fromIterable(Discovery.this.getServices()))
+                    .subscribeOn(Schedulers.boundedElastic());
+        }
+
+        @Override
+        public Mono<Void> reactiveProbe() {
+            return Mono.empty();
+        }
+    }
+}

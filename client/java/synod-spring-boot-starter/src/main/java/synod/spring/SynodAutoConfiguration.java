@@ -1,0 +1,132 @@
+package synod.spring;
+
+import static org.springframework.util.StringUtils.hasText;
+
+import java.nio.file.Path;
+import net.javacrumbs.shedlock.core.LockProvider;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.cloud.client.ConditionalOnDiscoveryEnabled;
+import org.springframework.cloud.client.discovery.ReactiveDiscoveryClient;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.PropertySource;
+import org.springframework.core.env.Environment;
+import org.springframework.util.Assert;
+import synod.Config;
+import synod.SynodClient;
+
+/** Creates the starter's beans. The application's own Config, SynodClient or LockProvider replaces the default one. */
+@AutoConfiguration(
+        beforeName = {
+            "org.springframework.cloud.client.CommonsClientAutoConfiguration",
+            "org.springframework.cloud.client.ReactiveCommonsClientAutoConfiguration",
+            "org.springframework.cloud.loadbalancer.config.LoadBalancerCacheAutoConfiguration"
+        })
+@EnableConfigurationProperties(SynodProperties.class)
+@PropertySource("classpath:synod/spring/defaults.properties")
+public class SynodAutoConfiguration {
+    private static final String IS_HEALTH_ENABLED =
+            "${management.health.synod.enabled:${management.health.defaults.enabled:true}}";
+
+    SynodAutoConfiguration() {}
+
+    /** Does not wait for the ensemble, so that an outage does not keep the application from starting. */
+    @Bean
+    @ConditionalOnMissingBean
+    SynodClient synodClient(ObjectProvider<Config> config, SynodProperties properties) {
+        return SynodClient.connectInBackground(config.getIfAvailable(() -> config(properties)));
+    }
+
+    private static Config config(SynodProperties properties) {
+        Config config = Config.defaults().withSessionTimeout(properties.sessionTimeout());
+        if (!properties.endpoints().isEmpty()) {
+            config = config.withEndpoints(properties.endpoints().toArray(String[]::new));
+        }
+        // Spring also binds the variable to this property. Only a file from elsewhere disables the other variables.
+        if (hasText(properties.credentials()) && !properties.credentials().equals(System.getenv("SYNOD_CREDENTIALS"))) {
+            config = config.withCredentials(Path.of(properties.credentials()));
+        }
+        if (hasText(properties.token())) {
+            config = config.withToken(properties.token());
+        }
+        return hasText(properties.site()) ? config.withSite(properties.site()) : config;
+    }
+
+    /** Returns the application's name, as the default of another property. */
+    static String applicationName(Environment environment, String property) {
+        String name = environment.getProperty("spring.application.name");
+        Assert.state(hasText(name), () -> "Synod needs a name: set spring.application.name or " + property);
+        return name;
+    }
+
+    @Bean
+    @ConditionalOnProperty(name = "synod.registration.enabled", matchIfMissing = true)
+    Registrar synodRegistrar(SynodClient client, SynodProperties properties, ApplicationContext context) {
+        return new Registrar(client, properties.registration(), context);
+    }
+
+    @Bean
+    HealthReport synodHealthReport(
+            SynodClient client, ObjectProvider<Registrar> registrar, ObjectProvider<Discovery> discovery) {
+        return new HealthReport(client, registrar.getIfAvailable(), discovery.getIfAvailable());
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnDiscoveryEnabled
+    static class DiscoveryConfiguration {
+        @Bean
+        Discovery synodDiscoveryClient(SynodClient client) {
+            return new Discovery(client);
+        }
+
+        @Bean
+        ReactiveDiscoveryClient synodReactiveDiscoveryClient(Discovery discovery) {
+            return discovery.new Reactive();
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(LockProvider.class)
+    static class ShedLockConfiguration {
+        @Bean
+        @ConditionalOnMissingBean(LockProvider.class)
+        SynodLockProvider synodLockProvider(SynodClient client, SynodProperties properties, Environment environment) {
+            String path = properties.shedlock().path();
+            return new SynodLockProvider(
+                    client, hasText(path) ? path : "/shedlock/" + applicationName(environment, "synod.shedlock.path"));
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
+    @ConditionalOnExpression(IS_HEALTH_ENABLED)
+    static class Boot3HealthConfiguration {
+        @Bean
+        org.springframework.boot.actuate.health.HealthIndicator synodHealthIndicator(HealthReport report) {
+            return () -> report.build((status, details) -> org.springframework.boot.actuate.health.Health.status(status)
+                    .withDetails(details)
+                    .build());
+        }
+    }
+
+    /** Spring Boot 4 has moved these types. */
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(org.springframework.boot.health.contributor.HealthIndicator.class)
+    @ConditionalOnExpression(IS_HEALTH_ENABLED)
+    static class Boot4HealthConfiguration {
+        @Bean
+        org.springframework.boot.health.contributor.HealthIndicator synodHealthIndicator(HealthReport report) {
+            return () ->
+                    report.build((status, details) -> org.springframework.boot.health.contributor.Health.status(status)
+                            .withDetails(details)
+                            .build());
+        }
+    }
+}

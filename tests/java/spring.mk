@@ -1,0 +1,31 @@
+# The Spring Boot starter.  Its tests run with the dependencies of an application that follows docs/using/spring.md, one for each
+# version of Spring Boot in that page's table.
+
+SPRING_STARTER  := client/java/synod-spring-boot-starter
+SPRING_PAGE     := docs/using/spring.md
+SPRING_PROJECTS := $(addprefix $(JAVA_BUILD)/spring/,$(shell sed -n 's/^| \([0-9][0-9.]*\) |.*/\1/p' $(SPRING_PAGE)))
+
+$(JAVA_BUILD)/spring/starter: $(shell find $(SPRING_STARTER)/pom.xml $(SPRING_STARTER)/src/main -type f) \
+                              $(JAVA_BUILD)/complete | $(JAVA_BUILD)/runner/complete
+	@echo "  MVN  $(SPRING_STARTER)"
+	$(Q)$(MAVEN) -Pspring -pl $(notdir $(SPRING_STARTER)) -DskipTests -Dmaven.compiler.failOnWarning install
+	$(Q)mkdir -p $(@D) && touch $@
+
+# Maven's local repository does not support concurrent downloads.
+$(SPRING_PROJECTS:%=%/pom.xml): %/pom.xml: tests/java/spring_project.py $(SPRING_PAGE) $(JAVA_BUILD)/spring/starter
+	@echo "  MVN  Spring Boot $(notdir $*)"
+	$(Q)rm -rf $* && mkdir $*
+	$(Q)python3 -B $< $(SPRING_PAGE) $(notdir $*) >$*/new.xml
+	$(Q)flock $(JAVA_BUILD)/spring/starter env $(subst -f client/java,-f $*/new.xml,$(MAVEN)) \
+		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=$*/jars
+	$(Q)mv $*/new.xml $@
+
+$(SPRING_PROJECTS:%=%/tests.jar): %/tests.jar: %/pom.xml $(shell find $(SPRING_STARTER)/src/it -type f)
+	$(Q)rm -rf $*/classes
+	$(Q)javac -J-XX:TieredStopAtLevel=1 -parameters -Xlint:all,-classfile -Werror -d $*/classes \
+		-cp '$*/jars/*:$(JAVA_BUILD)/runner/*:$(JAVA_BUILD)/jars/synod-junit-$(VERSION).jar' $(filter %.java,$^)
+	$(Q)jar -cf $@ -C $*/classes .
+
+.PHONY: spring-newest spring-versions
+spring-newest: $(lastword $(SPRING_PROJECTS))/tests.jar
+spring-versions: $(SPRING_PROJECTS:%=%/tests.jar)

@@ -1,0 +1,32 @@
+"""spring_project.py PAGE BOOT_VERSION: prints the POM of an application with the dependencies that the page names."""
+import re
+import sys
+from pathlib import Path
+
+page, boot = Path(sys.argv[1]).read_text(), sys.argv[2]
+cloud, shedlock = re.search(rf"^\| {re.escape(boot)} \| (\S+) \| (\S+) \|", page, re.M).groups()
+starter, cloud_import, shedlock_spring = re.findall(r"^```xml\n(.*?)^```", page, re.M | re.S)
+
+
+def with_version(dependency: str, version: str) -> str:
+    return re.sub(r"(?<=<version>)[^<]*", version, dependency)
+
+
+def managed(group: str, artifact: str) -> str:
+    return f"<dependency><groupId>{group}</groupId><artifactId>{artifact}</artifactId></dependency>"
+
+
+needs_import = f"LoadBalancer for Spring Boot {boot.rpartition('.')[0]}." not in page
+print(f"""<project><modelVersion>4.0.0</modelVersion>
+<parent><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-parent</artifactId>
+<version>{boot}</version><relativePath/></parent>
+<groupId>outside</groupId><artifactId>shop</artifactId><version>1</version>
+<dependencyManagement><dependencies>
+{with_version(cloud_import, cloud) if needs_import else ""}
+</dependencies></dependencyManagement>
+<dependencies>
+{managed("org.springframework.boot", "spring-boot-starter-web")}
+{managed("org.springframework.boot", "spring-boot-starter-actuator")}
+{managed("org.springframework", "spring-webflux")}
+{starter}{with_version(shedlock_spring, shedlock)}
+</dependencies></project>""")
