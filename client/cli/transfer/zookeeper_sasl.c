@@ -116,17 +116,15 @@ zk_sasl_new(const struct zk_sasl_options *options, const char *address)
 	return sasl;
 }
 
-/* Closing the library drops DIGEST-MD5's cache for reauthentication, which ZooKeeper lacks.
- * Kerberos stays loaded, because unloading it leaks memory. */
+/* Closing the library also drops its cache for reauthentication, which ZooKeeper lacks. */
 void
 zk_sasl_free(struct zk_sasl *sasl)
 {
 	if (sasl->connection != NULL)
 		sasl_dispose(&sasl->connection);
-	if (sasl->secret != NULL) {
-		sasl_client_done();
+	sasl_client_done();
+	if (sasl->secret != NULL)
 		sodium_memzero(sasl->secret->data, sasl->secret->len);
-	}
 	free(sasl->secret);
 	free(sasl->name);
 	free(sasl->service);

@@ -53,6 +53,8 @@ with ZooKeeper(**zookeeper_options(is_kerberos=False, is_required=True)) as serv
     assert ": verified" in run_import(*arguments, *secret_file("kafka:kafka-secret\r\n"))
     expect_copy("/apps/kafka", "kafka", digest("kafka"), kerberos("hbase"))
 
+# The GSSAPI plugin of Debian 12 leaks the client's credential at each login.
+os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0"
 with ZooKeeper(**zookeeper_options(is_kerberos=True, is_required=True)) as server:
     populate(server.address, kerberos("hbase"), "/apps/hbase")
     arguments = server.address.replace("127.0.0.1", "localhost"), "/apps/hbase", "--source-gssapi", "zookeeper"
