@@ -18,19 +18,17 @@ struct services_block {
 
 static int
 summarise(struct synod_service_summary *summary, const struct synod_stat *service,
-          const struct synod_result *instances)
+          const struct synod_result *instances, struct service_tally *tally)
 {
-	struct service_tally tally = {0};
-
 	for (size_t i = 0; i < instances->child_count; i++) {
 		struct service_child child;
 
 		if (!service_child_read(&instances->children[i], &child))
 			return SYNOD_NO_MEMORY;
-		service_tally_add(&tally, &child);
+		service_tally_add(tally, &child);
 		record_release(child.record);
 	}
-	service_tally_summarize(&tally, service, summary);
+	service_tally_summarize(tally, service, summary);
 	return SYNOD_OK;
 }
 
@@ -71,18 +69,20 @@ add_service(struct services_block *block, const struct asking *asking,
             const struct synod_node *service)
 {
 	struct synod_service_summary *summary = &block->services.services[block->services.count];
+	struct service_tally tally = {0};
 	struct synod_result *instances;
 	char path[SERVICE_PATH_SIZE];
 	int error;
 
-	if (!record_name_is_valid(service->path))
+	if (!record_name_can_exist(service->path))
 		return SYNOD_OK; /* no service, whatever it is */
 	record_path(path, service->path, NULL);
 	error = list(asking, path, true, &instances);
 	if (error == SYNOD_OK) {
 		summary->name = arena_copy(&block->arena, slice_of(service->path));
-		error = summarise(summary, &service->stat, instances);
-		block->services.count++;
+		error = summarise(summary, &service->stat, instances, &tally);
+		block->services.count +=
+			record_name_is_valid(service->path) || tally.has_consul_instance;
 	}
 	synod_result_free(instances);
 	if (error == SYNOD_DENIED && (service->stat.acl_summary & SYNOD_ACL_READ) != 0)

@@ -9,6 +9,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "client/record/host_check.h"
 #include "client/record/json_text.h"
 #include "client/record/record.h"
 #include "shared/base/json_writer.h"
@@ -214,6 +215,16 @@ check_result_write(struct json_writer *json, const struct synod_check_result *re
 /* ---- health ---- */
 
 bool
+instance_has_silent_check(const struct synod_instance *instance)
+{
+	for (size_t i = 0; i < instance->check_count; i++)
+		if (instance->checks[i].is_protected ||
+		    check_result_silence(&instance->checks[i]) != CHECK_NOT_SILENT)
+			return true;
+	return false;
+}
+
+bool
 instance_is_dormant(const struct synod_instance *instance)
 {
 	for (size_t i = 0; i < instance->check_count; i++)
@@ -235,6 +246,8 @@ check_result_health(const struct synod_check_result *result)
 enum synod_health
 instance_true_health(const struct synod_instance *instance)
 {
+	if (host_check_is_drain(host_check_of(instance)))
+		return SYNOD_DRAINING;
 	for (size_t i = 0; i < instance->check_count && instance->health <= SYNOD_WARNING; i++)
 		if (instance->checks[i].is_protected)
 			return SYNOD_CRITICAL;

@@ -83,6 +83,9 @@ check_result_set_extra_ttl(struct synod_check_result *result, uint64_t extra_ms)
  * but its record stays so that it can return. */
 bool instance_is_dormant(const struct synod_instance *instance);
 
+/* Return whether a check of INSTANCE is critical because it gets no response or report. */
+bool instance_has_silent_check(const struct synod_instance *instance);
+
 /* Read ARRAY, which may be NULL, and return the number of checks.  The strings belong to ARRAY.
  * Returns 0 for any other value, such as an older program's own "checks" field. */
 size_t check_results_read(const struct cJSON *array,
@@ -100,7 +103,8 @@ void check_result_write(struct json_writer *json, const struct synod_check_resul
 enum synod_health check_result_health(const struct synod_check_result *result);
 
 /* Return the health that monitoring shows.  The record of a kept instance says warning, so that
- * every release can use it, but the instance is critical. */
+ * every release can use it, but the instance is critical.  That of an instance on a drained host
+ * says critical, but it is draining. */
 enum synod_health instance_true_health(const struct synod_instance *instance);
 
 /* Return the worst health of the results, or passing if there is none. */

@@ -99,6 +99,9 @@ struct synod_filter *filter_copy(const struct synod_filter *filter);
 /* Names of services and instances. */
 bool record_name_is_valid(const char *name);
 
+/* Also allow the names that Consul's API and Dubbo give to the nodes of services and instances. */
+bool record_name_can_exist(const char *name);
+
 /* Return true if the field "address" can hold ADDRESS: it is a host name or an IP address. */
 bool record_address_is_valid(const char *address);
 

@@ -56,6 +56,18 @@ record_name_is_valid(const char *name)
 	return name[size] == '\0' && size <= RECORD_NAME_MAX;
 }
 
+bool
+record_name_can_exist(const char *name)
+{
+	size_t size = 0;
+
+	while (name[size] != '\0' &&
+	       (is_name_char(name[size]) || strchr(":[]%", name[size]) != NULL))
+		size++;
+	return size > 0 && name[size] == '\0' && size <= RECORD_NAME_MAX &&
+	       name[strspn(name, ".")] != '\0';
+}
+
 void
 record_path(char *path, const char *service, const char *id)
 {

@@ -3,7 +3,10 @@
 
 #include <stdio.h>
 
+#include <cjson/cJSON.h>
+
 #include "client/record/check_result.h"
+#include "shared/protocol/outage.h"
 #include "shared/protocol/protocol.h"
 
 static const enum instance_state health_states[] = {
@@ -38,20 +41,26 @@ bool
 service_child_read(const struct synod_node *node, struct service_child *child)
 {
 	const struct synod_stat *stat = &node->stat;
-	struct record *parsed = NULL;
-	int error;
+	struct decoded_record decoded;
+	bool has_memory =
+		record_decode(node->path, (struct slice){node->data, node->size}, &decoded);
 
 	*child = (struct service_child){.node = node,
+	                                .is_resolvable = decoded.is_valid,
 	                                .is_withheld = stat->has_data && node->data == NULL};
-	error = record_read(node->path, node->data, node->size, &parsed, child->why);
-	if (child->is_withheld)
-		snprintf(child->why, sizeof child->why, "its ACL does not permit reading");
-	if (error != SYNOD_OK)
-		return error != SYNOD_NO_MEMORY;
-	child->record = record_with(parsed, stat->kind == SYNOD_SUSPECT, stat->owner, stat->created,
-	                            stat->modified);
-	record_release(parsed);
-	return child->record != NULL;
+	snprintf(child->why, sizeof child->why, "%s",
+	         child->is_withheld ? "its ACL does not permit reading" : decoded.why);
+	if (has_memory && decoded.is_well_formed) {
+		const char *id = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(
+			cJSON_GetObjectItemCaseSensitive(decoded.json, "consul"), "id"));
+
+		snprintf(child->consul_id, sizeof child->consul_id, "%s", id != NULL ? id : "");
+		child->record = record_with(decoded.record, stat->kind == SYNOD_SUSPECT,
+		                            stat->owner, stat->created, stat->modified);
+		has_memory = child->record != NULL;
+	}
+	decoded_record_fini(&decoded);
+	return has_memory;
 }
 
 bool
@@ -64,13 +73,31 @@ service_tally_add(struct service_tally *tally, const struct service_child *child
 	if (instance != NULL && instance_is_dormant(instance))
 		return false;
 	service_counts_add(&tally->counts,
-	                   instance != NULL ? instance_liveness(instance) : LIVENESS_FAILED,
+	                   instance != NULL && child->is_resolvable ? instance_liveness(instance)
+	                                                            : LIVENESS_FAILED,
 	                   is_suspect, 1);
 	if (is_suspect)
 		tally->states[INSTANCE_SUSPECT]++;
 	else if (!child->is_withheld)
 		tally->states[instance_classify(instance)]++;
+	tally->silent += is_suspect || (instance != NULL && instance_has_silent_check(instance));
+	tally->protected += !is_suspect && instance != NULL && instance_is_silent(instance);
+	tally->has_kept_suspect |= is_suspect && child->node->stat.ttl_ms == BRAKE_MS;
+	tally->has_consul_instance |= child->consul_id[0] != '\0';
 	return true;
+}
+
+bool
+service_tally_keeps(const struct service_tally *tally, struct brake_setting brake)
+{
+	const struct service_counts *counts = &tally->counts;
+
+	if (tally->has_kept_suspect || tally->protected > 0)
+		return true;
+	if (brake.is_explicit)
+		return brake_holds(counts->suspects, counts->instances, brake.percent);
+	return counts->suspects > 0 &&
+	       outage_holds((struct outage_census){counts->healthy, counts->kept});
 }
 
 void
@@ -85,4 +112,6 @@ service_tally_summarize(const struct service_tally *tally, const struct synod_st
 	summary->brake_percent = brake_setting_of(stat).percent;
 	summary->brake_holds = brake_holds(tally->counts.suspects, tally->counts.instances,
 	                                   summary->brake_percent);
+	summary->reserved[0] = brake_setting_of(stat).is_explicit;
+	summary->reserved[1] = service_tally_keeps(tally, brake_setting_of(stat));
 }

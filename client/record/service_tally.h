@@ -26,8 +26,10 @@ const char *instance_state_name(enum instance_state state);
 struct service_child {
 	const struct synod_node *node; /* its path is the id */
 	struct record *record;         /* NULL: see `why` */
+	bool is_resolvable;            /* if not, `why` says why */
 	bool is_withheld;              /* by its ACL */
 	char why[RECORD_WHY_SIZE];
+	char consul_id[512]; /* "" unless it was registered through Consul's API */
 };
 
 /* Parse NODE, which was listed with its data and its stat.  Returns false if memory ran out.  The
@@ -36,13 +38,32 @@ bool service_child_read(const struct synod_node *node, struct service_child *chi
 
 /* All zero is empty. */
 struct service_tally {
-	struct service_counts counts;
-	size_t states[INSTANCE_STATES]; /* every suspect as such; other withheld records not at all
-	                                 */
+	struct service_counts counts; /* as native lookups see them */
+	/* Every suspect counts as such, and other withheld records not at all. */
+	size_t states[INSTANCE_STATES];
+	size_t silent;    /* suspects, and instances with a silent check */
+	size_t protected; /* instances with a protected check */
+	bool has_kept_suspect, has_consul_instance;
 };
 
 /* Count CHILD, or return false if it is dormant. */
 bool service_tally_add(struct service_tally *tally, const struct service_child *child);
+
+/* Return true if silent instances are kept, or will be at the end of their grace period. */
+bool service_tally_keeps(const struct service_tally *tally, struct brake_setting brake);
+
+/* These two are not part of the public interface, so they are kept in reserved fields. */
+static inline bool
+service_summary_has_brake(const struct synod_service_summary *summary)
+{
+	return summary->reserved[0] != 0;
+}
+
+static inline bool
+service_summary_keeps(const struct synod_service_summary *summary)
+{
+	return summary->reserved[1] != 0;
+}
 
 /* Fill in all of SUMMARY but the name.  STAT is that of the service's node, or NULL. */
 void service_tally_summarize(const struct service_tally *tally, const struct synod_stat *stat,

@@ -6,6 +6,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/units.h"
+#include "client/record/host_check.h"
 
 static const struct table_column columns[] = {
 	{"INSTANCE", false}, {"CHECK", false}, {"KIND", false},
@@ -33,11 +34,14 @@ add_check(struct table *table, const char *instance, const struct synod_check_re
 	bool is_pending = check->source == SYNOD_SOURCE_INITIAL && check->output[0] == '\0';
 	char time[UNIT_TEXT_SIZE];
 
-	table_add(table, "%s", instance);
+	add_escaped(table, instance);
 	add_escaped(table, check->id);
 	table_add(table, "%s", synod_check_kind_name(check->kind));
-	table_add(table, "%s%s", synod_health_name(check->status),
-	          check->is_protected ? ",protected" : "");
+	table_add(table, "%s%s",
+	          host_check_is_drain(check) ? "draining" : synod_health_name(check->status),
+	          check->is_protected                               ? ",kept"
+	          : check_result_silence(check) != CHECK_NOT_SILENT ? ",silent"
+	                                                            : "");
 	table_add(table, "%s", check->since_ms != 0 ? format_time(time, check->since_ms) : "-");
 	add_escaped(table, is_pending ? "no result yet" : check->output);
 }
@@ -46,7 +50,7 @@ void
 check_table_add(struct table *table, const struct synod_instance *instance)
 {
 	if (instance->maintenance != NULL) {
-		table_add(table, "%s", instance->id);
+		add_escaped(table, instance->id);
 		table_add(table, "-");
 		table_add(table, "-");
 		table_add(table, "draining");

@@ -71,9 +71,10 @@ const char *
 health_text(char *text, const struct synod_instance *instance)
 {
 	snprintf(text, HEALTH_TEXT_SIZE, "%s%s", synod_health_name(instance_true_health(instance)),
-	         instance->is_suspect           ? ",suspect"
-	         : instance_is_silent(instance) ? ",protected"
-	                                        : "");
+	         instance->is_suspect                  ? ",silent"
+	         : instance_is_silent(instance)        ? ",kept"
+	         : instance_has_silent_check(instance) ? ",silent"
+	                                               : "");
 	return text;
 }
 

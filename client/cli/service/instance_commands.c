@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/service/check_options.h"
+#include "client/cli/service/instance_lookup.h"
 #include "client/cli/service/offer.h"
 #include "client/cli/service/services.h"
 #include "client/cli/util/json.h"
@@ -15,6 +16,7 @@ struct instance_call {
 	const char *service, *id;
 	struct synod_update_options options;
 	char message[INSTANCE_WHY_SIZE];
+	char found_id[INSTANCE_ID_SIZE];
 };
 
 static int
@@ -25,6 +27,15 @@ begin_call(struct cli *cli, struct instance_call *call, const char *service, con
 	call->options.message = call->message;
 	call->options.message_size = sizeof call->message;
 	return cli_open(cli);
+}
+
+/* Begin a call for the instance that the command line names. */
+static int
+begin_change(struct cli *cli, struct instance_call *call, const char *service)
+{
+	int code = begin_call(cli, call, service, call->found_id);
+
+	return code != 0 ? code : instance_lookup(cli, service, cli->words[2], call->found_id);
 }
 
 static bool
@@ -133,7 +144,7 @@ instance_command_report(struct cli *cli, const char *service)
 		return cli_usage(cli, "report also needs the status: passing, warning or critical");
 	code = parse_check_status(cli, cli->words[3], &status);
 	if (code == 0)
-		code = begin_call(cli, &call, service, cli->words[2]);
+		code = begin_change(cli, &call, service);
 	if (code != 0)
 		return code;
 	error = synod_instance_report(cli->synod, service, call.id, check, status,
@@ -145,7 +156,7 @@ int
 instance_command_drain(struct cli *cli, const char *service)
 {
 	struct instance_call call;
-	int code = begin_call(cli, &call, service, cli->words[2]), error;
+	int code = begin_change(cli, &call, service), error;
 
 	if (code != 0)
 		return code;
@@ -158,7 +169,7 @@ int
 instance_command_undrain(struct cli *cli, const char *service)
 {
 	struct instance_call call;
-	int code = begin_call(cli, &call, service, cli->words[2]), error;
+	int code = begin_change(cli, &call, service), error;
 
 	if (code != 0)
 		return code;

@@ -8,6 +8,7 @@
 #include "client/cli/service/discovery_words.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/memory.h"
+#include "client/record/record.h"
 #include "client/record/usable.h"
 
 const struct table_column instance_columns[INSTANCE_COLUMN_COUNT] = {
@@ -82,24 +83,48 @@ metadata_text(const struct synod_instance *instance)
 	return join(instance, instance->metadata_count, print_pair);
 }
 
+/* An instance of another protocol may have no port, and any text as its address. */
+static void
+print_endpoint(FILE *out, const struct synod_instance *instance, size_t index)
+{
+	char text[ADDRESS_TEXT_SIZE];
+
+	(void)index;
+	if (instance->port != 0 && record_address_is_valid(instance->address)) {
+		fputs(address_text(text, instance->address, instance->port), out);
+		return;
+	}
+	escape_print(out, instance->address, strlen(instance->address), ESCAPE_FIELD);
+	if (instance->port != 0)
+		fprintf(out, ",port=%u", instance->port);
+}
+
+static char *
+endpoint_text(const struct synod_instance *instance)
+{
+	return join(instance, instance->address[0] != '\0' || instance->port != 0, print_endpoint);
+}
+
 /* ---- rows and lines ---- */
 
 void
 instance_row(struct table *table, const struct synod_instance *instance)
 {
-	char address[ADDRESS_TEXT_SIZE];
+	char *id = escape_line(instance->id), *address = endpoint_text(instance);
 	char health[HEALTH_TEXT_SIZE];
 	char *zone = join(instance, instance->zone[0] != '\0', print_zone);
 	char *version = join(instance, instance->version[0] != '\0', print_version);
 	char *tags = tags_text(instance);
 
-	table_add(table, "%s", instance->id);
-	table_add(table, "%s", address_text(address, instance->address, instance->port));
+	table_add(table, "%s", id);
+	table_add(table, "%s", address);
 	table_add(table, "%s", health_text(health, instance));
 	table_add(table, "%u", instance->weight);
 	table_add(table, "%s", zone);
 	table_add(table, "%s", version);
 	table_add(table, "%s", tags);
+	free(id);
+	free(address);
 	free(zone);
 	free(version);
 	free(tags);

@@ -13,6 +13,7 @@
 #include "client/cli/util/signals.h"
 #include "client/cli/util/units.h"
 #include "client/json/instance.h"
+#include "client/record/check_result.h"
 
 #define HEAR_MS       30000
 #define LOOK_MS       1000
@@ -139,7 +140,7 @@ census(const struct lookup *lookup, const struct synod_resolver_status *status)
 	if (synod_resolver_list(lookup->resolver, NULL, &all) != SYNOD_OK)
 		must(NULL);
 	for (size_t i = 0; i < all->count; i++)
-		health[all->instances[i]->health]++;
+		health[instance_true_health(all->instances[i])]++;
 	synod_instances_free(all);
 	out = must(open_memstream(&text, &size));
 	for (size_t i = 0; i <= SYNOD_DRAINING; i++) {
@@ -150,6 +151,8 @@ census(const struct lookup *lookup, const struct synod_resolver_status *status)
 	}
 	if (status->malformed > 0)
 		fprintf(out, "%s%zu malformed", comma, status->malformed);
+	else if (comma[0] == '\0')
+		fputs("only instances that native lookups skip", out);
 	fclose(out);
 	return must(text);
 }

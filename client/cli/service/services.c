@@ -10,16 +10,17 @@
 #include "client/cli/service/check_table.h"
 #include "client/cli/service/discovery_words.h"
 #include "client/cli/service/instance_commands.h"
+#include "client/cli/service/instance_lookup.h"
 #include "client/cli/service/instances.h"
 #include "client/cli/service/offer.h"
 #include "client/cli/util/denied.h"
+#include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/suggest.h"
 #include "client/json/instance.h"
 #include "client/record/check_result.h"
 #include "client/record/service_tally.h"
-#include "shared/protocol/outage.h"
 #include "shared/protocol/protocol.h"
 
 /* ---- what is not there ---- */
@@ -88,12 +89,20 @@ fail_missing(struct cli *cli, const char *service, const char *id)
 
 static const struct table_column service_columns[] = {
 	{"SERVICE", false},  {"INSTANCES", true}, {"PASSING", true},  {"WARNING", true},
-	{"STARTING", true},  {"CRITICAL", true},  {"DRAINING", true}, {"SUSPECT", true},
+	{"STARTING", true},  {"CRITICAL", true},  {"DRAINING", true}, {"SILENT", true},
 	{"MALFORMED", true}, {"BRAKE", false},
 };
 
 #define SERVICE_COLUMN_COUNT (sizeof service_columns / sizeof service_columns[0])
 #define HEALTH_COUNT         5
+#define BRAKE_TEXT_SIZE      16
+
+static const char *
+brake_text(char text[BRAKE_TEXT_SIZE], struct brake_setting brake)
+{
+	snprintf(text, BRAKE_TEXT_SIZE, "%u%%", brake.percent);
+	return brake.is_explicit ? text : "default";
+}
 
 /* People look for what runs; a script may look for what does not any more. */
 static bool
@@ -105,6 +114,7 @@ is_shown(const struct synod_service_summary *service)
 static void
 print_services(const struct cli *cli, const struct synod_services *services)
 {
+	char text[BRAKE_TEXT_SIZE];
 	size_t left_out = 0;
 	struct table table;
 
@@ -122,8 +132,11 @@ print_services(const struct cli *cli, const struct synod_services *services)
 			table_add(&table, "%zu", service->health[health]);
 		table_add(&table, "%zu", service->suspects);
 		table_add(&table, "%zu", service->malformed);
-		table_add(&table, "%u%%%s", service->brake_percent,
-		          service->brake_holds ? ",holds" : "");
+		table_add(&table, "%s%s",
+		          brake_text(text,
+		                     (struct brake_setting){service->brake_percent,
+		                                            service_summary_has_brake(service)}),
+		          service_summary_keeps(service) ? ",keeping" : "");
 	}
 	if (services->count > left_out)
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
@@ -155,6 +168,7 @@ print_services_json(const struct synod_services *services)
 		json_number(&json, "malformed", service->malformed);
 		json_number(&json, "brake_percent", service->brake_percent);
 		json_bool(&json, "brake_holds", service->brake_holds);
+		json_bool(&json, "brake_explicit", service_summary_has_brake(service));
 		json_close(&json, '}');
 	}
 	json_end(&json, ']');
@@ -187,6 +201,7 @@ struct view {
 	const char *service;
 	const struct synod_result *list;
 	struct service_child *sights;
+	struct service_tally tally;
 	struct service_counts counts;
 	struct brake_setting brake;
 	bool brake_holds;
@@ -212,6 +227,7 @@ view_init(struct view *view, const char *service, const struct synod_result *lis
 		else
 			view->sights[--end] = child;
 	}
+	view->tally = tally;
 	view->counts = tally.counts;
 	view->brake_holds =
 		brake_holds(view->counts.suspects, view->counts.instances, view->brake.percent);
@@ -226,9 +242,9 @@ view_fini(struct view *view)
 }
 
 static const struct table_column sight_columns[] = {
-	{"ID", false},      {"ADDRESS", false},  {"HEALTH", false}, {"OWNER", true},
-	{"REVISION", true}, {"WEIGHT", true},    {"ZONE", false},   {"VERSION", false},
-	{"TAGS", false},    {"METADATA", false},
+	{"ID", false},      {"ADDRESS", false},  {"HEALTH", false},    {"OWNER", true},
+	{"REVISION", true}, {"WEIGHT", true},    {"ZONE", false},      {"VERSION", false},
+	{"TAGS", false},    {"METADATA", false}, {"CONSUL_ID", false},
 };
 
 #define SIGHT_COLUMN_COUNT (sizeof sight_columns / sizeof sight_columns[0])
@@ -254,7 +270,7 @@ add_sight(struct table *table, const struct service_child *sight)
 	if (sight->record == NULL) {
 		table_add(table, "%s", sight->node->path);
 		table_add(table, "-");
-		table_add(table, "malformed%s", stat->kind == SYNOD_SUSPECT ? ",suspect" : "");
+		table_add(table, "malformed%s", stat->kind == SYNOD_SUSPECT ? ",silent" : "");
 		add_owner(table, stat);
 		table_end_row(table, sight->why);
 		return;
@@ -271,6 +287,12 @@ add_sight(struct table *table, const struct service_child *sight)
 	metadata = metadata_text(instance);
 	table_add(table, "%s", metadata);
 	free(metadata);
+	if (table->column_count == SIGHT_COLUMN_COUNT) {
+		char *id = escape_line(sight->consul_id);
+
+		table_add(table, "%s", table_or_dash(id));
+		free(id);
+	}
 }
 
 static void
@@ -298,34 +320,6 @@ warn_of_own_checks(const struct view *view)
 			check_table_warn(&view->sights[i].record->instance);
 }
 
-static size_t
-count_protected_checks(const struct view *view)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < view->counts.instances; i++) {
-		const struct record *record = view->sights[i].record;
-
-		for (size_t j = 0; record != NULL && j < record->instance.check_count; j++)
-			count += record->instance.checks[j].is_protected;
-	}
-	return count;
-}
-
-/* Return whether suspects are kept, or will be at the end of their grace period. */
-static bool
-keeps_suspects(const struct view *view)
-{
-	for (size_t i = 0; i < view->counts.instances; i++)
-		if (view->sights[i].node->stat.kind == SYNOD_SUSPECT &&
-		    view->sights[i].node->stat.ttl_ms == BRAKE_MS)
-			return true;
-	if (view->brake.is_explicit)
-		return view->brake_holds;
-	return view->counts.suspects > 0 &&
-	       outage_holds((struct outage_census){view->counts.healthy, view->counts.kept});
-}
-
 static void
 print_notes(const struct view *view)
 {
@@ -335,6 +329,13 @@ print_notes(const struct view *view)
 		printf("lookups return the silent instances, because %s\n",
 		       view->counts.healthy == 0 ? "none is healthy"
 		                                 : "the brake was set explicitly");
+	for (size_t i = 0; i < view->counts.instances; i++) {
+		if (view->sights[i].record == NULL || view->sights[i].is_resolvable)
+			continue;
+		printf("native lookups skip ");
+		cli_print_name(view->sights[i].node->path);
+		printf(", because %s\n", view->sights[i].why);
+	}
 	for (size_t i = view->list->child_count; i > view->counts.instances; i--)
 		printf("%s is deregistered, and returns if its check passes again\n",
 		       view->sights[i - 1].record->instance.id);
@@ -343,29 +344,25 @@ print_notes(const struct view *view)
 static void
 print_view(const struct cli *cli, const struct view *view)
 {
-	size_t count = view->counts.instances, protected = count_protected_checks(view);
+	size_t count = view->counts.instances;
+	char text[BRAKE_TEXT_SIZE];
 	struct table table;
 
-	table_init(&table, sight_columns, SIGHT_COLUMN_COUNT);
+	table_init(&table, sight_columns, SIGHT_COLUMN_COUNT - !view->tally.has_consul_instance);
 	for (size_t i = 0; i < count; i++)
 		add_sight(&table, &view->sights[i]);
 	if (count > 0)
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 	table_fini(&table);
 	print_checks(cli, view);
-	printf("%zu %s, %zu suspect; ", count, count == 1 ? "instance" : "instances",
-	       view->counts.suspects);
-	if (keeps_suspects(view))
-		printf("%smass-expiry brake (%u%%) is active%s: suspects are kept until "
-		       "they reconnect, are removed, or an hour has passed\n",
-		       cli_red(cli), view->brake.percent, cli_plain(cli));
-	else if (protected > 0)
-		printf("%smass-expiry brake (%u%%) is active%s: %zu critical %s protected until "
-		       "recovery, or for an hour\n",
-		       cli_red(cli), view->brake.percent, cli_plain(cli), protected,
-		       protected == 1 ? "check is" : "checks are");
-	else
-		printf("mass-expiry brake (%u%%) is not active\n", view->brake.percent);
+	printf("%zu %s, %zu silent; brake: %s\n", count, count == 1 ? "instance" : "instances",
+	       view->tally.silent, brake_text(text, view->brake));
+	if (service_tally_keeps(&view->tally, view->brake))
+		printf("%ssilent instances are kept%s for an hour, unless %s\n", cli_red(cli),
+		       cli_plain(cli),
+		       view->brake.is_explicit ? "they are heard again or removed"
+		                               : "any instance becomes healthy, or their address "
+		                                 "and port are registered again");
 	print_notes(view);
 	warn_of_own_checks(view);
 }
@@ -479,12 +476,16 @@ remove_service(struct cli *cli, const char *service)
 static int
 remove_instance(struct cli *cli, const char *service)
 {
-	const char *id = cli->words[2];
-	int error;
+	char id[INSTANCE_ID_SIZE], path[SERVICE_PATH_SIZE];
+	int code, error;
 
 	if (cli->word_count == 2)
 		return remove_service(cli, service);
-	error = synod_services_remove(cli->synod, service, id);
+	code = instance_lookup(cli, service, cli->words[2], id);
+	if (code != 0)
+		return code;
+	record_path(path, service, id);
+	error = synod_delete(cli->synod, path, NULL, NULL);
 	if (error)
 		return fail_change(cli, service, id, error, ACCESS_DELETE);
 	if (!cli->quiet)
@@ -564,7 +565,10 @@ check_words(const struct cli *cli, const struct subcommand *subcommand)
 
 	if (cli->word_count < 2)
 		return cli_usage(cli, "%s needs the service NAME", subcommand->name);
-	code = check_discovery_name(cli, "a service", cli->words[1]);
+	code = subcommand->run == instance_command_add || subcommand->run == brake ||
+	                       !record_name_can_exist(cli->words[1])
+	               ? check_discovery_name(cli, "a service", cli->words[1])
+	               : 0;
 	if (code)
 		return code;
 	if (cli->word_count > subcommand->words_max)
@@ -575,7 +579,7 @@ check_words(const struct cli *cli, const struct subcommand *subcommand)
 	if (cli->word_count < 3)
 		return cli_usage(cli, "%s also needs the %s", subcommand->name, subcommand->more);
 	if (strcmp(subcommand->more, "ID") == 0)
-		return check_discovery_name(cli, "an instance", cli->words[2]);
+		return 0; /* an ID of Consul's API is any text */
 	if (!parse_brake(cli->words[2], &percent))
 		return cli_usage(cli, "'%s' is not a percentage between 1 and 100, or 'default'",
 		                 cli->words[2]);

@@ -473,6 +473,16 @@ catalog_definition_hash(const struct catalog_instance *entry)
 
 /* ---- instances ---- */
 
+/* Consul's API and DNS need no port, and accept any ID. */
+static bool
+can_be_listed(const struct catalog_instance *entry)
+{
+	if (entry->is_consul)
+		return !address_is_wildcard(entry->instance.address);
+	return entry->is_valid ||
+	       (entry->is_well_formed && record_address_is_valid(entry->instance.address));
+}
+
 static void
 take_record(struct draft *draft, const struct decoded_record *decoded,
             const struct synod_node *node)
@@ -516,10 +526,7 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 	entry->is_consul = cJSON_IsObject(draft->consul);
 	entry->is_restricted = (node->stat.acl_summary & SYNOD_ACL_READ) != 0;
 	read_consul_fields(draft);
-	entry->is_listed =
-		entry->is_node ? is_record_of_its_node(entry)
-			       : entry->is_valid || (entry->is_consul &&
-	                                             !address_is_wildcard(entry->instance.address));
+	entry->is_listed = entry->is_node ? is_record_of_its_node(entry) : can_be_listed(entry);
 	if (entry->is_listed)
 		read_checks(draft);
 	entry = pack(draft, text);

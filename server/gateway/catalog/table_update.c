@@ -182,7 +182,7 @@ count_instance(struct catalog_service *service, const struct catalog_instance *e
 {
 	service->listed += entry->is_listed ? step : 0;
 	service->restricted += entry->is_restricted ? step : 0;
-	service->malformed += entry->is_valid ? 0 : step;
+	service->malformed += entry->is_well_formed ? 0 : step;
 	for (size_t i = 0; with_tags && entry->is_listed && i < entry->consul_tag_count; i++)
 		count_tag(service, entry->consul_tags[i], step);
 }

@@ -7,14 +7,16 @@
 
 #include "client/json/instance.h"
 #include "client/record/record.h"
+#include "server/gateway/catalog/hosts.h"
 
-/* No resolver can ask for a service whose name is invalid, so its records are of no use either. */
+/* No resolver can ask for a service whose name is invalid, so only Consul's API may have one. */
 enum instance_state
 instance_state_of(const struct catalog_instance *entry)
 {
-	bool is_valid = entry->is_valid && record_name_is_valid(entry->service);
+	bool is_instance =
+		entry->is_well_formed && (entry->is_consul || record_name_is_valid(entry->service));
 
-	return instance_classify(is_valid ? &entry->instance : NULL);
+	return instance_classify(is_instance ? &entry->instance : NULL);
 }
 
 bool
@@ -45,35 +47,70 @@ instance_counts_write(struct json_writer *json, const size_t counts[INSTANCE_STA
 	json_close(json, '}');
 }
 
-/* The index keeps neither the reason nor an oversized text. */
+/* Write why resolvers skip ENTRY.  The index keeps neither the reason nor an oversized text. */
 static void
-write_error(struct json_writer *json, const struct catalog_instance *entry)
+write_problem(struct json_writer *json, const char *key, const struct catalog_instance *entry)
 {
-	char why[RECORD_WHY_SIZE] = "the record is empty, or larger than 64 KiB";
-	struct record *record = NULL;
+	struct decoded_record decoded;
 
-	if (entry->is_valid)
-		snprintf(why, sizeof why, "the name of the service is invalid");
-	else if (entry->size > 0)
-		record_read(entry->instance.id, entry->text, entry->size, &record, why);
-	record_release(record);
-	json_string(json, "error", why);
-	json_bool(json, "in_consul", entry->is_listed);
+	if (entry->is_valid || entry->size == 0) {
+		json_string(json, key,
+		            entry->is_valid ? "the name of the service is invalid"
+		                            : "the record is empty, or larger than 64 KiB");
+		return;
+	}
+	if (record_decode(entry->instance.id,
+	                  (struct slice){(const uint8_t *)entry->text, entry->size}, &decoded))
+		json_string(json, key, decoded.why);
+	decoded_record_fini(&decoded);
+}
+
+static void
+write_hosts(struct json_writer *json, const struct catalog_view *view,
+            const struct catalog_grant *grant, const struct catalog_instance *entry)
+{
+	struct host_node home;
+	const struct host_placement placement = catalog_placement_of(entry, &home);
+	struct host_names hosts;
+
+	json_string(json, "host", entry->is_consul ? entry->node : home.name);
+	host_names_of(&placement, &hosts);
+	for (size_t i = 0; i < hosts.count && host_check_is_drain(entry->host_check); i++) {
+		const struct catalog_instance *node = catalog_get_node_record(view, hosts.names[i]);
+		const char *reason = node != NULL ? node->instance.maintenance : NULL;
+
+		if (node == NULL || node->instance.health != SYNOD_DRAINING)
+			continue;
+		json_open(json, "host_drain", '{');
+		json_string(json, "host", hosts.names[i]);
+		json_string(json, "reason",
+		            reason != NULL && !catalog_acl_hides(grant, node) ? reason : "");
+		json_close(json, '}');
+		return;
+	}
 }
 
 void
-instance_state_write(struct json_writer *json, const char *key,
-                     const struct catalog_instance *entry)
+instance_state_write(struct json_writer *json, const char *key, const struct catalog_view *view,
+                     const struct catalog_grant *grant, const struct catalog_instance *entry)
 {
 	enum instance_state state = instance_state_of(entry);
 
 	json_open(json, key, '{');
 	json_string(json, "id", entry->instance.id);
 	json_string(json, "state", instance_state_name(state));
-	if (state == INSTANCE_MALFORMED)
-		write_error(json, entry);
-	else
+	if (state == INSTANCE_MALFORMED) {
+		write_problem(json, "error", entry);
+		json_bool(json, "in_consul", entry->is_listed);
+	} else {
 		json_instance(json, "instance", &entry->instance);
+		if (!entry->is_valid || !record_name_is_valid(entry->service))
+			write_problem(json, "unresolvable", entry);
+		if (entry->is_consul)
+			json_string(json, "consul_id", entry->consul_id);
+		write_hosts(json, view, grant, entry);
+	}
+	json_string(json, "service", entry->service);
 	json_close(json, '}');
 }
 
@@ -107,11 +144,12 @@ bool
 instance_contains(const struct catalog_instance *entry, const char *word)
 {
 	const struct synod_instance *instance = &entry->instance;
-	bool is_found = contains(instance->id, word) || contains(instance->zone, word) ||
-	                contains(instance->version, word) || contains(instance->maintenance, word);
+	bool is_found = contains(instance->id, word) || contains(entry->consul_id, word) ||
+	                contains(instance->zone, word) || contains(instance->version, word) ||
+	                contains(instance->maintenance, word);
 
-	for (size_t i = 0; i < instance->tag_count && !is_found; i++)
-		is_found = contains(instance->tags[i], word);
+	for (size_t i = 0; i < entry->consul_tag_count && !is_found; i++)
+		is_found = contains(entry->consul_tags[i], word);
 	for (size_t i = 0; i < instance->metadata_count && !is_found; i++)
 		is_found = pair_contains(&instance->metadata[i], word);
 	for (size_t i = 0; i < instance->check_count && !is_found; i++)

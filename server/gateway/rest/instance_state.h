@@ -3,7 +3,7 @@
 #define SERVER_GATEWAY_REST_INSTANCE_STATE_H
 
 #include "client/record/service_tally.h"
-#include "server/gateway/catalog/entry.h"
+#include "server/gateway/catalog/grant.h"
 #include "shared/base/json_writer.h"
 
 enum instance_state instance_state_of(const struct catalog_instance *entry);
@@ -14,8 +14,10 @@ bool instance_states_parse(const char *text, unsigned *states);
 /* Write "counts": {STATE: COUNT, ...}. */
 void instance_counts_write(struct json_writer *json, const size_t counts[INSTANCE_STATES]);
 
-/* Write the ID and the state of ENTRY, and either the instance or why it is malformed. */
+/* Write the ID and the state of ENTRY, and either the instance and its host, or why it is
+ * malformed. */
 void instance_state_write(struct json_writer *json, const char *key,
+                          const struct catalog_view *view, const struct catalog_grant *grant,
                           const struct catalog_instance *entry);
 
 /* Return true if WORD occurs in a field of ENTRY, in any letter case.  NAME=TEXT also matches the

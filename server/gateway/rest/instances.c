@@ -35,24 +35,26 @@ invalid(struct instance_request *request, const char *field, const char *problem
 	return SYNOD_BAD_ARGUMENT;
 }
 
+/* Other protocols register instances under other names, such as Dubbo's 10.0.0.7:20880. */
 static bool
-copy_name(char name[RECORD_NAME_MAX + 1], const char *text, size_t size)
+copy_name(char name[RECORD_NAME_MAX + 1], const char *text, size_t size, bool is_new)
 {
 	if (size > RECORD_NAME_MAX)
 		return false;
 	memcpy(name, text, size);
 	name[size] = '\0';
-	return record_name_is_valid(name);
+	return is_new ? record_name_is_valid(name) : record_name_can_exist(name);
 }
 
 static int
-read_path(struct instance_request *request)
+read_path(struct instance_request *request, bool is_new)
 {
 	const char *service = request->exchange->path + (request->exchange->path[0] == '/');
 	const char *slash = strchr(service, '/');
 
-	if (slash != NULL && copy_name(request->service, service, (size_t)(slash - service)) &&
-	    copy_name(request->id, slash + 1, strlen(slash + 1)))
+	if (slash != NULL &&
+	    copy_name(request->service, service, (size_t)(slash - service), is_new) &&
+	    copy_name(request->id, slash + 1, strlen(slash + 1), is_new))
 		return SYNOD_OK;
 	snprintf(request->why, sizeof request->why,
 	         "the path must end with SERVICE/ID; each has 1 to 63 letters, digits, '.', '_' or "
@@ -73,10 +75,10 @@ read_string(struct instance_request *request, const char *field, const char **te
 }
 
 static void
-handle(struct exchange *exchange, const char *fields, instance_action *action)
+handle(struct exchange *exchange, const char *fields, bool is_new, instance_action *action)
 {
 	struct instance_request request = {.exchange = exchange, .synod = exchange_synod(exchange)};
-	int error = read_path(&request);
+	int error = read_path(&request, is_new);
 
 	request.options = (struct synod_update_options){
 		.call = {.done = request_on_updated, .context = exchange},
@@ -218,7 +220,7 @@ register_instance(struct instance_request *request)
 void
 instance_put(struct exchange *exchange)
 {
-	handle(exchange, INSTANCE_FIELDS, register_instance);
+	handle(exchange, INSTANCE_FIELDS, true, register_instance);
 }
 
 static int
@@ -231,7 +233,7 @@ deregister_instance(struct instance_request *request)
 void
 instance_delete(struct exchange *exchange)
 {
-	handle(exchange, "", deregister_instance);
+	handle(exchange, "", false, deregister_instance);
 }
 
 /* ---- reports and drains ---- */
@@ -258,7 +260,7 @@ report_check(struct instance_request *request)
 void
 report_put(struct exchange *exchange)
 {
-	handle(exchange, "status output", report_check);
+	handle(exchange, "status output", false, report_check);
 }
 
 static int
@@ -276,7 +278,7 @@ drain_instance(struct instance_request *request)
 void
 drain_put(struct exchange *exchange)
 {
-	handle(exchange, "reason", drain_instance);
+	handle(exchange, "reason", false, drain_instance);
 }
 
 static int
@@ -289,5 +291,5 @@ undrain_instance(struct instance_request *request)
 void
 drain_delete(struct exchange *exchange)
 {
-	handle(exchange, "", undrain_instance);
+	handle(exchange, "", false, undrain_instance);
 }

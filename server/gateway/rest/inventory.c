@@ -105,7 +105,7 @@ add_to_summary(void *context, const struct catalog_instance *entry)
 		summary->has_match =
 			summary->has_match ||
 			inventory_query_matches(&inventory->query, entry->service, entry);
-	else if (entry->is_valid)
+	else if (entry->is_well_formed)
 		add_details(summary, &entry->instance);
 	return true;
 }
@@ -134,7 +134,8 @@ write_summary(const struct inventory *inventory, const char *name, struct json_w
 	names_write(json, "tags", &tags);
 	names_write(json, "zones", &zones);
 	if (summary.worst != NULL && summary.state != INSTANCE_PASSING)
-		instance_state_write(json, "worst", summary.worst);
+		instance_state_write(json, "worst", inventory->document.view, inventory->grant,
+		                     summary.worst);
 }
 
 /* ---- pages ---- */
@@ -291,8 +292,8 @@ begin_records(const struct catalog_document *document, struct json_writer *json)
 static void
 write_record(const struct catalog_document *document, const void *row, struct json_writer *json)
 {
-	(void)document;
-	instance_state_write(json, NULL, row);
+	instance_state_write(json, NULL, document->view,
+	                     ((const struct inventory *)document)->grant, row);
 }
 
 static const struct catalog_document_type records_type = {

@@ -88,7 +88,7 @@ inventory_query_matches(const struct inventory_query *query, const char *service
 	if (query->id != NULL && strcmp(query->id, entry->instance.id) != 0)
 		return false;
 	if (query->filter != NULL &&
-	    (!entry->is_valid || !record_matches(entry->record, query->filter)))
+	    (!entry->is_well_formed || !record_matches(entry->record, query->filter)))
 		return false;
 	for (unsigned i = 0; i < query->word_count; i++)
 		if (strcasestr(service, query->words[i]) == NULL &&

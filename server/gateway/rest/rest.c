@@ -35,6 +35,13 @@ is_busy(struct user_context *user)
 	return rest_state(user)->lock_waiters != NULL;
 }
 
+static void
+tick(struct user_context *user)
+{
+	locks_tick(user);
+	host_drains_tick(user);
+}
+
 const struct http_api rest_api = {
 	.counters = HTTP_ROUTES("http", routes, tallies),
 	.allows_trailing_slash = true,
@@ -43,7 +50,7 @@ const struct http_api rest_api = {
 	.is_diagnostic = is_diagnostic,
 	.server_state_size = sizeof(struct last_event),
 	.user_state_size = sizeof(struct rest_state),
-	.tick = locks_tick,
+	.tick = tick,
 	.is_busy = is_busy,
 };
 

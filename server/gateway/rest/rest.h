@@ -13,6 +13,7 @@ extern const struct http_api rest_api;
 /* The API's state for one user. */
 struct rest_state {
 	struct lock_request *lock_waiters;
+	struct host_drain *host_drains;       /* that wait for a tick */
 	struct exchange *readiness_probes[2]; /* in flight; indexed by `verbose` */
 };
 
@@ -56,6 +57,15 @@ void changes_write(struct json_writer *json, const struct synod_change *changes,
 
 /* Respond to the lock requests of USER whose wait is over. */
 void locks_tick(struct user_context *user);
+
+/* Check again whether the waiting drains have reached their hosts' instances. */
+void host_drains_tick(struct user_context *user);
+
+struct host_node;
+
+/* Find the NODE of the host that the path names.  Return its name, or the text of the path if that
+ * is too long. */
+const char *request_host(const struct exchange *exchange, struct host_node *node);
 
 /* Does only a member's response show that the client of EXCHANGE may see a status? */
 bool status_needs_login(const struct exchange *exchange);

@@ -33,7 +33,7 @@ REVEALING = """
 /v1/tree/consul?recurse&data /v1/log/app?recurse&data /v1/log/app/later?data /v1/log/app/gone?data
 /v1/log/app/directory?recurse /v1/log/services?recurse&data
 /v1/services/web?all /v1/services/vault?all /v1/sd/web?all /v1/sd/vault?all
-/v1/inventory /v1/inventory/web /v1/inventory/vault
+/v1/inventory /v1/inventory/web /v1/inventory/vault /v1/hosts
 /v1/kv/app/later /v1/kv/app/later?raw /v1/kv/app?recurse /v1/kv/app?keys /v1/kv/app/directory/?keys&separator=/
 /v1/catalog/services /v1/catalog/service/web /v1/catalog/service/vault /v1/catalog/service/remote /v1/catalog/nodes
 /v1/catalog/node/far /v1/catalog/node-services/far /v1/catalog/node/a
@@ -46,6 +46,7 @@ OTHERS = """
 /v1/tree/app/born /v1/tree/?recurse&data /v1/log/?recurse&data /v1/kv/?recurse /v1/acl/app/born /v1/services /v1/locks
 /v1/locks/app/lock /v1/catalog/services?filter=ServicePort==80 /v1/catalog/service/web?tag=s3cret /v1/sessions /metrics
 /v1/health/state/passing /v1/health/service/web?passing /v1/status /v1/permissions /v1/locks?below=/app /v1/quotas/app
+/v1/hosts/far /v1/hosts/a /v1/hosts?search=s3cret
 """.split()
 STREAMS = ["/v1/watch/app?recurse&data&initial", "/v1/watch/app?recurse&data&from={first}",
            "/v1/watch/app?children&data&initial", "/v1/resolve/web"]

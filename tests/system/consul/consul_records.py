@@ -119,6 +119,44 @@ def any_ttl():
     assert "[1s=24h0m0s]" in ask("PUT", "session/create", {"TTL": "500ms"}, 500)
 
 
+def instances_that_lookups_skip_are_shown_and_drained():
+    def counts(name):
+        (row,) = [row for row in json.loads(run("services", "--json")) if row["service"] == name]
+        return {state: row[state] for state in ("passing", "draining", "malformed") if row[state]}
+
+    register("_jobs", ID="batch job/1")
+    assert counts("_jobs") == {"passing": 1} and counts("shop") == {"passing": 6}
+    assert get("services/shop")["malformed"] == 0 and get("inventory/_jobs")["records"][0]["state"] == "passing"
+    shown = run("service", "show", "shop")
+    assert "malformed" not in shown and "\x1b" not in shown and "10.0.0.9:9100,port=80" in shown, shown
+    assert shown.count("because its address is not a host name or IP address") == 4 and " text4\n" in shown, shown
+    run("service", "drain", "_jobs", "batch job/1")
+    assert passing("_jobs") == [] and counts("_jobs") == {"draining": 1}
+    run("service", "undrain", "_jobs", "batch job/1")
+    assert passing("_jobs") == ["batch job/1"]
+    ask("PUT", "catalog/register", {"Node": "other", "Address": "10.0.0.7",
+                                    "Service": {"Service": "shop", "ID": "text1"}})
+    assert "2 instances have this Consul ID" in run("service", "drain", "shop", "text1", code=2)
+    run("service", "remove", "shop", "text2")
+    assert passing("shop") == ["host", "text0", "text1", "text1", "text3", "text4"]
+
+
+def instances_of_dubbo_are_shown_and_drained():
+    record = {"name": "dubbo", "id": "10.0.0.8:20880", "address": "10.0.0.8", "port": 20880,
+              "registrationTimeUTC": 1, "serviceType": "DYNAMIC"}
+    ask("PUT", "tree/services/dubbo/10.0.0.8:20880?parents", record, 201)
+    assert "malformed" not in run("resolve", "dubbo", code=3) + run("service", "show", "dubbo")
+    wait_until(lambda: dig("dubbo.service.synod", "SRV") == ["1 100 20880 0a000008.addr.synod."])
+    run("service", "drain", "dubbo", "10.0.0.8:20880")
+    assert get("inventory/dubbo")["records"][0]["state"] == "draining"
+    ask("DELETE", "drains/dubbo/10.0.0.8:20880")
+    assert get("inventory/dubbo")["records"][0]["state"] == "passing"
+    assert ask("PUT", "host-drains/10.0.0.8")["empty_services"] == ["dubbo"] and passing("dubbo") == []
+    assert get("inventory/dubbo")["records"][0]["state"] == "draining"
+    assert "dubbo/10.0.0.8:20880" in run("host", "undrain", "10.0.0.8")
+    assert get("inventory/dubbo")["records"][0]["state"] == "passing"
+
+
 def dns_responses_are_limited():
     for number in range(5):
         register("many", ID=f"many{number}", Address=f"10.0.1.{number}", Port=80)
@@ -233,6 +271,7 @@ def a_node_moves_and_goes_with_its_services():
 
 for test in (any_number_of_tags, any_address_is_left_out_where_it_is_of_no_use,
              an_instance_follows_its_node_to_any_address, nulls_and_hints, any_ttl, dns_responses_are_limited,
+             instances_that_lookups_skip_are_shown_and_drained, instances_of_dubbo_are_shown_and_drained,
              a_transaction_is_one_write, a_monitor_stores_results_as_consul_esm_does,
              transactions_follow_the_permissions, checks_of_the_members_stay_theirs,
              concurrent_transactions_lose_nothing, a_node_moves_and_goes_with_its_services):

@@ -102,10 +102,10 @@ instance() {
 
 # shows INSTANCES SUSPECTS holds|lets: so many there are, as many of them are suspect, and all others pass.
 shows() {
-	local says='is not active' text
-	[ "$3" != holds ] || says='is active: suspects are kept'
+	local says=lets text
 	text=$(synod service show web) || return
-	[[ $text == *"$1 instances, $2 suspect; mass-expiry brake (50%) $says"* ]] &&
+	[[ $text != *'silent instances are kept'* ]] || says=holds
+	[[ $text == *"$1 instances, $2 silent; brake: "* && $says = "$3" ]] &&
 		[ "$(grep -c ' passing ' <<<"$text")" = $(($1 - $2)) ]
 }
 

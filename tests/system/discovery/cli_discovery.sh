@@ -327,7 +327,8 @@ operating() {
 	put operating a '{"address":"h","port":1,"unknown":[1]}'
 	put operating b '[]'
 	synod service show operating >"$out/show"
-	has "$out/show" '; mass-expiry brake (50%) is not active'
+	has "$out/show" '; brake: default$'
+	synod services | grep -q '^operating .* default$'
 	synod service brake operating 30% | grep -qx 'brake of operating: 30%'
 	synod service brake made 100 >/dev/null
 	synod services | grep -q '^made  *0 .* 100%$'
@@ -336,7 +337,7 @@ operating() {
 	synod service show operating >"$out/show"
 	has "$out/show" '^a *h:1 *passing  *- '
 	has "$out/show" '^b *- *malformed *- *[0-9]* *the record: '
-	has "$out/show" '^2 instances, 0 suspect; mass-expiry brake (30%) is not active$'
+	has "$out/show" '^2 instances, 0 silent; brake: 30%$'
 	synod service show --json operating | grep -q '"malformed":\[{"id":"b","suspect":false,.*"reason":"the record'
 	synod service drain operating a >/dev/null
 	is draining operating a
@@ -410,9 +411,9 @@ suspecting() {
 	until_true has "$out/watch" '^added    sound'
 	kill -KILL "${processes[@]}"
 	until_true has "$out/watch" '^held '
-	synod services | grep -q '^many  *4  *1 .* 3  *0  50%,holds$'
-	synod service show many | grep -q '^4 instances, 3 suspect; mass-expiry brake (50%) is active: '
-	[ "$(synod resolve many | grep -c ,suspect)" = 3 ]
+	synod services | grep -q '^many  *4  *1 .* 3  *0  50%,keeping$'
+	synod service show many | grep -q '^silent instances are kept for an hour, unless they are heard'
+	[ "$(synod resolve many | grep -c ,silent)" = 3 ]
 	[ "$(synod resolve --all many | wc -l)" = 5 ]
 	for id in a b c; do # each has been judged, and stays for an hour
 		until_true json_has '"ttl_ms":3600000' stat "/services/many/$id"

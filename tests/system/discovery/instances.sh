@@ -68,10 +68,10 @@ life_cycle() {
 # The record is written directly, because the checkers' protection is tested elsewhere.
 protection_is_shown() {
 	add guarded --check external --initial-status passing
-	synod service show guarded | grep 'brake (50%) is not active$'
+	synod service show guarded | grep 'silent; brake: '
 	synod set /services/guarded/a "$(synod get /services/guarded/a |
 		jq -c '.state = "warning" | .checks[0] += {status: "critical", source: "probe", protected: true}')"
-	synod service show guarded | grep 'brake (50%) is active: 1 critical check is protected'
+	synod service show guarded | grep '^silent instances are kept for an hour'
 }
 
 # Removing a check revokes its lease, but not another lease whose id was written into the record.

@@ -116,6 +116,7 @@ def every_page_fits_a_narrow_screen_and_labels_its_controls():
             ("services", "#/services", "1–50 of 63", "2 malformed"),
             ("service", "#/services/fleet", "1–50 of 10,000"), ("failing", "#/services/api", "Drained: kernel upgrade"),
             ("instance", "#/services/api/api-1", "This instance is critical", "disk full", "payments"),
+            ("all-hosts", "#/hosts", "1–50 of 10,"), ("one-host", "#/hosts/10.0.2.1", "api-1", "disk full"),
             ("root", "#/nodes/", "shop"), ("large", "#/nodes/services/fleet", "fleet-00049"),
             ("long-name", "#/nodes/100%", "long-name-"), ("node", "#/nodes/shop/config", '"size": 20'),
             ("history", "#/history/shop/config", "version 1"), ("changes", "#/changes", "Watching for changes"),
@@ -157,7 +158,7 @@ def instances_say_why_they_fail():
     browser.dialog_text = MARKUP
     browser.press("Drain")
     browser.see("This instance is draining", "Drained: " + MARKUP)
-    browser.press("End drain")
+    browser.press("Undrain")
     browser.see("This instance is passing")
     show("#/services/web/broken", "This instance is malformed")
     browser.press("Deregister")
@@ -178,13 +179,40 @@ def an_instance_of_a_program_is_drained_and_becomes_suspect():
         picture("own-check")
         browser.press("Drain")
         browser.see("Drained: ")
-        browser.press("End drain")
+        browser.press("Undrain")
         browser.see("This instance is starting")
         program.kill()
         browser.see("its session or lease has expired")
     finally:
         program.kill()
         program.wait()
+
+
+def hosts_are_drained_and_do_not_look_like_an_outage() -> None:
+    ADMIN.ok("PUT", "/v1/catalog/register", {"Node": "db/1", "Address": "10.0.2.2", "Service": {"Service": "sql"}})
+    show("#/hosts?search=10.0.2.2", "db/1", "sql", "api", absent=("fleet",))
+    picture("hosts")
+    browser.press("10.0.2.2")
+    browser.see("This host is passing", "api-2")
+    browser.dialog_text = "new disk " + MARKUP
+    browser.press("Drain")
+    news("Lookups now return no instance of: sql")
+    browser.see("This host is draining", "Drained: new disk " + MARKUP, "2 draining")
+    assert browser.count("main .bad") == 0 and ADMIN.ok("GET", "/v1/health/service/sql?passing") == []
+    picture("host")
+    show("#/services/api/api-2", "This instance is draining", "Host 10.0.2.2 is drained: new disk", absent=("Host:",))
+    assert browser.count("main .summary.bad") == 0
+    picture("instance-on-drained-host")
+    show("#/services?search=sql", "all drained", "1 draining", "new disk", absent=("malformed record",))
+    show("#/hosts", "new disk")
+    picture("hosts-drained")
+    show("#/hosts?search=draining", "new disk")
+    browser.press("Undrain")
+    browser.see("No host matches")
+    show("#/hosts/db%2F1", "This host is passing", "Native lookups skip it, because it has no port")
+    assert len(ADMIN.ok("GET", "/v1/health/service/sql?passing")) == 1
+    ADMIN.ok("PUT", "/v1/catalog/deregister", {"Node": "db/1"})
+    browser.see("No instance is on this host")
 
 
 def protection_says_what_lookups_return():
@@ -280,6 +308,11 @@ def rules_and_quotas_are_changed():
     browser.ask("Input.insertText", text="/shop/colour")
     browser.key("Enter")
     browser.see("bob at /shop/colour", "shoppers")
+    browser.fill("User or role", "bob")
+    browser.fill("Path", "/reports-*")
+    browser.key("Enter")
+    news("is not a wildcard")
+    synod("access", "revoke", "bob", "/reports-*")
     show("#/quotas?search=/reports", "No quota matches")
     browser.fill("Path", "/reports")
     browser.fill("Data limit", "1.5M")
@@ -322,6 +355,7 @@ def a_narrow_user_lands_on_their_own_paths():
     show("#/nodes/shop/colour", "blue", absent=("Edit", "Delete node", "Create child"))
     show("#/locks", "/shop/locks/import", absent=("/leader",))
     show("#/quotas", "/shop", absent=("/many", "Remove"))
+    show("#/hosts", "10.0.2.1", absent=("fleet", "Drain"))
     show("#/users", "Permission denied")
     show("#/changes/shop", "Watching for changes")
     for rights in "none", "read,watch":
@@ -435,6 +469,7 @@ TESTS = (
     services_are_searched_and_filtered_by_keyboard,
     instances_say_why_they_fail,
     an_instance_of_a_program_is_drained_and_becomes_suspect,
+    hosts_are_drained_and_do_not_look_like_an_outage,
     protection_says_what_lookups_return,
     large_values_are_shortened_and_compared_on_request,
     user_text_stays_text,

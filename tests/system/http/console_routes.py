@@ -72,7 +72,7 @@ def inventory_searches_and_filters():
 
 def malformed_records_have_a_reason_and_no_health():
     records = get("admin", "/v1/inventory/web?state=malformed")["records"]
-    assert [set(record) for record in records] == [{"id", "state", "error", "in_consul"}] * 2
+    assert [set(record) for record in records] == [{"service", "id", "state", "error", "in_consul"}] * 2
     assert "JSON" in records[0]["error"] and "port" in records[1]["error"], records
     for path, data, reason in (("odd/large", " " * 200000, "64 KiB"),
                                ("not%20valid/one", '{"address": "10.0.0.1", "port": 80}', "name of the service")):
@@ -80,6 +80,31 @@ def malformed_records_have_a_reason_and_no_health():
         service = path.split("/")[0]
         assert reason in get("admin", "/v1/inventory/" + service)["records"][0]["error"]
         ask("admin", "DELETE", f"/v1/tree/services/{service}?recurse")
+
+
+def hosts_are_listed_and_drained() -> None:
+    def hosts(query: str, user: str = "admin") -> list[tuple[str, str]]:
+        return [(host["host"], host["state"]) for host in get(user, "/v1/hosts" + query)["hosts"]]
+
+    assert len(hosts("?limit=0")) == get("admin", "/v1/hosts")["total"] > FLEET
+    drained = ask("admin", "PUT", "/v1/host-drains/10.1.0.1", {"reason": "new fan"})
+    assert (drained["host"], drained["empty_services"]) == ("10.1.0.1", [])
+    assert get("admin", "/v1/services/fleet?all")["instances"][0]["state"] == "critical"
+    assert hosts("?limit=1") == [("10.1.0.1", "draining")] == hosts("?search=FAN+fleet")
+    assert [row["state"] for row in json.loads(synod("host", "--json")) if row["host"] == "10.1.0.1"] == ["draining"]
+    (record,) = get("admin", "/v1/hosts/10.1.0.1")["records"]
+    assert (record["state"], record["host_drain"]) == ("draining", {"host": "10.1.0.1", "reason": "new fan"}), record
+    assert hosts("", "bob") == [(f"10.0.2.{number}", "passing") for number in (1, 2, 3)]
+    assert "host" not in get("bob", "/v1/hosts/10.1.0.1") and "host" not in get("admin", "/v1/hosts/unknown")
+    for name in "10.1.0.1", "unknown":
+        ask("bob", "DELETE", "/v1/host-drains/" + name, status=403)
+    ask("admin", "PUT", "/v1/host-drains/unknown", status=404)
+    for target, body in ("", {}), ("/" + "x" * 300, {}), ("/10.1.0.1", {"reason": 1}), ("/10.1.0.1", {"why": ""}):
+        assert CLIENT.request("PUT", "/v1/host-drains" + target, body,
+                              {"Authorization": "Bearer " + TOKENS["admin"]})[0] == 400
+    ask("admin", "DELETE", "/v1/host-drains/10.1.0.1")
+    assert get("admin", "/v1/services/fleet?all")["instances"][0]["state"] == "passing"
+    ask("admin", "DELETE", "/v1/tree/services/@nodes?recurse")
 
 
 def a_user_learns_nothing_about_hidden_paths():
@@ -143,7 +168,8 @@ def only_administrators_change_quotas():
 
 for test in (every_file_is_served_under_the_policy, inventory_puts_the_most_urgent_first,
              inventory_searches_and_filters, malformed_records_have_a_reason_and_no_health,
-             a_user_learns_nothing_about_hidden_paths, users_are_listed_without_secrets,
+             hosts_are_listed_and_drained, a_user_learns_nothing_about_hidden_paths,
+             users_are_listed_without_secrets,
              only_administrators_change_rules, only_administrators_change_quotas):
     test()
     print(test.__name__, "ok", flush=True)

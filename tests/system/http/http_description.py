@@ -130,6 +130,7 @@ ORDER = """grantLease keepLease takeLock getLock listLocks getOwned listSessions
     grantLease endSession putNode putNode getNode putAcl getAcl getLog watch runTransaction createNode deleteNode
     putRule listRules deleteRule putQuota listQuotas deleteQuota listUsers getPermissions
     registerInstance reportCheck listInventory getInventory listServices getService getTargets resolveService
+    drainHost listHosts getHost undrainHost
     drainInstance undrainInstance deregisterInstance getStatus getMembers getAccess getOpenapi getMetrics isAlive isReady""".split()
 
 

@@ -175,7 +175,7 @@ writes_addresses_and_health(void **state)
 	assert_string_equal(address_text(address, "::1", 80), "[::1]:80");
 	assert_string_equal(health_text(health, &instance), "warning");
 	instance.is_suspect = true;
-	assert_string_equal(health_text(health, &instance), "warning,suspect");
+	assert_string_equal(health_text(health, &instance), "warning,silent");
 }
 
 int

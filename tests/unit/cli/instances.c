@@ -55,7 +55,7 @@ shows_an_instance_in_a_row(void **state)
 	assert_string_equal(table.cells[4], "-");
 	assert_string_equal(table.cells[6], "-");
 	assert_string_equal(table.cells[8], "[::1]:80");
-	assert_string_equal(table.cells[9], "critical,suspect");
+	assert_string_equal(table.cells[9], "critical,silent");
 	assert_string_equal(table.cells[10], "100");
 	assert_string_equal(table.cells[11], "z");
 	assert_string_equal(table.cells[12], "1.2");

@@ -3,6 +3,7 @@ import { connection, onConnectionChange, startConnection } from "./core/connecti
 import { parseRoute } from "./core/paths.js";
 import { changesPage } from "./pages/changes.js";
 import { historyPage } from "./pages/history.js";
+import { hostPage, hostsPage } from "./pages/hosts.js";
 import { instancePage } from "./pages/instance.js";
 import { locksPage } from "./pages/locks.js";
 import { loginPage } from "./pages/login.js";
@@ -27,6 +28,7 @@ const PAGES = [
   ["", overviewPage],
   ["members", membersPage],
   ["services", (route) => [servicesPage, servicePage, instancePage][Math.min(route.parts.length, 2)](route)],
+  ["hosts", (route) => (route.parts.length > 0 ? hostPage : hostsPage)(route)],
   ["nodes", nodePage],
   ["history", historyPage],
   ["changes", changesPage],

@@ -51,5 +51,12 @@ export function duration(ms) {
 /** @param {number} seconds */
 export const latency = (seconds) => (seconds >= 1 ? `${rounded(seconds)} s` : `${rounded(seconds * 1e3)} ms`);
 
-/** @param {{address: string, port: number}} instance */
-export const endpoint = ({ address, port }) => `${address.includes(":") ? `[${address}]` : address}:${port}`;
+/**
+ * An instance of Consul's API may have no port, and any text as its address.
+ * @param {{address: string, port: number}} instance
+ */
+export function endpoint({ address, port }) {
+  if (port === 0) return address;
+  if (/^[\w.-]+$/.test(address)) return `${address}:${port}`;
+  return /^[\da-f.]*:[\da-f.]*:[\da-f.:]*(%.*)?$/i.test(address) ? `[${address}]:${port}` : `${address}, port ${port}`;
+}

@@ -49,9 +49,13 @@ function statusesAfter(change) {
   const checks = /** @type {any[]} */ ([record.checks, record.failed_checks].find(Array.isArray) ?? []).filter(
     (check) => stringOf(check?.id),
   );
+  const drain = checks.find((check) => check.id === "_host" && stringOf(check.output).endsWith(" is drained"));
   return [
-    own(stringOf(record.state) || "registered", stringOf(record.maintenance)),
+    drain && record.state !== "draining"
+      ? own("draining", drain.output)
+      : own(stringOf(record.state) || "registered", stringOf(record.maintenance)),
     ...checks
+      .filter((check) => check !== drain)
       .filter((check) => check.source !== "initial" || check.status !== "critical")
       .map((check) => ({
         revision: change.revision,

@@ -17,13 +17,22 @@
  * @typedef {{id: string, address: string, port: number, state: State, weight: number, zone: string, version: string,
  *   tags: string[], metadata: Record<string, string>, owner: Id, checks: Check[], maintenance: ?string}} Instance
  */
-/** @typedef {{id: string, state: State, instance?: Instance, error?: string, in_consul?: boolean}} ServiceRecord */
+/**
+ * @typedef {{service: string, id: string, state: State, instance?: Instance, error?: string, in_consul?: boolean,
+ *   unresolvable?: string, host?: string, host_drain?: {host: string, reason: string}, consul_id?: string}} ServiceRecord
+ */
 /**
  * @typedef {{name: string, counts: Counts, protected: boolean, uses_silent: boolean, tags: string[], zones: string[],
  *   worst?: ServiceRecord}} Service
  */
 /** @typedef {{matching: number, total: number, counts: Counts, services: Service[]}} ServiceList */
 /** @typedef {{matching: number, service: Service, records: ServiceRecord[]}} RecordList */
+/**
+ * @typedef {{host: string, address: string, member: boolean, state: State | "dead", dead: boolean, reason: string,
+ *   path: string, counts: Counts, services: string[]}} Host
+ */
+/** @typedef {{matching: number, total: number, hosts: Host[]}} HostList */
+/** @typedef {{matching: number, host?: Host, records: ServiceRecord[]}} HostRecords */
 
 /**
  * @typedef {{modified: Id, version: number, created_ms: number, modified_ms: number, owner: Id, has_data: boolean,

@@ -22,7 +22,18 @@ import {
   text,
   toolbar,
 } from "../ui/dom.js";
-import { checkOutput, hasNoResult, protectionNotice, reasons, serviceLink, stateBadge, toneOf } from "../ui/health.js";
+import {
+  checkOutput,
+  hasNoResult,
+  hostLink,
+  ownChecks,
+  protectionNotice,
+  reasons,
+  serviceLink,
+  stateBadge,
+  stateName,
+  toneOf,
+} from "../ui/health.js";
 import { live } from "../ui/live.js";
 import { nodeOwnerFacts, ownerLink } from "../ui/owner.js";
 import { table } from "../ui/table.js";
@@ -51,7 +62,7 @@ function actions(path, { id, instance }) {
   const isDraining = instance?.state === "draining";
   return toolbar(
     mayDrain && !isDraining && actionButton("Drain", drain),
-    mayDrain && isDraining && actionButton("End drain", () => send("/v1/drains", "DELETE", "The drain has ended.")),
+    mayDrain && isDraining && actionButton("Undrain", () => send("/v1/drains", "DELETE", "Undrained.")),
     may("delete", node) &&
       dangerButton("Deregister", `Deregister ${id}?`, () => send("/v1/services", "DELETE", "Deregistered.")),
   );
@@ -112,7 +123,7 @@ const eventTable = (events) =>
             status === "removed" || status === "registered"
               ? "neutral"
               : toneOf(/** @type {Check["status"]} */ (status)),
-            text(status),
+            text(stateName(status)),
           ),
         "fixed",
       ],
@@ -133,11 +144,13 @@ async function describe(path, record, events) {
     make(
       "div",
       { class: "notice summary " + toneOf(record.state) },
-      make("strong", {}, `This instance is ${record.state}`),
+      make("strong", {}, `This instance is ${stateName(record.state)}`),
       reasons(record).map((reason) => make("p", {}, reason)),
     ),
     facts([
       ["Address", instance && text(endpoint(instance))],
+      ["Host", record.host && hostLink(record.host)],
+      ["Consul ID", record.consul_id && text(record.consul_id)],
       ["Weight", instance?.weight],
       ["Zone", instance?.zone && text(instance.zone)],
       ["Version", instance?.version && text(instance.version)],
@@ -147,7 +160,7 @@ async function describe(path, record, events) {
       ["Record", nodeLink(joinPath("/services", path))],
     ]),
     actions(path, record),
-    instance && section("Health checks", checkTable(instance.checks, events)),
+    instance && section("Health checks", checkTable(ownChecks(record), events)),
     metadata.length > 0 &&
       section(
         "Metadata",

@@ -73,7 +73,10 @@ function grantSection() {
       query: { subject: subject.value },
       body: JSON.stringify({ rights }),
     });
-    return `${subject.value} now has ${rights.join(", ") || "no permission"} at ${joinPath(path.value)}.`;
+    const done = `${subject.value} now has ${rights.join(", ") || "no permission"} at ${joinPath(path.value)}.`;
+    return (subject.value + path.value).includes("*")
+      ? { warning: `${done} "*" is not a wildcard: the rule applies only to exactly this name.` }
+      : done;
   };
   return section(
     "Set a rule",

@@ -8,7 +8,8 @@ const FAILURE_MS = 20000;
 
 /** @typedef {import("./dom.js").Content} Content */
 /**
- * @typedef {() => Promise<string | undefined>} Work  returns the message for its success; nothing if it was cancelled
+ * Returns the message for its success, or nothing if it was cancelled.
+ * @typedef {() => Promise<string | {warning: string} | undefined>} Work
  */
 
 let timer = 0;
@@ -17,14 +18,14 @@ const running = new WeakSet();
 
 /**
  * @param {string} message
- * @param {boolean} isFailure
+ * @param {import("./dom.js").Tone} tone
  */
-function report(message, isFailure) {
+function report(message, tone) {
   const news = byId("news");
   setChildren(news, message);
-  news.className = isFailure ? "bad" : "good";
+  news.className = tone;
   clearTimeout(timer);
-  timer = setTimeout(() => setChildren(news), isFailure ? FAILURE_MS : SUCCESS_MS);
+  timer = setTimeout(() => setChildren(news), tone === "good" ? SUCCESS_MS : FAILURE_MS);
 }
 
 /**
@@ -38,9 +39,10 @@ const handlerFor = (work) => async (/** @type {Event} */ event) => {
   running.add(source);
   try {
     const message = await work();
-    if (message) report(message, false);
+    if (typeof message === "string") report(message, "good");
+    else if (message) report(message.warning, "warn");
   } catch (error) {
-    report(messageOf(error), true);
+    report(messageOf(error), "bad");
   }
   running.delete(source);
   refreshPage();

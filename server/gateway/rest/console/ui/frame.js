@@ -15,6 +15,7 @@ function pages() {
   return [
     ["Overview", "#/"],
     ["Services", mayReadServices() && "#/services"],
+    ["Hosts", mayReadServices() && "#/hosts"],
     ["Nodes", mayRead && "#/nodes/"],
     ["Locks", mayRead && "#/locks"],
     ["Sessions", !isAnonymous() && "#/sessions"],

@@ -38,14 +38,23 @@ export const toneOf = (state) => TONES.get(state) ?? "bad";
  */
 export const countOf = (counts, states = STATES) => states.reduce((sum, state) => sum + counts[state], 0);
 
+/**
+ * The word that the manual and the commands use for a state of the API.
+ * @param {string} state
+ */
+export const stateName = (state) => (state === "suspect" ? "silent" : state);
+
 /** @param {State} state */
-export const stateBadge = (state) => badge(toneOf(state), state);
+export const stateBadge = (state) => badge(toneOf(state), stateName(state));
 
 /** @param {Counts} counts */
 export const countBadges = (counts) =>
   countOf(counts) === 0
     ? dim("no instances")
-    : STATES.map((state) => counts[state] > 0 && [badge(toneOf(state), `${number(counts[state])} ${state}`), " "]);
+    : STATES.filter((state) => counts[state] > 0).map((state) => [
+        badge(toneOf(state), `${number(counts[state])} ${stateName(state)}`),
+        " ",
+      ]);
 
 /** @param {Counts} counts */
 export const countBar = (counts) =>
@@ -62,9 +71,15 @@ export const stateToggles = (filters, counts) =>
   STATES.filter((state) => counts[state] > 0 || filters.get("state") === state).map((state) =>
     filters.toggle("state", state, [
       make("span", { class: "dot " + toneOf(state) }),
-      `${number(counts[state])} ${state}`,
+      `${number(counts[state])} ${stateName(state)}`,
     ]),
   );
+
+/**
+ * A node's name is any text, so it is one part of a URL.
+ * @param {string} name
+ */
+export const hostLink = (name) => link("#/hosts/" + encodeURIComponent(name), text(name));
 
 /**
  * @param {string} service
@@ -84,10 +99,29 @@ export function checkOutput(check) {
 }
 
 /**
- * @param {import("../core/types.js").Instance} instance
+ * The check that carries the drain of a host is no failure.
+ * @param {ServiceRecord} record
+ */
+export const ownChecks = ({ instance, host_drain }) =>
+  instance?.checks.filter((check) => !host_drain || check.id !== "_host") ?? [];
+
+/**
+ * @param {{host: string, reason: string}} drain
+ * @returns {Content}
+ */
+const hostDrainReason = ({ host, reason }) => [
+  "Host ",
+  hostLink(host),
+  reason ? [" is drained: ", excerpt(reason, 240)] : " is drained.",
+];
+
+/**
+ * @param {Check[]} checks
+ * @param {State} state
+ * @param {import("../core/types.js").Id} owner
  * @returns {Content[]}
  */
-function checkReasons({ checks, state, owner }) {
+function checkReasons(checks, state, owner) {
   if (checks.length === 0 && state !== "passing" && state !== "draining") {
     return [
       owner
@@ -112,7 +146,8 @@ function checkReasons({ checks, state, owner }) {
  * @param {ServiceRecord} record
  * @returns {Content[]}
  */
-export function reasons({ state, instance, error, in_consul }) {
+export function reasons(record) {
+  const { state, instance, error, in_consul, host_drain, unresolvable } = record;
   if (!instance) {
     return [
       [
@@ -126,7 +161,9 @@ export function reasons({ state, instance, error, in_consul }) {
     state === "suspect" && "Its session or lease has expired: the process has died or cannot reach the ensemble.",
     instance.state === "draining" &&
       (instance.maintenance ? ["Drained: ", excerpt(instance.maintenance, 240)] : "Drained without a reason."),
-    ...checkReasons(instance),
+    host_drain && hostDrainReason(host_drain),
+    ...checkReasons(ownChecks(record), host_drain ? "draining" : instance.state, instance.owner),
+    unresolvable && dim("Native lookups skip it, because ", text(unresolvable), "."),
   ].filter(Boolean);
 }
 
@@ -141,6 +178,9 @@ export function mainReason(record) {
 
 /** @param {Service} service */
 export const mayBeDown = (service) => service.protected && service.counts.passing === 0;
+
+/** @param {Service} service */
+export const isDrainedEmpty = ({ counts }) => counts.draining > 0 && counts.draining === countOf(counts);
 
 /** @param {Service} service */
 export const protectionNotice = (service) =>

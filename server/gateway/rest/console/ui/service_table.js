@@ -1,6 +1,6 @@
 // A table of services, each with the reason for its most urgent instance.
 import { badge, chips, dim, make } from "./dom.js";
-import { countBadges, countBar, mainReason, mayBeDown, serviceLink } from "./health.js";
+import { countBadges, countBar, isDrainedEmpty, mainReason, mayBeDown, serviceLink } from "./health.js";
 import { table } from "./table.js";
 
 const TAGS_SHOWN = 5;
@@ -19,6 +19,7 @@ export const serviceTable = (rows, empty) =>
           "div",
           { class: "counts" },
           mayBeDown(service) && [badge("bad", "none passing"), " "],
+          isDrainedEmpty(service) && [badge("warn", "all drained"), " "],
           countBadges(service.counts),
           service.protected && badge("warn", "silent instances kept"),
           countBar(service.counts),

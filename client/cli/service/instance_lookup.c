@@ -1,0 +1,73 @@
+/* Looks an instance up by its own ID, and then by its ID in Consul's API. */
+#include "client/cli/service/instance_lookup.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/service/offer.h"
+#include "client/cli/util/memory.h"
+#include "client/record/check_result.h"
+#include "client/record/service_tally.h"
+
+static bool
+has_consul_id(const struct synod_node *node, const char *word)
+{
+	struct service_child child;
+	bool is_match;
+
+	if (!service_child_read(node, &child))
+		must(NULL);
+	is_match = child.record != NULL && child.consul_id[0] != '\0' &&
+	           strcmp(child.consul_id, word) == 0 &&
+	           !instance_is_dormant(&child.record->instance) &&
+	           record_name_can_exist(node->path);
+	record_release(child.record);
+	return is_match;
+}
+
+/* Return the number of instances with this Consul ID, and store the ID of the last. */
+static size_t
+search(struct cli *cli, const char *service, const char *word, char id[INSTANCE_ID_SIZE])
+{
+	const struct synod_read_options options = {.with_stat = true, .with_data = true};
+	struct synod_result *list = NULL;
+	char path[SERVICE_PATH_SIZE];
+	size_t count = 0;
+
+	record_path(path, service, NULL);
+	if (synod_list(cli->synod, path, &options, &list) == SYNOD_OK) {
+		for (size_t i = 0; i < list->child_count; i++) {
+			if (!has_consul_id(&list->children[i], word))
+				continue;
+			snprintf(id, INSTANCE_ID_SIZE, "%s", list->children[i].path);
+			count++;
+		}
+	}
+	synod_result_free(list);
+	return count;
+}
+
+int
+instance_lookup(struct cli *cli, const char *service, const char *word, char id[INSTANCE_ID_SIZE])
+{
+	char path[SERVICE_PATH_SIZE], *problem, *hint;
+	bool is_name = record_name_can_exist(word);
+	int code = cli_open(cli);
+	size_t count;
+
+	if (code != 0)
+		return code;
+	snprintf(id, INSTANCE_ID_SIZE, "%s", word);
+	record_path(path, service, word);
+	if (is_name && synod_stat(cli->synod, path, NULL, NULL) != SYNOD_NOT_FOUND)
+		return 0;
+	count = search(cli, service, word, id);
+	if (count <= 1)
+		return count == 1 || is_name ? 0 : check_discovery_name(cli, "an instance", word);
+	problem = must_format("%zu instances have this Consul ID", count);
+	hint = must_format("give the ID in the first column of `synod service show %s`", service);
+	code = cli_refuse(word, SYNOD_BAD_ARGUMENT, problem, hint);
+	free(problem);
+	free(hint);
+	return code;
+}

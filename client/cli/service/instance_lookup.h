@@ -1,0 +1,14 @@
+/* Finds the instance that the ID on a command line means. */
+#ifndef CLIENT_CLI_INSTANCE_LOOKUP_H
+#define CLIENT_CLI_INSTANCE_LOOKUP_H
+
+#include "client/cli/cli.h"
+#include "client/record/record.h"
+
+/* Connect, and store the ID of the instance of SERVICE that is called WORD, or else of the only one
+ * that has WORD as its ID in Consul's API.  If there is neither, the ID is WORD.  Returns 0 or an
+ * exit code. */
+int instance_lookup(struct cli *cli, const char *service, const char *word,
+                    char id[INSTANCE_ID_SIZE]);
+
+#endif

@@ -1,0 +1,89 @@
+// All hosts, the most urgent first, and one host with its instances.
+import { read } from "../core/connection.js";
+import { endpoint } from "../core/format.js";
+import { chips, dim, facts, heading, link, make, notice, section, text, toolbar } from "../ui/dom.js";
+import { Filters } from "../ui/filters.js";
+import { countBadges, hostLink, mainReason, serviceLink, stateBadge } from "../ui/health.js";
+import { drainButton, hostBadges, hostReason, hostTone } from "../ui/host.js";
+import { live } from "../ui/live.js";
+import { table } from "../ui/table.js";
+
+const SERVICES_SHOWN = 5;
+
+/** @param {Filters} filters */
+const pageOf = (filters) => ({ search: filters.get("search"), offset: filters.offset, limit: filters.pageSize });
+
+/** @param {Filters} filters */
+async function loadHosts(filters) {
+  /** @type {import("../core/types.js").HostList} */
+  const { hosts, total, matching } = await read("/v1/hosts", pageOf(filters));
+  const empty = total === 0 ? "No host has an instance." : "No host matches.";
+  return [
+    table({ label: "Hosts", rows: hosts, key: ({ host }) => host, empty }, [
+      ["Host", ({ host, member }) => [hostLink(host), member && dim(" member")], "fixed"],
+      ["Address", ({ host, address }) => address !== host && text(address)],
+      ["State", hostBadges, "fixed"],
+      ["Instances", ({ counts }) => make("div", { class: "counts" }, countBadges(counts))],
+      ["Reason", hostReason],
+      [
+        "Services",
+        ({ services }) => [chips(services.slice(0, SERVICES_SHOWN)), services.length > SERVICES_SHOWN && dim("…")],
+      ],
+      ["Action", drainButton, "fixed"],
+    ]),
+    filters.pager(matching),
+  ];
+}
+
+/** @param {import("../core/paths.js").Route} route */
+export function hostsPage(route) {
+  const filters = new Filters(route);
+  return [
+    heading("Hosts"),
+    toolbar(filters.searchBox("Search names, addresses, states and services")),
+    live(() => loadHosts(filters)),
+  ];
+}
+
+/**
+ * @param {string} name
+ * @param {Filters} filters
+ */
+async function loadHost(name, filters) {
+  /** @type {import("../core/types.js").HostRecords} */
+  const { host, records, matching } = await read("/v1/hosts/" + encodeURIComponent(name), pageOf(filters));
+  if (!host) return notice("neutral", "No instance is on this host, and it is not drained.");
+  const reason = hostReason(host);
+  return [
+    make(
+      "div",
+      { class: "notice summary " + hostTone(host) },
+      make("strong", {}, `This host is ${host.state}`),
+      reason && make("p", {}, reason),
+      host.state === "draining" && make("p", {}, "Lookups omit its instances, also new ones, until it is undrained."),
+    ),
+    facts([
+      ["Address", text(host.address)],
+      ["Instances", countBadges(host.counts)],
+    ]),
+    toolbar(drainButton(host)),
+    section(
+      "Instances",
+      table({ label: "Instances", rows: records, key: ({ service, id }) => `${service}/${id}`, empty: "None." }, [
+        ["Service", ({ service }) => serviceLink(service)],
+        ["Instance", ({ service, id }) => serviceLink(service, id)],
+        ["State", ({ state }) => stateBadge(state), "fixed"],
+        ["Reason", mainReason, "wide"],
+        ["Address", ({ instance }) => instance && text(endpoint(instance))],
+      ]),
+      filters.pager(matching),
+    ),
+  ];
+}
+
+/** @param {import("../core/paths.js").Route} route */
+export function hostPage(route) {
+  const filters = new Filters(route);
+  const name = route.parts.join("/");
+  return [heading(link("#/hosts", "Hosts"), " / ", text(name)), live(() => loadHost(name, filters))];
+}

@@ -1,0 +1,327 @@
+/*
+ * /v1/host-drains: starts and ends the drain of a host.
+ *
+ * The request writes the host's record as the user.  The leader then copies the change into the
+ * host's instances, and the response waits for that.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "client/discovery/instance/instance_update.h"
+#include "client/record/host_record.h"
+#include "server/gateway/catalog/hosts.h"
+#include "server/gateway/catalog/request.h"
+#include "server/gateway/consul_format/record_format.h"
+#include "server/gateway/rest/request_body.h"
+#include "server/gateway/rest/rest.h"
+#include "shared/base/check.h"
+
+#define QUICK_POLLS 20 /* the later ones wait for a tick */
+#define WAIT_MS     10000
+
+struct host_drain {
+	struct host_drain *next; /* among those that wait for a tick */
+	struct exchange *exchange;
+	bool is_drain;
+	cJSON *body;
+	struct host_node node;
+	uint64_t revision, deadline_ms;
+	unsigned polls;
+};
+
+static void poll_instances(struct host_drain *drain);
+
+static void
+drain_free(struct host_drain *drain)
+{
+	cJSON_Delete(drain->body);
+	free(drain);
+}
+
+static void
+fail(struct host_drain *drain, int error, const char *why)
+{
+	exchange_fail(drain->exchange, error, why);
+	drain_free(drain);
+}
+
+/* ---- waiting for the instances ---- */
+
+struct scan {
+	const struct host_drain *drain;
+	const struct catalog_access *access;
+	bool is_pending;
+	struct json_writer response; /* within the list of empty services */
+	const char *last_service;
+};
+
+static bool
+is_on_host(const struct catalog_instance *entry, const char *name)
+{
+	struct host_node home;
+	const struct host_placement placement = catalog_placement_of(entry, &home);
+	struct host_names hosts;
+
+	host_names_of(&placement, &hosts);
+	for (size_t i = 0; i < hosts.count; i++)
+		if (strcasecmp(hosts.names[i], name) == 0)
+			return true;
+	return false;
+}
+
+static bool
+note_if_pending(void *context, const struct catalog_instance *entry)
+{
+	struct scan *scan = context;
+	struct host_check wanted;
+
+	scan->is_pending =
+		scan->is_pending || catalog_host_check_is_due(scan->access->view, entry, &wanted);
+	return true;
+}
+
+/* The instances of a service are adjacent. */
+static bool
+examine(void *context, const struct catalog_instance *entry)
+{
+	struct scan *scan = context;
+	const struct catalog_service *service;
+
+	if (entry->is_node || entry->is_dormant || !is_on_host(entry, scan->drain->node.name))
+		return true;
+	note_if_pending(scan, entry);
+	service = catalog_get_service(scan->access->view, entry->service);
+	if (service->counts.healthy + service->counts.kept == 0 &&
+	    strcmp(entry->service, scan->last_service) != 0 &&
+	    catalog_permits_instance(scan->access->grant, ACCESS_READ, entry)) {
+		json_string(&scan->response, NULL, entry->service);
+		scan->last_service = entry->service;
+	}
+	return !scan->is_pending;
+}
+
+static void
+wait_again(struct host_drain *drain)
+{
+	struct user_context *user = drain->exchange->user;
+
+	if (user_context_now_ms(user) >= drain->deadline_ms || user_context_is_closing(user)) {
+		fail(drain, SYNOD_TIMEOUT,
+		     "the change is stored, but has not reached all instances of the host: repeat "
+		     "the "
+		     "request to wait longer; the leader's log names an instance that it cannot "
+		     "write");
+	} else if (++drain->polls < QUICK_POLLS) {
+		poll_instances(drain);
+	} else {
+		drain->next = rest_state(user)->host_drains;
+		rest_state(user)->host_drains = drain;
+	}
+}
+
+/* The index finds most instances of a host, so all are examined only when those are done. */
+static void
+on_polled(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	struct host_drain *drain = context;
+	struct scan scan = {.drain = drain, .access = access, .last_service = ""};
+	struct json_writer *json = &scan.response;
+
+	if (access == NULL) {
+		drain_free(drain);
+		return;
+	}
+	json_open(json, NULL, '{');
+	json_number(json, "revision", drain->revision);
+	json_string(json, "host", drain->node.name);
+	json_open(json, "empty_services", '[');
+	catalog_each_on_host(access->view, drain->node.name, note_if_pending, &scan);
+	if (!scan.is_pending)
+		catalog_each_instance(access->view, NULL, examine, &scan);
+	if (scan.is_pending) {
+		json_fini(json);
+		wait_again(drain);
+		return;
+	}
+	json_close(json, ']');
+	json_close(json, '}');
+	exchange_answer_json(exchange, 200, json);
+	drain_free(drain);
+}
+
+static void
+poll_instances(struct host_drain *drain)
+{
+	catalog_request_start(drain->exchange, SYNOD_LINEARIZABLE, on_polled, drain);
+}
+
+void
+host_drains_tick(struct user_context *user)
+{
+	struct host_drain *drain = rest_state(user)->host_drains;
+
+	rest_state(user)->host_drains = NULL;
+	while (drain != NULL) {
+		struct host_drain *next = drain->next;
+
+		if (user_context_is_closing(user))
+			wait_again(drain); /* which ends it */
+		else
+			poll_instances(drain);
+		drain = next;
+	}
+}
+
+/* ---- the host's record ---- */
+
+static int
+edit_host(void *context, struct instance_record *record, char *why)
+{
+	const struct host_drain *drain = context;
+	const struct host_identity host = {drain->node.name, drain->node.address,
+	                                   drain->node.is_member};
+	const cJSON *reason = cJSON_GetObjectItemCaseSensitive(drain->body, "reason");
+
+	return drain->is_drain ? host_record_drain(record, &host, cJSON_GetStringValue(reason), why)
+	                       : host_record_undrain(record, why);
+}
+
+static void
+on_written(void *context, const struct synod_result *result)
+{
+	struct host_drain *drain = context;
+
+	if (result->error != SYNOD_OK) {
+		fail(drain, result->error, result->message);
+		return;
+	}
+	drain->revision = result->revision;
+	drain->deadline_ms = user_context_now_ms(drain->exchange->user) + WAIT_MS;
+	poll_instances(drain);
+}
+
+static void
+write_record(struct host_drain *drain, const char *record_name)
+{
+	struct synod *synod = exchange_synod(drain->exchange);
+	char why[INSTANCE_WHY_SIZE] = "";
+	const struct instance_update_options options = {
+		.call = {.done = on_written, .context = drain},
+		.edit = edit_host,
+		.edit_context = drain,
+		.message = why,
+		.message_size = sizeof why,
+	};
+	int error = synod != NULL
+	                    ? instance_update(synod, CONSUL_NODES_DIRECTORY, record_name, &options)
+	                    : SYNOD_NO_MEMORY;
+
+	if (error != SYNOD_OK)
+		fail(drain, error, why[0] != '\0' ? why : NULL);
+}
+
+static bool
+take_address(void *context, const struct catalog_instance *entry)
+{
+	struct host_node *node = context;
+
+	if (!node->is_member && entry->is_consul)
+		snprintf(node->address, sizeof node->address, "%s", entry->node_address);
+	return false;
+}
+
+struct search {
+	const char *host;
+	bool is_found;
+};
+
+static bool
+find_instance(void *context, const struct catalog_instance *entry)
+{
+	struct search *search = context;
+
+	search->is_found = !entry->is_node && is_on_host(entry, search->host);
+	return !search->is_found;
+}
+
+/* A host can be drained before its first instance, but an unknown name is likely a typing error. */
+static bool
+is_known(const struct host_drain *drain, const struct catalog_view *view)
+{
+	struct search search = {.host = drain->node.name};
+	char ip[HOST_IP_SIZE];
+
+	if (drain->node.is_member || host_format_ip(drain->node.name, ip) != NULL ||
+	    catalog_get_node(view, drain->node.name) != NULL)
+		return true;
+	catalog_each_instance(view, NULL, find_instance, &search);
+	return search.is_found;
+}
+
+/* A user without the permission must not learn which hosts exist.  The member checks the write. */
+static void
+on_access(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	struct host_drain *drain = context;
+	char name[CONSUL_NAME_SIZE], why[FAILURE_SIZE];
+
+	(void)exchange;
+	if (access == NULL) {
+		drain_free(drain);
+		return;
+	}
+	consul_node_record_name(drain->node.name, name);
+	if (!catalog_permits(access->grant, ACCESS_WRITE, CONSUL_NODES_DIRECTORY, name)) {
+		catalog_explain_denial(access->grant, ACCESS_WRITE, CONSUL_NODES_DIRECTORY, why,
+		                       sizeof why);
+		fail(drain, SYNOD_DENIED, why);
+	} else if (!is_known(drain, access->view)) {
+		fail(drain, SYNOD_NOT_FOUND, "no such host: GET /v1/hosts lists the hosts");
+	} else {
+		catalog_each_on_node(access->view, drain->node.name, NULL, take_address,
+		                     &drain->node);
+		write_record(drain, name);
+	}
+}
+
+static void
+start(struct exchange *exchange, bool is_drain)
+{
+	const atomic_uint *level = exchange->user->client.options.feature_level;
+	struct host_drain *drain = check_calloc(1, sizeof *drain);
+	const char *name = request_host(exchange, &drain->node);
+	char why[BODY_WHY_SIZE];
+	const cJSON *reason;
+
+	drain->exchange = exchange;
+	drain->is_drain = is_drain;
+	drain->body = request_body_parse(exchange, is_drain ? "reason" : "", why, sizeof why);
+	reason = cJSON_GetObjectItemCaseSensitive(drain->body, "reason");
+	if (drain->body == NULL)
+		fail(drain, SYNOD_BAD_ARGUMENT, why);
+	else if (reason != NULL && !cJSON_IsString(reason))
+		fail(drain, SYNOD_BAD_ARGUMENT, "reason: not a string");
+	else if (name[0] == '\0' || name != drain->node.name)
+		fail(drain, SYNOD_BAD_PATH,
+		     "the path must end with the address or the node name of a host");
+	else if (level != NULL && atomic_load(level) < HOST_CHECK_LEVEL)
+		fail(drain, SYNOD_UNSUPPORTED,
+		     "draining a host needs the feature level of version 0.5.0: finish the "
+		     "upgrade");
+	else
+		catalog_request_start(exchange, SYNOD_LINEARIZABLE, on_access, drain);
+}
+
+void
+host_drain_put(struct exchange *exchange)
+{
+	start(exchange, true);
+}
+
+void
+host_drain_delete(struct exchange *exchange)
+{
+	start(exchange, false);
+}

@@ -1,0 +1,376 @@
+/*
+ * /v1/hosts: hosts and their instances for operators, searched and paged, the most urgent first.
+ *
+ * As in Consul's API, a user sees a host with any instance that the user may read, or with its
+ * record.  Counts cover only those instances.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "client/record/host_list.h"
+#include "server/gateway/catalog/document.h"
+#include "server/gateway/catalog/hosts.h"
+#include "server/gateway/catalog/members.h"
+#include "server/gateway/catalog/request.h"
+#include "server/gateway/consul_format/record_format.h"
+#include "server/gateway/rest/inventory_query.h"
+#include "server/gateway/rest/rest.h"
+#include "shared/base/check.h"
+
+#define SERVICES_MAX 20 /* names in the summary of a host */
+
+/* The values of host_state_name(), the most urgent first. */
+static const char *const states[] = {"dead",     "critical", "warning",
+                                     "starting", "draining", "passing"};
+
+#define STATE_COUNT (sizeof states / sizeof states[0])
+
+struct host_page {
+	struct catalog_document document;
+	const struct catalog_grant *grant;
+	struct inventory_query query;
+	char *name; /* of the requested host; NULL: all hosts */
+	uint64_t revision;
+	bool is_stale;
+
+	struct host_list list;
+	const struct host *host; /* the requested one, or NULL */
+	size_t total, matching;
+};
+
+/* ---- building the list ---- */
+
+static bool
+add_node(void *context, const struct catalog_node *node)
+{
+	struct host_page *page = context;
+
+	if (node->record != NULL && !catalog_acl_hides(page->grant, node->record))
+		host_list_add_node(&page->list, node->record->node, node->record->record);
+	return catalog_document_afford(&page->document, 1);
+}
+
+static bool
+add_instance(void *context, const struct catalog_instance *entry)
+{
+	struct host_page *page = context;
+
+	if (!entry->is_node && entry->is_listed &&
+	    catalog_permits_instance(page->grant, ACCESS_READ, entry)) {
+		struct host_node home;
+		const struct host_placement placement = catalog_placement_of(entry, &home);
+
+		host_list_add_instance(&page->list, entry->service, entry->record, &entry->instance,
+		                       &placement, entry->node_address);
+	}
+	return catalog_document_afford(&page->document, 1);
+}
+
+static void
+add_members(struct host_page *page)
+{
+	const struct catalog_members *members = catalog_view_members(page->document.view);
+
+	for (size_t i = 0; i < members->count; i++) {
+		struct host_node node;
+
+		if (member_hosts_find_member(members->rows[i].name, false, &node))
+			host_list_add(&page->list,
+			              (struct host_identity){node.name, node.address, true});
+	}
+}
+
+/* Returns false if the work must be repeated on the worker. */
+static bool
+build_list(struct host_page *page)
+{
+	host_list_fini(&page->list);
+	page->host = NULL;
+	page->total = page->matching = 0;
+	add_members(page);
+	catalog_each_node(page->document.view, add_node, page);
+	catalog_each_instance(page->document.view, NULL, add_instance, page);
+	CHECK(!page->list.has_failed);
+	if (page->document.is_over_budget)
+		return false;
+	host_list_sort(&page->list);
+	return true;
+}
+
+static bool
+is_visible(const struct host_page *page, const struct host *host)
+{
+	char name[CONSUL_NAME_SIZE];
+
+	if (host->instance_count > 0)
+		return true;
+	consul_node_record_name(host->identity.name, name);
+	return catalog_permits(page->grant, ACCESS_READ, CONSUL_NODES_DIRECTORY, name);
+}
+
+static const struct catalog_instance *
+entry_of(const struct host_page *page, const struct host_instance *item)
+{
+	return catalog_get_instance(page->document.view, item->service, item->instance.id);
+}
+
+/* ---- writing ---- */
+
+/* The instances of a service are adjacent. */
+static void
+write_services(struct json_writer *json, const struct host *host)
+{
+	json_open(json, "services", '[');
+	for (size_t i = 0, count = 0; i < host->instance_count && count < SERVICES_MAX; i++) {
+		if (i > 0 &&
+		    strcmp(host->instances[i]->service, host->instances[i - 1]->service) == 0)
+			continue;
+		json_string(json, NULL, host->instances[i]->service);
+		count++;
+	}
+	json_close(json, ']');
+}
+
+static void
+write_summary(const struct host_page *page, const char *key, const struct host *host,
+              struct json_writer *json)
+{
+	size_t counts[INSTANCE_STATES] = {0};
+	char name[CONSUL_NAME_SIZE], path[SERVICE_PATH_SIZE];
+
+	for (size_t i = 0; i < host->instance_count; i++)
+		counts[instance_state_of(entry_of(page, host->instances[i]))]++;
+	consul_node_record_name(host->identity.name, name);
+	record_path(path, CONSUL_NODES_DIRECTORY, name);
+	json_open(json, key, '{');
+	json_string(json, "host", host->identity.name);
+	json_string(json, "address", host->identity.address);
+	json_bool(json, "member", host->identity.is_member);
+	json_string(json, "state", host_state_name(host));
+	json_bool(json, "dead", host_is_dead(host));
+	json_string(json, "reason", host_reason(host));
+	json_string(json, "path", path);
+	instance_counts_write(json, counts);
+	write_services(json, host);
+	json_close(json, '}');
+}
+
+static void
+begin_page(const struct host_page *page, struct json_writer *json)
+{
+	json_open(json, NULL, '{');
+	json_number(json, "revision", page->revision);
+	json_bool(json, "stale", page->is_stale);
+	json_number(json, "matching", page->matching);
+}
+
+static void
+end_page(const struct catalog_document *document, struct json_writer *json)
+{
+	(void)document;
+	json_close(json, ']');
+	json_close(json, '}');
+}
+
+static void
+free_page(struct catalog_document *document)
+{
+	struct host_page *page = (struct host_page *)document;
+
+	inventory_query_fini(&page->query);
+	host_list_fini(&page->list);
+	free(page->name);
+	free(page);
+}
+
+static void
+add_match(struct host_page *page, const void *row)
+{
+	if (inventory_query_includes(&page->query, page->matching++))
+		catalog_document_add(&page->document, row);
+}
+
+/* ---- all hosts ---- */
+
+static bool
+host_contains(const struct host *host, const char *word)
+{
+	bool is_found = strcasestr(host->identity.name, word) != NULL ||
+	                strcasestr(host->identity.address, word) != NULL ||
+	                strcasestr(host_reason(host), word) != NULL ||
+	                strcasecmp(host_state_name(host), word) == 0;
+
+	for (size_t i = 0; i < host->instance_count && !is_found; i++)
+		is_found = strcasestr(host->instances[i]->service, word) != NULL;
+	return is_found;
+}
+
+static bool
+host_matches(const struct host_page *page, const struct host *host)
+{
+	for (unsigned i = 0; i < page->query.word_count; i++)
+		if (!host_contains(host, page->query.words[i]))
+			return false;
+	return true;
+}
+
+static void
+collect_hosts(struct catalog_document *document)
+{
+	struct host_page *page = (struct host_page *)document;
+
+	if (!build_list(page))
+		return;
+	for (size_t state = 0; state < STATE_COUNT; state++) {
+		for (size_t i = 0; i < page->list.count; i++) {
+			const struct host *host = page->list.hosts[i];
+
+			if (strcmp(host_state_name(host), states[state]) != 0 ||
+			    !is_visible(page, host))
+				continue;
+			page->total++;
+			if (host_matches(page, host))
+				add_match(page, host);
+		}
+	}
+}
+
+static void
+begin_hosts(const struct catalog_document *document, struct json_writer *json)
+{
+	const struct host_page *page = (const struct host_page *)document;
+
+	begin_page(page, json);
+	json_number(json, "total", page->total);
+	json_open(json, "hosts", '[');
+}
+
+static void
+write_host(const struct catalog_document *document, const void *row, struct json_writer *json)
+{
+	write_summary((const struct host_page *)document, NULL, row, json);
+}
+
+static const struct catalog_document_type hosts_type = {
+	.collect = collect_hosts,
+	.begin = begin_hosts,
+	.write = write_host,
+	.end = end_page,
+	.free = free_page,
+};
+
+/* ---- one host ---- */
+
+static void
+collect_instances(struct catalog_document *document)
+{
+	struct host_page *page = (struct host_page *)document;
+	const struct host *host = build_list(page) ? host_list_find(&page->list, page->name) : NULL;
+
+	if (host == NULL || !is_visible(page, host))
+		return;
+	page->host = host;
+	for (unsigned state = 0; state < INSTANCE_STATES; state++) {
+		for (size_t i = 0; i < host->instance_count; i++) {
+			const struct catalog_instance *entry = entry_of(page, host->instances[i]);
+
+			if (instance_state_of(entry) == state &&
+			    inventory_query_matches(&page->query, entry->service, entry))
+				add_match(page, entry);
+		}
+	}
+}
+
+static void
+begin_instances(const struct catalog_document *document, struct json_writer *json)
+{
+	const struct host_page *page = (const struct host_page *)document;
+
+	begin_page(page, json);
+	if (page->host != NULL)
+		write_summary(page, "host", page->host, json);
+	json_open(json, "records", '[');
+}
+
+static void
+write_instance(const struct catalog_document *document, const void *row, struct json_writer *json)
+{
+	instance_state_write(json, NULL, document->view,
+	                     ((const struct host_page *)document)->grant, row);
+}
+
+static const struct catalog_document_type instances_type = {
+	.collect = collect_instances,
+	.begin = begin_instances,
+	.write = write_instance,
+	.end = end_page,
+	.free = free_page,
+};
+
+/* ---- requests ---- */
+
+static void
+on_access(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	struct host_page *page = context;
+	char why[FAILURE_SIZE];
+
+	if (access == NULL) {
+		free_page(&page->document);
+		return;
+	}
+	if (!catalog_permits_some(access->grant, ACCESS_READ) &&
+	    !catalog_permits(access->grant, ACCESS_READ, CONSUL_NODES_DIRECTORY, NULL)) {
+		catalog_explain_denial(access->grant, ACCESS_READ, NULL, why, sizeof why);
+		exchange_fail(exchange, SYNOD_DENIED, why);
+		free_page(&page->document);
+		return;
+	}
+	page->document.type = page->name != NULL ? &instances_type : &hosts_type;
+	page->document.view = access->view;
+	page->document.is_slow = page->query.word_count > 0;
+	page->grant = access->grant;
+	page->revision = access->revision;
+	page->is_stale = catalog_index_is_stale(exchange->user->client.options.catalog);
+	catalog_document_send(exchange, &page->document);
+}
+
+static void
+start(struct exchange *exchange, const char *name)
+{
+	struct host_page *page = check_calloc(1, sizeof *page);
+	struct synod_read_options options = {0};
+
+	page->name = name != NULL ? check_strdup(name) : NULL;
+	if (request_read_options(exchange, &options) &&
+	    inventory_query_read(exchange, &page->query))
+		catalog_request_start(exchange, options.consistency, on_access, page);
+	else
+		free_page(&page->document);
+}
+
+void
+hosts_get(struct exchange *exchange)
+{
+	start(exchange, NULL);
+}
+
+void
+host_get(struct exchange *exchange)
+{
+	struct host_node node;
+
+	start(exchange, request_host(exchange, &node));
+}
+
+const char *
+request_host(const struct exchange *exchange, struct host_node *node)
+{
+	const char *name = exchange->path + (exchange->path[0] == '/');
+	char ip[HOST_IP_SIZE];
+
+	if (!member_hosts_find_member(name, false, node))
+		member_hosts_find(host_format_ip(name, ip) != NULL ? ip : name, node);
+	return strlen(name) < sizeof node->name ? node->name : name;
+}
