@@ -211,7 +211,7 @@ visit_instance(struct cli *cli, struct host_reader *reader, const char *service,
 		.address = address,
 		.node = consul != NULL ? text_or(consul, "node", address) : NULL,
 		.member = member != NULL ? member->identity.name : NULL,
-		.is_unlisted = consul == NULL && !decoded.is_valid,
+		.is_unlisted = consul == NULL && !record_address_is_valid(address),
 	};
 
 	(void)cli;

@@ -19,7 +19,8 @@
  */
 /**
  * @typedef {{service: string, id: string, state: State, instance?: Instance, error?: string, in_consul?: boolean,
- *   unresolvable?: string, host?: string, host_drain?: {host: string, reason: string}, consul_id?: string}} ServiceRecord
+ *   unresolvable?: string, host?: string, host_drain?: {host: string, reason: string}, consul_id?: string}}
+ *   ServiceRecord
  */
 /**
  * @typedef {{name: string, counts: Counts, protected: boolean, uses_silent: boolean, tags: string[], zones: string[],
