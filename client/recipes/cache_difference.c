@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "shared/base/array.h"
+#include "shared/protocol/path.h"
 
 /* After a restore, equal revisions do not imply equal data. */
 static bool
@@ -44,7 +45,7 @@ compare_all(struct cache_difference *difference, const struct cache_tree *before
 	while (old != NULL || current != NULL) {
 		int order = old == NULL       ? 1
 		            : current == NULL ? -1
-		                              : cache_path_compare(old->path, current->path);
+		                              : path_compare(old->path, current->path);
 
 		if (!add_if_changed(difference, order <= 0 ? old : NULL,
 		                    order >= 0 ? current : NULL))

@@ -16,27 +16,10 @@ struct item {
 
 /* ---- order ---- */
 
-/* The separator sorts before every other byte, so a node's descendants directly follow it. */
-static int
-rank(char byte)
-{
-	return byte == '/' ? 1 : byte == '\0' ? 0 : (unsigned char)byte + 1;
-}
-
-int
-cache_path_compare(const char *a, const char *b)
-{
-	while (*a != '\0' && *a == *b) {
-		a++;
-		b++;
-	}
-	return rank(*a) - rank(*b);
-}
-
 static int
 at_path(const void *path, const void *item)
 {
-	return cache_path_compare(path, ((const struct item *)item)->node.path);
+	return path_compare(path, ((const struct item *)item)->node.path);
 }
 
 static int
@@ -159,7 +142,7 @@ at_position(const void *key, const void *item)
 {
 	const struct position *position = key;
 	const struct synod_cache_node *node = item;
-	int order = cache_path_compare(position->path, node->path);
+	int order = path_compare(position->path, node->path);
 
 	if (order < 0 && position->skipped.size > 0 &&
 	    path_is_within(slice_of(node->path), position->skipped))

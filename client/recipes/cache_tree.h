@@ -38,7 +38,4 @@ const struct synod_cache_node *cache_tree_find(const struct cache_tree *tree, co
 const struct synod_cache_node *cache_tree_next(const struct cache_tree *tree,
                                                const struct synod_cache_node *previous);
 
-/* Compare two paths in the order of the tree, like strcmp(). */
-int cache_path_compare(const char *a, const char *b);
-
 #endif

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/revocation.h"
 
@@ -96,6 +98,21 @@ access_rules_path(struct buffer *out, struct slice path)
 {
 	buffer_append(out, ACCESS_RULES_PATH "/", sizeof ACCESS_RULES_PATH);
 	append_hash(out, path, KEY_BYTES);
+}
+
+bool
+access_is_rules_path(struct slice key, struct slice path)
+{
+	struct buffer expected = BUFFER_EMPTY;
+	bool result;
+
+	if (path.bytes == NULL || path_check_short(path, NULL) != SYNOD_OK)
+		return false;
+	access_rules_path(&expected, path);
+	CHECK(!expected.failed);
+	result = slice_equal(buffer_slice(&expected), key);
+	buffer_fini(&expected);
+	return result;
 }
 
 void

@@ -66,6 +66,9 @@ const char *access_format(unsigned rights, char text[ACCESS_TEXT_SIZE]);
 /* Append the path of the rules for PATH, and of one of them. */
 void access_rules_path(struct buffer *out, struct slice path);
 void access_rule_path(struct buffer *out, struct slice path, struct slice subject);
+/* Return true if KEY is the path of the rules for PATH.  Rules below any other node have no effect.
+ */
+bool access_is_rules_path(struct slice key, struct slice path);
 
 /* Append the path where TOKEN is found. */
 void access_token_path(struct buffer *out, struct slice token);

@@ -266,3 +266,20 @@ path_join(struct buffer *out, struct slice parent, struct slice name)
 	buffer_append(out, "/", 1);
 	buffer_append(out, name.bytes, name.size);
 }
+
+/* The separator sorts before every other byte, so a node's descendants directly follow it. */
+static int
+rank(char byte)
+{
+	return byte == '/' ? 1 : byte == '\0' ? 0 : (unsigned char)byte + 1;
+}
+
+int
+path_compare(const char *a, const char *b)
+{
+	while (*a != '\0' && *a == *b) {
+		a++;
+		b++;
+	}
+	return rank(*a) - rank(*b);
+}

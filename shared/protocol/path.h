@@ -44,6 +44,9 @@ struct slice path_name(struct slice path);
 
 bool path_is_root(struct slice path);
 
+/* Compare two paths like strcmp(), in the order of a depth-first walk. */
+int path_compare(const char *a, const char *b);
+
 /* True if PATH equals ANCESTOR or lies below it. */
 bool path_is_within(struct slice path, struct slice ancestor);
 

@@ -70,6 +70,8 @@ read_rules_at(struct cli *cli, struct rights *rights, const struct synod_node *p
 	char *path = copy_data(place);
 	struct synod_result *listing = NULL;
 	int code = list(cli, node, &listing);
+	bool is_in_effect =
+		access_is_rules_path(slice_of(node), (struct slice){place->data, place->size});
 
 	for (size_t i = 0; listing && i < listing->child_count; i++) {
 		struct rule *rule;
@@ -79,7 +81,7 @@ read_rules_at(struct cli *cli, struct rights *rights, const struct synod_node *p
 		rule = &rights->rules[rights->rule_count - 1];
 		rule->path = must_copy(path);
 		rule->subject = must_copy(listing->children[i].path);
-		if (!access_parse(text, &rule->rights, NULL))
+		if (!is_in_effect || !access_parse(text, &rule->rights, NULL))
 			rule->rights = 0;
 	}
 	synod_result_free(listing);

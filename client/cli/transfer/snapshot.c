@@ -16,6 +16,7 @@
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "shared/base/array.h"
+#include "shared/protocol/path.h"
 
 #define TRIES_MAX  10
 #define LISTED_MAX 1024 /* children at a time, if nobody writes to them meanwhile */
@@ -65,22 +66,11 @@ snapshot_remove(struct snapshot *snapshot, const char *path)
 	}
 }
 
-/* Paths in the order of a walk: '/' comes before every other letter. */
 static int
 compare_paths(const void *a, const void *b)
 {
-	const unsigned char *left = (const void *)((const struct snapshot_node *)a)->path;
-	const unsigned char *right = (const void *)((const struct snapshot_node *)b)->path;
-
-	while (*left && *left == *right) {
-		left++;
-		right++;
-	}
-	if (*left == *right || !*left || !*right)
-		return (*left > *right) - (*left < *right);
-	if (*left == '/' || *right == '/')
-		return *left == '/' ? -1 : 1;
-	return *left < *right ? -1 : 1;
+	return path_compare(((const struct snapshot_node *)a)->path,
+	                    ((const struct snapshot_node *)b)->path);
 }
 
 const char *

@@ -76,18 +76,10 @@ consider(struct lock_scan *scan, const char *path, const struct synod_stat *stat
 		push_node(scan, path, stat, false);
 }
 
-/* Order paths component by component: a slash sorts before every character of a name. */
 static int
 compare_locks(const void *left, const void *right)
 {
-	const uint8_t *a = (const uint8_t *)((const struct lock *)left)->path;
-	const uint8_t *b = (const uint8_t *)((const struct lock *)right)->path;
-
-	while (*a == *b && *a != '\0') {
-		a++;
-		b++;
-	}
-	return (*a == '/' ? 1 : *a) - (*b == '/' ? 1 : *b);
+	return path_compare(((const struct lock *)left)->path, ((const struct lock *)right)->path);
 }
 
 static void

@@ -41,14 +41,11 @@ write_place(struct access_reader *reader, const char *parent, const struct synod
             void *context)
 {
 	struct rule_place place = {{node->data != NULL ? node->data : "", node->size}, false};
-	struct buffer key = BUFFER_EMPTY;
+	char key[PATH_SIZE_MAX + 1];
 
 	(void)context;
-	access_rules_path(&key, place.path);
-	CHECK(!key.failed);
-	place.is_valid = path_check_short(place.path, NULL) == SYNOD_OK &&
-	                 slice_equal(path_name(buffer_slice(&key)), slice_of(node->path));
-	buffer_fini(&key);
+	snprintf(key, sizeof key, ACCESS_RULES_PATH "/%s", node->path);
+	place.is_valid = access_is_rules_path(slice_of(key), place.path);
 	access_reader_each(reader, parent, node->path, write_rule, &place);
 }
 

@@ -486,7 +486,7 @@ governed_path(struct namespace *namespace, const struct operation *operation, st
 		return error;
 	if (node != NULL)
 		data = node_data(node);
-	if (rules_is_key(key, data))
+	if (access_is_rules_path(key, data))
 		buffer_append(path, data.bytes, data.size);
 	CHECK(!path->failed);
 	return SYNOD_OK;

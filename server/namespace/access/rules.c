@@ -283,26 +283,11 @@ rights_of(struct slice text)
 	return access_parse(text, &rights, NULL) ? rights : 0;
 }
 
-bool
-rules_is_key(struct slice key, struct slice path)
-{
-	struct buffer expected = BUFFER_EMPTY;
-	bool result;
-
-	if (path.bytes == NULL || path_check_short(path, NULL) != SYNOD_OK)
-		return false;
-	access_rules_path(&expected, path);
-	CHECK(!expected.failed);
-	result = slice_equal(buffer_slice(&expected), key);
-	buffer_fini(&expected);
-	return result;
-}
-
 static void
 take_place(struct access *access, const struct found *found)
 {
 	struct access_place *place = find_key(access, found->path);
-	bool is_good = found->exists && rules_is_key(found->path, found->data);
+	bool is_good = found->exists && access_is_rules_path(found->path, found->data);
 
 	if (place != NULL && !is_good)
 		remove_place(access, place);
@@ -491,7 +476,7 @@ record_change(struct access *access, const struct found *found, uint64_t revisio
 	else if (parent != NULL)
 		rule_changes_add(access, revision, path_name(found->path), rules_path(parent));
 	else if (place != NULL && place->count > 0 &&
-	         !(found->exists && rules_is_key(found->path, found->data)))
+	         !(found->exists && access_is_rules_path(found->path, found->data)))
 		rule_changes_add(access, revision, everyone, rules_path(place));
 }
 

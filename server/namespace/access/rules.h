@@ -60,8 +60,6 @@ struct slice rules_path(const struct access_place *place);
 struct access_member *rules_member(const struct access *access, struct slice user);
 struct rule *rule_find(struct rule *rules, uint32_t count, struct slice subject);
 
-/* Does the node at KEY stand where the rules of PATH belong? */
-bool rules_is_key(struct slice key, struct slice path);
 /* The part of PATH number INDEX, from 0; empty if it has fewer. */
 struct slice rules_part(struct slice path, unsigned index);
 

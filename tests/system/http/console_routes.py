@@ -151,6 +151,8 @@ def only_administrators_change_rules():
         ask("admin", "PUT", "/v1/rules" + target, body, 400)
     synod("put", "-p", "/synod/access/rules/wrong-key/bob", "read")
     assert [rule["rights"] for rule in get("admin", "/v1/rules")["rules"] if rule["malformed"]] == [[]]
+    listed = json.loads(synod("--json", "access", "show"))["rules"]
+    assert [rule["rights"] for rule in listed if (rule["path"], rule["subject"]) == ("", "bob")] == ["none"]
     ask("admin", "DELETE", "/v1/tree/synod/access/rules/wrong-key?recurse")
 
 
