@@ -39,7 +39,7 @@ def describe(service: Service) -> str:
 def status_of(instance: Instance, statuses: dict[str, set[str]]) -> str:
     """A Consul registration also has the checks of its node, which those of earlier machines at its address share."""
     shown = statuses.get(instance.id, set())
-    if instance.kind.startswith("consul"):
+    if instance.kind.startswith("consul") and (shown or not instance.is_replaced):
         node = statuses.get(instance.machine.address, {"passing"})
         shown = shown | ({"passing"} if instance.is_healthy and "passing" in node else node)
     return "critical" if "critical" in shown else " and ".join(sorted(shown)) or "absent"
