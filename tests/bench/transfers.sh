@@ -24,6 +24,7 @@ for point in ${BENCH_POINTS:-${points[*]}}; do
 			[ "$release" = current ] || SYNOD_BIN=${RELEASED_BIN[$release]}
 			transfers_start
 			transfers_run "$library" --report "$point"
+			exec 2>/dev/null # the shell would report each member that it kills
 		)
 	done
 done
