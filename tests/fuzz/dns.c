@@ -14,7 +14,7 @@ static const char *const records[][2] = {
 int
 LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
-	static const struct dns_zone zone = {"synod", "[::1]:53", 0, "dc1"};
+	static const struct dns_zone zone = {"synod", "[::1]:53", 0, "dc1", 0};
 	static struct dns_rig rig;
 	struct buffer out = BUFFER_EMPTY;
 	size_t size_max;

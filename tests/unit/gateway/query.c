@@ -10,7 +10,7 @@
 
 #include "tests/support/dns_rig.h"
 
-static const struct dns_zone zone = {"synod.example", "127.0.0.1:8600", 5, "dc1"};
+static const struct dns_zone zone = {"synod.example", "127.0.0.1:8600", 5, "dc1", 0};
 
 static struct synod_instance instances[400];
 static char addresses[400][20];
