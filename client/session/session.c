@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "shared/base/error.h"
-#include "shared/tls/tls.h"
+#include "shared/tls/transport_tls.h"
 
 #define CLOSE_MS     1000
 #define TIMER_MAX_MS 60000
@@ -68,6 +68,12 @@ on_up(void *owner)
 			            "the new login was rejected, so the previous one stays in use; "
 			            "check the credentials file");
 	}
+	/* A member's gateways show the certificate that the member has, and no earlier one. */
+	if (!session->options.is_shared &&
+	    transport_tls_on_accepted(session->uplink.connection->stream))
+		session_log(session, SYNOD_LOG_WARNING,
+		            "the new certificate was rejected, so the previous one stays in use; "
+		            "check the certificate and its CA");
 	requests_on_up(session);
 	life_on_up(session);
 }
@@ -81,6 +87,8 @@ on_down(void *owner)
 		atomic_store(&session->meter.member, NULL);
 		move_cancel(session);
 	}
+	/* A rejection during a planned move or a query may be long out of date. */
+	transport_tls_retry_newest(session->options.transport);
 	session->absent_since_us = session->now_us;
 	profile_on_down(&session->profile);
 	requests_on_down(session);

@@ -134,6 +134,10 @@ make_engine(struct tls_stream *stream)
 	                             checks_host ? &stream->host : NULL, &stream->verdict);
 	if (stream->ssl != NULL && stream->base.account != NULL)
 		budget_count_tls(1);
+	if (stream->ssl != NULL && stream->is_dialled &&
+	    !tls_fallback_choose(&stream->transport->fallback, stream->ssl,
+	                         &stream->has_fallen_back))
+		return false;
 	if (stream->ssl != NULL && options->allows_nameless)
 		SSL_set_verify(stream->ssl,
 		               SSL_get_verify_mode(stream->ssl) & ~SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
@@ -223,6 +227,17 @@ fail(struct tls_stream *stream, int error, const char *reason)
 	buffer_fini(&stream->plain);
 }
 
+/* Locked, inside.  Members reject a certificate with an alert, whose type depends on the fault. */
+static bool
+is_rejected(const struct tls_stream *stream)
+{
+	unsigned long error = ERR_peek_error();
+
+	return stream->is_dialled && ERR_GET_LIB(error) == ERR_LIB_SSL &&
+	       ERR_GET_REASON(error) >= SSL_AD_REASON_OFFSET &&
+	       (SSL_get_shutdown(stream->ssl) & SSL_RECEIVED_SHUTDOWN) != 0;
+}
+
 /* Locked, inside.  RESULT is that of a call which did not succeed. */
 static void
 fail_by_engine(struct tls_stream *stream, int result)
@@ -245,7 +260,11 @@ fail_by_engine(struct tls_stream *stream, int result)
 		snprintf(reason, sizeof reason, "%s", stream->verdict.words);
 	else
 		tls_explain(reason, sizeof reason);
-	fail(stream, stream->cipher.failed ? SYNOD_NO_MEMORY : SYNOD_UNTRUSTED, reason);
+	if (is_rejected(stream) &&
+	    tls_fallback_on_rejected(&stream->transport->fallback, stream->ssl))
+		fail(stream, SYNOD_RETRY, reason);
+	else
+		fail(stream, stream->cipher.failed ? SYNOD_NO_MEMORY : SYNOD_UNTRUSTED, reason);
 }
 
 /* Locked, inside. */
@@ -847,6 +866,24 @@ transport_tls_certificate(struct stream *base, char text[CERTIFICATE_ID_SIZE])
 		tls_leave();
 	}
 	pthread_mutex_unlock(&stream->mutex);
+}
+
+bool
+transport_tls_on_accepted(struct stream *base)
+{
+	struct tls_stream *stream = tls_stream_of(base);
+	bool has_fallen_back;
+
+	if (stream == NULL)
+		return false;
+	pthread_mutex_lock(&stream->mutex);
+	if (stream->ssl != NULL && tls_enter()) {
+		tls_fallback_on_accepted(&stream->transport->fallback, stream->ssl);
+		tls_leave();
+	}
+	has_fallen_back = stream->has_fallen_back;
+	pthread_mutex_unlock(&stream->mutex);
+	return has_fallen_back;
 }
 
 bool

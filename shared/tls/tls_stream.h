@@ -7,6 +7,7 @@
 #include <sys/queue.h>
 
 #include "shared/tls/tls_engine.h"
+#include "shared/tls/tls_fallback.h"
 #include "shared/tls/transport_tls.h"
 
 TAILQ_HEAD(tls_streams, tls_stream);
@@ -14,6 +15,7 @@ TAILQ_HEAD(tls_streams, tls_stream);
 struct tls_transport {
 	struct transport base;
 	struct transport_tls_options options;
+	struct tls_fallback fallback;
 	pthread_mutex_t mutex; /* for all below */
 	struct tls_streams streams;
 	struct timer *finish_timer; /* closes streams that finish before their handshake */
@@ -54,6 +56,7 @@ struct tls_stream {
 	bool is_distrusted;        /* its CA has been removed since the handshake */
 	struct address host;       /* the dialled address */
 	bool is_dialled;
+	bool has_fallen_back; /* it presents an earlier certificate than the newest */
 	enum tls_state state;
 	enum tls_turn turn;
 	bool is_armed;     /* the reader has called stream_receive() or stream_start() */

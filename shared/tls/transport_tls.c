@@ -232,6 +232,15 @@ transport_tls_replace(struct transport *base, struct tls *tls)
 	pthread_mutex_unlock(&transport->mutex);
 }
 
+void
+transport_tls_retry_newest(struct transport *base)
+{
+	if (base->ops == &tls_ops && tls_enter()) {
+		tls_fallback_forget_rejection(&((struct tls_transport *)base)->fallback);
+		tls_leave();
+	}
+}
+
 static void
 tls_transport_free(struct transport *base)
 {
@@ -240,6 +249,7 @@ tls_transport_free(struct transport *base)
 	if (transport == NULL)
 		return;
 	transport->finish_timer->ops->timer_free(transport->finish_timer);
+	tls_fallback_fini(&transport->fallback);
 	pthread_mutex_destroy(&transport->mutex);
 	free(transport);
 }
@@ -270,8 +280,10 @@ transport_tls_new(const struct transport_tls_options *options)
 	pthread_mutex_init(&transport->mutex, NULL);
 	transport->finish_timer =
 		options->inner->ops->timer_new(options->inner, on_finish_timer, transport);
-	if (transport->finish_timer != NULL)
+	if (transport->finish_timer != NULL) {
+		tls_fallback_init(&transport->fallback);
 		return &transport->base;
+	}
 	pthread_mutex_destroy(&transport->mutex);
 	free(transport);
 	return NULL;

@@ -50,6 +50,15 @@ struct transport *transport_tls_new(const struct transport_tls_options *options)
  * which transport_tls_review() is called. */
 void transport_tls_replace(struct transport *transport, struct tls *tls);
 
+/*
+ * Record that the peer has accepted the certificate of the dialled stream BASE.  If a peer rejects
+ * a newer one, that stream ends with SYNOD_RETRY instead of SYNOD_UNTRUSTED, and later streams
+ * present this one, until the next call or transport_tls_retry_newest().  Returns true if BASE has
+ * itself fallen back.  Both functions ignore other kinds of transport.
+ */
+bool transport_tls_on_accepted(struct stream *base);
+void transport_tls_retry_newest(struct transport *base);
+
 /* Write the struct certificate_id of the peer's certificate as text.  TEXT is empty if the peer has
  * shown none, or BASE belongs to another kind of transport. */
 void transport_tls_certificate(struct stream *base, char text[CERTIFICATE_ID_SIZE]);

@@ -59,6 +59,10 @@ class Cluster(Ensemble):
         with self._certificates_lock:
             return self.run("cert", *arguments, "--dir", self.pki())
 
+    def create_ca(self, directory: os.PathLike[str]) -> None:
+        """Create CAs that the members do not trust, in a directory for `synod cert`."""
+        self._output(self._run(["init", str(directory), "--member", "a=127.0.0.1:1"], self.timeout, connects=False))
+
     @contextlib.contextmanager
     def down(self, members: Iterable[Member] | None = None) -> Iterator[None]:
         """Kill these members, or all, and start them again afterwards."""

@@ -1,5 +1,7 @@
 """Credentials files that a scenario replaces while a client uses them."""
 
+from __future__ import annotations
+
 import json
 import os
 from pathlib import Path
@@ -52,10 +54,18 @@ class Certificate:
     def revoke_oldest(self) -> None:
         self._ensemble.cert("revoke", str(self._files.pop(0)))
 
-    def _install(self) -> None:
+    def replace_with_untrusted(self, in_place: bool) -> None:
+        """Install one for the same user from another CA, in new files or in the current ones."""
+        other = self.credentials.with_name("other-ca")
+        self._ensemble.create_ca(other)
+        self._ensemble.run("cert", "issue", self._user, "--dir", str(other))
+        self._count -= in_place
+        self._install(other / self._user)
+
+    def _install(self, directory: Path | None = None) -> None:
         self._count += 1
         for suffix in ".key", ".crt":
             copy = self.credentials.with_name(f"copy{self._count}{suffix}")
-            replace_file(copy, self.credentials.with_name(self._user + suffix).read_text())
+            replace_file(copy, ((directory or self.credentials.parent) / (self._user + suffix)).read_text())
         self._files.append(copy)
         replace_file(self.credentials, f"authority = members.crt\ncertificate = {copy.name}\nkey = {copy.stem}.key\n")

@@ -72,6 +72,63 @@ def test_the_file_may_name_another_certificate(ensemble: Ensemble, tmp_path: pat
     assert client.access("/").user == "bob"
 
 
+def issue_untrusted(ensemble: Ensemble, directory: pathlib.Path, user: str) -> pathlib.Path:
+    """Return the directory of a certificate from a new CA."""
+    ensemble._output(ensemble._run(["init", str(directory), "--member", "a=127.0.0.1:1"], 60, connects=False))
+    ensemble.run("cert", "issue", user, "--dir", str(directory))
+    return directory / user
+
+
+def files_of(directory: pathlib.Path) -> dict[str, pathlib.Path]:
+    return {"certificate": directory / f"{directory.name}.crt", "key": directory / f"{directory.name}.key"}
+
+
+def test_a_rejected_certificate_is_logged_and_tried_again(synod_ensemble_factory: Callable[..., Ensemble],
+                                                          tmp_path: pathlib.Path,
+                                                          caplog: pytest.LogCaptureFixture) -> None:
+    ensemble, file = synod_ensemble_factory(1, secure=True), tmp_path / "credentials"
+    write(file, ensemble, **files_of(pathlib.Path(ensemble.add_user("ann", {"/": "read"})).parent))
+    client = ensemble.client(credentials=file)
+    client.get("/")
+    write(file, ensemble, **files_of(issue_untrusted(ensemble, tmp_path / "other", "bob")))
+    reconnect(ensemble, client)
+    assert client.access("/").user == "ann"
+    until(lambda: "the new certificate was rejected" in caplog.text)
+    with open(pathlib.Path(ensemble.directory, "pki", "a", "clients.crt"), "a") as trusted:
+        trusted.write((tmp_path / "other" / "a" / "clients.crt").read_text())
+    reconnect(ensemble, client)
+    assert client.access("/").user == "bob"
+
+
+def test_the_previous_certificate_does_not_bring_back_the_previous_ca(ensemble: Ensemble,
+                                                                      tmp_path: pathlib.Path) -> None:
+    file = tmp_path / "credentials"
+    write(file, ensemble, **files_of(pathlib.Path(ensemble.add_user("ann", {"/": "read"})).parent))
+    client = ensemble.client(credentials=file)
+    client.get("/")
+    other = issue_untrusted(ensemble, tmp_path / "other", "ann")
+    write(file, ensemble, **files_of(other))
+    reconnect(ensemble, client)
+    file.write_text(file.read_text().replace(ensemble.authority, str(other / "members.crt")))
+    ensemble.members[0].restart()
+    with pytest.raises(synod.Untrusted, match="not a trusted CA"):
+        client.get("/")
+
+
+def test_revoking_the_previous_certificate_ends_its_watches(ensemble: Ensemble, tmp_path: pathlib.Path) -> None:
+    file = tmp_path / "credentials"
+    previous = files_of(pathlib.Path(ensemble.add_user("cy", {"/": "read,watch"})).parent)
+    write(file, ensemble, **previous)
+    client = ensemble.client(credentials=file)
+    watch = client.watch("/unchanged")
+    write(file, ensemble, **files_of(issue_untrusted(ensemble, tmp_path / "other", "cy")))
+    reconnect(ensemble, client)
+    ensemble.run("cert", "revoke", str(previous["certificate"]), "--dir", os.path.join(ensemble.directory, "pki"))
+    with pytest.raises(synod.Untrusted, match="revoked"):
+        watch.next(60)
+    pytest.raises(synod.Untrusted, client.get, "/")
+
+
 def test_a_new_digest_replaces_the_old_one(ensemble: Ensemble, tmp_path: pathlib.Path, path: str) -> None:
     file, token = tmp_path / "credentials", new_token(ensemble, "ann")
     write(file, ensemble, token=token, digest="a:old")

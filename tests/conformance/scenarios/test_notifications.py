@@ -2,8 +2,10 @@
 
 import contextlib
 
+import pytest
+
 from cluster import Cluster
-from credentials import Token
+from credentials import Certificate, Token
 from program import Program
 from protocol import Failure, Remote
 from steps import session_of
@@ -50,6 +52,23 @@ def test_a_rejected_new_token_costs_no_lock_and_no_call(program: Program, ensemb
     guarded = {"path": program.path + "/data", "guard_path": program.path + "/lock", "guard_token": lock["token"]}
     token.mistype()
     for version in range(2):  # a later connection may try the new token again
+        with program.during(ensemble.down):
+            client.until(active=False)
+            write = client.start("put", **guarded)
+        assert write.result()["version"] == version
+        lock.has(active=True)
+    assert session_of(client, program) == session
+
+
+@pytest.mark.parametrize("in_place", [False, True], ids=["new_files", "same_files"])
+def test_a_rejected_new_certificate_costs_no_lock_and_no_call(program: Program, ensemble: Cluster,
+                                                              in_place: bool) -> None:
+    certificate = Certificate(program, ensemble)
+    client = program.connect(credentials=str(certificate.credentials))
+    lock, session = client.lock(path=program.path + "/lock"), session_of(client, program)
+    guarded = {"path": program.path + "/data", "guard_path": program.path + "/lock", "guard_token": lock["token"]}
+    certificate.replace_with_untrusted(in_place)
+    for version in range(2):  # a later connection may try the new certificate again
         with program.during(ensemble.down):
             client.until(active=False)
             write = client.start("put", **guarded)
