@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # The Java library's own tests on Java 21 and 25, where they run on virtual threads.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 # shellcheck source=tests/support/java.sh
