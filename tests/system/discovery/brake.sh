@@ -195,12 +195,12 @@ the_brake_holds_when_most_are_cut_at_once() {
 	[ "$(cat "$ENSEMBLE_DIR/next")" = granted ] || fail "not granted: $(cat "$ENSEMBLE_DIR/next")"
 	within_bound $((SESSION_S * 1000 + SLACK_MS)) || fail "the lock was granted $passed_ms ms after the cut"
 	while [ $(($(milliseconds) - started_ms)) -lt "$BOUND_MS" ]; do
-		synod service show web | grep -q '^10 instances, .* is active: ' || fail "some of the ten are gone"
+		synod service show web | grep -zq '10 instances, .*silent instances are kept' || fail "some of the ten are gone"
 		sleep 0.2
 	done
 	until_true shows 10 8 holds
 	until_true have_counted 8
-	[ "$(offered suspect)" = 8 ] || fail "callers are not given the suspects"
+	[ "$(offered ,silent)" = 8 ] || fail "callers are not given the suspects"
 	[ "$(offered here)" = 2 ] || fail "callers are not given the others"
 }
 
@@ -220,7 +220,7 @@ two_that_are_cut_go() {
 	start_clock
 	cut near
 	until [ "$(synod ls /services/web | grep -c near)" = 0 ]; do
-		! synod service show web | grep -q ' is active: ' || fail "the brake holds for two of ten"
+		! synod service show web | grep -q 'silent instances are kept' || fail "the brake holds for two of ten"
 		within_bound "$BOUND_MS" || fail "still there $passed_ms ms after the cut"
 		sleep 0.05
 	done

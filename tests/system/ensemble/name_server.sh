@@ -242,7 +242,7 @@ moved_with_tls() {
 
 # listed HEALTH: both instances have it.
 listed() {
-	[ "$(setup_synod resolve --all web | grep -c " $1 ")" = 2 ]
+	[ "$(setup_synod resolve --all web | grep -cE " $1(,silent)? ")" = 2 ]
 }
 
 # was_asked_again COUNT: after COUNT queries, enough others have come for several lookups, or a check has failed.
