@@ -33,6 +33,7 @@ struct holder {
 	struct budget_account *account; /* with a reference to its socket */
 	size_t held;
 	enum activity activity;
+	bool is_queued; /* an upload that waits for memory, and holds its first bytes */
 };
 
 struct round {
@@ -40,6 +41,7 @@ struct round {
 	size_t count, capacity;
 	size_t remaining_bytes; /* of the total, without the connections that are closing */
 	size_t idle_bytes;      /* of those, held by connections that are not moving */
+	size_t queued_bytes;    /* of those, held by queued uploads */
 };
 
 static struct {
@@ -77,7 +79,7 @@ static void
 visit(void *context, struct budget_account *account)
 {
 	struct round *round = context;
-	struct holder holder = {account, budget_held(account), ACTIVITY_MOVING};
+	struct holder holder = {account, budget_held(account), ACTIVITY_MOVING, false};
 
 	if (account->waited_ms != 0)
 		epoll_resume(account->socket);
@@ -93,10 +95,13 @@ visit(void *context, struct budget_account *account)
 	holder.activity = measure(account);
 	if (holder.activity == ACTIVITY_MOVING)
 		return;
+	holder.is_queued = account->held[BUDGET_INPUT] > 0 && !account->is_reserved &&
+	                   budget_has_waited(account->socket);
 	stream_retain(account->socket);
 	ARRAY_RESERVE(round->holders, round->capacity, round->count + 1);
 	round->holders[round->count++] = holder;
 	round->idle_bytes += holder.held;
+	round->queued_bytes += holder.is_queued ? holder.held : 0;
 }
 
 static int
@@ -117,6 +122,10 @@ must_close(const struct round *round, const struct holder *holder)
 	if (holder->activity == ACTIVITY_STOPPED && budget_has_waiters() &&
 	    round->remaining_bytes > bytes / 4 * 3)
 		return true;
+	/* A long queue leaves memory for few uploads, and each stalled one takes seconds. */
+	if (holder->is_queued && round->holders[0].activity == ACTIVITY_STOPPED &&
+	    round->queued_bytes > bytes / 2)
+		return true;
 	/* A message that is larger than the budget does not exhaust it on its own. */
 	return round->remaining_bytes >= (2 * bytes) + (holder->held > bytes ? holder->held : 0) &&
 	       round->idle_bytes > bytes / 2;
@@ -133,6 +142,7 @@ close_holder(struct round *round, const struct holder *holder)
 	}
 	round->remaining_bytes -= MIN(holder->held, round->remaining_bytes);
 	round->idle_bytes -= holder->held;
+	round->queued_bytes -= holder->is_queued ? holder->held : 0;
 	epoll_evict(socket);
 }
 

@@ -3,8 +3,9 @@
  * connections.  It resumes those that may read again.  If a transfer waits for memory, it closes
  * the connections whose clients have almost stopped, the largest first.
  *
- * Thousands of connections can exhaust the reserve with what they hold without asking.  Only then
- * are connections closed at once, and only those on which nothing moves.
+ * Thousands of connections can exhaust the reserve with what they hold without asking.  Then
+ * connections on which nothing moves are closed at once.  Behind a client that has stopped, the
+ * queue of uploads is also cut to what half of the budget holds.
  */
 #ifndef SERVER_BASE_BUDGET_REVIEW_H
 #define SERVER_BASE_BUDGET_REVIEW_H

@@ -479,6 +479,17 @@ def stall_alone() -> None:
     wait_for_use(1)
 
 
+def queue_stalled_uploads() -> None:
+    """The first bytes of waiting uploads do not keep the memory that the uploads need in order to start."""
+    closed, request = closed_count(), KINDS["zookeeper-partial"].request[:50_000]
+    with contextlib.ExitStack() as stack:
+        for _ in range(options.count):
+            stack.enter_context(send("zookeeper", request))
+        wait_until(lambda: time.sleep(0.2) or closed_count() > closed + options.count / 2, "the queue is cut")
+        call("PUT", "/v1/tree/other", VALUE)
+    wait_for_use(1)
+
+
 def transfer_slowly() -> None:
     """Clients that transfer slowly but steadily take turns, and all finish.  The others are served meanwhile."""
     durations = []
@@ -541,7 +552,8 @@ def share_user() -> None:
 
 
 CASES = {"filters": filter_catalog, "slow-transfers": transfer_slowly, "shared-user": share_user,
-         "idle-requests": serve_beside_idle_requests, "stalled-alone": stall_alone,
+         "idle-requests": serve_beside_idle_requests,
+         "stalled-alone": stall_alone, "stalled-queue": queue_stalled_uploads,
          "probes": hang_probes, "held-answers": hold_answers, "large-hello": send_large_hello}
 
 

@@ -15,6 +15,7 @@ load() {
 
 load 100 shared-user
 load 48 idle-requests stalled-alone slow-transfers
+load 350 stalled-queue
 load 24 {native,zookeeper,http}-partial
 load 40 {native,zookeeper,http,events,state,resolve,catalog}-reading http-uploading native-{unread,watch} zookeeper-unread \
 	http-{unread,events} probes
