@@ -155,9 +155,10 @@ write_level_4() {
 	synod -q lease revoke "$holder"
 }
 
+# The list of hosts omits the instances that were registered from another host: 0.5.0 did not count them.
 queries_level_4() {
 	cat <<-'END'
-		synod --json host list
+		synod --json host list | jq -c 'map(select(.host != "192.0.2.1") | del(select(.host == "a").instances))'
 		synod --json resolve cache --all
 		synod --json dump /services/proxied
 		synod get /services/curated/updated
