@@ -343,9 +343,11 @@ class Client:
         return self._read(Reader(self._read(4)).int())
 
     def _message(self):
-        """Read one packet.  Return its header and a reader of its body, or None if it was an event."""
+        """Read one packet.  Return its header and a reader of its body, or None if it was no response."""
         reader = Reader(self._packet())
         xid, zxid, error = reader.unpack("iqi")
+        if xid == PING_XID and all(sent_xid != xid for sent_xid, _ in self._sent):
+            return None  # the member sends these while a pipeline waits for its turn
         if xid != EVENT_XID:
             return xid, zxid, error, reader
         kind, state = reader.unpack("ii")
@@ -408,7 +410,7 @@ class Client:
 
     def next_event(self, timeout_s=TIMEOUT_S):
         """Wait for an event while no request is outstanding; None after TIMEOUT_S."""
-        if not self.events:
+        while not self.events:
             is_buffered = self._input or getattr(self.socket, "pending", int)()
             if not is_buffered and not select.select([self.socket], [], [], timeout_s)[0]:
                 return None

@@ -18,10 +18,12 @@ trap 'rm -rf "$work"' EXIT
 # build NAME TREE BUILD SOURCE...: with the sources of TREE and what was built from them in BUILD.
 build() {
 	local name=$1 tree=$2 build=$3
+	local archives=("$build"/lib/{namespace,shared}.a)
 	shift 3
+	[ ! -e "$build/lib/consul.a" ] || archives+=("$build/lib/consul.a")
 	# shellcheck disable=SC2086 # words are meant
 	$CC -std=c11 -D_GNU_SOURCE -O1 -I"$tree" -I"$build/gen" -o "$work/$name" "$@" \
-		-Wl,--start-group "$build/lib/namespace.a" "$build/lib/shared.a" -Wl,--end-group \
+		-Wl,--start-group "${archives[@]}" -Wl,--end-group \
 		-lsqlite3 -lsodium ${SHARED_LIBS:--lmsgpackc -lxxhash -lssl -lcrypto} -lm -pthread
 }
 
