@@ -38,6 +38,7 @@ struct instance {
 struct write {
 	unsigned member;
 	struct tracked_check *check;
+	struct instance *instance;
 	enum check_action action;
 	bool is_protected;
 };
@@ -193,9 +194,11 @@ static void
 apply(const struct write *write)
 {
 	struct tracked_check *check = write->check;
-	struct instance *instance = instance_of(check);
+	struct instance *instance = write->instance;
 	enum check_action action = write->action;
 
+	if (instance->is_gone) /* another member has deregistered it, which freed the check */
+		return;
 	world.writes++;
 	decision_on_written(&world.tables[write->member], check, true, 0);
 	if (action == CHECK_ACTION_VOTE || action == CHECK_ACTION_WITHDRAW_VOTE) {
@@ -288,6 +291,7 @@ step(void)
 			continue;
 		probes += run_probes(member);
 		while ((write.action = decision_next(table, &write.check)) != CHECK_ACTION_NONE) {
+			write.instance = instance_of(write.check);
 			write.is_protected = protection_covers(table, write.check->instance);
 			writes[count++] = write;
 		}
