@@ -8,6 +8,7 @@ import os from 'node:os';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { now } from '../dist/clock';
+import { afterDeliveries } from '../dist/delivery';
 import type { Client, SynodError, Term } from '../dist/index';
 import { NameTable } from '../dist/names';
 import { Scope } from '../dist/scope';
@@ -66,7 +67,7 @@ test('an aborted write was either not sent or has an unknown outcome', async (t)
   const unsent = assert.rejects(client.put('/unsent', '', { signal: early.signal }), { code: 'CANCELLED' });
   const sent = assert.rejects(client.put('/sent', '', { signal: late.signal }), { code: 'UNKNOWN_OUTCOME' });
   early.abort();
-  process.nextTick(() => late.abort());
+  afterDeliveries(() => late.abort()); // right after the client has sent its requests
   await Promise.all([unsent, sent]);
   await client.get('/sent');
   await assert.rejects(client.get('/unsent'), { code: 'NOT_FOUND' });
