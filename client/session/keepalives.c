@@ -191,9 +191,9 @@ patience_us(const struct session *session, uint64_t third_us)
 }
 
 static uint64_t
-impatient_us(const struct session *session, uint64_t unanswered_us, uint64_t patience)
+impatient_us(const struct session *session, uint64_t unanswered_us, uint64_t wait_us)
 {
-	return unanswered_us != 0 ? uplink_unblocked_us(&session->uplink, unanswered_us) + patience
+	return unanswered_us != 0 ? uplink_unblocked_us(&session->uplink, unanswered_us) + wait_us
 	                          : UINT64_MAX;
 }
 
