@@ -49,9 +49,12 @@ mismatches_are() {
 	done
 }
 
+# Without c, no majority can stop a while the wrong value is still in its write buffer.
 diverge
+member_stop c
 synod put /poison/mixed right
-until_true grep -a -q 'a wrong value' "$out"/a/namespace.db*
+until_true grep -a -q 'a wrong value' "$out"/a/namespace.db{,-wal}
+SYNOD_BIN=${RELEASED_BIN[$version]} member_start c
 # 0.4.0 reports its hash only every 4,096 slots.
 until_true eval "synod bench write --nodes 1 --connections 1 --warmup 0 --seconds 0.5; has '$out/a.log' 'state hash mismatch'"
 is_outvoted_and_rebuilds /poison/mixed
