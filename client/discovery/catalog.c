@@ -37,6 +37,7 @@ static void
 instance_free(struct instance *instance)
 {
 	instance_clear(instance);
+	record_release(instance->listed);
 	health_release(instance->health);
 	free(instance);
 }
@@ -157,6 +158,14 @@ catalog_find(const struct catalog *catalog, const char *id)
 	struct instance *instance = find_known(catalog, id);
 
 	return instance != NULL && instance->is_present ? instance : NULL;
+}
+
+struct instance *
+catalog_find_listed(const struct catalog *catalog, const char *id)
+{
+	struct instance *instance = find_known(catalog, id);
+
+	return instance != NULL && instance->change.is_present ? instance : NULL;
 }
 
 static void
@@ -410,6 +419,10 @@ usable_since_ms(const struct instance *instance, const struct slate_update *last
 static void
 describe(struct instance *instance, uint32_t suspect_epoch)
 {
+	if (instance->record != NULL)
+		record_retain(instance->record);
+	record_release(instance->listed);
+	instance->listed = instance->record;
 	instance->was_suspect = instance->is_suspect;
 	instance->was_silent = is_silent(instance);
 	instance->last_liveness = liveness_of(instance);

@@ -26,6 +26,7 @@
 
 struct instance {
 	struct record *record; /* NULL: gone, malformed, or only for other protocols */
+	struct record *listed; /* the record as of the last catalog_choose(), which lists return */
 	struct target *target; /* of the record */
 	struct health *health;
 	char *why;        /* malformed: the reason; may be NULL */
@@ -104,5 +105,7 @@ void catalog_each(const struct catalog *catalog,
 
 /* The instance of ID, or NULL.  One that is gone is none. */
 struct instance *catalog_find(const struct catalog *catalog, const char *id);
+/* The same as of the last catalog_choose(). */
+struct instance *catalog_find_listed(const struct catalog *catalog, const char *id);
 
 #endif

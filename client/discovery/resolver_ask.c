@@ -133,13 +133,13 @@ list_if_match(void *context, struct instance *instance)
 	struct list *list = listing->list;
 	const struct synod_instance *found;
 
-	if (instance->record == NULL)
+	if (instance->listed == NULL)
 		return;
-	found = &instance->record->instance;
+	found = &instance->listed->instance;
 	query.uses_kept = listing->uses_silent || asks_for_unused(listing->filter, found);
 	if (!query_returns(&query, found, instance_liveness(found)))
 		return;
-	record_retain(instance->record);
+	record_retain(instance->listed);
 	list->instances[list->list.count++] = found;
 }
 
@@ -263,7 +263,7 @@ synod_resolver_breaker(struct synod_resolver *resolver, const char *id,
 	if (picker_is_inherited(resolver->picker))
 		return SYNOD_FORKED;
 	monitor_lock(&resolver->monitor);
-	instance = catalog_find(&resolver->catalog, id);
+	instance = catalog_find_listed(&resolver->catalog, id);
 	if (instance != NULL) {
 		*state = breaker_state(&instance->health->breaker, picker_now_ms(resolver->picker));
 		error = SYNOD_OK;

@@ -28,7 +28,8 @@ on_stat(void *context, const struct synod_result *result)
 		is_news = brake.percent != resolver->catalog.brake.percent ||
 		          brake.is_explicit != resolver->catalog.brake.is_explicit;
 	}
-	if (is_news && !resolver->is_in_state)
+	/* A part of a state or of a revision must not be published. */
+	if (is_news && !resolver->is_in_state && resolver->catalog.update.changes == NULL)
 		resolver_renew(resolver);
 	again = (resolver->is_stat_wanted || resolver->is_broken) && !resolver->is_closed &&
 	        !resolver->is_orphan;
@@ -165,7 +166,7 @@ read_end(struct synod_resolver *resolver, const struct synod_event *event)
 static bool
 read_event(struct synod_resolver *resolver, const struct synod_event *event)
 {
-	/* Between the pieces of a state, a list is a mixture of the old and the new. */
+	/* Until the last piece of a state, lookups return the old one. */
 	bool is_partial = event->kind == SYNOD_EVENT_STATE && event->more;
 	bool is_news = event->kind != SYNOD_EVENT_END && resolver_set_stale(resolver, is_partial);
 

@@ -300,6 +300,7 @@ a_state_in_parts_is_seen_as_a_whole(void **state)
 	send_state(20, &first, 1, true);
 	assert_int_equal(status().revision, 0);
 	assert_int_equal(status().usable, 0);
+	assert_string_equal(listed(NULL), "");
 	send_state(20, &second, 1, false);
 	assert_int_equal(status().usable, 2);
 	send_state(21, &second, 1, true); /* begins anew: */
@@ -325,6 +326,7 @@ an_event_is_told_once_and_a_part_of_a_revision_not_at_all(void **state)
 	send_changes(changes, 2, true);
 	assert_int_equal(told_count, 1);
 	assert_int_equal(status().usable, 3);
+	assert_string_equal(listed(NULL), "abc");
 	send_changes(changes + 2, 1, false);
 	assert_int_equal(told_count, 2);
 	assert_string_equal(listed(NULL), "cd");
