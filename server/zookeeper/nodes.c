@@ -207,7 +207,7 @@ zk_write_data(const struct zk_stream *stream, struct buffer *out, struct cursor 
 	struct slice data = cursor_binary(cursor);
 	struct buffer drained = BUFFER_EMPTY;
 
-	if (is_record && drained_record_for_curator(&drained, data)) {
+	if (is_record && drained_record_for_curator(&drained, data, stream->is_spring)) {
 		CHECK(!drained.failed);
 		data = buffer_slice(&drained);
 		stat.data_length = (int32_t)data.size;

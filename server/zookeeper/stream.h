@@ -162,6 +162,8 @@ struct zk_stream {
 
 	struct zk_session session;
 	struct zk_queue queue;
+	/* The client has registered an instance of Spring Cloud, as it does on each connection. */
+	bool is_spring;
 	int root_children_extra; /* turns the root's count of children into what clients see */
 	uint8_t virtual_watches[ZK_VIRTUAL_NODES]; /* PATH_WATCH_BIT() of each kind */
 	struct zookeeper_stream_statistics statistics;

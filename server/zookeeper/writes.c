@@ -10,6 +10,8 @@
 #include "shared/base/error.h"
 #include "shared/base/utf8.h"
 #include "shared/protocol/acl.h"
+#include "shared/protocol/check_nodes.h"
+#include "shared/protocol/drained_record.h"
 #include "shared/protocol/fields.h"
 #include "shared/protocol/path.h"
 #include "shared/tls/tls_subject.h"
@@ -473,6 +475,9 @@ zk_write_node(struct zk_stream *stream, struct zk_call *call, struct jute_reader
 	if (zk_request_is_malformed(stream, call, reader))
 		return;
 	zk_write_check(stream, &write);
+	if (write.refusal == ZK_OK && check_is_record_path(write.path) &&
+	    drained_record_is_of_spring(write.data))
+		stream->is_spring = true;
 	if (write.refusal == ZK_OK)
 		send_write(stream, call, &write);
 	else if (write.has_probe)

@@ -194,13 +194,21 @@ drained_record_add_host(struct buffer *out, struct slice text, const char *node,
 
 /* ---- Curator and Spring ---- */
 
+bool
+drained_record_is_of_spring(struct slice text)
+{
+	return json_span_has(json_span_member(text, "payload"), "@class", SPRING_PAYLOAD);
+}
+
 /* Another payload is the application's own class, which may reject a further field. */
 static struct slice
-withdraw_payload(struct buffer *out, struct slice text)
+withdraw_payload(struct buffer *out, struct slice text, bool is_for_spring)
 {
 	struct slice payload = json_span_member(text, "payload");
 	struct buffer metadata = BUFFER_EMPTY;
 
+	if (payload.bytes == NULL && is_for_spring)
+		payload = slice_of("{\"@class\":\"" SPRING_PAYLOAD "\"}");
 	if (!json_span_has(payload, "@class", SPRING_PAYLOAD) &&
 	    json_span_string(spring_metadata_of(text), "instance_status").bytes == NULL)
 		return absent;
@@ -215,7 +223,7 @@ withdraw_payload(struct buffer *out, struct slice text)
 }
 
 bool
-drained_record_for_curator(struct buffer *out, struct slice text)
+drained_record_for_curator(struct buffer *out, struct slice text, bool is_for_spring)
 {
 	struct buffer payload = BUFFER_EMPTY;
 	struct json_change changes[] = {{"enabled", slice_of("false")}, {"payload", absent}};
@@ -224,7 +232,7 @@ drained_record_for_curator(struct buffer *out, struct slice text)
 	    !(json_span_has(text, "state", "draining") || withdraws(checks_of(text).host)) ||
 	    json_span_string(text, "address").bytes == NULL || !json_span_is_object(text))
 		return false;
-	changes[1].value = withdraw_payload(&payload, text);
+	changes[1].value = withdraw_payload(&payload, text, is_for_spring);
 	json_span_change(out, text, changes, changes[1].value.bytes != NULL ? 2 : 1);
 	out->failed |= payload.failed;
 	buffer_fini(&payload);

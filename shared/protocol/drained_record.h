@@ -1,7 +1,7 @@
 /*
  * The text of a drained instance's record, for the parts of a member that have no JSON library.
  *
- * TEXT may be any bytes.  Each function appends the changed record to OUT and returns true, or
+ * TEXT may be any bytes.  A function with OUT appends the changed record to it and returns true, or
  * returns false if the record stays as it is.  The caller checks out->failed.
  */
 #ifndef SHARED_PROTOCOL_DRAINED_RECORD_H
@@ -24,9 +24,13 @@ bool drained_record_add_host(struct buffer *out, struct slice text, const char *
 /*
  * If the instance or its host is drained, say so in the only fields that ZooKeeper's callers read:
  * Curator's "enabled", and Spring Cloud's "instance_status" if the record has Spring's payload.
+ * With IS_FOR_SPRING, a record without a payload gets one.  Other callers fail on its class.
  *
  * These fields are never stored, so no program has to restore them when the drain ends.
  */
-bool drained_record_for_curator(struct buffer *out, struct slice text);
+bool drained_record_for_curator(struct buffer *out, struct slice text, bool is_for_spring);
+
+/* Return true if the record has Spring Cloud's payload. */
+bool drained_record_is_of_spring(struct slice text);
 
 #endif

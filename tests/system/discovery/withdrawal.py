@@ -146,6 +146,26 @@ def curator_keeps_a_drain() -> None:
         assert status == 400 and b"restart the program" in body, (status, body)
 
 
+def only_spring_gets_its_payload() -> None:
+    path = "/services/foreign/one"
+    payload = {"@class": "org.springframework.cloud.zookeeper.discovery.ZookeeperInstance"}
+
+    def payload_for(client: Any) -> Any:
+        client.ok(wire.sync(path))
+        return json.loads(client.ok(wire.get_data(path))[0]).get("payload")
+
+    synod("service", "add", "foreign", "--id", "one", "--address", "127.0.0.1", "--port", "80")
+    with connect() as spring, connect() as curator:
+        for name, client, own in ("spring", spring, payload), ("curator", curator, None):
+            record = json.dumps({"address": "127.0.0.1", "port": 81, "payload": own})
+            client.ok(wire.create(f"/services/foreign/{name}", record.encode(), wire.EPHEMERAL))
+        synod("service", "drain", "foreign", "one")
+        assert payload_for(spring) == {**payload, "metadata": {"instance_status": "OUT_OF_SERVICE"}}
+        assert payload_for(curator) is None
+        synod("service", "undrain", "foreign", "one")
+        assert payload_for(spring) is None
+
+
 def consul_keeps_a_drain() -> None:
     for route, body in (("agent/service/register?replace-existing-checks", {"Name": "local", "ID": "one"}),
                         ("catalog/register", {"Service": "remote", "ID": "one"})):
@@ -176,5 +196,6 @@ a_command_must_pass_once()
 a_probe_must_pass_once()
 a_program_follows_a_drain()
 curator_keeps_a_drain()
+only_spring_gets_its_payload()
 consul_keeps_a_drain()
 undrain_restores_a_state_without_checks()
