@@ -8,7 +8,7 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	tokens.sh backup/backup.sh bench_pause.sh cli_words.sh \
 	$(addprefix conformance/,endpoints.sh mixed.sh outages.sh services.sh sessions.sh watches.sh) \
 	catalog_index.sh consul.sh consul_concurrent.sh consul_machines.sh consul_records_upgrade.sh \
-	daemon/memory.sh storm fleet.sh histories.sh \
+	daemon/memory.sh transfers_full_link.sh storm fleet.sh histories.sh \
 	crowd partial_faults.sh replace_all.sh demo.sh gateway_stress.sh typescript/toolchains.sh \
 	$(foreach name,go java typescript,$(name)/outside.sh) java/versions.sh python_learners.sh python_recipes.sh python_stress.sh \
 	$(patsubst %,lifecycle_%.sh,backup full_disk members recover restart shrink) \

@@ -9,8 +9,9 @@
 #include "shared/base/hash_map.h"
 #include "shared/net/budget.h"
 
-#define PERIOD_MS    200 /* of a meter */
-#define PERIOD_COUNT 3
+#define PERIOD_MS      200 /* of a meter */
+#define PERIOD_COUNT   3
+#define METERED_ROUNDS 20 /* about so many fit into these periods */
 
 /* Many flows on one link lose packets, and some then starve.  So each counts as at least this. */
 #define COST_BYTES_MIN (512U << 10)
@@ -23,6 +24,7 @@
 #define ABSENT_MS         100   /* a waiter that has not asked for so long is passed over, */
 #define ABANDONED_MS      2000  /* and then loses its place */
 #define REMEMBERED_MS     30000 /* a connection's last transfer */
+#define CONGESTED_MS      60    /* after a packet has waited for the interface */
 #define STALLED_POLL_MS   250
 
 /* The bytes that were delivered in the last periods. */
@@ -35,8 +37,9 @@ struct lane {
 	LIST_HEAD(, transfer) counted;
 	TAILQ_HEAD(, transfer) waiting;
 	struct meter meter;
-	uint64_t quickest_ms; /* of the transfers since the lane was idle */
-	size_t extra_bytes;   /* of the window: see adjust_window() */
+	uint64_t quickest_ms;  /* of the transfers since the lane was idle */
+	size_t extra_bytes;    /* of the window: see adjust_window() */
+	uint64_t congested_ms; /* until then the member's own link counts as full */
 	/* A round measures the counted transfers, and grants the turns. */
 	uint64_t round, round_ms;
 	size_t committed_bytes; /* in transit, or granted */
@@ -125,6 +128,10 @@ review(struct transfer *transfer, struct lane *lane, uint64_t now_ms)
 		 stalled_ms = now_ms - transfer->advanced_ms;
 	size_t cost = cost_of(transfer->written_bytes);
 
+	if (transfer->delay == STREAM_DELAY_INTERFACE) {
+		lane->congested_ms = now_ms + CONGESTED_MS;
+		lane->extra_bytes = 0;
+	}
 	transfer->was_slow = age_ms >= SLOW_MS;
 	if (transfer->undelivered_bytes < BUDGET_ORDINARY / 2) {
 		if (age_ms < 2 * PERIOD_MS) /* or small messages could never enlarge the window */
@@ -186,6 +193,12 @@ is_nearly_done(struct transfer_queue *queue, struct transfer *transfer)
 
 /* ---- turns ---- */
 
+static bool
+is_congested(const struct transfer_queue *queue, const struct lane *lane)
+{
+	return queue->now_ms < lane->congested_ms;
+}
+
 /* The fast lane ignores the slow one, which gets what the two leave of one window. */
 static bool
 fits(struct transfer_queue *queue, struct lane *lane, size_t size)
@@ -198,6 +211,8 @@ fits(struct transfer_queue *queue, struct lane *lane, size_t size)
 		window += meter_add(&queue->fast.meter, queue->now_ms, 0);
 		bytes += queue->fast.committed_bytes;
 	}
+	if (is_congested(queue, lane))
+		window = WINDOW_BYTES_MIN;
 	return lane->committed_bytes == 0 || bytes <= window;
 }
 
@@ -208,7 +223,18 @@ is_in_order(const struct lane *lane, const struct transfer *transfer)
 	return lane->blocked_ms == 0 || transfer == NULL || transfer->written_bytes == 0;
 }
 
-/* A frame counts in full until its end has arrived: that is how long a keepalive may wait. */
+/* A frame counts in full until its end has arrived: that is how long a keepalive may wait.  But the
+ * fixed window has room for only one, and the link must not be idle until the next round. */
+static size_t
+committed_by(const struct transfer_queue *queue, struct lane *lane, const struct transfer *transfer)
+{
+	size_t round_bytes = meter_add(&lane->meter, queue->now_ms, 0) / METERED_ROUNDS;
+
+	if (is_congested(queue, lane) && transfer->undelivered_bytes < round_bytes)
+		return COST_BYTES_MIN;
+	return MAX(cost_of(transfer->written_bytes), transfer->undelivered_bytes);
+}
+
 static void
 run_round(struct transfer_queue *queue, struct lane *lane)
 {
@@ -222,8 +248,7 @@ run_round(struct transfer_queue *queue, struct lane *lane)
 		next = LIST_NEXT(transfer, counted_link);
 		measure_if_due(queue, transfer);
 		if (transfer->counted_in != NULL && transfer->delay != STREAM_DELAY_PEER)
-			lane->committed_bytes +=
-				MAX(cost_of(transfer->written_bytes), transfer->undelivered_bytes);
+			lane->committed_bytes += committed_by(queue, lane, transfer);
 	}
 	if (LIST_EMPTY(&lane->counted) && TAILQ_EMPTY(&lane->waiting)) {
 		lane->quickest_ms = COUNTED_MS;
@@ -282,6 +307,8 @@ may_continue(struct transfer_queue *queue, struct transfer *transfer, size_t siz
 {
 	const struct lane *lane = lane_of(queue, transfer);
 
+	if (is_congested(queue, lane) && transfer->counted_in == NULL)
+		return false;
 	return transfer->undelivered_bytes + size <=
 	               meter_add(&transfer->meter, queue->now_ms, 0) &&
 	       (lane->blocked_ms == 0 || queue->now_ms < lane->blocked_ms + (2 * PERIOD_MS));

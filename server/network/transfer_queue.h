@@ -12,6 +12,9 @@
  *     given while the transfers in transit fit into a window: a fixed size, plus what all of them
  *     have delivered in that time.
  *   - The window also grows while slow transfers get no slower, because they share no link.
+ *   - While packets wait for the member's own interface, the window has only its fixed size, and
+ *     an idle connection needs a turn.  Linux shares that queue by packets, and a connection that
+ *     was opened behind a long queue sends packets of 1.5 KB, where the others send 64 KB.
  *   - Connections whose last transfer was slow wait apart, and delay no others.
  *   - A transfer does not count while it waits for its client to read, or if that is unreachable.
  *

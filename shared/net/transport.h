@@ -80,6 +80,7 @@ struct proof {
 enum stream_delay {
 	STREAM_DELAY_NONE,
 	STREAM_DELAY_NETWORK,     /* it is on its way */
+	STREAM_DELAY_INTERFACE,   /* it waits in the queue of this host's network interface */
 	STREAM_DELAY_UNREACHABLE, /* the peer has not acknowledged several retransmissions */
 	STREAM_DELAY_PEER,        /* the peer has to read */
 };

@@ -32,7 +32,9 @@
 #include "shared/base/error.h"
 #include "shared/net/transport_epoll.h"
 
-#define EVENTS (EPOLLIN | EPOLLOUT | EPOLLRDHUP)
+#define INTERFACE_WAIT_MIN_US 5000 /* a shorter queue starves no connection */
+
+#define EVENTS                (EPOLLIN | EPOLLOUT | EPOLLRDHUP)
 
 /* Buffers start small, because most connections are idle, and follow what passes through. */
 #define INPUT_SIZE_MIN 1024
@@ -649,6 +651,20 @@ push_output(const struct epoll_stream *stream)
 	setsockopt(stream->socket.descriptor.fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
 }
 
+/* Return true if the round trip is long, and most packets in flight have not left this host. */
+static bool
+waits_for_interface(const struct epoll_stream *stream, const struct tcp_info *info)
+{
+	uint32_t memory[SK_MEMINFO_VARS] = {0};
+	socklen_t size = sizeof memory;
+
+	if (info->tcpi_rtt < INTERFACE_WAIT_MIN_US)
+		return false;
+	getsockopt(stream->socket.descriptor.fd, SOL_SOCKET, SO_MEMINFO, memory, &size);
+	return memory[SK_MEMINFO_WMEM_ALLOC] >
+	       (uint64_t)info->tcpi_unacked * info->tcpi_snd_mss / 2;
+}
+
 /* Kernels before 5.4 do not report the peer's window, which then counts as open. */
 size_t
 epoll_unacknowledged(struct stream *base, enum stream_delay *delay)
@@ -665,13 +681,15 @@ epoll_unacknowledged(struct stream *base, enum stream_delay *delay)
 		getsockopt(stream->socket.descriptor.fd, IPPROTO_TCP, TCP_INFO, &info, &size);
 	if (queued > 0 && info.tcpi_unacked == 0 && info.tcpi_snd_wnd >= info.tcpi_snd_mss)
 		push_output(stream);
-	pthread_mutex_unlock(&stream->mutex);
 	if (info.tcpi_snd_wnd < info.tcpi_snd_mss)
 		*delay = STREAM_DELAY_PEER;
 	else if (info.tcpi_unacked > 0 && info.tcpi_backoff >= 2)
 		*delay = STREAM_DELAY_UNREACHABLE;
+	else if (waits_for_interface(stream, &info))
+		*delay = STREAM_DELAY_INTERFACE;
 	else
 		*delay = queued > 0 ? STREAM_DELAY_NETWORK : STREAM_DELAY_NONE;
+	pthread_mutex_unlock(&stream->mutex);
 	return (size_t)queued;
 }
 

@@ -11,7 +11,7 @@ set -eu
 points=(
 	{state,listing,values,http-values,zookeeper-values,zookeeper-pipeline}:{1:100:20,1:100:1000,10:100:1000}
 	{state,listing,values,http-{state,listing,values},zookeeper-{listing,values,pipeline}}:{100:1:20,36:14:100,100:10:1000}
-	state:{1:100:100,100:100:1000}
+	state:{1:100:100,100:100:1000} late-values:36:14:100
 )
 for point in ${BENCH_POINTS:-${points[*]}}; do
 	for release in ${BENCH_RELEASES:-0.4.0 current}; do

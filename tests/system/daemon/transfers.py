@@ -9,6 +9,7 @@ import argparse
 import contextlib
 import functools
 import http.client
+import itertools
 import json
 import os
 import subprocess
@@ -129,6 +130,19 @@ class Unlocked(Native):
         return True
 
 
+class Late(Native):
+    """Every fourth client connects again while the link is full.  Linux gives such connections a small share of it."""
+    numbers = itertools.count()
+
+    def values(self, path, megabytes):
+        super().values(path, 1)
+        if next(self.numbers) % 4 == 3:
+            assert self.has_lock()
+            self.close()
+            self.__init__()
+        super().values(path, megabytes - 1)
+
+
 def connect_http(tls):
     return http.client.HTTPSConnection(*split_address(options.http.split(",")[0]), timeout=TIMEOUT_S, context=tls)
 
@@ -187,6 +201,7 @@ KINDS = {
     "state": (Native, Native.cache, subtree),
     "listing": (Native, Native.listing, subtree),
     "values": (Native, Native.values, large_value),
+    "late-values": (Late, Late.values, large_value),
     "unlocked-values": (Unlocked, Native.values, large_value),
     "first-state": (Native, Native.first_state, subtree),
     "later-state": (Native, Native.later_state, subtree),

@@ -31,6 +31,7 @@ struct peer {
 static struct peer peers[CLIENT_COUNT];
 static struct transfer_queue *queue;
 static size_t shared_rate_bytes;
+static size_t most_moving;
 static uint64_t now_ms;
 
 static uint64_t
@@ -59,6 +60,7 @@ set_up(void **state)
 	(void)state;
 	now_ms = 1000000;
 	shared_rate_bytes = UNLIMITED;
+	most_moving = 0;
 	queue = transfer_queue_new(&clock);
 	for (struct peer *peer = peers; peer < peers + CLIENT_COUNT; peer++) {
 		*peer = (struct peer){.rate_bytes = UNLIMITED,
@@ -87,7 +89,8 @@ tear_down(void **state)
 static bool
 is_moving(const struct peer *peer)
 {
-	return peer->queued_bytes > 0 && peer->delay == STREAM_DELAY_NETWORK;
+	return peer->queued_bytes > 0 &&
+	       (peer->delay == STREAM_DELAY_NETWORK || peer->delay == STREAM_DELAY_INTERFACE);
 }
 
 static void
@@ -106,6 +109,7 @@ step(void)
 		}
 		moving += is_moving(peer);
 	}
+	most_moving = MAX(most_moving, moving);
 	now_ms += STEP_MS;
 	for (struct peer *peer = peers; moving > 0 && peer < peers + CLIENT_COUNT; peer++) {
 		size_t bytes = MIN(peer->rate_bytes, shared_rate_bytes / moving) * STEP_MS / 1000;
@@ -169,6 +173,34 @@ clients_that_pipeline_their_reads_advance_together(void **state)
 		for (unsigned k = 0; i >= 7000 / STEP_MS && k < 12; k++)
 			assert_true(now_ms - peers[k].written_ms < 2000);
 	}
+}
+
+static void
+load_through_full_interface(size_t message_bytes)
+{
+	shared_rate_bytes = 100 * MB / 8;
+	for (unsigned i = 0; i < 10; i++) {
+		peers[i].delay = STREAM_DELAY_INTERFACE;
+		peers[i].message_bytes = message_bytes;
+	}
+	want(0, 10, (unsigned)(10 * MB / message_bytes), UNLIMITED);
+	finish(0, 10);
+}
+
+static void
+few_large_values_share_a_full_interface(void **state)
+{
+	(void)state;
+	load_through_full_interface(MB - 100000);
+	assert_int_equal(most_moving, 2); /* with one, the link would be idle between them */
+}
+
+static void
+few_states_share_a_full_interface(void **state)
+{
+	(void)state;
+	load_through_full_interface(MB / 10);
+	assert_in_range(most_moving, 3, 4);
 }
 
 static void
@@ -271,6 +303,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_slow_shared_link_stays_busy_and_delivers_each_message_quickly),
 		TEST(clients_that_pipeline_their_reads_advance_together),
+		TEST(few_large_values_share_a_full_interface),
+		TEST(few_states_share_a_full_interface),
 		TEST(a_fast_link_is_soon_full),
 		TEST(one_client_fills_its_link_with_little_in_transit),
 		TEST(clients_with_slow_links_of_their_own_are_served_together),
