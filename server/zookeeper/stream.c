@@ -314,15 +314,15 @@ free_if_idle(struct zk_stream *stream)
 	zk_queue_clear(stream);
 }
 
-/* The client's pings wait behind its unsent responses, and some clients send none while they read a
- * large one.  So taking those renews the session too. */
+/* The client's pings wait behind its unsent responses, and some clients send none while large
+ * ones keep arriving.  So taking those renews the session too. */
 static void
 renew_if_draining(struct zk_stream *stream)
 {
 	bool is_polled = stream->polled_size > 0 || (stream->is_blocked && stream->needs_polling);
 	size_t size = is_polled ? undelivered_bytes(stream) : 0;
 
-	if (size > 0 && size < stream->polled_size)
+	if (size < stream->polled_size)
 		zk_session_touch(stream);
 	stream->polled_size = size;
 }
