@@ -651,13 +651,16 @@ push_output(const struct epoll_stream *stream)
 	setsockopt(stream->socket.descriptor.fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
 }
 
-/* Return true if the round trip is long, and most packets in flight have not left this host. */
+/* Return true if the interface has dropped the only packets, or if the round trip is long and most
+ * packets in flight have not left this host. */
 static bool
 waits_for_interface(const struct epoll_stream *stream, const struct tcp_info *info)
 {
 	uint32_t memory[SK_MEMINFO_VARS] = {0};
 	socklen_t size = sizeof memory;
 
+	if (info->tcpi_ca_state == TCP_CA_CWR && info->tcpi_unacked == 0)
+		return true;
 	if (info->tcpi_rtt < INTERFACE_WAIT_MIN_US)
 		return false;
 	getsockopt(stream->socket.descriptor.fd, SOL_SOCKET, SO_MEMINFO, memory, &size);

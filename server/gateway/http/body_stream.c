@@ -94,6 +94,8 @@ body_stream_stop(struct http_connection *connection)
 		return;
 	TAILQ_REMOVE(&connection->server->streaming, connection, streaming_link);
 	connection->server->streaming_count--;
+	if (connection->server->first_waiter == connection)
+		connection->server->first_waiter = TAILQ_FIRST(&connection->server->streaming);
 	shared_body_release(connection->body);
 	connection->body = NULL;
 	update_share(connection);
@@ -126,7 +128,24 @@ chunk_size(const struct http_connection *connection)
 	return size < BODY_CHUNK_SIZE ? size : BODY_CHUNK_SIZE;
 }
 
-/* Return the number of bytes written: 0 if the client has unread output. */
+/* Once a connection has to wait, so do those behind it in this turn. */
+static bool
+take_link_slot(struct http_connection *connection)
+{
+	struct http_server *server = connection->server;
+
+	if (connection->body->text.size < LINK_SLOT_BYTES_MIN)
+		return true;
+	if (server->first_waiter == NULL &&
+	    !link_slots_have_room(&server->link_slots, server->loop.now_ms))
+		server->first_waiter = connection;
+	if (server->first_waiter != NULL)
+		return false;
+	link_slots_take(&server->link_slots, connection->stream);
+	return true;
+}
+
+/* Return the number of bytes written: 0 if the client has unread output, or the link is full. */
 static size_t
 write_chunk(struct http_connection *connection)
 {
@@ -139,13 +158,15 @@ write_chunk(struct http_connection *connection)
 	rest = buffer_slice(&connection->body->text);
 	if (connection->is_gone || connection->stream->ops->pending(connection->stream) > 0)
 		return 0;
+	connection->since_ms = connection->server->loop.now_ms;
+	if (!take_link_slot(connection))
+		return 0;
 	rest.bytes += connection->body_written;
 	rest.size -= connection->body_written;
 	size = chunk_size(connection);
 	if (rest.size > size)
 		rest.size = size;
 	connection->body_written += rest.size;
-	connection->since_ms = connection->server->loop.now_ms;
 	stream_write(connection->stream, rest);
 	stream_flush(connection->stream);
 	if (!connection->is_gone && connection->body_written == connection->body->text.size) {
@@ -155,20 +176,29 @@ write_chunk(struct http_connection *connection)
 	return rest.size;
 }
 
-/* Each connection that was tried moves to the end of the queue, which may change meanwhile. */
+static struct http_connection *
+rotate(struct http_server *server)
+{
+	struct http_connection *connection = TAILQ_FIRST(&server->streaming);
+
+	TAILQ_REMOVE(&server->streaming, connection, streaming_link);
+	TAILQ_INSERT_TAIL(&server->streaming, connection, streaming_link);
+	return connection;
+}
+
+/* Each connection that was tried moves to the end of the queue, which may change meanwhile.  The
+ * next turn begins with the first one that had to wait for the link. */
 bool
 body_streams_turn(struct http_server *server)
 {
 	size_t written = 0;
 
-	for (size_t i = server->streaming_count; i > 0 && written < TURN_SIZE; i--) {
-		struct http_connection *connection = TAILQ_FIRST(&server->streaming);
-
-		if (connection == NULL)
-			break;
-		TAILQ_REMOVE(&server->streaming, connection, streaming_link);
-		TAILQ_INSERT_TAIL(&server->streaming, connection, streaming_link);
-		written += write_chunk(connection);
-	}
+	server->first_waiter = NULL;
+	for (size_t i = server->streaming_count;
+	     i > 0 && written < TURN_SIZE && !TAILQ_EMPTY(&server->streaming); i--)
+		written += write_chunk(rotate(server));
+	while (server->first_waiter != NULL &&
+	       TAILQ_FIRST(&server->streaming) != server->first_waiter)
+		rotate(server);
 	return written > 0;
 }

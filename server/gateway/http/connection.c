@@ -308,6 +308,7 @@ connection_free(struct http_connection *connection)
 
 	LIST_REMOVE(connection, link);
 	server->connection_count--;
+	link_slots_release(&server->link_slots, connection->stream);
 	body_stream_stop(connection);
 	if (connection->exchange != NULL && connection->state == HTTP_READING_BODY)
 		exchange_free(connection->exchange); /* no route has seen it */

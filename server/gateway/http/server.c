@@ -85,6 +85,8 @@ timeout_ms(struct http_server *server)
 {
 	if (server->has_more_to_stream || server->scheduled_count > 0)
 		return 0;
+	if (server->first_waiter != NULL)
+		return LINK_SLOT_POLL_MS;
 	if (context_table_has_renewals(server->contexts) || atomic_load(&server->loop.is_closing))
 		return RENEWAL_POLL_MS;
 	if (server->memory_wait_count > 0)

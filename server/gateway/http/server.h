@@ -10,6 +10,7 @@
 
 #include <sys/queue.h>
 
+#include "server/gateway/http/link_slots.h"
 #include "server/gateway/http/user_context.h"
 
 #define HTTP_ADDRESS_DEFAULT "127.0.0.1:7480"
@@ -79,6 +80,8 @@ struct http_server {
 	size_t streaming_count;
 	const struct shared_body *oversized; /* the one that is not charged in full, or NULL */
 	bool has_more_to_stream;
+	struct link_slots link_slots;
+	struct http_connection *first_waiter; /* for one of them, or NULL */
 };
 
 /* Start the server.  Return SYNOD_OK, or SYNOD_IN_USE, BAD_ARGUMENT, IO or NO_MEMORY with the

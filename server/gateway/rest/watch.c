@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/watch_resume.h"
+#include "server/gateway/http/link_slots.h"
 #include "server/gateway/http/memory_wait.h"
 #include "server/gateway/http/worker_pool.h"
 #include "server/gateway/rest/last_event.h"
@@ -231,17 +232,25 @@ retry_state(struct exchange *exchange)
 	reopen_watch(exchange, SYNOD_OK, NULL, true);
 }
 
+static size_t
+state_size(const struct synod_event *event)
+{
+	size_t size = 0;
+
+	for (size_t i = 0; i < event->node_count; i++)
+		size += ITEM_SIZE + event->nodes[i].size;
+	return size;
+}
+
 /* If memory is short, drop EVENT, ask for it again later, and return true. */
 static bool
 postpone(struct exchange *exchange, const struct synod_event *event)
 {
 	bool is_state = event->kind == SYNOD_EVENT_STATE && !event->compacted;
-	size_t size = 0;
+	size_t size = is_state ? state_size(event) : 0;
 
 	for (size_t i = 0; i < event->change_count; i++)
 		size += ITEM_SIZE + event->changes[i].size;
-	for (size_t i = 0; is_state && i < event->node_count; i++)
-		size += ITEM_SIZE + event->nodes[i].size;
 	if (size == 0 || !memory_wait_is_needed(exchange, size))
 		return false;
 	if (!is_state) {
@@ -303,10 +312,11 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 {
 	struct exchange *exchange = context;
 	bool is_state = event->kind == SYNOD_EVENT_STATE;
+	bool is_large = event->more || state_size(event) >= LINK_SLOT_BYTES_MIN;
 	bool is_written;
 
 	if (is_state && !event->compacted &&
-	    worker_is_needed(exchange, event->more ? UINT64_MAX : event->node_count)) {
+	    worker_is_needed(exchange, is_large ? UINT64_MAX : event->node_count)) {
 		synod_watch_close(watch);
 		delegate_snapshot(exchange);
 		return;

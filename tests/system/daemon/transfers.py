@@ -11,6 +11,7 @@ import functools
 import http.client
 import itertools
 import json
+import logging
 import os
 import subprocess
 import threading
@@ -34,6 +35,8 @@ for name in "native", "http", "zookeeper":
     parser.add_argument(name)
 parser.add_argument("points", nargs="+")
 options = parser.parse_args()
+if options.report:
+    logging.getLogger("kazoo").setLevel(logging.ERROR)
 PKI = os.environ["ENSEMBLE_PKI"]
 CREDENTIALS = f"{PKI}/reader/credentials"
 host = Host(11)
@@ -222,10 +225,10 @@ def tc(command):
 
 @contextlib.contextmanager
 def limited_link(megabits):
-    """Yield a function that returns the bytes sent to the clients."""
+    """Yield a function that returns the counters of the link to the clients."""
     tc(f"qdisc add dev {BRIDGE} root tbf rate {megabits}mbit burst {megabits + 10}kb latency 50ms")
     try:
-        yield lambda: json.loads(tc(f"qdisc show dev {BRIDGE}"))[0]["bytes"]
+        yield lambda: json.loads(tc(f"qdisc show dev {BRIDGE}"))[0]
     finally:
         tc(f"qdisc del dev {BRIDGE} root")
 
@@ -252,12 +255,13 @@ def measure(point):
     with host.entered():
         clients = [client_class() for _ in range(count)]
     link_s = count * megabytes * 8 / megabits
-    with limited_link(megabits) as sent_bytes:
+    with limited_link(megabits) as counters:
         began = time.monotonic()
         with host.entered():
             loads = [start(load, client, path, megabytes) for client in clients]
         done = wait(loads, link_s * 2 + 20 if options.report else TIMEOUT_S).done
-        took_s, overhead = time.monotonic() - began, sent_bytes() / (count * megabytes * MB)
+        link = counters()
+        took_s, overhead = time.monotonic() - began, link["bytes"] / (count * megabytes * MB)
         errors = [repr(future.exception()) for future in done if future.exception()]
         finished, kept = len(done) - len(errors), sum(client.has_lock() for client in clients)
     wait([start(client.close) for client in clients], TIMEOUT_S)
@@ -265,6 +269,8 @@ def measure(point):
           f"(link {link_s:5.1f} s), {kept:3} locks kept, {overhead:.2f} times the payload sent",
           *errors[:1], flush=True)
     assert options.report or (finished == kept == count and 1 <= overhead <= OVERHEAD_MAX)
+    # Linux ends a connection whose packets the interface keeps dropping.
+    assert options.report or link["drops"] < link["packets"], link
 
 
 admin.put("/data/locks", parents=True)
