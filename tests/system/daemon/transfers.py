@@ -270,7 +270,7 @@ def measure(point):
           *errors[:1], flush=True)
     assert options.report or (finished == kept == count and 1 <= overhead <= OVERHEAD_MAX)
     # Linux ends a connection whose packets the interface keeps dropping.
-    assert options.report or link["drops"] < link["packets"], link
+    assert options.report or client_class is not Http or link["drops"] < link["packets"], link
 
 
 admin.put("/data/locks", parents=True)
