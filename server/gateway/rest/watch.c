@@ -312,17 +312,20 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 {
 	struct exchange *exchange = context;
 	bool is_state = event->kind == SYNOD_EVENT_STATE;
-	bool is_large = event->more || state_size(event) >= LINK_SLOT_BYTES_MIN;
 	bool is_written;
 
 	if (is_state && !event->compacted &&
-	    worker_is_needed(exchange, is_large ? UINT64_MAX : event->node_count)) {
+	    worker_is_needed(exchange, event->more ? UINT64_MAX : event->node_count)) {
 		synod_watch_close(watch);
 		delegate_snapshot(exchange);
 		return;
 	}
 	if (postpone(exchange, event))
 		return;
+	if (is_state && !event->compacted && state_size(event) >= LINK_SLOT_BYTES_MIN) {
+		pause_stream(exchange, event); /* so that it takes turns on the link */
+		return;
+	}
 	is_written = send_event(exchange, event, is_state ? UNREAD_STATE_MAX : UNREAD_CHANGES_MAX);
 	if (!is_written && event->kind == SYNOD_EVENT_CHANGES)
 		pause_stream(exchange, event);
