@@ -292,16 +292,18 @@ waits_for_admission(struct executor *executor, struct pending *pending)
 {
 	struct connection *connection = pending->connection;
 	bool is_watch = pending->op == OP_WATCH;
+	bool is_paused = is_watch && watches_pause_large_states(executor->watches);
 	size_t size = pending->awaited_bytes;
 
 	if (is_abandoned(pending) || continues_response(pending))
 		return false;
-	if (size == 0 && transfer_queue_is_open(executor->transfers, connection) &&
+	if (size == 0 && !is_paused && transfer_queue_is_open(executor->transfers, connection) &&
 	    !(is_watch && watches_spools_are_busy(executor->watches)))
 		return false;
 	if (size == 0)
 		size = response_size(executor, pending);
-	if (is_watch ? watches_admit_state(executor->watches, connection, size)
+	if (is_watch ? (!is_paused || size < BUDGET_LARGE) &&
+	                       watches_admit_state(executor->watches, connection, size)
 	             : transfer_queue_admits(executor->transfers, connection, size))
 		return false;
 	pending->awaited_bytes = size;

@@ -11,6 +11,10 @@
 #define PIECE_SHARE   16
 #define AT_ONCE_SHARE 4 /* a state up to this size is one event, and needs no spool */
 
+/* A state is read in one step.  So much takes a few tenths of a second, and a pause follows. */
+#define TICK_BYTES_MAX (64U << 20)
+#define PAUSE_TICKS    2 /* the first one is overdue by then */
+
 static bool
 is_gateway(const struct watch *watch)
 {
@@ -75,6 +79,12 @@ watches_spools_are_busy(const struct watches *watches)
 {
 	return watches->state.spools.count == SPOOLS_MAX ||
 	       watches->state.spools.size_bytes + WATCH_LARGE_STATE_SIZE_MAX > SPOOLS_BYTES_MAX;
+}
+
+bool
+watches_pause_large_states(const struct watches *watches)
+{
+	return watches->state.pause_ticks > 0;
 }
 
 bool
@@ -217,6 +227,9 @@ state_gather(struct watches *watches, struct namespace *namespace, struct watch 
 		failure = namespace_acl_fault(namespace);
 	if (failure == SYNOD_OK && state->refusal == SYNOD_OK)
 		end_piece(state, true);
+	state->tick_bytes += state->size_bytes;
+	if (state->tick_bytes >= TICK_BYTES_MAX)
+		state->pause_ticks = PAUSE_TICKS;
 	if (state->refusal == SYNOD_BUSY) /* the rest was not read */
 		state->size_bytes = WATCH_LARGE_STATE_SIZE_MAX;
 	if (state->size_bytes >= BUDGET_LARGE)

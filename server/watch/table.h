@@ -215,6 +215,8 @@ struct state {
 	/* The sizes of recent large states, by a hash of their path.  A request that has to wait is
 	 * repeated, and must not read its whole state each time. */
 	uint32_t size_hints[STATE_HINT_COUNT];
+	size_t tick_bytes;    /* gathered since the last tick */
+	unsigned pause_ticks; /* until further large states may begin */
 	const struct namespace *namespace;
 	struct watch *watch;
 	struct slice user;

@@ -581,6 +581,8 @@ void
 watches_tick(struct watches *watches, uint64_t now_ms)
 {
 	watches->now_ms = now_ms;
+	watches->state.tick_bytes = 0;
+	watches->state.pause_ticks -= watches->state.pause_ticks > 0;
 	path_watches_tick(watches->paths);
 	pacing_tick(watches);
 	watches_resume(watches);

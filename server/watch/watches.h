@@ -100,6 +100,8 @@ size_t watches_initial_size(struct watches *watches, struct namespace *namespace
 bool watches_admit_state(struct watches *watches, struct connection *connection, size_t size);
 /* Return true if a very large state might have to wait for others. */
 bool watches_spools_are_busy(const struct watches *watches);
+/* Return true if new watches with large states must wait, so that other requests can run. */
+bool watches_pause_large_states(const struct watches *watches);
 
 /* May a watch of this connection be started, or is there too much unsent? */
 bool watches_may_start(const struct watches *watches, const struct pending *pending);

@@ -245,6 +245,22 @@ a_state_waits_while_others_fill_the_spools(void **state)
 }
 
 static void
+a_pause_follows_several_large_states(void **state)
+{
+	(void)state;
+	for (unsigned id = 1; id <= 4; id++) {
+		assert_false(watches_pause_large_states(hall.watches));
+		assert_int_equal(watch_from(&hall, &reader, id, "/a", WATCH_SUBTREE,
+		                            WATCH_INITIAL | WATCH_WITH_DATA, 0),
+		                 SYNOD_OK);
+	}
+	hall_tick(&hall, 1000);
+	assert_true(watches_pause_large_states(hall.watches));
+	hall_tick(&hall, 100);
+	assert_false(watches_pause_large_states(hall.watches));
+}
+
+static void
 begin_as_alice(void)
 {
 	struct person root = {.name = "root"};
@@ -369,6 +385,7 @@ main(void)
 		TEST(no_response_passes_a_later_state),
 		TEST(a_held_response_is_replaced_by_busy),
 		TEST(a_state_waits_while_others_fill_the_spools),
+		TEST(a_pause_follows_several_large_states),
 		TEST(losing_the_permission_ends_the_state),
 		TEST(a_read_error_ends_the_watch),
 		TEST(nothing_is_spooled_on_a_nearly_full_disk),
