@@ -41,16 +41,18 @@ check_service(const struct consul_service *service, const struct consul_checks *
 {
 	struct buffer first = BUFFER_EMPTY, second = BUFFER_EMPTY;
 	int error = register_over(slice_of(""), service, checks, &first);
-	struct record *record = NULL;
+	struct decoded_record decoded = {0};
 
 	CHECK(error == SYNOD_OK || error == SYNOD_TOO_LARGE || error == SYNOD_BAD_ARGUMENT);
 	if (error == SYNOD_OK) {
-		CHECK(service->port == 0 ||
-		      record_read("one", first.bytes, first.size, &record, NULL) == SYNOD_OK);
+		CHECK(record_decode("one", buffer_slice(&first), &decoded));
+		CHECK(decoded.is_well_formed);
+		CHECK(decoded.is_valid || service->port == 0 ||
+		      !record_address_is_valid(decoded.record->instance.address));
 		CHECK(register_over(buffer_slice(&first), service, checks, &second) == SYNOD_OK);
 		CHECK(slice_equal(buffer_slice(&first), buffer_slice(&second)));
 	}
-	record_release(record);
+	decoded_record_fini(&decoded);
 	buffer_fini(&first);
 	buffer_fini(&second);
 }

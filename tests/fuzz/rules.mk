@@ -9,7 +9,7 @@ FUZZ_SECONDS ?= 60
 FUZZ_SEED    ?= 0
 .PHONY: fuzz fuzz-build fuzz-run
 fuzz: deps-fuzz ## fuzz each parser for FUZZ_SECONDS
-	+$(Q)$(MAKE) FLAVOUR=fuzz CC=clang fuzz-run
+	+$(Q)$(MAKE) -k FLAVOUR=fuzz CC=clang fuzz-run
 # With the two main files, this build shows all of clang's warnings about the product.
 fuzz-build: $(FUZZ_TARGETS:%=$(B)/fuzz/%) $(call objects,server/daemon/main.c client/cli/main.c)
 fuzz-run: fuzz-build $(addprefix fuzz-run/,$(FUZZ_TARGETS))
