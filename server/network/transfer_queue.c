@@ -24,7 +24,7 @@
 #define ABSENT_MS         100   /* a waiter that has not asked for so long is passed over, */
 #define ABANDONED_MS      2000  /* and then loses its place */
 #define REMEMBERED_MS     30000 /* a connection's last transfer */
-#define CONGESTED_MS      60    /* after a packet has waited for the interface */
+#define CONGESTED_MS      60    /* after a transfer that waited for the interface */
 #define STALLED_POLL_MS   250
 
 /* The bytes that were delivered in the last periods. */
@@ -61,6 +61,7 @@ struct transfer {
 	size_t written_bytes;
 	uint64_t written_ms;
 	bool was_slow;
+	bool was_congested; /* it has waited for the interface, which lost packets can hide later */
 
 	/* Its next one. */
 	TAILQ_ENTRY(transfer) waiting_link;
@@ -128,7 +129,8 @@ review(struct transfer *transfer, struct lane *lane, uint64_t now_ms)
 		 stalled_ms = now_ms - transfer->advanced_ms;
 	size_t cost = cost_of(transfer->written_bytes);
 
-	if (transfer->delay == STREAM_DELAY_INTERFACE) {
+	transfer->was_congested |= transfer->delay == STREAM_DELAY_INTERFACE;
+	if (transfer->was_congested) {
 		lane->congested_ms = now_ms + CONGESTED_MS;
 		lane->extra_bytes = 0;
 	}
@@ -426,6 +428,7 @@ transfer_queue_note_write(struct transfer_queue *queue, struct connection *conne
 	LIST_INSERT_HEAD(&lane->counted, transfer, counted_link);
 	transfer->counted_in = lane;
 	transfer->written_bytes = size;
+	transfer->was_congested = false;
 	transfer->undelivered_bytes += size;
 	transfer->written_ms = transfer->advanced_ms = queue->now_ms;
 	measure(queue, transfer);

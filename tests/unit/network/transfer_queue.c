@@ -204,6 +204,21 @@ few_states_share_a_full_interface(void **state)
 }
 
 static void
+the_interface_counts_as_full_while_lost_packets_are_resent(void **state)
+{
+	(void)state;
+	shared_rate_bytes = 20 * MB / 8;
+	for (unsigned i = 0; i < 10; i++)
+		peers[i].delay = STREAM_DELAY_INTERFACE;
+	want(0, 10, 1, UNLIMITED);
+	step();
+	peers[0].delay = STREAM_DELAY_NETWORK;
+	while (peers[0].queued_bytes > MB / 5)
+		step();
+	assert_int_equal(most_moving, 1);
+}
+
+static void
 a_fast_link_is_soon_full(void **state)
 {
 	(void)state;
@@ -305,6 +320,7 @@ main(void)
 		TEST(clients_that_pipeline_their_reads_advance_together),
 		TEST(few_large_values_share_a_full_interface),
 		TEST(few_states_share_a_full_interface),
+		TEST(the_interface_counts_as_full_while_lost_packets_are_resent),
 		TEST(a_fast_link_is_soon_full),
 		TEST(one_client_fills_its_link_with_little_in_transit),
 		TEST(clients_with_slow_links_of_their_own_are_served_together),
