@@ -135,11 +135,13 @@ def store_check_with_false_host() -> None:
 
 
 def stored_maintenance_lasts_until_it_is_ended() -> None:
-    """Meanwhile the guest stays on b, because it would be drained on c."""
+    """Meanwhile the guest stays on b. It publishes the address of c, so that maintenance covers it too."""
+    wait_until(lambda: nodes("guest") == ["b"] and not nodes("guest?passing"))
     register(PATCHED, "a", "patched")
     assert nodes("patched") == ["c"] and not nodes("patched?passing")
     put(PATCHED, "c", "agent/maintenance?enable=false")
     assert nodes("patched?passing")
+    wait_until(lambda: nodes("guest?passing"))
 
 
 def every_member_names_a_host_alike() -> None:
@@ -171,7 +173,7 @@ def a_client_changes_its_source_address() -> None:
 
 def after_upgrade() -> None:
     wait_until(lambda: not has_claims() and "disk" not in node_checks("b"))
-    for name, expected in (("web", [ONE, TWO]), ("six", [SIX]), ("local", ["b"]), ("guest", ["b"])):
+    for name, expected in (("web", [ONE, TWO]), ("six", [SIX]), ("local", ["b"])):
         wait_until(lambda: nodes(name + "?passing") == expected, name)
     wait_until(lambda: addresses("local") == ["10.8.0.2"], "an IP address replaces the host name")
     put(LOCAL, "b", "agent/check/pass/service:local")
