@@ -31,7 +31,8 @@
 #define DISTURBANCES_MAX 3
 /* Writes continue while the victim is outvoted: too often for a pause, too seldom for many slots.
  */
-#define WRITE_EVERY_US (SECOND_US / 20)
+#define WRITE_EVERY_US  (SECOND_US / 20)
+#define OUTSTANDING_MAX 8 /* a longer queue would keep the client from replacing a member */
 
 enum step {
 	STEP_DEMOTE,
@@ -222,12 +223,14 @@ send_write(struct check_divergence *check)
 	const struct synod_write_options options = {.call.done = on_write};
 	const struct synod_member_options demotion = {.call.done = on_write,
 	                                              .standing = SYNOD_LEARNER};
+	struct synod_statistics statistics;
 
+	synod_statistics(client->handle, &statistics);
 	check->ask_us =
 		check->world->now_us + (check->step == STEP_DEMOTE ? ASK_EVERY_US : WRITE_EVERY_US);
 	if (check->step == STEP_DEMOTE)
 		synod_member_change(client->handle, check->victim->name, &demotion, NULL);
-	else
+	else if (statistics.outstanding < OUTSTANDING_MAX)
 		synod_put(client->handle, "/diverge", "", 0, &options, NULL);
 	host_wake(client);
 }
