@@ -83,12 +83,12 @@ tree = $(wildcard $(foreach folder,$(1),$(folder)/$(2) $(folder)/*/$(2) $(folder
 # Each layer is one archive.  tests/lint.sh checks which layers may include which.
 SERVER_FOLDERS := daemon config member executor worker auth watch network zookeeper storage namespace paxos base
 CLIENT_FOLDERS := cli json binding discovery record
-LAYERS         := gateway $(SERVER_FOLDERS) $(CLIENT_FOLDERS) client jute consul shared
+LAYERS         := agent gateway $(SERVER_FOLDERS) $(CLIENT_FOLDERS) client jute consul shared
 SERVER_LAYERS  := $(SERVER_FOLDERS) jute consul shared
 LIBRARY_LAYERS := discovery record client
 
 sources = $(filter-out %/main.c,$(call tree,$(1),*.c))
-$(foreach layer,gateway $(SERVER_FOLDERS),$(eval SRC_$(layer) := $(call sources,server/$(layer))))
+$(foreach layer,agent gateway $(SERVER_FOLDERS),$(eval SRC_$(layer) := $(call sources,server/$(layer))))
 $(foreach layer,$(CLIENT_FOLDERS),$(eval SRC_$(layer) := $(call sources,client/$(layer))))
 SRC_client := $(call sources,client/base client/session client/api client/recipes)
 SRC_jute   := $(call sources,shared/zookeeper)

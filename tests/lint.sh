@@ -68,6 +68,10 @@ declare -A may_include=(
 	[server/gateway/consul]="server/gateway/http server/gateway/health $catalog"
 	[server/daemon]="server/gateway/http server/gateway/rest server/gateway/consul server/gateway/dns server/gateway
 		server/gateway/catalog server/gateway/health server/config server/member server/auth server/zookeeper server/base $shared"
+	[server/agent/config]="server/gateway/consul_format server/base $shared"
+	[server/agent/forward]="server/gateway/http server/gateway/consul_format $gateway"
+	[server/agent/registry]="server/agent/forward server/agent/config server/gateway/consul server/gateway/health server/gateway/http $catalog"
+	[server/agent]="server/agent/registry server/agent/forward server/agent/config server/daemon server/gateway/consul_format $gateway"
 )
 
 # What the gateways may use of the client library, besides the layers above.
@@ -91,7 +95,7 @@ find_layer() {
 # There are thousands of includes: nothing here starts a process.
 check_layer() {
 	local file=$1 included=$2 own layer
-	[[ $file != server/gateway/* || " $gateway_headers " != *[[:space:]]"$included"[[:space:]]* ]] || return
+	[[ $file != server/@(gateway|agent)/* || " $gateway_headers " != *[[:space:]]"$included"[[:space:]]* ]] || return
 	case $included in
 	schema.sql.h | schema_*.sql.h) return ;; # generated
 	server/storage/backup/backup.h | server/storage/backup/restore.h)
@@ -146,7 +150,7 @@ check_includes() {
 		'<sasl/'*) check_library "$file" "$included" server/auth/sasl/exchange.c client/cli/transfer/zookeeper_sasl.c ;;
 		'<gssapi/'*) check_library "$file" "$included" server/auth/sasl/keytab.c ;;
 		'<confuse.h>') check_library "$file" "$included" server/config/file.c ;;
-		'<cjson'*) check_library "$file" "$included" 'client/cli/*' 'client/discovery/*' 'client/record/*' 'server/gateway/*' ;;
+		'<cjson'*) check_library "$file" "$included" 'client/cli/*' 'client/discovery/*' 'client/record/*' 'server/gateway/*' 'server/agent/*' ;;
 		'<synod/'*) check_library "$file" "$included" 'examples/*' ;;
 		'<'*) ;;
 		*) check_layer "$file" "$included" ;;

@@ -1,0 +1,52 @@
+/*
+ * The state that all parts of the agent share.
+ *
+ * The agent runs on its main thread, in one event loop, so it needs no locks.  Every forwarded
+ * request waits while that thread blocks.  The signals that the agent handles are blocked, and
+ * SIGPIPE is ignored: a child process must reset both.
+ */
+#ifndef SERVER_AGENT_FORWARD_AGENT_H
+#define SERVER_AGENT_FORWARD_AGENT_H
+
+#include <cjson/cJSON.h>
+
+#include "server/gateway/event_loop.h"
+
+#define AGENT_ID_SIZE  37 /* a UUID */
+#define AGENT_WHY_SIZE 1024
+
+struct agent_request;
+
+/* How the forwarder calls the layer above it.  Any function may be NULL. */
+struct agent_hooks {
+	void *context;
+	/* Return true to take a client's complete request (request.h), or false to forward it. */
+	bool (*intercept)(void *context, struct agent_request *request);
+	/* Called after each turn of the loop.  Returns the latest time for the next call, on the
+	 * clock of loop.now_ms, or UINT64_MAX. */
+	uint64_t (*turn)(void *context);
+	/* A ready member has accepted a heartbeat, and responded with BODY. */
+	void (*on_heartbeat)(void *context, const cJSON *body);
+	void (*on_reload)(void *context); /* SIGHUP */
+};
+
+enum agent_state {
+	AGENT_RUNNING,
+	AGENT_LEAVING,  /* it forwards, but sends no heartbeats */
+	AGENT_STOPPING, /* it finishes the writes in flight, and exits */
+};
+
+struct agent {
+	struct event_loop loop;
+	enum agent_state state; /* any part may change it */
+	int exit_status;
+	const char *data;       /* the data directory, which is locked; the umask is 077 */
+	const char *config_dir; /* or NULL */
+	const char *node;       /* the node's name */
+	char id[AGENT_ID_SIZE];
+	char *credentials; /* the agent's own, as in struct call_options, or NULL */
+	struct agent_hooks hooks;
+	struct upstreams *upstreams; /* the members */
+};
+
+#endif

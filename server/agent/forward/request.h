@@ -1,0 +1,40 @@
+/*
+ * A client's request to the agent.
+ *
+ * A hook that takes a request must end it with one of the last three functions, at once or later.
+ * Until then the request stays valid, even if the client has disconnected.
+ *
+ * The agent knows neither permissions nor which requests come from a web page.  So a hook acts only
+ * after a member has accepted the request through agent_request_relay().
+ */
+#ifndef SERVER_AGENT_FORWARD_REQUEST_H
+#define SERVER_AGENT_FORWARD_REQUEST_H
+
+#include "server/agent/forward/call.h"
+
+struct agent_request {
+	struct agent *agent;
+	struct head head;
+	char *path; /* percent-decoded, without the query */
+	struct buffer body;
+};
+
+/* Return an allocated, decoded copy of the first query parameter NAME, or NULL. */
+char *agent_request_parameter(const struct agent_request *request, const char *name);
+
+/* Return the allocated credentials that a member would use, as in struct call_options, or NULL. */
+char *agent_request_credentials(const struct agent_request *request);
+
+/* Like call_start(), but with the client's own method, target and headers.  FIELDS, which may be
+ * NULL, are added, and BODY replaces the client's.  This does not end the request. */
+struct call *agent_request_relay(struct agent_request *request, const char *fields,
+                                 struct slice body, call_done *done, void *context);
+
+/* Forward the request as if the hook had not taken it. */
+void agent_request_forward(struct agent_request *request);
+/* Respond with the status, headers and body of RESPONSE. */
+void agent_request_pass(struct agent_request *request, const struct call_response *response);
+/* Respond with plain TEXT, which may be empty. */
+void agent_request_respond(struct agent_request *request, unsigned status, const char *text);
+
+#endif
