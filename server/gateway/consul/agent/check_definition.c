@@ -72,7 +72,7 @@ clamp(uint64_t value, uint64_t low, uint64_t high)
 /* ---- probes ---- */
 
 static void
-refuse_unsupported(const cJSON *json, struct definition_error *error)
+refuse_unsupported(const cJSON *json, bool is_script, struct definition_error *error)
 {
 	static const char *const commands[] = {"Script", "Args", "ScriptArgs", "DockerContainerID",
 	                                       "OSService"};
@@ -80,7 +80,8 @@ refuse_unsupported(const cJSON *json, struct definition_error *error)
 	                                     "AliasService", "ProxyHTTP", "ProxyGRPC"};
 
 	for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
-		if (!definition_is_zero(definition_field(json, commands[i])))
+		if (!definition_is_zero(definition_field(json, commands[i])) &&
+		    !(is_script && strcmp(commands[i], "Args") == 0))
 			definition_fail(error, 400,
 			                "%s checks are not supported, because members run no "
 			                "commands: use an HTTP, TCP, gRPC or TTL check, or run the "
@@ -224,7 +225,7 @@ parse_probe(const cJSON *json, uint64_t interval_ms, struct consul_check *check,
 {
 	struct synod_check_definition *definition = &check->definition;
 
-	check->target = normalize_target(definition);
+	check->target = definition->target != NULL ? normalize_target(definition) : NULL;
 	definition->target = check->target;
 	definition->interval_ms = clamp(interval_ms, CHECK_INTERVAL_MIN_MS, CHECK_INTERVAL_MAX_MS);
 	definition->timeout_ms =
@@ -274,14 +275,19 @@ parse_target(const cJSON *json, struct synod_check_definition *definition,
 
 /* Parse the kind of a check and its options.  The status must be parsed already. */
 static void
-parse_kind(const cJSON *json, struct consul_check *check, struct definition_error *error)
+parse_kind(const cJSON *json, bool allows_script, struct consul_check *check,
+           struct definition_error *error)
 {
 	struct synod_check_definition *definition = &check->definition;
 	uint64_t interval_ms = definition_duration_ms(json, "Interval", error);
 	uint64_t ttl_ms = definition_duration_ms(json, "TTL", error);
 	uint64_t after_ms = definition_duration_ms(json, "DeregisterCriticalServiceAfter", error);
+	bool is_script =
+		allows_script && cJSON_GetArraySize(definition_array(json, "Args", error)) > 0;
 
-	refuse_unsupported(json, error);
+	refuse_unsupported(json, is_script, error);
+	if (is_script)
+		definition->kind = SYNOD_CHECK_COMMAND;
 	parse_target(json, definition, error);
 	if (after_ms > 0 && check->service_id[0] != '\0')
 		definition->deregister_after_ms =
@@ -289,11 +295,11 @@ parse_kind(const cJSON *json, struct consul_check *check, struct definition_erro
 	if (interval_ms > 0 && ttl_ms > 0) {
 		definition_fail(error, 400,
 		                "Invalid check: Interval and TTL cannot both be specified");
-	} else if (definition->target != NULL && interval_ms == 0) {
+	} else if (definition->kind != 0 && interval_ms == 0) {
 		definition_fail(
 			error, 400,
 			"Invalid check: Interval must be > 0 for Script, HTTP, or TCP checks");
-	} else if (definition->target != NULL) {
+	} else if (definition->kind != 0) {
 		parse_probe(json, interval_ms, check, error);
 	} else if (ttl_ms > 0) {
 		definition->kind = SYNOD_CHECK_TTL;
@@ -320,6 +326,7 @@ parse_common(const cJSON *json, const char *bad_status, struct consul_check *che
 
 	if (!cJSON_IsObject(json))
 		definition_fail(error, 400, "Request decode failed: a check must be an object");
+	check->json = json;
 	definition->id = optional_string(json, "CheckID", error);
 	if (definition->id == NULL)
 		definition->id = optional_string(json, "ID", error);
@@ -331,10 +338,27 @@ parse_common(const cJSON *json, const char *bad_status, struct consul_check *che
 	definition_refuse_scopes(json, error);
 }
 
+struct synod_check_definition
+consul_check_as_external(const struct consul_check *check)
+{
+	return (struct synod_check_definition){
+		.kind = SYNOD_CHECK_EXTERNAL,
+		.id = check->definition.id,
+		.name = check->definition.name,
+		.notes = check->definition.notes,
+		.deregister_after_ms = check->definition.deregister_after_ms,
+		.has_status = check->definition.has_status,
+		.status = check->definition.status,
+	};
+}
+
 static bool
 validate(const struct consul_check *check, struct definition_error *error)
 {
-	const char *id = check->definition.id;
+	const struct synod_check_definition definition =
+		check->definition.kind == SYNOD_CHECK_COMMAND ? consul_check_as_external(check)
+							      : check->definition;
+	const char *id = definition.id;
 	char why[INSTANCE_WHY_SIZE];
 
 	if (error->status != 0)
@@ -343,7 +367,7 @@ validate(const struct consul_check *check, struct definition_error *error)
 	    strcmp(id, NODE_MAINTENANCE_ID) == 0)
 		return definition_fail(error, 400,
 		                       "Invalid check: the ID is reserved for maintenance mode");
-	return check_definition_validate(&check->definition, why) == SYNOD_OK ||
+	return check_definition_validate(&definition, why) == SYNOD_OK ||
 	       definition_fail(error, 400, "Invalid check: %s", why);
 }
 
@@ -416,7 +440,7 @@ definition_service_checks(const cJSON *json, const struct consul_service *servic
 
 		parse_common(found[i], "Status for checks must 'passing', 'warning', 'critical'",
 		             check, error);
-		parse_kind(found[i], check, error);
+		parse_kind(found[i], checks->is_for_agent, check, error);
 		set_defaults(check, service, count > 1 ? i + 1 : 0);
 		validate(check, error);
 	}
@@ -436,7 +460,7 @@ consul_parse_check(const cJSON *json, struct consul_checks *checks, struct defin
 	                                      optional_string(json, "CheckID", error) == NULL)))
 		return definition_fail(error, 400, "Missing check name");
 	parse_common(json, "Bad check status", check, error);
-	parse_kind(json, check, error);
+	parse_kind(json, checks->is_for_agent, check, error);
 	if (check->definition.kind == SYNOD_CHECK_EXTERNAL && check->service_id[0] == '\0')
 		definition_fail(error, 400, NO_TTL_TEXT);
 	if (check->definition.id == NULL)
@@ -487,7 +511,7 @@ parse_catalog_check(const cJSON *json, const struct node_definition *node,
 	definition->has_status = true;
 	definition->output = optional_string(json, "Output", error);
 	check->catalog_definition = parse_catalog_definition(json, error);
-	parse_kind(json, check, error);
+	parse_kind(json, false, check, error);
 	validate(check, error);
 }
 

@@ -28,6 +28,7 @@ struct definition_error {
 struct consul_check {
 	struct synod_check_definition definition; /* valid, and with an id */
 	const char *service_id;                   /* "": a check of the node */
+	const cJSON *json;                        /* the object that defines it */
 	const cJSON *catalog_definition; /* stored for external monitors, never run; or NULL */
 	uint64_t extra_ttl_ms;           /* the part of the TTL that exceeds that of a lease */
 	struct synod_pair headers[CHECK_HEADERS_MAX];
@@ -41,6 +42,9 @@ struct consul_check {
 struct consul_checks {
 	struct consul_check **items;
 	size_t count, capacity;
+	/* Set before parsing.  An agent runs the probes, so Args is accepted too, as the kind
+	 * SYNOD_CHECK_COMMAND without a target. */
+	bool is_for_agent;
 };
 
 struct consul_service {
@@ -78,6 +82,9 @@ bool consul_parse_catalog(const cJSON *json, struct node_definition *node,
                           struct definition_error *error);
 
 void consul_checks_fini(struct consul_checks *checks);
+
+/* Return what the members store of a check that an agent runs. */
+struct synod_check_definition consul_check_as_external(const struct consul_check *check);
 
 /* Parse "passing", "warning" or "critical". */
 bool consul_parse_status(const char *text, enum synod_health *status);
