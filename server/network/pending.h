@@ -67,11 +67,12 @@ struct pending {
 	 * wait for the events that they reflect. */
 	struct buffer response;
 	struct pending_outcome outcome;
-	bool has_moved;   /* SESSION_ATTACH: the session is recorded with another address */
-	bool is_silent;   /* the member made the request: the client gets no response */
-	bool is_overdue;  /* its response was held for too long: the client gets BUSY instead */
-	bool is_paid_for; /* a session or a watch was taken for it, see network/limits.h */
-	bool sets_watch;  /* it may set path watches: server/member/request/watch_shares.h */
+	bool has_moved;     /* SESSION_ATTACH: the session is recorded with another address */
+	bool is_silent;     /* the member made the request: the client gets no response */
+	bool is_overdue;    /* its response was held for too long: the client gets BUSY instead */
+	bool is_paid_for;   /* a session or a watch was taken for it, see network/limits.h */
+	bool returns_share; /* an UNWATCH: its watch was paid for */
+	bool sets_watch;    /* it may set path watches: server/member/request/watch_shares.h */
 	unsigned watch_shares; /* taken for them, and not yet used */
 	struct buffer note;    /* what the audit trail is to say: server/member/request/audit.h */
 	struct admission *admission; /* a LOGIN: what it would be let in by */

@@ -192,10 +192,15 @@ make_up(struct watches *watches, struct namespace *namespace, struct watch *watc
 	watch->visibility = watch_visibility(namespace, watch);
 	if (state->refusal == SYNOD_OK) {
 		state_tell(watches, watch, true);
-	} else {
-		event_end(watches, watch, SYNOD_COMPACTED, (struct slice){0});
-		watch_table_remove(&watches->table, watch);
+		return SYNOD_OK;
 	}
+	if (state->refusal == SYNOD_DENIED)
+		event_end(
+			watches, watch, SYNOD_DENIED,
+			slice_of("the user lacks the lock permission for a lock of this session"));
+	else
+		event_end(watches, watch, SYNOD_COMPACTED, (struct slice){0});
+	watch_table_remove(&watches->table, watch);
 	return SYNOD_OK;
 }
 

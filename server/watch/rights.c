@@ -40,14 +40,22 @@ watch_is_of_contender(struct namespace *namespace, struct slice user,
 	return fault;
 }
 
+bool
+watch_permits_contender(const struct namespace *namespace, struct slice user,
+                        struct slice contender)
+{
+	return namespace_permits(namespace, user, ACCESS_LOCK, path_parent(contender)) ||
+	       namespace_permits(namespace, user, ACCESS_READ | ACCESS_WATCH, contender);
+}
+
 static bool
 rules_permit(const struct namespace *namespace, const struct watch *watch)
 {
 	uint64_t session;
 
 	if (watch->is_of_contender &&
-	    namespace_permits(namespace, slice_of(watch->subscriber->user), ACCESS_LOCK,
-	                      path_parent(watch_path(watch, &session))))
+	    watch_permits_contender(namespace, slice_of(watch->subscriber->user),
+	                            watch_path(watch, &session)))
 		return true;
 	return watch->scope == WATCH_OWNED || PLANTED(WATCH_UNGUARDED) ||
 	       namespace_permits(namespace, slice_of(watch->subscriber->user),
@@ -160,6 +168,11 @@ watch_told_from(const struct namespace *namespace, const struct watch *watch)
 {
 	uint64_t session;
 
+	/* After a change of its user's permissions it needs a state, which checks each contender.
+	 */
+	if (watch->is_of_locks)
+		return namespace_told_from(namespace, slice_of(watch->subscriber->user),
+		                           slice_of("/"));
 	if (watch->scope == WATCH_OWNED)
 		return namespace_history_from(namespace);
 	return namespace_told_from(namespace, slice_of(watch->subscriber->user),

@@ -196,6 +196,19 @@ gather_item(void *context, const struct state_item *item)
 	return add_item(state, &shown, size);
 }
 
+static bool
+gather_contender(void *context, const struct state_item *item)
+{
+	struct state *state = context;
+
+	if (item->stat.kind != NODE_CONTENDER)
+		return true;
+	if (watch_permits_contender(state->namespace, state->user, item->path))
+		return gather_item(state, item);
+	state->refusal = SYNOD_DENIED;
+	return false;
+}
+
 int
 state_gather(struct watches *watches, struct namespace *namespace, struct watch *watch)
 {
@@ -219,7 +232,9 @@ state_gather(struct watches *watches, struct namespace *namespace, struct watch 
 	state->needs_file = false;
 	state->refusal = SYNOD_OK;
 	state->revision = namespace_revision(namespace);
-	if (watch->scope == WATCH_OWNED)
+	if (watch->is_of_locks)
+		failure = namespace_each_owned(namespace, session, gather_contender, state);
+	else if (watch->scope == WATCH_OWNED)
 		failure = namespace_each_owned(namespace, session, gather_item, state);
 	else
 		failure = namespace_each_node(namespace, path, watch->scope, gather_item, state);

@@ -192,6 +192,9 @@ watch_table_add(struct watch_table *table, struct subscriber *subscriber,
 	watch->scope = request->scope;
 	watch->with_data = (request->flags & WATCH_WITH_DATA) != 0;
 	watch->with_acl_changes = (request->flags & WATCH_WITH_ACL_CHANGES) != 0;
+	watch->is_of_locks = (request->flags & WATCH_LOCKS) != 0;
+	if (watch->is_of_locks)
+		subscriber->lock_watch = watch;
 	watch->first_hit = watch->last_hit = NO_HIT;
 	watch->spot = add_spot(table, request->scope == WATCH_OWNED
 	                                      ? (struct slice){key.bytes, sizeof key.bytes}
@@ -216,6 +219,8 @@ watch_table_remove(struct watch_table *table, struct watch *watch)
 	watch->spot->watch_count--;
 	drop_spot_if_empty(table, watch->spot);
 	watch->subscriber->count--;
+	if (watch->is_of_locks)
+		watch->subscriber->lock_watch = NULL;
 	watch_miss_nothing(watch);
 	spool_free(watch->spool);
 	free(watch);
@@ -277,14 +282,19 @@ match_path(const struct match *match, struct slice path)
 }
 
 static void
-match_session(const struct match *match, uint64_t session)
+match_session(const struct match *match, uint64_t session, const struct change *change)
 {
 	struct session_key key = key_of_session(session);
 	uint64_t hash = hash_key(key.bytes, sizeof key.bytes);
 	const struct spot *spot = find_spot(match->table, hash, key.bytes, sizeof key.bytes);
+	struct watch *next;
 
-	if (spot)
-		tell_list(match, spot->watches[0]);
+	for (struct watch *watch = spot ? spot->watches[0] : NULL; watch; watch = next) {
+		next = watch->next;
+		if (!watch->is_of_locks || change->kind == CHANGE_GRANTED ||
+		    change->kind == CHANGE_DELETED)
+			match->each(match->context, watch);
+	}
 }
 
 void
@@ -297,7 +307,7 @@ watch_table_match(const struct watch_table *table, const struct change *change,
 		return;
 	match_path(&match, change->path);
 	if (change->owner != 0)
-		match_session(&match, change->owner);
+		match_session(&match, change->owner, change);
 	if (change->previous_owner != 0 && change->previous_owner != change->owner)
-		match_session(&match, change->previous_owner);
+		match_session(&match, change->previous_owner, change);
 }

@@ -50,6 +50,7 @@ struct watch {
 	bool was_withheld; /* node ACLs have hidden something since it last received the state */
 	bool bypasses_acls;
 	bool is_of_contender; /* of its user: the lock permission suffices */
+	bool is_of_locks;     /* WATCH_LOCKS */
 	bool is_paid_for;     /* it counts against the limit of watches */
 	bool owes_rest;       /* its last event said that more of the revision follows */
 	/* Changes that its user might not know of: of nodes that the ensemble uses itself, and of
@@ -100,6 +101,7 @@ struct subscriber {
 	struct subscriber *next_holding;
 	struct watch *watches;
 	struct watch *parked;
+	struct watch *lock_watch; /* the one with WATCH_LOCKS, or NULL */
 	struct early_ends early;
 	/* Answers, in their order; pending->index is their revision. */
 	struct pending *held, **held_end;
@@ -149,6 +151,9 @@ void watch_table_match(const struct watch_table *table, const struct change *cha
  * fault. */
 int watch_is_of_contender(struct namespace *namespace, struct slice user,
                           const struct watch_request *request, bool *is_own);
+/* Return whether USER may watch a CONTENDER that it owns. */
+bool watch_permits_contender(const struct namespace *namespace, struct slice user,
+                             struct slice contender);
 /* Does the user of WATCH still have the permissions on the watched path? */
 bool watch_is_permitted(const struct namespace *namespace, const struct watch *watch);
 /* A digest of which paths in the scope of WATCH its user may watch. */

@@ -161,6 +161,11 @@ add(struct watches *watches, const struct pending *pending, const struct watch_r
 	struct subscriber *subscriber =
 		watch_table_add_subscriber(&watches->table, pending->connection);
 
+	if ((request->flags & WATCH_LOCKS) != 0 && subscriber->lock_watch != NULL) {
+		event_end(watches, subscriber->lock_watch, SYNOD_CLOSED,
+		          slice_of("a later watch with the flag LOCKS has replaced this one"));
+		remove_watch(watches, subscriber->lock_watch);
+	}
 	subscriber->is_bare = false;
 	snprintf(subscriber->user, sizeof subscriber->user, "%s", pending_user(pending).bytes);
 	admission_release(subscriber->admission);
@@ -279,7 +284,7 @@ end_early(struct watches *watches, const struct pending *pending, uint64_t numbe
 }
 
 int
-watches_end(struct watches *watches, const struct pending *pending, struct buffer *result)
+watches_end(struct watches *watches, struct pending *pending, struct buffer *result)
 {
 	struct slice body = {pending->body, pending->body_size};
 	struct operation unwatch;
@@ -297,6 +302,7 @@ watches_end(struct watches *watches, const struct pending *pending, struct buffe
 		pack_string(result, slice_of("this connection has no watch with that number"));
 		return SYNOD_NOT_FOUND;
 	}
+	pending->returns_share = watch->is_paid_for;
 	remove_watch(watches, watch);
 	holding_release(watches);
 	pack_array(result, 0);
@@ -462,7 +468,8 @@ apply_rules(struct watches *watches, const struct namespace *namespace, struct w
 		return;
 	}
 	if (bypass_has_changed || watch_may_make_up(namespace, watch) ||
-	    watch_visibility(namespace, watch) != watch->visibility)
+	    watch_visibility(namespace, watch) != watch->visibility ||
+	    (watch->is_of_locks && watch_told_from(namespace, watch) > watches->told))
 		queue_for_state(watches, watch);
 }
 

@@ -87,7 +87,7 @@ void watches_begin(struct watches *watches);
 
 /* UNWATCH, also of a watch that is still to begin.  NOT_FOUND if the connection has no watch of
  * that number. */
-int watches_end(struct watches *watches, const struct pending *pending, struct buffer *result);
+int watches_end(struct watches *watches, struct pending *pending, struct buffer *result);
 
 /* Return the path watches, for a request that uses them in the present state of NAMESPACE. */
 struct path_watches *watches_paths(struct watches *watches, const struct namespace *namespace);

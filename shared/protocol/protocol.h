@@ -453,7 +453,8 @@ enum watch_flags {
 	WATCH_INITIAL = 1 << 0,
 	WATCH_WITH_DATA = 1 << 1,
 	WATCH_WITH_ACL_CHANGES = 1 << 2,
-	WATCH_FLAGS_KNOWN = (1 << 3) - 1,
+	WATCH_LOCKS = 1 << 3, /* alone, with WATCH_OWNED: follow the contenders of the session */
+	WATCH_FLAGS_KNOWN = (1 << 4) - 1,
 };
 
 enum event_kind {

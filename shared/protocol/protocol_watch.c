@@ -36,6 +36,9 @@ complaint(const struct watch_request *watch, int *error)
 		return "the number of a watch is not 0";
 	if (watch->scope == WATCH_OWNED && !path_is_root(watch->path))
 		return "what a session owns is watched under the path /";
+	if ((watch->flags & WATCH_LOCKS) != 0 &&
+	    (watch->scope != WATCH_OWNED || watch->flags != WATCH_LOCKS))
+		return "the watch flag LOCKS requires the scope OWNED, and no other flag";
 	*error = SYNOD_OK;
 	return NULL;
 }

@@ -451,12 +451,27 @@ is_of_service_cache(const struct client *client, uint8_t op, uint8_t consistency
 	       consistency == CONSISTENCY_LOCAL;
 }
 
+/* A connection has one such watch, also between its locks.  If it counted, idle clients would use
+ * up their user's limit. */
+static bool
+is_lock_watch(const struct request *request)
+{
+	struct watch_request watch;
+	const char *why;
+
+	return watch_request_decode(request->body, &watch, &why) == SYNOD_OK &&
+	       watch.flags == WATCH_LOCKS;
+}
+
 /* SYNOD_OK; or an error that the library of every version takes well: a write that is refused
  * with anything but BUSY would leave its number unused for ever. */
 static int
-take_share(struct member *member, struct client *client, uint8_t op, bool *is_paid_for, char *why)
+take_share(struct member *member, struct client *client, const struct request *request,
+           bool *is_paid_for, char *why)
 {
-	*is_paid_for = op == OP_SESSION_OPEN || op == OP_WATCH;
+	uint8_t op = request->op;
+
+	*is_paid_for = op == OP_SESSION_OPEN || (op == OP_WATCH && !is_lock_watch(request));
 	if (!is_free(op) && !payers_ask(&client->payers, member->now_ms, why))
 		return SYNOD_BUSY;
 	if (*is_paid_for &&
@@ -471,8 +486,7 @@ requests_settle(struct member *member, struct pending *pending)
 	struct client *client = pending->client;
 	bool is_done = pending->outcome.is_known && pending->outcome.error == SYNOD_OK;
 
-	if (client && pending->op == OP_UNWATCH && is_done && client->watch_count > 0 &&
-	    !is_of_service_cache(client, pending->op, pending->consistency)) {
+	if (client && pending->returns_share && client->watch_count > 0) {
 		client->watch_count--;
 		payers_give(&client->payers, LIMIT_WATCHES);
 	}
@@ -537,7 +551,7 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 		return;
 	}
 	if (!is_of_service_cache(client, request.op, request.consistency))
-		error = take_share(member, client, request.op, &is_paid_for, why);
+		error = take_share(member, client, &request, &is_paid_for, why);
 	if (error) {
 		clients_answer_error(client, request.xid, error, why);
 		return;

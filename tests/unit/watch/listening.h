@@ -146,6 +146,27 @@ pending_of(struct peer *peer, uint8_t op, const struct buffer *body)
 	                        .body_size = body->size};
 }
 
+/* Returns the error. */
+static inline int
+start_watch(struct bench *bench, unsigned peer, struct watch_request request)
+{
+	struct buffer body = BUFFER_EMPTY;
+	struct pending pending;
+	uint64_t revision;
+	int error;
+
+	watch_request_encode(&body, &request);
+	pending = pending_of(&bench->peers[peer], OP_WATCH, &body);
+	pending.session = bench->fixture.session;
+	buffer_clear(&bench->result);
+	assert_int_equal(watches_start(bench->watches, bench->fixture.namespace, &pending, &error,
+	                               &revision, &bench->result),
+	                 SYNOD_OK);
+	watches_begin(bench->watches);
+	buffer_fini(&body);
+	return error;
+}
+
 /* Append " WORD PATH", and "=DATA" if there is any. */
 static inline void
 record(struct peer *peer, const char *word, struct slice path, struct slice data)

@@ -1,34 +1,13 @@
 /* Node ACLs bind numbered watches: live changes, the history and the present state. */
 #include "tests/unit/watch/listening.h"
 
-/* Returns the error. */
-static int
-start(struct bench *bench, unsigned peer, struct watch_request request)
-{
-	struct buffer body = BUFFER_EMPTY;
-	struct pending pending;
-	uint64_t revision;
-	int error;
-
-	watch_request_encode(&body, &request);
-	pending = pending_of(&bench->peers[peer], OP_WATCH, &body);
-	pending.session = bench->fixture.session;
-	buffer_clear(&bench->result);
-	assert_int_equal(watches_start(bench->watches, bench->fixture.namespace, &pending, &error,
-	                               &revision, &bench->result),
-	                 SYNOD_OK);
-	watches_begin(bench->watches);
-	buffer_fini(&body);
-	return error;
-}
-
 static void
 watch_tree(struct bench *bench, unsigned peer, uint32_t flags, uint64_t from)
 {
 	struct watch_request request = {
 		1, slice_of("/t"), WATCH_SUBTREE, flags | WATCH_WITH_DATA, from, 0};
 
-	assert_int_equal(start(bench, peer, request), SYNOD_OK);
+	assert_int_equal(start_watch(bench, peer, request), SYNOD_OK);
 }
 
 static void
@@ -135,12 +114,12 @@ a_watch_of_an_unreadable_node_is_refused_or_ends(void **state)
 
 	put_node(bench, "/t", "0");
 	watch_tree(bench, 0, 0, 0);
-	assert_int_equal(start(bench, 1, of_new), SYNOD_OK);
+	assert_int_equal(start_watch(bench, 1, of_new), SYNOD_OK);
 	write_acl(bench, OP_SET_ACL, "/t", SECRET_ACL);
 	write_acl(bench, OP_CREATE, "/new", SECRET_ACL);
 	assert_heard(bench, 0, "DENIED");
 	assert_heard(bench, 1, "DENIED");
-	assert_int_equal(start(bench, 2, of_new), SYNOD_DENIED);
+	assert_int_equal(start_watch(bench, 2, of_new), SYNOD_DENIED);
 	assert_int_equal(watches_count(bench->watches), 0);
 }
 
@@ -166,7 +145,7 @@ an_owner_sees_its_nodes_without_protected_data(void **state)
 	struct bench *bench = *state;
 
 	write_acl(bench, OP_CREATE, "/t", SECRET_ACL);
-	assert_int_equal(start(bench, 0, owned), SYNOD_OK);
+	assert_int_equal(start_watch(bench, 0, owned), SYNOD_OK);
 	publish(bench, create_ephemeral(&bench->fixture, "/t/mine"));
 	assert_heard(bench, 0, "+/t/mine=kind");
 	write_acl(bench, OP_SET_ACL, "/t/mine", SECRET_ACL);

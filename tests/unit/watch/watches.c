@@ -725,7 +725,7 @@ random_watch(struct hall *hall, struct chance *chance, struct onlooker *onlooker
 	if (!chance_one_in(chance, 4))
 		random_path(chance, path);
 	assert_int_equal(watch_from(hall, onlooker, number, path, scope,
-	                            chance_below(chance, WATCH_FLAGS_KNOWN + 1), from),
+	                            chance_below(chance, WATCH_LOCKS), from),
 	                 SYNOD_OK);
 }
 
