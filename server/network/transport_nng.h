@@ -13,6 +13,8 @@
  *   reaped (nng_aio_reap).
  * - Freeing a dialer waits for callbacks that nng still has to run, so it is not
  *   done on nng's few callback threads: a thread of our own, the graveyard, does.
+ * - A dialer that was closed while connecting is kept for a second.  In nng 1.10, freeing it does
+ *   not wait for a thread that is just completing the connection, and no public call does.
  * - A dialer is used once.  Dialling again after a time-out aborts the process.
  * - A receive or send that starts on a closed nng_stream never completes.  So
  *   both are started, and the stream is closed, under the same mutex.

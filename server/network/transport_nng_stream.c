@@ -37,9 +37,10 @@
 #include "shared/net/poller.h"
 
 /* Buffers start small, because most connections are idle, and follow what passes through. */
-#define INPUT_SIZE_MIN 1024
-#define INPUT_SIZE_MAX (256u << 10)
-#define INPUT_GROWTH   4
+#define INPUT_SIZE_MIN        1024
+#define INPUT_SIZE_MAX        (256u << 10)
+#define INPUT_GROWTH          4
+#define CLOSED_DIALER_KEEP_MS 1000 /* see transport_nng.h */
 
 /* Whose turn it is with the input. */
 enum turn {
@@ -101,7 +102,8 @@ struct tcp_stream {
 
 /* One attempt to connect, with a dialer of its own. */
 struct attempt {
-	struct tcp_stream *stream;
+	struct tcp_transport *transport;
+	struct tcp_stream *stream; /* NULL once the attempt has ended */
 	nng_aio *aio;
 	struct grave *grave; /* the dialer's */
 };
@@ -688,6 +690,7 @@ attempt_start(struct tcp_stream *stream)
 		return SYNOD_NO_MEMORY;
 	memcpy(stream->peer, stream->numbers[stream->number_index].text, sizeof stream->peer);
 	tcp_url(&stream->numbers[stream->number_index++], url);
+	attempt->transport = stream->transport;
 	attempt->stream = stream;
 	attempt->grave = grave_new(stream->transport);
 	if (attempt->grave == NULL || nng_aio_alloc(&attempt->aio, attempt_done, attempt) != 0 ||
@@ -722,6 +725,14 @@ connected(struct tcp_stream *stream, nng_stream *pipe)
 }
 
 static void
+attempt_free(struct attempt *attempt)
+{
+	nng_aio_reap(attempt->aio);
+	grave_bury(attempt->transport, attempt->grave);
+	free(attempt);
+}
+
+static void
 attempt_done(void *argument)
 {
 	struct attempt *attempt = argument;
@@ -730,8 +741,13 @@ attempt_done(void *argument)
 	nng_stream *pipe = result == 0 ? nng_aio_get_output(attempt->aio, 0) : NULL;
 	int error = error_of_nng(result);
 
+	if (stream == NULL) {
+		attempt_free(attempt);
+		return;
+	}
 	pthread_mutex_lock(&stream->mutex);
 	stream->attempt = NULL;
+	attempt->stream = NULL;
 	if (pipe != NULL && stream->is_closing) {
 		nng_stream_close(pipe);
 		nng_stream_free(pipe);
@@ -741,9 +757,10 @@ attempt_done(void *argument)
 		error = attempt_start(stream);
 	if (pipe == NULL && error != SYNOD_OK)
 		begin_close(stream, error);
-	nng_aio_reap(attempt->aio);
-	grave_bury(stream->transport, attempt->grave);
-	free(attempt);
+	if (result == NNG_ECLOSED)
+		nng_sleep_aio(CLOSED_DIALER_KEEP_MS, attempt->aio);
+	else
+		attempt_free(attempt);
 	if (pipe != NULL)
 		connected(stream, pipe);
 	else
