@@ -194,6 +194,16 @@ struct token_change {
 	uint64_t ttl_ms;
 };
 
+/* Repeating an adoption writes nothing, because a write would end the token's logins. */
+static int
+check_adopted_again(const struct token *token, const struct token_change *change)
+{
+	if (strcmp(token->user, change->user) == 0 && token->ttl_ms == change->ttl_ms)
+		return 0;
+	return cli_refuse(token->user, SYNOD_EXISTS, "this user already has the token",
+	                  "to change its user or TTL, first remove it with `synod user revoke`");
+}
+
 static int
 plan_token(struct cli *cli, struct rights *rights, void *context)
 {
@@ -206,11 +216,19 @@ plan_token(struct cli *cli, struct rights *rights, void *context)
 		return refuse_same_name(change->user, "role");
 	access_token_path(&path, slice_of(change->token));
 	buffer_append(&path, "", 1);
+	must(path.failed ? NULL : path.bytes);
+	for (size_t i = 0; i < rights->token_count; i++) {
+		if (strcmp((char *)path.bytes + sizeof ACCESS_TOKENS_PATH, rights->tokens[i].id) ==
+		    0) {
+			buffer_fini(&path);
+			return check_adopted_again(&rights->tokens[i], change);
+		}
+	}
 	if (!rights_find_person(rights, change->user))
 		rights_put(rights, path_of_user(change->user), NULL, 0);
 	data = must_format("%s%s%s", change->user, change->note ? "\n" : "",
 	                   change->note ? change->note : "");
-	rights_put(rights, must(path.failed ? NULL : (char *)path.bytes), data, change->ttl_ms);
+	rights_put(rights, (char *)path.bytes, data, change->ttl_ms);
 	free(data);
 	return 0;
 }
@@ -218,7 +236,8 @@ plan_token(struct cli *cli, struct rights *rights, void *context)
 static int
 user_token(struct cli *cli)
 {
-	char token[SECRET_TOKEN_SIZE];
+	const char *file = cli->options.text[OPTION_FILE];
+	char token[SECRET_ADOPTED_SIZE];
 	struct token_change change = {
 		.user = cli->words[1],
 		.token = token,
@@ -227,12 +246,17 @@ user_token(struct cli *cli)
 	};
 	int code = people_check_name(change.user);
 
-	secret_draw(token);
+	if (file == NULL)
+		secret_draw(token);
+	else if (code == 0)
+		code = secret_read_token(file, token);
 	if (code == 0)
 		code = rights_change(cli, plan_token, &change);
 	if (code)
 		return code;
-	if (cli->json) {
+	if (file != NULL) {
+		say_done(cli, "the token was adopted");
+	} else if (cli->json) {
 		struct json_writer json = json_begin('{');
 
 		json_string(&json, "user", change.user);

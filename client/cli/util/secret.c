@@ -152,13 +152,19 @@ choose_on_terminal(const struct cli *cli, const char *user, bool allows_short, c
 	return code;
 }
 
+static const char *
+input_name(const char *file)
+{
+	return !file || strcmp(file, "-") == 0 ? "standard input" : file;
+}
+
 /* Its first line; others are a sign that it is another file than was meant. */
 static int
-choose_from_file(const char *name, bool allows_short, char **password)
+read_line(const char *name, char **password)
 {
-	bool is_input = !name || strcmp(name, "-") == 0;
+	const char *subject = input_name(name);
+	bool is_input = subject != name;
 	FILE *file = is_input ? stdin : fopen(name, "rbe");
-	const char *subject = is_input ? "standard input" : name;
 	struct buffer bytes = BUFFER_EMPTY, text = BUFFER_EMPTY;
 	unsigned line;
 	int code = 0;
@@ -182,10 +188,8 @@ choose_from_file(const char *name, bool allows_short, char **password)
 		if (start[end] != '\0' || strlen(start) + 1 != text.size)
 			code = cli_refuse(subject, SYNOD_BAD_ARGUMENT,
 			                  "the input has more than one line",
-			                  "a password file must contain only the password");
+			                  "the file must contain only the password or token");
 		start[size] = '\0';
-		if (code == 0)
-			code = check(subject, start, allows_short);
 		if (code == 0)
 			*password = must_copy(start);
 	}
@@ -196,6 +200,14 @@ choose_from_file(const char *name, bool allows_short, char **password)
 	buffer_fini(&bytes);
 	buffer_fini(&text);
 	return code;
+}
+
+static int
+choose_from_file(const char *name, bool allows_short, char **password)
+{
+	int code = read_line(name, password);
+
+	return code == 0 ? check(input_name(name), *password, allows_short) : code;
 }
 
 static bool
@@ -261,4 +273,22 @@ secret_draw(char token[SECRET_TOKEN_SIZE])
 		                  sodium_base64_VARIANT_URLSAFE_NO_PADDING);
 	} while (token[0] == '-');
 	sodium_memzero(bytes, sizeof bytes);
+}
+
+/* Members store a fast hash of a token and do not throttle guesses, so a short one is unsafe. */
+int
+secret_read_token(const char *file, char token[SECRET_ADOPTED_SIZE])
+{
+	char *line = NULL, rest;
+	int code = read_line(file, &line);
+
+	_Static_assert(SECRET_ADOPTED_SIZE == 256, "the format has this limit");
+	if (code == 0 &&
+	    (sscanf(line, " %255[!#-&(-~] %c", token, &rest) != 1 || strlen(token) < 16))
+		code = cli_refuse(
+			input_name(file), SYNOD_BAD_ARGUMENT,
+			"a token needs 16 to 255 ASCII characters, without spaces or quotes",
+			"supply only the secret, such as Consul's SecretID");
+	secret_free(line);
+	return code;
 }

@@ -30,4 +30,8 @@ char *secret_hash(const char *password);
 #define SECRET_TOKEN_SIZE 64
 void secret_draw(char token[SECRET_TOKEN_SIZE]);
 
+/* Read an existing token from FILE, or from standard input for "-".  Returns 0 or an exit code. */
+#define SECRET_ADOPTED_SIZE 256
+int secret_read_token(const char *file, char token[SECRET_ADOPTED_SIZE]);
+
 #endif
