@@ -36,8 +36,8 @@ form_of(struct slice bytes, size_t *mark_size)
 	return FORM_BYTES;
 }
 
-static void
-append_character(struct buffer *text, uint32_t c)
+void
+text_append_character(struct buffer *text, uint32_t c)
 {
 	uint8_t bytes[4];
 	size_t size = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
@@ -74,7 +74,7 @@ decode_utf16(struct slice bytes, bool is_big, struct buffer *text, unsigned *lin
 				return SYNOD_BAD_ARGUMENT;
 			c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
 		}
-		append_character(text, c);
+		text_append_character(text, c);
 		*line += c == '\n';
 	}
 	return SYNOD_OK;

@@ -20,6 +20,9 @@
  */
 int text_decode(struct slice bytes, struct buffer *text, unsigned *line);
 
+/* Append the code point C as UTF-8. */
+void text_append_character(struct buffer *text, uint32_t c);
+
 /* Return true if the lines of TEXT end in a bare CR, as on classic Mac OS: there is a CR, and no LF
  * before the white space at the end. */
 bool text_has_cr_line_ends(struct slice text);

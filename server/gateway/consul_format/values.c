@@ -8,8 +8,8 @@
 /* An integer below this is exact as a JSON number. */
 #define INTEGER_MAX 9007199254740992.0 /* 2^53 */
 
-static bool
-name_matches(const char *given, const char *name)
+bool
+definition_name_matches(const char *given, const char *name)
 {
 	for (; *given != '\0'; given++)
 		if (*given != '_' &&
@@ -27,7 +27,7 @@ definition_field(const cJSON *json, const char *name)
 		return NULL;
 	cJSON_ArrayForEach(item, json)
 	{
-		if (!cJSON_IsNull(item) && name_matches(item->string, name))
+		if (!cJSON_IsNull(item) && definition_name_matches(item->string, name))
 			found = item;
 	}
 	return found;

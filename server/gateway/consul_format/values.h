@@ -6,6 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* Return true if GIVEN, without its underscores, is NAME in any letter case. */
+bool definition_name_matches(const char *given, const char *name);
+
 /* Return the last field of JSON that matches NAME, or NULL. */
 const cJSON *definition_field(const cJSON *json, const char *name);
 
