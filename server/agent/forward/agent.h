@@ -8,11 +8,10 @@
 #ifndef SERVER_AGENT_FORWARD_AGENT_H
 #define SERVER_AGENT_FORWARD_AGENT_H
 
-#include <cjson/cJSON.h>
-
+#include "server/gateway/consul_format/agent_identity.h"
 #include "server/gateway/event_loop.h"
+#include "shared/base/deadlines.h"
 
-#define AGENT_ID_SIZE  37 /* a UUID */
 #define AGENT_WHY_SIZE 1024
 
 struct agent_request;
@@ -25,8 +24,8 @@ struct agent_hooks {
 	/* Called after each turn of the loop.  Returns the latest time for the next call, on the
 	 * clock of loop.now_ms, or UINT64_MAX. */
 	uint64_t (*turn)(void *context);
-	/* A ready member has accepted a heartbeat, and responded with BODY. */
-	void (*on_heartbeat)(void *context, const cJSON *body);
+	/* A member is ready, for the first time or after none was. */
+	void (*on_connected)(void *context);
 	void (*on_reload)(void *context); /* SIGHUP */
 };
 
@@ -38,14 +37,18 @@ enum agent_state {
 
 struct agent {
 	struct event_loop loop;
-	enum agent_state state; /* any part may change it */
-	int exit_status;
-	const char *data;       /* the data directory, which is locked; the umask is 077 */
-	const char *config_dir; /* or NULL */
-	const char *node;       /* the node's name */
-	char id[AGENT_ID_SIZE];
+	enum agent_state state;         /* any part may change it */
+	const char *data;               /* the data directory, which is locked; the umask is 077 */
+	const char *config_dir;         /* or NULL */
+	struct agent_identity identity; /* it has an address from on_connected() on */
+	bool has_fixed_address;
+	struct buffer identity_fields; /* the header lines of every request */
+	char key_field[128];           /* the header line with the key, for call_options.fields */
+	/* Why the members do not accept this agent, or "".  It is not ready meanwhile. */
+	char problem[AGENT_WHY_SIZE];
 	char *credentials; /* the agent's own, as in struct call_options, or NULL */
 	struct agent_hooks hooks;
+	struct deadlines wakeups;    /* channel.h */
 	struct upstreams *upstreams; /* the members */
 };
 
