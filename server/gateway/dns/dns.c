@@ -10,26 +10,7 @@
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
 
-#define TICK_MS            1000
-#define CONNECTION_IDLE_MS 10000
-
 /* ---- the thread ---- */
-
-static void
-run_once(struct dns *dns)
-{
-	bool is_idle = dns->connections == NULL;
-
-	event_loop_turn(&dns->loop, dns->is_readable ? 0 : is_idle ? -1 : TICK_MS);
-	dns_udp_read(dns);
-	dns_tcp_resume(dns);
-	if (dns->loop.now_ms >= dns->ticked_ms + TICK_MS) {
-		dns->ticked_ms = dns->loop.now_ms;
-		if (dns->loop.now_ms > CONNECTION_IDLE_MS)
-			dns_tcp_close_idle(dns, dns->loop.now_ms - CONNECTION_IDLE_MS);
-	}
-	dns_tcp_free_closed(dns);
-}
 
 static void *
 run(void *context)
@@ -38,15 +19,9 @@ run(void *context)
 
 	pthread_setname_np(pthread_self(), "dns");
 	while (!atomic_load(&dns->loop.is_closing))
-		run_once(dns);
-	dns->loop.transport->ops->listener_close(dns->listener);
+		event_loop_turn(&dns->loop, dns_port_turn(&dns->port));
 	dns_end_lookups(dns);
-	dns_tcp_close_idle(dns, UINT64_MAX);
-	while (dns->connections != NULL || !dns->is_listener_closed) {
-		event_loop_turn(&dns->loop, TICK_MS);
-		dns_tcp_free_closed(dns);
-	}
-	dns_tcp_free_closed(dns);
+	dns_port_close(&dns->port);
 	return NULL;
 }
 
@@ -55,37 +30,25 @@ run(void *context)
 static void
 dns_free(struct dns *dns)
 {
-	if (dns->socket.descriptor.fd >= 0) {
-		poller_close(transport_poller(dns->loop.transport), &dns->socket);
-		poller_turn(transport_poller(dns->loop.transport));
-	}
 	event_loop_fini(&dns->loop);
 	dns_pools_fini(&dns->answerer.pools);
 	buffer_fini(&dns->out);
 	free(dns);
 }
 
-/* Listen on TCP first, so that UDP can use the same port if the system chooses it. */
 static int
-listen_and_start(struct dns *dns, const char *address)
+listen_and_start(struct dns *dns, const char *address, char *reason, size_t size)
 {
-	struct transport *transport = dns->loop.transport;
-	int error =
-		transport->ops->listen(transport, address, &dns_tcp_handler, dns, &dns->listener);
+	int error = dns_port_open(&dns->port, address, reason, size);
 
 	if (error != SYNOD_OK)
 		return error;
-	snprintf(dns->address, sizeof dns->address, "%s",
-	         transport->ops->listener_address(dns->listener));
-	dns->zone.address = dns->address;
-	error = dns_udp_open(dns, dns->address);
-	if (error == SYNOD_OK)
-		error = event_loop_start(&dns->loop, run, dns);
-	if (error == SYNOD_OK)
-		return SYNOD_OK;
-	transport->ops->listener_close(dns->listener);
-	while (!dns->is_listener_closed)
-		poller_turn(transport_poller(transport));
+	dns->zone.address = dns->port.address;
+	error = event_loop_start(&dns->loop, run, dns);
+	if (error != SYNOD_OK) {
+		atomic_store(&dns->loop.is_closing, true);
+		dns_port_close(&dns->port);
+	}
 	return error;
 }
 
@@ -114,7 +77,8 @@ dns_open(const char *address, const char *domain, unsigned ttl_s, unsigned addre
 	dns->options = *options;
 	dns_pools_init(&dns->answerer.pools, clock_random(clock_real()));
 	*result = NULL;
-	dns->socket.descriptor = DESCRIPTOR_NONE;
+	dns->port =
+		(struct dns_port){.loop = &dns->loop, .on_query = dns_handle_query, .context = dns};
 	if (!set_domain(dns, domain)) {
 		snprintf(reason, size, "dns_domain \"%s\" is not a valid domain name", domain);
 		dns_free(dns);
@@ -126,15 +90,14 @@ dns_open(const char *address, const char *domain, unsigned ttl_s, unsigned addre
 		.addresses_max = addresses_max,
 		.datacenter = options->datacenter != NULL ? options->datacenter : "dc1"};
 	if (error == SYNOD_OK)
-		error = listen_and_start(dns, address);
+		error = listen_and_start(dns, address, reason, size);
 	if (error == SYNOD_OK) {
 		*result = dns;
 		return SYNOD_OK;
 	}
-	snprintf(reason, size, "cannot listen for DNS on %s: %s", address,
-	         error == SYNOD_BAD_ARGUMENT
-	                 ? "the host must be an IP address, for example 127.0.0.1:8600"
-	                 : error_text(error));
+	if (error == SYNOD_NO_MEMORY)
+		snprintf(reason, size,
+		         "cannot start the DNS server: out of threads or descriptors");
 	dns_free(dns);
 	return error;
 }
@@ -142,7 +105,7 @@ dns_open(const char *address, const char *domain, unsigned ttl_s, unsigned addre
 const char *
 dns_address(const struct dns *dns)
 {
-	return dns->address;
+	return dns->port.address;
 }
 
 void

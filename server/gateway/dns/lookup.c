@@ -38,12 +38,8 @@ send_response(struct dns *dns, struct dns_peer *peer)
 	struct slice response = buffer_slice(&dns->out);
 
 	CHECK(!dns->out.failed);
-	if (response.size == 0)
-		return;
-	if (peer->connection == NULL)
-		dns_udp_send(dns, peer, response);
-	else
-		dns_tcp_send(peer->connection, response);
+	if (response.size > 0)
+		dns_port_send(&dns->port, peer, response);
 }
 
 /* Send the response in dns->out and free the request. */
@@ -148,8 +144,9 @@ awaits_access_control(const struct dns *dns)
 }
 
 void
-dns_handle_query(struct dns *dns, struct slice message, const struct dns_peer *peer)
+dns_handle_query(void *context, struct slice message, const struct dns_peer *peer)
 {
+	struct dns *dns = context;
 	struct dns_request *request = check_calloc(1, sizeof *request);
 
 	request->dns = dns;

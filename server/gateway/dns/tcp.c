@@ -1,7 +1,7 @@
 /* DNS over TCP, with pipelined queries. */
 #include <stdlib.h>
 
-#include "server/gateway/dns/server.h"
+#include "server/gateway/dns/port.h"
 #include "shared/base/check.h"
 #include "shared/net/budget.h"
 
@@ -13,7 +13,7 @@
 /* Each message on a connection is preceded by its two-byte length (RFC 1035, 4.2.2). */
 struct dns_connection {
 	struct dns_connection *next, *previous;
-	struct dns *dns;
+	struct dns_port *port;
 	struct stream *stream;
 	struct buffer input;
 	size_t charged; /* for `input`: shared/net/budget.h */
@@ -40,7 +40,7 @@ static bool
 is_pipeline_full(const struct dns_connection *connection)
 {
 	return connection->pending >= PIPELINE_MAX ||
-	       (connection->pending > 0 && connection->dns->tcp_pending >= PIPELINES_MAX);
+	       (connection->pending > 0 && connection->port->tcp_pending >= PIPELINES_MAX);
 }
 
 /* Return false if the client must read first. */
@@ -58,7 +58,8 @@ parse_queries(struct dns_connection *connection)
 
 		if (connection->input.size < size + 2)
 			break;
-		dns_handle_query(connection->dns, (struct slice){bytes + 2, size}, &peer);
+		connection->port->on_query(connection->port->context,
+		                           (struct slice){bytes + 2, size}, &peer);
 		buffer_consume(&connection->input, size + 2);
 		is_reading = !is_behind(connection);
 	}
@@ -73,10 +74,10 @@ static void
 resume(struct dns_connection *connection)
 {
 	if (connection->is_closed || connection->is_parsing || connection->is_receiving ||
-	    atomic_load(&connection->dns->loop.is_closing))
+	    atomic_load(&connection->port->loop->is_closing))
 		return;
 	if (!parse_queries(connection)) {
-		connection->dns->awaits_readers = true;
+		connection->port->awaits_readers = true;
 		return;
 	}
 	if (is_pipeline_full(connection) || (connection->has_ended && connection->pending > 0))
@@ -94,7 +95,7 @@ dns_tcp_send(struct dns_connection *connection, struct slice response)
 
 	if (connection->is_closed)
 		return;
-	connection->active_ms = connection->dns->loop.now_ms;
+	connection->active_ms = connection->port->loop->now_ms;
 	stream_write(connection->stream, (struct slice){size, 2});
 	stream_write(connection->stream, response);
 	stream_flush(connection->stream);
@@ -104,14 +105,14 @@ void
 dns_tcp_hold(struct dns_connection *connection)
 {
 	connection->pending++;
-	connection->dns->tcp_pending++;
+	connection->port->tcp_pending++;
 }
 
 void
 dns_tcp_release(struct dns_connection *connection)
 {
 	connection->pending--;
-	connection->dns->tcp_pending--;
+	connection->port->tcp_pending--;
 	resume(connection);
 }
 
@@ -121,7 +122,7 @@ on_data(void *context, struct slice bytes)
 	struct dns_connection *connection = context;
 
 	connection->is_receiving = false;
-	connection->active_ms = connection->dns->loop.now_ms;
+	connection->active_ms = connection->port->loop->now_ms;
 	connection->has_ended = bytes.size == 0;
 	if (bytes.size > 0)
 		buffer_append(&connection->input, bytes.bytes, bytes.size);
@@ -133,19 +134,19 @@ static void
 on_close(void *context, int error)
 {
 	struct dns_connection *connection = context;
-	struct dns *dns = connection->dns;
+	struct dns_port *port = connection->port;
 
 	(void)error;
 	connection->is_closed = true;
 	if (connection->previous != NULL)
 		connection->previous->next = connection->next;
 	else
-		dns->connections = connection->next;
+		port->connections = connection->next;
 	if (connection->next != NULL)
 		connection->next->previous = connection->previous;
-	dns->connection_count--;
-	connection->next = dns->closed;
-	dns->closed = connection;
+	port->connection_count--;
+	connection->next = port->closed;
+	port->closed = connection;
 }
 
 static const struct stream_handler connection_handler = {NULL, on_data, on_close};
@@ -153,23 +154,23 @@ static const struct stream_handler connection_handler = {NULL, on_data, on_close
 static void
 on_accept(void *context, struct stream *stream)
 {
-	struct dns *dns = context;
+	struct dns_port *port = context;
 	struct dns_connection *connection;
 
-	if (dns->connection_count >= CONNECTIONS_MAX) {
+	if (port->connection_count >= CONNECTIONS_MAX) {
 		stream_release(stream);
 		return;
 	}
 	connection = check_calloc(1, sizeof *connection);
-	*connection = (struct dns_connection){.next = dns->connections,
-	                                      .dns = dns,
+	*connection = (struct dns_connection){.next = port->connections,
+	                                      .port = port,
 	                                      .stream = stream,
-	                                      .active_ms = dns->loop.now_ms,
+	                                      .active_ms = port->loop->now_ms,
 	                                      .is_receiving = true};
-	if (dns->connections != NULL)
-		dns->connections->previous = connection;
-	dns->connections = connection;
-	dns->connection_count++;
+	if (port->connections != NULL)
+		port->connections->previous = connection;
+	port->connections = connection;
+	port->connection_count++;
 	stream->ops->allow_half_close(stream);
 	stream_start(stream, &connection_handler, connection);
 }
@@ -177,19 +178,19 @@ on_accept(void *context, struct stream *stream)
 static void
 on_listener_closed(void *context)
 {
-	struct dns *dns = context;
+	struct dns_port *port = context;
 
-	dns->is_listener_closed = true;
+	port->is_listener_closed = true;
 }
 
 const struct listener_handler dns_tcp_handler = {on_accept, on_listener_closed, NULL};
 
 void
-dns_tcp_resume(struct dns *dns)
+dns_tcp_resume(struct dns_port *port)
 {
-	struct dns_connection *next = dns->awaits_readers ? dns->connections : NULL;
+	struct dns_connection *next = port->awaits_readers ? port->connections : NULL;
 
-	dns->awaits_readers = false;
+	port->awaits_readers = false;
 	while (next != NULL) {
 		struct dns_connection *connection = next;
 
@@ -199,9 +200,9 @@ dns_tcp_resume(struct dns *dns)
 }
 
 void
-dns_tcp_free_closed(struct dns *dns)
+dns_tcp_free_closed(struct dns_port *port)
 {
-	struct dns_connection **link = &dns->closed;
+	struct dns_connection **link = &port->closed;
 
 	while (*link != NULL) {
 		struct dns_connection *connection = *link;
@@ -219,9 +220,9 @@ dns_tcp_free_closed(struct dns *dns)
 }
 
 void
-dns_tcp_close_idle(struct dns *dns, uint64_t cutoff_ms)
+dns_tcp_close_idle(struct dns_port *port, uint64_t cutoff_ms)
 {
-	struct dns_connection *connection = dns->connections;
+	struct dns_connection *connection = port->connections;
 
 	while (connection != NULL) {
 		struct dns_connection *next = connection->next;

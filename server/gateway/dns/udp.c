@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-#include "server/gateway/dns/server.h"
+#include "server/gateway/dns/port.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
 
@@ -13,7 +13,7 @@
 #define DATAGRAM_SIZE 4096
 
 void
-dns_udp_send(struct dns *dns, struct dns_peer *peer, struct slice response)
+dns_udp_send(struct dns_port *port, struct dns_peer *peer, struct slice response)
 {
 	struct iovec part = {(void *)response.bytes, response.size};
 	struct msghdr message = {
@@ -26,16 +26,17 @@ dns_udp_send(struct dns *dns, struct dns_peer *peer, struct slice response)
 	};
 
 	/* The client retries if the datagram is lost. */
-	(void)!sendmsg(dns->socket.descriptor.fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+	(void)!sendmsg(port->socket.descriptor.fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 static void
 on_events(struct watched *socket, uint32_t events)
 {
-	struct dns *dns = (struct dns *)((char *)socket - offsetof(struct dns, socket));
+	struct dns_port *port =
+		(struct dns_port *)((char *)socket - offsetof(struct dns_port, socket));
 
 	if ((events & (EPOLLIN | EPOLLERR)) != 0)
-		dns->is_readable = true;
+		port->is_readable = true;
 }
 
 /* Keep the source address of the response, but let the routing table choose the interface: the
@@ -62,11 +63,11 @@ clear_interface(struct msghdr *message)
 }
 
 void
-dns_udp_read(struct dns *dns)
+dns_udp_read(struct dns_port *port)
 {
 	uint8_t bytes[DATAGRAM_SIZE];
 
-	for (unsigned i = 0; i < DATAGRAMS_MAX && dns->is_readable; i++) {
+	for (unsigned i = 0; i < DATAGRAMS_MAX && port->is_readable; i++) {
 		struct dns_peer peer = {0};
 		struct iovec part = {bytes, sizeof bytes};
 		struct msghdr message = {
@@ -77,21 +78,21 @@ dns_udp_read(struct dns *dns)
 			.msg_control = peer.control,
 			.msg_controllen = sizeof peer.control,
 		};
-		ssize_t size = recvmsg(dns->socket.descriptor.fd, &message, MSG_DONTWAIT);
+		ssize_t size = recvmsg(port->socket.descriptor.fd, &message, MSG_DONTWAIT);
 
 		if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
-			dns->is_readable = false;
+			port->is_readable = false;
 		} else if (size > 0) {
 			clear_interface(&message);
 			peer.address_size = message.msg_namelen;
 			peer.control_size = message.msg_controllen;
-			dns_handle_query(dns, (struct slice){bytes, (size_t)size}, &peer);
+			port->on_query(port->context, (struct slice){bytes, (size_t)size}, &peer);
 		}
 	}
 }
 
 int
-dns_udp_open(struct dns *dns, const char *address)
+dns_udp_open(struct dns_port *port, const char *address)
 {
 	struct sockaddr_storage local = {0};
 	struct sockaddr_in *ipv4 = (struct sockaddr_in *)&local;
@@ -113,15 +114,16 @@ dns_udp_open(struct dns *dns, const char *address)
 	fd = socket(local.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return SYNOD_IO;
-	descriptor_set(&dns->socket.descriptor, fd);
+	descriptor_set(&port->socket.descriptor, fd);
 	if (local.ss_family == AF_INET)
 		setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &yes, sizeof yes);
 	else
 		setsockopt(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &yes, sizeof yes);
 	if (bind(fd, (struct sockaddr *)&local, sizeof local) != 0)
 		return errno == EADDRINUSE ? SYNOD_IN_USE : SYNOD_IO;
-	dns->socket.on_events = on_events;
-	return poller_watch(transport_poller(dns->loop.transport), &dns->socket, EPOLLIN | EPOLLET)
+	port->socket.on_events = on_events;
+	return poller_watch(transport_poller(port->loop->transport), &port->socket,
+	                    EPOLLIN | EPOLLET)
 	               ? SYNOD_OK
 	               : SYNOD_IO;
 }
