@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/base/advertised.h"
 #include "server/base/log.h"
 #include "server/config/config.h"
 #include "server/gateway/auth_bootstrap.h"
@@ -97,6 +98,17 @@ close_relocation(void *gateway)
 	relocation_stop(gateway);
 }
 
+/* The member's certificate is for the CONFIGURED host, and the system may have chosen the port. */
+static void
+advertise_http(const char *configured, const struct http_server *server)
+{
+	char address[MEMBER_ADDRESS_MAX + 1];
+
+	advertised_combine(configured, server->address, address);
+	advertised_set(ADVERTISED_HTTP, address);
+	log_info("HTTP%s on %s", server->tls.tls != NULL ? " over TLS" : "", server->address);
+}
+
 /* Without the setting `http`, a member that serves clients on loopback tries the default address.
  * Another member on this machine may have taken it, which is not an error. */
 static int
@@ -122,7 +134,7 @@ open_http(const struct config *config, const struct gateway_options *options, vo
 		return SYNOD_OK;
 	error = http_server_open(&http, options, &server, why, size);
 	if (error == SYNOD_OK)
-		log_info("HTTP%s on %s", options->tls != NULL ? " over TLS" : "", server->address);
+		advertise_http(http.address, server);
 	else if (!is_configured)
 		log_info("%s; set http to another address, or to off", why);
 	*gateway = server;
@@ -148,6 +160,7 @@ open_dns(const struct config *config, const struct gateway_options *options, voi
 	                 (unsigned)config->dns_addresses_max, options, &dns, why, size);
 	if (error != SYNOD_OK)
 		return error;
+	advertised_set(ADVERTISED_DNS, dns_address(dns));
 	log_info("DNS on %s for %s", dns_address(dns), config->dns_domain);
 	*gateway = dns;
 	return SYNOD_OK;

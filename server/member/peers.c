@@ -249,7 +249,7 @@ send_facts(struct member *member, uint64_t peer)
 	unsigned self = member_index(member, member->identity.self);
 
 	buffer_clear(&member->scratch);
-	pack_array(&member->scratch, 6 + SITES_FACT_COUNT + ADDRESSES_FACT_COUNT);
+	pack_array(&member->scratch, 7 + SITES_FACT_COUNT + ADDRESSES_FACT_COUNT);
 	pack_string(&member->scratch, slice_of(member->membership.client_addresses[self]));
 	pack_string(&member->scratch, slice_of(addresses_reported(member)));
 	pack_bool(&member->scratch, watchdog_blocked_ms(member) > 0);
@@ -258,6 +258,7 @@ send_facts(struct member *member, uint64_t peer)
 	pack_bool(&member->scratch, member->access.is_enabled);
 	pack_string(&member->scratch, slice_of(member->membership.ips.peers));
 	pack_string(&member->scratch, slice_of(member->membership.ips.clients));
+	pack_string(&member->scratch, slice_of(member->membership.http));
 	links_send(member->links, peer, FRAME_FACTS, buffer_slice(&member->scratch));
 }
 
@@ -322,13 +323,13 @@ on_unreachable(void *owner, uint64_t peer, unsigned took_ms)
 }
 
 static bool
-decode_ips(struct fields *fields, char ips[MEMBER_IPS_SIZE])
+decode_text(struct fields *fields, char *zeroed, size_t size)
 {
 	struct slice text = field_optional_string(fields);
 
-	if (text.size > 0 && text.size < MEMBER_IPS_SIZE)
-		memcpy(ips, text.bytes, text.size);
-	return text.size < MEMBER_IPS_SIZE;
+	if (text.size > 0 && text.size < size)
+		memcpy(zeroed, text.bytes, text.size);
+	return text.size < size;
 }
 
 static void
@@ -365,7 +366,9 @@ on_facts(struct member *member, uint64_t from, struct slice body)
 	if (!addresses_decode_facts(&fields, &facts))
 		return SYNOD_BAD_MESSAGE;
 	facts.has_access_control = fields_next(&fields) && cursor_bool(&cursor);
-	if (!decode_ips(&fields, facts.ips.peers) || !decode_ips(&fields, facts.ips.clients))
+	if (!decode_text(&fields, facts.ips.peers, sizeof facts.ips.peers) ||
+	    !decode_text(&fields, facts.ips.clients, sizeof facts.ips.clients) ||
+	    !decode_text(&fields, facts.http, sizeof facts.http))
 		return SYNOD_BAD_MESSAGE;
 	note_link(member, from, &facts);
 	needs_answer = addresses_on_facts(member, from, &facts);

@@ -94,7 +94,8 @@ struct member_membership {
 		char site[MEMBER_NAME_MAX + 1];       /* kept while the link is down */
 		struct site_report report;
 		struct member_ips ips;
-		char link[ADDRESS_NUMBER_MAX]; /* where this member sees it */
+		char http[MEMBER_ADDRESS_MAX + 1]; /* where it listens; empty: nowhere */
+		char link[ADDRESS_NUMBER_MAX];     /* where this member sees it */
 		struct peer_move {
 			char from[MEMBER_ADDRESS_MAX + 1]; /* to ADDRESS; empty: it is not moving */
 			bool is_certified;   /* its certificate is valid for ADDRESS */
@@ -102,10 +103,11 @@ struct member_membership {
 		} move;
 	} peer_facts[MEMBERS_MAX]; /* reported on the current link */
 	uint64_t version; /* starts at 1, and grows when the list that clients see changes */
-	struct site_report report; /* this member's own, as last sent */
-	struct member_ips ips;     /* likewise */
-	bool is_saving;            /* a new list is being written to the promise files */
-	bool is_released;          /* this member was removed and is no longer needed */
+	struct site_report report;         /* this member's own, as last sent */
+	struct member_ips ips;             /* likewise */
+	char http[MEMBER_ADDRESS_MAX + 1]; /* likewise */
+	bool is_saving;                    /* a new list is being written to the promise files */
+	bool is_released;                  /* this member was removed and is no longer needed */
 };
 
 struct member_requests {

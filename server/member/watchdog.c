@@ -1,7 +1,10 @@
 /* Detects that the member cannot make progress, and sheds its clients meanwhile. */
 #include "server/member/watchdog.h"
 
+#include <string.h>
+
 #include "server/auth/access_setup.h"
+#include "server/base/advertised.h"
 #include "server/base/log.h"
 #include "server/base/member_hosts.h"
 #include "server/member/changes.h"
@@ -149,12 +152,27 @@ rollout_problem(const struct member *member)
 
 _Static_assert(MEMBERS_MAX <= MEMBER_HOSTS_MAX, "the table of hosts has room for each member");
 
+/* The gateways start after the member. */
+static void
+report_http_address(struct member *member)
+{
+	char http[sizeof member->membership.http] = "";
+
+	advertised_get(ADVERTISED_HTTP, http, sizeof http);
+	if (strcmp(http, member->membership.http) == 0)
+		return;
+	memcpy(member->membership.http, http, sizeof http);
+	peers_send_facts(member);
+}
+
 static void
 publish_hosts(struct member *member)
 {
 	struct member_addresses members[MEMBERS_MAX] = {0};
+	char list[ADVERTISED_SIZE] = "";
 	unsigned count = 0;
 
+	report_http_address(member);
 	for (unsigned i = 0; i < member->identity.member_count; i++) {
 		const struct member_identity *known = &member->identity.members[i];
 		const struct peer_facts *facts = &member->membership.peer_facts[i];
@@ -170,7 +188,11 @@ publish_hosts(struct member *member)
 				.link = is_up ? facts->link : NULL,
 				.report = is_up ? &facts->ips : NULL,
 			};
+		if (known->part != PART_OUTSIDER)
+			advertised_add_member(list, &members[count - 1],
+			                      is_self ? member->membership.http : facts->http);
 	}
+	advertised_set(ADVERTISED_MEMBERS, list);
 	if (member_hosts_update(members, count, member->now_ms, &member->membership.ips))
 		peers_send_facts(member);
 }

@@ -2,8 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/base/advertised.h"
 #include "server/base/gateway_problem.h"
 #include "server/gateway/catalog/heartbeats.h"
+#include "server/gateway/consul_format/agent_identity.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 
@@ -122,6 +124,18 @@ probe_write(struct exchange *exchange)
 		exchange_fail(exchange, error, NULL);
 }
 
+static void
+advertise(struct exchange *exchange)
+{
+	char text[ADVERTISED_SIZE];
+
+	exchange_field(exchange, AGENT_PROTOCOL_HEADER, "1");
+	advertised_get(ADVERTISED_MEMBERS, text, sizeof text);
+	exchange_field(exchange, ADVERTISED_MEMBERS_HEADER, text);
+	advertised_get(ADVERTISED_DNS, text, sizeof text);
+	exchange_field(exchange, ADVERTISED_DNS_HEADER, text);
+}
+
 /* The proxy of every client host sends this probe, so it must not cost the ensemble a write. */
 static void
 probe_read(struct exchange *exchange)
@@ -132,6 +146,8 @@ probe_read(struct exchange *exchange)
 	exchange_client_ip(exchange, ip);
 	heartbeats_add(exchange->user->client.options.name, ip,
 	               head_field(&exchange->head, MACHINE_HEADER));
+	if (head_count(&exchange->head, AGENT_HEADER) > 0)
+		advertise(exchange);
 	if (state == READINESS_OK)
 		livez_get(exchange);
 	else
