@@ -1,4 +1,4 @@
-# Builds Synod's two programs.  `make help` prints every target.  The other rules are in:
+# Builds Synod's programs.  `make help` prints every target.  The other rules are in:
 #
 #     etc/dependencies.mk   finding and installing libraries and tools
 #     client/rules.mk       the library and the examples
@@ -13,8 +13,8 @@ BUILD     ?= build
 B         := $(BUILD)/$(FLAVOUR)
 
 .PHONY: all programs always
-all: programs libraries ## build synodd, synod and libsynod into build/release
-programs: $(B)/synodd $(B)/synod ## only the two programs
+all: programs libraries ## build synodd, synod, synod-agent and libsynod into build/release
+programs: $(B)/synodd $(B)/synod $(B)/synod-agent ## only the programs
 
 # As many jobs as processors unless the command line says otherwise, each one's output in one piece.
 ifeq ($(MAKELEVEL),0)
@@ -134,6 +134,11 @@ $(B)/synodd $(B)/synodd-crashing: $(B)/obj/server/daemon/main.o $(call archives,
 $(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli json $(LIBRARY_LAYERS) storage namespace paxos base jute consul shared)
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_client) $(LIBS_cli) $(LIBS_shared)
+
+# It takes only what it uses from the archives, and needs few of the server's libraries.
+$(B)/synod-agent: $(B)/obj/server/agent/main.o $(call archives,agent gateway json $(LIBRARY_LAYERS) daemon namespace base consul shared)
+	$(call say,LD   $@)
+	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) -Wl,--as-needed $(LIBS_server) $(LIBS_client) $(LIBS_shared)
 
 .PHONY: demo
 demo: deps-demo programs shared-library ## run a small system through failures; KEEP=1 leaves it running

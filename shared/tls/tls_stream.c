@@ -567,6 +567,19 @@ end_input(struct tls_stream *stream)
 		stream->input_state = TLS_INPUT_ENDED;
 }
 
+/* Locked; unlocks in between. */
+static void
+report_handshake(struct tls_stream *stream)
+{
+	if (stream->is_armed || stream->state != TLS_OPEN ||
+	    !stream->transport->options.opens_after_handshake)
+		return;
+	stream->is_armed = true;
+	pthread_mutex_unlock(&stream->mutex);
+	stream->handler->on_open(stream->context);
+	pthread_mutex_lock(&stream->mutex);
+}
+
 static void
 on_data(void *context, struct slice bytes)
 {
@@ -583,6 +596,7 @@ on_data(void *context, struct slice bytes)
 	charge(stream);
 	write_inner(stream);
 	finish_inner(stream);
+	report_handshake(stream);
 	deliver_input(stream, bytes);
 }
 
@@ -591,7 +605,8 @@ on_open(void *context)
 {
 	struct tls_stream *stream = context;
 
-	stream->handler->on_open(stream->context);
+	if (!stream->transport->options.opens_after_handshake)
+		stream->handler->on_open(stream->context);
 	pthread_mutex_lock(&stream->mutex);
 	if (stream->state == TLS_UNDECIDED && tls_enter()) {
 		clear_errors();

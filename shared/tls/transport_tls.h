@@ -20,6 +20,8 @@ struct transport_tls_options {
 	/* A dialled peer's certificate must match the host.  Otherwise the caller checks its name.
 	 */
 	bool checks_host;
+	/* Call on_open only after the handshake, and then receive without stream_receive(). */
+	bool opens_after_handshake;
 	/* Accept peers that use plain text; they have no identity. */
 	bool allows_plain;
 	/* Accept peers without a certificate; their proof has no name. */

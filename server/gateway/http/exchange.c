@@ -27,39 +27,6 @@
 
 /* ---- reading ---- */
 
-static int
-digit_of(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c |= 0x20;
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-/* Percent-decode TEXT in place; in parameters, '+' is a space.  Return false for a malformed
- * escape, or for %00, which would truncate the string. */
-static bool
-decode(char *text, bool is_parameter)
-{
-	char *out = text;
-
-	for (const char *in = text; *in != '\0'; in++) {
-		int high = *in == '%' ? digit_of(in[1]) : 0;
-		int low = *in == '%' && high >= 0 ? digit_of(in[2]) : 0;
-
-		if (high < 0 || low < 0 || (*in == '%' && high == 0 && low == 0))
-			return false;
-		if (*in == '%') {
-			*out++ = (char)(high * 16 + low);
-			in += 2;
-		} else {
-			*out++ = *in == '+' && is_parameter ? ' ' : *in;
-		}
-	}
-	*out = '\0';
-	return true;
-}
-
 /* Repeated tags must all match. */
 static bool
 may_repeat(const struct exchange *exchange, const char *name)
@@ -87,7 +54,7 @@ decode_parameters(struct exchange *exchange, char *query, const char **why)
 			*value++ = '\0';
 		*parameter = (struct parameter){word, value != NULL ? value : ""};
 		*why = "a query parameter has invalid percent-encoding";
-		if (!decode(word, true) || (value != NULL && !decode(value, true)))
+		if (!head_decode(word, true) || (value != NULL && !head_decode(value, true)))
 			return 400;
 		*why = "a query parameter is given twice";
 		if (!may_repeat(exchange, word) && exchange_has(exchange, word))
@@ -111,7 +78,7 @@ decode_target(struct exchange *exchange, const char **why)
 		*query++ = '\0';
 	exchange->path = exchange->decoded;
 	*why = "the path has invalid percent-encoding";
-	if (!decode(exchange->path, false))
+	if (!head_decode(exchange->path, false))
 		return 400;
 	exchange->api =
 		router_find_api(exchange->user->server, exchange->path, exchange->head.method);

@@ -338,3 +338,58 @@ head_read(struct slice bytes, struct head *head, const char **why)
 		status = read_framing(head, why);
 	return status != 0 ? status : read_meaning(head, why);
 }
+
+unsigned
+head_read_response(struct slice bytes, struct head *head)
+{
+	struct slice line, version;
+	const char *why;
+	uint64_t status;
+
+	*head = (struct head){.text = bytes.bytes};
+	if (!take_line(&bytes, &line))
+		return 0;
+	version = until(&line, ' ');
+	head->is_old = slice_is_word(version, "HTTP/1.0");
+	if ((!head->is_old && !slice_is_word(version, "HTTP/1.1")) ||
+	    !read_size(until(&line, ' '), &status) || status < 100 || status > 599)
+		return 0;
+	do {
+		if (!take_line(&bytes, &line) ||
+		    (line.size > 0 && read_field(line, head, &why) != 0))
+			return 0;
+	} while (line.size > 0);
+	head->is_last = head->is_old || lists(head, "connection", "close");
+	return read_framing(head, &why) == 0 ? (unsigned)status : 0;
+}
+
+static int
+digit_of(char c)
+{
+	if (c >= '0' && c <= '9')
+		return c - '0';
+	c |= 0x20;
+	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
+bool
+head_decode(char *text, bool is_parameter)
+{
+	char *out = text;
+
+	for (const char *in = text; *in != '\0'; in++) {
+		int high = *in == '%' ? digit_of(in[1]) : 0;
+		int low = *in == '%' && high >= 0 ? digit_of(in[2]) : 0;
+
+		if (high < 0 || low < 0 || (*in == '%' && high == 0 && low == 0))
+			return false;
+		if (*in == '%') {
+			*out++ = (char)(high * 16 + low);
+			in += 2;
+		} else {
+			*out++ = *in == '+' && is_parameter ? ' ' : *in;
+		}
+	}
+	*out = '\0';
+	return true;
+}

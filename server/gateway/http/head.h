@@ -58,6 +58,13 @@ size_t head_size(struct slice bytes, size_t looked);
  */
 unsigned head_read(struct slice bytes, struct head *head, const char **why);
 
+/* The same for the head of a response.  Returns its status, or 0 if it is malformed. */
+unsigned head_read_response(struct slice bytes, struct head *head);
+
+/* Percent-decode TEXT in place; in parameters, '+' is a space.  Return false for a malformed
+ * escape, or for %00, which would truncate the string. */
+bool head_decode(char *text, bool is_parameter);
+
 /* INDEX is below `field_count`. */
 struct field head_field_at(const struct head *head, unsigned index);
 

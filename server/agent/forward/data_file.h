@@ -1,0 +1,15 @@
+/* Small files in the agent's data directory.  On failure these return false and set errno. */
+#ifndef SERVER_AGENT_FORWARD_DATA_FILE_H
+#define SERVER_AGENT_FORWARD_DATA_FILE_H
+
+#include <stdbool.h>
+
+#include "shared/base/buffer.h"
+
+/* Read a file into TEXT, without the white space at its end.  On failure TEXT is empty. */
+bool data_file_read(const char *directory, const char *name, char *text, size_t size);
+
+/* Replace a file atomically and durably.  Only its owner can read it. */
+bool data_file_write(const char *directory, const char *name, struct slice contents);
+
+#endif

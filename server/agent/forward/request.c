@@ -1,0 +1,181 @@
+/* Decides how a client's request is forwarded.  The rules are those of etc/haproxy/consul.cfg. */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "server/agent/forward/call_plan.h"
+#include "server/gateway/consul_format/values.h"
+#include "shared/base/check.h"
+
+#define WAIT_MAX_MS         60000
+#define TIMEOUT_MS          75000
+#define MONITOR_WAIT_MAX_MS 10000
+#define MONITOR_TIMEOUT_MS  15000
+#define REST_LOCK_WAIT_MS   600000
+
+static bool
+has_prefix(struct slice text, const char *prefix)
+{
+	return text.size >= strlen(prefix) &&
+	       strncasecmp((const char *)text.bytes, prefix, strlen(prefix)) == 0;
+}
+
+/* Return what follows the question mark, if there is one. */
+static struct slice
+query_of(const struct agent_request *request)
+{
+	struct slice target = request->head.target;
+	const uint8_t *mark = memchr(target.bytes, '?', target.size),
+		      *end = target.bytes + target.size;
+
+	return mark != NULL ? (struct slice){mark + 1, (size_t)(end - mark - 1)}
+	                    : (struct slice){end, 0};
+}
+
+char *
+agent_request_parameter(const struct agent_request *request, const char *name)
+{
+	struct buffer query = BUFFER_EMPTY;
+	char *result = NULL;
+
+	text_add(&query, query_of(request));
+	for (char *rest = (char *)query.bytes; rest != NULL && result == NULL;) {
+		char *value = strsep(&rest, "&");
+		char *key = strsep(&value, "=");
+
+		if (head_decode(key, true) && strcmp(key, name) == 0 &&
+		    (value == NULL || head_decode(value, true)))
+			result = check_strdup(value != NULL ? value : "");
+	}
+	buffer_fini(&query);
+	return result;
+}
+
+static bool
+has_parameter(const struct agent_request *request, const char *name)
+{
+	char *value = agent_request_parameter(request, name);
+	bool is_present = value != NULL;
+
+	free(value);
+	return is_present;
+}
+
+char *
+agent_request_credentials(const struct agent_request *request)
+{
+	static const char *const names[] = {"Authorization", "X-Consul-Token"};
+	struct buffer line = BUFFER_EMPTY;
+
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+		struct slice value = head_field(&request->head, names[i]);
+
+		if (value.size > 0) {
+			text_format(&line, "%s: %.*s", names[i], (int)value.size,
+			            (const char *)value.bytes);
+			return (char *)line.bytes;
+		}
+	}
+	char *token = agent_request_parameter(request, "token");
+	char *credentials = token != NULL && token[0] != '\0' ? call_credentials(token) : NULL;
+	free(token);
+	return credentials;
+}
+
+/* Return how long a blocking query may wait.  0: it is none, or the member will refuse it. */
+static unsigned
+limited_wait_ms(const struct agent_request *request, unsigned max_ms)
+{
+	if (!has_parameter(request, "index") && !has_parameter(request, "hash"))
+		return 0;
+	char *wait = agent_request_parameter(request, "wait");
+	uint64_t wait_ms = 0;
+	bool is_valid = wait == NULL || wait[0] == '\0' || wait[0] == '-' ||
+	                consul_parse_duration(wait + (wait[0] == '+'), &wait_ms);
+
+	free(wait);
+	if (!is_valid)
+		return 0;
+	return wait_ms > 0 && wait_ms < max_ms ? (unsigned)wait_ms : max_ms;
+}
+
+/* The names in Connection are not removed: the members recognize a browser by its headers. */
+static bool
+is_forwarded(struct slice name)
+{
+	static const char *const own[] = {
+		"host", "connection", "keep-alive",     "upgrade",
+		"te",   "expect",     "content-length", "transfer-encoding"};
+
+	for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
+		if (slice_is_word(name, own[i]))
+			return false;
+	return !has_prefix(name, "x-synod-");
+}
+
+/* Host stays as it is, so that the member can detect DNS rebinding. */
+static void
+write_head(const struct agent_request *request, struct call_plan *plan)
+{
+	const struct head *head = &request->head;
+	struct slice query = query_of(request);
+	struct buffer *text = &plan->head;
+
+	text_add(text, slice_of(head_method_name(head->method)));
+	text_add(text, slice_of(" "));
+	text_add(text, (struct slice){head->target.bytes, head->target.size - query.size});
+	if (plan->wait_ms > 0) { /* the first of two values counts */
+		plan->wait_offset = text->size + strlen("wait=");
+		text_add(text, slice_of("wait=" WAIT_DIGITS "ms&"));
+	}
+	text_add(text, query);
+	text_add(text, slice_of(" HTTP/1.1\r\n"));
+	text_add_field(text, slice_of("Host"),
+	               head->host.bytes != NULL ? head->host : slice_of("localhost"));
+	for (unsigned i = 0; i < head->field_count; i++) {
+		struct field field = head_field_at(head, i);
+
+		if (is_forwarded(field.name))
+			text_add_field(text, field.name, field.value);
+	}
+}
+
+struct call_plan
+call_plan_of(const struct agent_request *request)
+{
+	struct slice path = slice_of(request->path);
+	enum method method = request->head.method;
+	struct call_plan plan = {.is_head = method == METHOD_HEAD};
+
+	/* Old clients report and deregister with GET. */
+	plan.is_read = (method == METHOD_GET || plan.is_head) &&
+	               !has_prefix(path, "/v1/agent/check/") &&
+	               !has_prefix(path, "/v1/agent/service/deregister");
+	/* Consul's Go client works on until this read has failed several times.  The failures must
+	 * come before its lock passes to another client. */
+	plan.monitors_lock =
+		plan.is_read && has_prefix(path, "/v1/kv/") && has_parameter(request, "consistent");
+	plan.timeout_ms = plan.monitors_lock ? MONITOR_TIMEOUT_MS : TIMEOUT_MS;
+	if (plan.is_read)
+		plan.wait_ms = limited_wait_ms(request, plan.monitors_lock ? MONITOR_WAIT_MAX_MS
+		                                                           : WAIT_MAX_MS);
+	write_head(request, &plan);
+	if (method == METHOD_PUT && has_prefix(path, "/v1/locks/")) {
+		plan.wait_ms = REST_LOCK_WAIT_MS;
+		plan.timeout_ms += REST_LOCK_WAIT_MS;
+	}
+	return plan;
+}
+
+struct call *
+agent_request_relay(struct agent_request *request, const char *fields, struct slice body,
+                    call_done *done, void *context)
+{
+	struct call_plan plan = call_plan_of(request);
+
+	plan.timeout_ms = CALL_TIMEOUT_MS;
+	if (fields != NULL)
+		text_add(&plan.head, slice_of(fields));
+	text_add(&plan.body, body);
+	return call_start_plan(request->agent, &plan, done, context);
+}

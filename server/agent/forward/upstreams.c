@@ -1,0 +1,351 @@
+/* Sends heartbeats, follows the membership, and chooses members. */
+#include "server/agent/forward/upstreams.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "server/agent/forward/call_plan.h"
+#include "server/agent/forward/data_file.h"
+#include "server/base/advertised.h"
+#include "server/base/log.h"
+#include "shared/base/check.h"
+#include "shared/net/endpoints.h"
+
+/* A silent member is down after at most 3 + 2 + 2 * (0.5 + 2) = 10 s.  The holder of a lock must
+ * learn that before its session can end. */
+#define INTERVAL_MS  3000
+#define RETRY_MS     500
+#define TIMEOUT_MS   2000
+#define FAILURES_MAX 3
+
+#define FORGET_MS    6000 /* by then, every ready member has sent its list */
+#define FAR_MS       20   /* a member is far if its round trip is this much above the shortest */
+
+static void send_heartbeat(void *context);
+
+struct upstream *
+upstreams_find(const struct agent *agent, const char *http)
+{
+	for (unsigned i = 0; i < agent->upstreams->count; i++)
+		if (strcmp(agent->upstreams->all[i]->http, http) == 0)
+			return agent->upstreams->all[i];
+	return NULL;
+}
+
+static struct upstream *
+find_or_add(struct agent *agent, const char *http)
+{
+	struct upstreams *table = agent->upstreams;
+	struct upstream *member = upstreams_find(agent, http);
+
+	if (member != NULL || table->count == UPSTREAMS_MAX || naming_check_address(http) != NULL)
+		return member;
+	member = table->all[table->count++] = check_calloc(1, sizeof *member);
+	snprintf(member->http, sizeof member->http, "%s", http);
+	snprintf(member->problem, sizeof member->problem, "no response yet");
+	member->state = UPSTREAM_NEW;
+	member->round_trip_ms = TIMEOUT_MS;
+	connection_pool_init(&member->requests);
+	connection_pool_init(&member->heartbeats);
+	member->wakeup = (struct wakeup){.agent = agent, .run = send_heartbeat, .context = member};
+	wakeup_now(&member->wakeup);
+	return member;
+}
+
+static void
+remove_member(struct agent *agent, struct upstream *member)
+{
+	struct upstreams *table = agent->upstreams;
+
+	for (unsigned i = 0; i < table->count; i++)
+		if (table->all[i] == member)
+			table->all[i] = table->all[--table->count];
+	call_cancel(member->heartbeat);
+	wakeup_cancel(&member->wakeup);
+	calls_review(member, true);
+	connection_pool_trim(agent, &member->requests, true);
+	connection_pool_trim(agent, &member->heartbeats, true);
+	free(member);
+}
+
+/* ---- the membership ---- */
+
+/* Add the addresses of LIST, which is changed.  Returns true if one of them is new. */
+static bool
+add_advertised(struct agent *agent, char *list, bool allows_loopback)
+{
+	unsigned count = agent->upstreams->count;
+
+	for (const char *http; (http = strsep(&list, ",")) != NULL;) {
+		if (naming_check_address(http) != NULL ||
+		    (!allows_loopback && naming_host_is_loopback(http)))
+			continue;
+		struct upstream *member = find_or_add(agent, http);
+		if (member == NULL)
+			continue;
+		member->is_advertised = true;
+		member->advertised_ms = agent->loop.now_ms;
+	}
+	return agent->upstreams->count > count;
+}
+
+/* The file begins with --join, because another value may mean another ensemble. */
+static void
+save_members(const struct agent *agent)
+{
+	const struct upstreams *table = agent->upstreams;
+	struct buffer text = BUFFER_EMPTY;
+
+	text_format(&text, "%s\n", table->join);
+	for (unsigned i = 0; i < table->count; i++)
+		if (table->all[i]->is_advertised)
+			text_format(&text, "%s,", table->all[i]->http);
+	if (!data_file_write(agent->data, "members", buffer_slice(&text)))
+		log_warning("cannot write %s/members: %s", agent->data, strerror(errno));
+	buffer_fini(&text);
+}
+
+static void
+copy_field(const struct head *head, const char *name, char *text, size_t size)
+{
+	struct slice value = head_field(head, name);
+
+	text[0] = '\0';
+	if (value.size > 0 && value.size < size)
+		snprintf(text, size, "%.*s", (int)value.size, (const char *)value.bytes);
+}
+
+/* An address of --join may belong to another ensemble by now, so it counts only as a last resort.
+ * A member that works stays, because SOURCE may not have heard from it yet. */
+static void
+follow_members(struct agent *agent, const struct upstream *source, const struct head *head)
+{
+	struct upstreams *table = agent->upstreams;
+	char list[ADVERTISED_SIZE];
+
+	for (unsigned i = 0; i < table->count && !source->is_advertised; i++) {
+		enum upstream_state state = table->all[i]->state;
+
+		if (table->all[i]->is_advertised &&
+		    (state <= UPSTREAM_SUSPECT || state == UPSTREAM_NEW))
+			return;
+	}
+	for (unsigned i = 0; i < table->count; i++)
+		if (table->all[i]->failures >= FAILURES_MAX &&
+		    agent->loop.now_ms > table->all[i]->advertised_ms + FORGET_MS)
+			table->all[i]->is_advertised = false;
+	copy_field(head, ADVERTISED_MEMBERS_HEADER, list, sizeof list);
+	/* A forwarded port leads to another host, whose loopback addresses are not this one's. */
+	bool is_local = naming_host_is_loopback(source->http) &&
+	                strstr(list, strrchr(source->http, ':')) != NULL;
+	if (add_advertised(agent, list, is_local))
+		save_members(agent);
+}
+
+static void
+follow_dns(const struct agent *agent, struct upstream *member, const struct head *head)
+{
+	const char *own = agent->upstreams->own_dns;
+	char dns[sizeof member->dns];
+
+	copy_field(head, ADVERTISED_DNS_HEADER, dns, sizeof dns);
+	member->dns[0] = '\0';
+	if (naming_check_address(dns) != NULL || naming_check_address(member->peer) != NULL ||
+	    (naming_host_is_loopback(dns) && !naming_host_is_loopback(member->peer)))
+		return;
+	advertised_combine(naming_host_is_any(dns) ? member->peer : dns, dns, member->dns);
+	if (own != NULL && strcmp(member->dns, own) == 0)
+		member->dns[0] = '\0';
+}
+
+/* ---- heartbeats ---- */
+
+static enum upstream_state
+judge(struct upstream *member, const struct call_response *response)
+{
+	const char *text = (const char *)response->body.bytes, *failed = strstr(text, "[-] ");
+	bool is_answered = response->outcome == CALL_ANSWERED;
+	bool is_supported = head_count(response->head, AGENT_PROTOCOL_HEADER) > 0;
+
+	if (is_supported && response->status == 200) {
+		member->failures = 0;
+		return UPSTREAM_READY;
+	}
+	if (failed != NULL)
+		text = failed + 4;
+	else if (strstr(text, "requires TLS") != NULL)
+		text = "it requires TLS: start the agent with --ca";
+	else if (is_answered && (response->status == 200 || text[0] == '\0'))
+		text = "it does not serve agents, which need Synod 0.6.0 or later";
+	snprintf(member->problem, sizeof member->problem, "%.*s", (int)strcspn(text, "\r\n"), text);
+	member->failures++;
+	if (!is_supported && (response->status < 500 || member->state >= UPSTREAM_NEW))
+		return UPSTREAM_UNUSABLE;
+	if (member->state <= UPSTREAM_SUSPECT && member->failures < FAILURES_MAX)
+		return UPSTREAM_SUSPECT;
+	return is_supported ? UPSTREAM_UNREADY : UPSTREAM_DOWN;
+}
+
+static void
+set_state(struct agent *agent, struct upstream *member, enum upstream_state state)
+{
+	enum upstream_state before = member->state;
+	bool was_connected = upstreams_best_state(agent) <= UPSTREAM_SUSPECT;
+
+	member->state = state;
+	if (state == UPSTREAM_READY && before > UPSTREAM_SUSPECT)
+		log_info("member %s is ready", member->http);
+	else if (state > UPSTREAM_SUSPECT && state != before)
+		log_warning("member %s is not ready: %s", member->http, member->problem);
+	if (state != UPSTREAM_READY)
+		calls_review(member, state >= UPSTREAM_DOWN && state != before);
+	else if (!was_connected && agent->hooks.on_connected != NULL)
+		agent->hooks.on_connected(agent->hooks.context);
+}
+
+static void
+on_heartbeat(void *context, const struct call_response *response)
+{
+	struct upstream *member = context;
+	struct agent *agent = member->wakeup.agent;
+	uint64_t now_ms = agent->loop.now_ms;
+
+	member->heartbeat = NULL;
+	connection_pool_trim(agent, &member->requests, response->outcome != CALL_ANSWERED);
+	set_state(agent, member, judge(member, response));
+	if (response->outcome == CALL_ANSWERED)
+		follow_dns(agent, member, response->head);
+	if (member->state == UPSTREAM_READY) {
+		/* A minimum that rises slowly measures the distance, and not the load. */
+		member->round_trip_ms =
+			MIN(member->round_trip_ms + 1, now_ms - member->heartbeat_ms);
+		follow_members(agent, member, response->head);
+	}
+	bool is_urgent =
+		member->state == UPSTREAM_SUSPECT || upstreams_best_state(agent) != UPSTREAM_READY;
+	wakeup_by(&member->wakeup, now_ms + (is_urgent ? RETRY_MS : INTERVAL_MS));
+}
+
+/* Without the key it only checks the member, and keeps nothing alive. */
+static void
+send_heartbeat(void *context)
+{
+	struct upstream *member = context;
+	struct agent *agent = member->wakeup.agent;
+	struct call_plan plan = {.heartbeat_of = member, .is_read = true, .timeout_ms = TIMEOUT_MS};
+
+	if (!member->is_given && !member->is_advertised) {
+		log_info("%s is no longer a member", member->http);
+		remove_member(agent, member);
+		save_members(agent);
+		return;
+	}
+	text_format(&plan.head, "GET /readyz?read HTTP/1.1\r\nHost: localhost\r\n%s",
+	            agent->state == AGENT_LEAVING ? "" : agent->key_field);
+	member->heartbeat_ms = agent->loop.now_ms;
+	member->heartbeat = call_start_plan(agent, &plan, on_heartbeat, member);
+}
+
+void
+upstreams_start(struct agent *agent)
+{
+	char text[(JOIN_MAX + UPSTREAMS_MAX) * (MEMBER_ADDRESS_MAX + 1)], *rest = text;
+
+	snprintf(text, sizeof text, "%s", agent->upstreams->join);
+	while (rest != NULL) {
+		struct upstream *member = find_or_add(agent, strsep(&rest, ","));
+
+		CHECK(member != NULL);
+		member->is_given = true;
+	}
+	data_file_read(agent->data, "members", text, sizeof text);
+	rest = text;
+	if (strcmp(strsep(&rest, "\n"), agent->upstreams->join) == 0)
+		add_advertised(agent, rest, true);
+}
+
+void
+upstreams_stop(struct agent *agent)
+{
+	while (agent->upstreams->count > 0)
+		remove_member(agent, agent->upstreams->all[0]);
+}
+
+/* ---- choosing ---- */
+
+enum upstream_state
+upstreams_best_state(const struct agent *agent)
+{
+	enum upstream_state best = UPSTREAM_UNUSABLE;
+
+	for (unsigned i = 0; i < agent->upstreams->count; i++)
+		best = MIN(best, agent->upstreams->all[i]->state);
+	return best;
+}
+
+/* Lower is better. */
+static unsigned
+rank(const struct upstream *member, bool is_avoided, uint64_t nearest_ms)
+{
+	const bool drawbacks[] = {
+		member->state == UPSTREAM_DOWN, /* the gravest is first */
+		member->state == UPSTREAM_UNREADY,
+		is_avoided,
+		member->state == UPSTREAM_SUSPECT,
+		!member->is_advertised,
+		member->round_trip_ms > nearest_ms + FAR_MS,
+	};
+	unsigned result = 0;
+
+	for (size_t i = 0; i < sizeof drawbacks / sizeof drawbacks[0]; i++)
+		result = (2 * result) + drawbacks[i];
+	return result;
+}
+
+struct upstream *
+upstreams_choose(struct agent *agent, enum upstream_use use, const char *avoided)
+{
+	struct upstreams *table = agent->upstreams;
+	struct upstream *best = NULL;
+	uint64_t nearest_ms = TIMEOUT_MS;
+	unsigned best_rank = 0;
+
+	for (unsigned i = 0; i < table->count; i++)
+		if (table->all[i]->state == UPSTREAM_READY)
+			nearest_ms = MIN(nearest_ms, table->all[i]->round_trip_ms);
+	for (unsigned i = 0; i < table->count; i++) {
+		struct upstream *member = table->all[i];
+		bool is_avoided = strcmp(member->http, avoided) == 0 ||
+		                  (use == UPSTREAM_FOR_DNS &&
+		                   agent->loop.now_ms < member->dns_avoided_until_ms);
+		unsigned own_rank = rank(member, is_avoided, nearest_ms);
+
+		if (member->state > UPSTREAM_DOWN ||
+		    (use == UPSTREAM_FOR_DNS && member->dns[0] == '\0'))
+			continue;
+		if (best == NULL || own_rank < best_rank ||
+		    (own_rank == best_rank && member->last_choice[use] < best->last_choice[use])) {
+			best = member;
+			best_rank = own_rank;
+		}
+	}
+	if (best != NULL)
+		best->last_choice[use] = ++table->choices;
+	return best;
+}
+
+void
+upstreams_explain(const struct agent *agent, char why[AGENT_WHY_SIZE])
+{
+	const struct upstreams *table = agent->upstreams;
+	struct endpoint_problem problems[UPSTREAMS_MAX];
+	size_t used = (size_t)snprintf(why, AGENT_WHY_SIZE, "the agent reaches no ready member: ");
+
+	for (unsigned i = 0; i < table->count; i++)
+		problems[i] =
+			(struct endpoint_problem){table->all[i]->http, table->all[i]->problem};
+	endpoints_describe(problems, table->count, why + used, AGENT_WHY_SIZE - used);
+}

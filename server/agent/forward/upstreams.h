@@ -1,0 +1,86 @@
+/*
+ * The members that the agent forwards to, and the heartbeats that find out which of them work.
+ *
+ * The table has the addresses of --join, and those that ready members advertise.  The latter are
+ * preferred, and are saved for the next start.
+ */
+#ifndef SERVER_AGENT_FORWARD_UPSTREAMS_H
+#define SERVER_AGENT_FORWARD_UPSTREAMS_H
+
+#include "server/agent/forward/channel.h"
+#include "shared/net/naming.h"
+
+#define JOIN_MAX      16
+#define UPSTREAMS_MAX 48
+
+/* From the best to the worst. */
+enum upstream_state {
+	UPSTREAM_READY,
+	UPSTREAM_SUSPECT, /* it was ready until a recent failure */
+	UPSTREAM_UNREADY, /* it responds, and may serve stale reads */
+	UPSTREAM_DOWN,
+	/* These get only heartbeats. */
+	UPSTREAM_NEW,      /* the first one is in flight */
+	UPSTREAM_UNUSABLE, /* it has never responded, or does not support agents */
+};
+
+/* Connections to one member, which belong to call.c. */
+struct connection_pool {
+	TAILQ_HEAD(channel_list, channel) idle; /* the last one used is first */
+	TAILQ_HEAD(call_list, call) queued, active;
+	unsigned connecting;
+};
+
+struct upstream {
+	char http[MEMBER_ADDRESS_MAX + 1];
+	char dns[MEMBER_ADDRESS_MAX + 1];  /* numeric; "": it has none that the agent can reach */
+	char peer[MEMBER_ADDRESS_MAX + 1]; /* the numeric form of `http` */
+	enum upstream_state state;
+	char problem[400]; /* of the last heartbeat that failed */
+	bool is_given;     /* in --join */
+	bool is_advertised;
+	uint64_t advertised_ms; /* when a member last named it */
+	unsigned failures;      /* heartbeats in a row */
+	uint64_t round_trip_ms;
+	uint64_t dns_avoided_until_ms;
+	uint64_t last_choice[2]; /* by enum upstream_use */
+	/* Heartbeats never wait behind requests. */
+	struct connection_pool requests, heartbeats;
+	struct wakeup wakeup;
+	struct call *heartbeat;
+	uint64_t heartbeat_ms; /* when it began */
+};
+
+struct upstreams {
+	struct transport *transport;
+	const char *join;
+	const char *own_dns; /* where the agent listens, or NULL */
+	struct upstream *all[UPSTREAMS_MAX];
+	unsigned count;
+	unsigned idle_left; /* how many more idle connections may be kept */
+	uint64_t choices;
+};
+
+enum upstream_use {
+	UPSTREAM_FOR_HTTP,
+	UPSTREAM_FOR_DNS
+};
+
+/* Start heartbeats.  The caller has set `transport`, `join`, `own_dns` and `idle_left`. */
+void upstreams_start(struct agent *agent);
+/* Stop them, after all other calls have ended. */
+void upstreams_stop(struct agent *agent);
+
+enum upstream_state upstreams_best_state(const struct agent *agent);
+
+/* Return the member for the next request, or NULL.  The best ones take turns.  Of the ready ones,
+ * that with the HTTP address AVOIDED comes last. */
+struct upstream *upstreams_choose(struct agent *agent, enum upstream_use use, const char *avoided);
+
+/* Return the member with the address HTTP, or NULL. */
+struct upstream *upstreams_find(const struct agent *agent, const char *http);
+
+/* Write why no member is ready. */
+void upstreams_explain(const struct agent *agent, char why[AGENT_WHY_SIZE]);
+
+#endif

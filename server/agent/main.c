@@ -1,0 +1,275 @@
+/* synod-agent: startup, the event loop, signals and shutdown. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/param.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "server/agent/config/config.h"
+#include "server/agent/forward/call_plan.h"
+#include "server/agent/forward/dns_relay.h"
+#include "server/agent/forward/http_port.h"
+#include "server/agent/forward/identity.h"
+#include "server/agent/options.h"
+#include "server/daemon/notify.h"
+#include "server/daemon/process.h"
+#include "shared/base/error.h"
+#include "shared/base/text.h"
+#include "shared/tls/transport_tls.h"
+
+#define TICK_MS         1000
+#define DRAIN_MS        2000
+#define CLIENTS_MAX     10000
+#define DNS_QUERIES_MAX 2000
+#define TOKEN_FILE_MAX  4096
+
+/* The open files are divided into equal shares: clients, their connections to members, idle
+ * connections, DNS, and health checks. */
+#define FILE_SHARES 5
+
+static struct agent_options options;
+static struct upstreams upstreams;
+static struct agent agent = {.upstreams = &upstreams};
+static struct http_port http = {.agent = &agent};
+static struct dns_relay dns = {.agent = &agent};
+static struct tls *tls;
+static struct watched signals;
+static struct readiness readiness = {.state = READINESS_EMPTY, .role = "agent"};
+
+static _Noreturn void
+fail(int status, const char *why)
+{
+	notify_failure(why);
+	log_last_words(why);
+	_exit(status);
+}
+
+/* ---- settings ---- */
+
+/* On failure the token stays as it is. */
+static bool
+read_token_file(char why[AGENT_WHY_SIZE])
+{
+	FILE *file = fopen(options.token_file, "re");
+	const char *problem = file == NULL ? strerror(errno) : "it must contain one token";
+	uint8_t bytes[TOKEN_FILE_MAX];
+	size_t size = file != NULL ? fread(bytes, 1, sizeof bytes, file) : 0;
+	struct buffer text = BUFFER_EMPTY;
+	char *credentials = NULL, *rest;
+	unsigned line;
+
+	if (file != NULL)
+		fclose(file);
+	if (size > 0 && size < sizeof bytes &&
+	    text_decode((struct slice){bytes, size}, &text, &line) == SYNOD_OK) {
+		text_add(&text, slice_of(""));
+		const char *token = strtok_r((char *)text.bytes, " \t\r\n", &rest);
+		if (token != NULL && strtok_r(NULL, " \t\r\n", &rest) == NULL)
+			credentials = call_credentials(token);
+	}
+	buffer_fini(&text);
+	if (credentials == NULL) {
+		snprintf(why, AGENT_WHY_SIZE, "cannot use the token file %s: %s",
+		         options.token_file, problem);
+		return false;
+	}
+	free(agent.credentials);
+	agent.credentials = credentials;
+	return true;
+}
+
+static bool
+configure(const struct agent_config *config, char why[AGENT_WHY_SIZE])
+{
+	const char *node = options.node != NULL ? options.node : config->node_name;
+	char host[256] = "";
+
+	gethostname(host, sizeof host - 1);
+	node = node != NULL ? node : host;
+	if (!agent_node_is_valid(node)) {
+		snprintf(why, AGENT_WHY_SIZE,
+		         "'%s' is not a valid node name: give --node with 1 to 128 letters, "
+		         "digits, '.', '_' or '-'",
+		         node);
+		return false;
+	}
+	snprintf(agent.identity.node, sizeof agent.identity.node, "%.128s", node);
+	agent.data = options.data;
+	agent.config_dir = options.config_dir;
+	agent.has_fixed_address = options.advertise != NULL;
+	if (agent.has_fixed_address)
+		host_format_ip(options.advertise, agent.identity.address);
+	if (config->agent_token != NULL)
+		agent.credentials = call_credentials(config->agent_token);
+	if (options.token_file != NULL && !read_token_file(why))
+		return false;
+	/* There is no client certificate, because every client would get its permissions. */
+	return options.ca == NULL ||
+	       tls_new(&(struct tls_options){.authority = options.ca}, &tls, why) == SYNOD_OK;
+}
+
+/* ---- running ---- */
+
+static void
+reload(void *unused)
+{
+	char why[AGENT_WHY_SIZE];
+
+	(void)unused;
+	if (options.token_file != NULL && !read_token_file(why))
+		log_error("%s", why);
+	if (tls != NULL && tls_reload(tls, why) != SYNOD_OK)
+		log_error("%s", why);
+	if (agent.hooks.on_reload != NULL)
+		agent.hooks.on_reload(agent.hooks.context);
+}
+
+static void
+on_signals(struct watched *watched, uint32_t events)
+{
+	static struct wakeup reloading = {.agent = &agent, .run = reload};
+	struct signalfd_siginfo info;
+
+	(void)events;
+	while (read(watched->descriptor.fd, &info, sizeof info) == sizeof info)
+		if (info.ssi_signo == SIGHUP)
+			wakeup_now(&reloading);
+		else
+			agent.state = AGENT_STOPPING;
+}
+
+/* Give the service manager the status, and a sign of life. */
+static void
+tick(void *context)
+{
+	char why[AGENT_WHY_SIZE];
+
+	readiness.ticks++;
+	bool is_ready = agent_is_ready(&agent, why);
+	if (!is_ready && agent.state != AGENT_STOPPING)
+		notify_waiting(why);
+	readiness.state = is_ready ? READINESS_OK : READINESS_EMPTY;
+	wakeup_by(context, agent.loop.now_ms + TICK_MS);
+}
+
+/* Do what is due, and return how long the loop may wait. */
+static int
+work(void)
+{
+	uint64_t now_ms = agent.loop.now_ms, due_ms = now_ms + TICK_MS;
+
+	if (options.dns != NULL && dns_port_turn(&dns.port) == 0)
+		due_ms = now_ms;
+	wakeups_run(&agent);
+	if (agent.hooks.turn != NULL) {
+		uint64_t hook_ms = agent.hooks.turn(agent.hooks.context);
+
+		due_ms = MIN(due_ms, hook_ms);
+	}
+	due_ms = MIN(due_ms, deadlines_next(&agent.wakeups));
+	return due_ms > now_ms ? (int)(due_ms - now_ms) : 0;
+}
+
+static void
+run(void)
+{
+	static struct wakeup ticker = {.agent = &agent, .run = tick, .context = &ticker};
+
+	tick(&ticker);
+	for (int timeout_ms = 0; agent.state != AGENT_STOPPING; timeout_ms = work())
+		event_loop_turn(&agent.loop, timeout_ms);
+	notify_stopping();
+	http_port_drain(&http);
+	uint64_t deadline_ms = agent.loop.now_ms + DRAIN_MS;
+	for (int timeout_ms = 0; http.client_count > 0 && agent.loop.now_ms < deadline_ms;
+	     timeout_ms = work())
+		event_loop_turn(&agent.loop, timeout_ms);
+}
+
+/* ---- starting and stopping ---- */
+
+static bool
+open_loop(const sigset_t *handled)
+{
+	int fd = signalfd(-1, handled, SFD_NONBLOCK | SFD_CLOEXEC);
+
+	if (fd < 0 || log_start_thread() != SYNOD_OK ||
+	    event_loop_init(&agent.loop, true) != SYNOD_OK)
+		return false;
+	signals = (struct watched){DESCRIPTOR_NONE, on_signals};
+	descriptor_set(&signals.descriptor, fd);
+	upstreams.transport = agent.loop.transport;
+	if (tls != NULL)
+		upstreams.transport = transport_tls_new(&(struct transport_tls_options){
+			.inner = agent.loop.transport,
+			.tls = tls,
+			.checks_host = true,
+			.opens_after_handshake = true,
+			.follows_files = true,
+		});
+	return upstreams.transport != NULL &&
+	       poller_watch(transport_poller(agent.loop.transport), &signals, EPOLLIN);
+}
+
+static bool
+start(char why[AGENT_WHY_SIZE])
+{
+	unsigned long files;
+	unsigned share = 1 + ((process_room_for_clients(FILE_SHARES * CLIENTS_MAX, &files) - 1) /
+	                      FILE_SHARES);
+
+	http.clients_max = upstreams.idle_left = share;
+	dns.queries_max = MIN(share, DNS_QUERIES_MAX);
+	if (!agent_identity_load(&agent, why) || !http_port_open(&http, options.http, why) ||
+	    (options.dns != NULL && !dns_relay_open(&dns, options.dns, why)))
+		return false;
+	log_info("started: node=%s id=%s open_files=%lu connections_max=%u", agent.identity.node,
+	         agent.identity.id, files, share);
+	upstreams.join = options.join;
+	upstreams.own_dns = options.dns;
+	upstreams_start(&agent);
+	return true;
+}
+
+static void
+stop(void)
+{
+	atomic_store(&agent.loop.is_closing, true);
+	http_port_close(&http);
+	upstreams_stop(&agent);
+	if (options.dns != NULL)
+		dns_relay_close(&dns);
+	log_info("stopped");
+	notify_close();
+	log_close();
+}
+
+int
+main(int argc, char **argv)
+{
+	struct agent_config config = {0};
+	char why[AGENT_WHY_SIZE];
+	sigset_t handled;
+
+	agent_options_read(&options, argc, argv);
+	process_prepare(&handled);
+	signal(SIGCHLD, SIG_DFL); /* script checks need their exit status */
+	log_open(NULL, "agent", options.level);
+	if (!notify_open(&readiness, why, sizeof why))
+		fail(EXIT_FAILURE, why);
+	unsetenv("NOTIFY_SOCKET"); /* it is not for scripts */
+	if ((options.config_dir != NULL && !agent_config_read(options.config_dir, &config, why)) ||
+	    !configure(&config, why))
+		fail(EXIT_USAGE, why);
+	if (!open_loop(&handled))
+		fail(EXIT_FAILURE, "cannot start: out of memory, threads or descriptors");
+	if (!start(why))
+		fail(EXIT_FAILURE, why);
+	agent_config_fini(&config);
+	run();
+	stop();
+	return EXIT_SUCCESS;
+}

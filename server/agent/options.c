@@ -1,0 +1,124 @@
+/* Parses the command line, and prints the help. */
+#include "server/agent/options.h"
+
+#include <getopt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/synod.h"
+#include "server/agent/forward/upstreams.h"
+#include "shared/net/wildcard.h"
+
+#define FIELD(name) offsetof(struct agent_options, name)
+
+static const struct {
+	const char *name, *argument;
+	size_t offset;
+	const char *help;
+} rows[] = {
+	{"join", "HOST:PORT,...", FIELD(join), "HTTP addresses of members"},
+	{"data", "DIR", FIELD(data), "directory for the identity and the registrations"},
+	{"config-dir", "DIR", FIELD(config_dir), "directory of Consul's service and check files"},
+	{"node", "NAME", FIELD(node), "name of the node; default: the host name"},
+	{"advertise", "IP", FIELD(advertise),
+         "address of the node; default: that towards the members"},
+	{"http", "HOST:PORT", FIELD(http), "address for HTTP; default: 127.0.0.1:8500"},
+	{"dns", "HOST:PORT", FIELD(dns), "address for DNS, or off; default: 127.0.0.1:8600"},
+	{"ca", "FILE", FIELD(ca), "use TLS, with the members' CA (members.crt)"},
+	{"token-file", "FILE", FIELD(token_file),
+         "the agent's own token, which registers the node"},
+	{"log-level", "LEVEL", FIELD(log_level), "error, warning, info or debug; default: info"},
+};
+
+enum {
+	ROW_COUNT = sizeof rows / sizeof rows[0]
+};
+
+static void
+print_help(void)
+{
+	puts("usage: synod-agent --join HOST:PORT,... --data DIR [OPTION]...\n\n"
+	     "Forward this host's HTTP and DNS requests to a Synod ensemble, register its\n"
+	     "services, and run their health checks.  See synod-agent(8).\n");
+	for (size_t i = 0; i < ROW_COUNT; i++)
+		printf("  --%s %-*s %s\n", rows[i].name, 18 - (int)strlen(rows[i].name),
+		       rows[i].argument, rows[i].help);
+	puts("  -h, --help            print this help\n"
+	     "  -V, --version         print the version");
+}
+
+/* Exit if PROBLEM is not NULL. */
+static void
+check(const char *subject, const char *problem)
+{
+	if (problem == NULL)
+		return;
+	fprintf(stderr, "synod-agent: %s: %s; see synod-agent --help\n", subject, problem);
+	exit(EXIT_USAGE);
+}
+
+static const char *
+join_problem(const char *list)
+{
+	char copy[JOIN_MAX * (MEMBER_ADDRESS_MAX + 1)], *rest = copy;
+	const char *problem = NULL;
+
+	if (list == NULL)
+		return "this option is required";
+	snprintf(copy, sizeof copy, "%s", list);
+	for (unsigned count = 0; rest != NULL && problem == NULL; count++)
+		problem = count < JOIN_MAX ? naming_check_address(strsep(&rest, ","))
+		                           : "give at most 16 addresses";
+	return problem;
+}
+
+static void
+validate(struct agent_options *options)
+{
+	char ip[HOST_IP_SIZE];
+
+	check("--join", join_problem(options->join));
+	check("--data", options->data == NULL ? "this option is required" : NULL);
+	check("--http", naming_check_address(options->http));
+	if (strcmp(options->dns, "off") == 0)
+		options->dns = NULL;
+	else
+		check("--dns", naming_check_address(options->dns));
+	if (options->advertise != NULL &&
+	    (host_format_ip(options->advertise, ip) == NULL || address_is_wildcard(ip)))
+		check("--advertise", "expected the IP address of this host, without a port");
+	if (log_level_from_name(options->log_level, &options->level) != SYNOD_OK)
+		check("--log-level", "expected error, warning, info or debug");
+}
+
+void
+agent_options_read(struct agent_options *options, int argc, char **argv)
+{
+	struct option table[ROW_COUNT + 3] = {[ROW_COUNT] = {"help", no_argument, NULL, 'h'},
+	                                      {"version", no_argument, NULL, 'V'}};
+	unsigned given = 0;
+
+	*options = (struct agent_options){
+		.http = "127.0.0.1:8500", .dns = "127.0.0.1:8600", .log_level = "info"};
+	for (int i = 0; i < ROW_COUNT; i++)
+		table[i] = (struct option){rows[i].name, required_argument, NULL, i};
+	for (int row, at = optind; (row = getopt_long_only(argc, argv, "+:hV", table, NULL)) != -1;
+	     at = optind) {
+		if (row == 'h')
+			print_help();
+		else if (row == 'V')
+			puts("synod-agent " SYNOD_VERSION);
+		if (row == 'h' || row == 'V')
+			exit(fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE);
+		check(argv[at], row == '?' ? "unknown option" : NULL);
+		check(argv[at],
+		      row == ':' || optarg[0] == '\0' ? "this option needs a value" : NULL);
+		/* Consul's agent adds up repeated values, so none may be dropped silently. */
+		check(argv[at], (given & 1U << row) != 0 ? "this option is given twice" : NULL);
+		given |= 1U << row;
+		memcpy((char *)options + rows[row].offset, (const void *)&optarg, sizeof optarg);
+	}
+	check(argv[optind], optind < argc ? "unexpected argument" : NULL);
+	validate(options);
+}
