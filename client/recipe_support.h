@@ -37,6 +37,17 @@ bool handle_has_lease_contenders(struct synod *synod);
 int watch_open_confirmed(struct synod *synod, const char *path,
                          const struct synod_watch_options *options, struct synod_watch **watch);
 
+/* Call this before synod_contend() for the session, so that watch_open_shared() can succeed. */
+void handle_expect_contender(struct synod *synod);
+
+/* In the callback of that call: open a watch of CONTENDER that needs no request, and has started.
+ * Returns false if the session's lock watch cannot serve it. */
+bool watch_open_shared(struct synod *synod, const char *contender,
+                       const struct synod_watch_options *options, struct synod_watch **watch);
+
+/* Like synod_watch_close(), but do not wait for a callback that is running. */
+void watch_close_async(struct synod_watch *watch);
+
 /* Return the value of synod_trace_use() in this thread, or "".  It is valid until the next call. */
 const char *traceparent_of_thread(void);
 

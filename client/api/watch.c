@@ -38,6 +38,7 @@ struct extra_options {
 	uint64_t ordinal;
 	bool may_restart;
 	bool reports_start;
+	bool is_shared;
 };
 
 static int
@@ -76,7 +77,12 @@ open_watch(struct synod *synod, const char *path, const struct synod_watch_optio
 		watch->position.partial_ordinal = extra.ordinal - 1;
 	}
 	*result = watch; /* before anything can be told */
-	session_post(session, &watch->open_item);
+	if (extra.is_shared) {
+		watch->life = WATCH_SHARED;
+		watches_take_in(session, watch);
+	} else {
+		session_post(session, &watch->open_item);
+	}
 	return SYNOD_OK;
 }
 
@@ -93,6 +99,22 @@ watch_open_confirmed(struct synod *synod, const char *path,
 {
 	return open_watch(synod, path, options, (struct extra_options){.reports_start = true},
 	                  result);
+}
+
+void
+handle_expect_contender(struct synod *synod)
+{
+	atomic_store(&synod->session->watches.locks.is_wanted, true);
+}
+
+bool
+watch_open_shared(struct synod *synod, const char *contender,
+                  const struct synod_watch_options *options, struct synod_watch **result)
+{
+	const struct extra_options extra = {.is_shared = true};
+
+	return lock_watch_covers(synod->session, contender, options->from) &&
+	       open_watch(synod, contender, options, extra, result) == SYNOD_OK;
 }
 
 int
@@ -264,6 +286,13 @@ synod_watch_revision(struct synod_watch *watch)
 }
 
 /* ---- closing ---- */
+
+void
+watch_close_async(struct synod_watch *watch)
+{
+	if (watch != NULL && watch_shut(watch))
+		session_post(watch->session, &watch->close_item);
+}
 
 void
 synod_watch_close(struct synod_watch *watch)

@@ -60,7 +60,7 @@ on_acquired(void *context, struct synod_lock *lock, int error)
 static void
 on_lost(void *context, struct synod_lock *lock)
 {
-	binding_finish(context, lock->loss, NULL, NULL);
+	binding_finish(context, lock->machine.loss, NULL, NULL);
 }
 
 static void

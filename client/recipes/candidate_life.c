@@ -108,7 +108,7 @@ publish(struct synod_candidate *candidate, unsigned timeout_ms, struct publicati
 	if (contender == NULL || candidate->state == CANDIDATE_DEPOSED)
 		return SYNOD_NOT_HELD;
 	/* If the lock node was deleted and created again, the name may be another session's. */
-	is_own.number = candidate->lock->session;
+	is_own.number = candidate->lock->machine.session;
 	options.conditions = &is_own;
 	options.condition_count = 1;
 	copy = malloc(sizeof *copy);
@@ -251,7 +251,7 @@ static void
 on_lost(void *context, struct synod_lock *lock)
 {
 	struct synod_candidate *candidate = context;
-	int reason = lock->loss;
+	int reason = lock->machine.loss;
 
 	monitor_lock(&candidate->monitor);
 	if (is_in(candidate, CANDIDATE_CAMPAIGNING))

@@ -248,6 +248,7 @@ forget(struct session *session)
 	session->keepalive_unanswered_us = 0;
 	session->ending_us = 0;
 	watches_on_session_end(session);
+	lock_watch_close(session);
 	atomic_store(&session->public_id, 0);
 	atomic_store(&session->public_deadline_us, 0);
 }

@@ -253,6 +253,7 @@ requests_pump(struct session *session)
 	bool has_sent;
 
 	life_pump(session);
+	lock_watch_pump(session);
 	if (!digests_pump(session))
 		return;
 	do {

@@ -20,6 +20,7 @@
 
 #include "client/session/call.h"
 #include "client/session/delivery.h"
+#include "client/session/lock_watch.h"
 #include "client/session/one_shot.h"
 
 struct session;
@@ -32,6 +33,7 @@ enum watch_life {
 	WATCH_ASKING, /* its call is in the backlog, or will be */
 	WATCH_OPEN,
 	WATCH_PAUSED, /* its queue is full */
+	WATCH_SHARED, /* see lock_watch.h */
 	WATCH_ENDED,
 };
 
@@ -69,8 +71,9 @@ struct synod_watch {
 	bool may_restart;  /* see watch_open_at() */
 	bool must_confirm; /* its next WATCH is linearizable, even if it allows stale data */
 	bool allows_stale;
-	bool reports_start; /* see watch_open_confirmed(); cleared once it has */
-	unsigned slot;      /* in the table */
+	bool reports_start;        /* see watch_open_confirmed(); cleared once it has */
+	unsigned slot;             /* in the table */
+	struct hash_entry by_path; /* while it is WATCH_SHARED */
 	struct position position;
 	struct synod_change *held; /* see delivery_hold_back(); `position` includes it */
 	/* Its queue. */
@@ -100,6 +103,7 @@ struct watches {
 	atomic_uint count;         /* opened and not closed */
 	atomic_uint queued;        /* events that wait to be taken */
 	struct synod_watch *owned; /* for options->on_loss; NULL: none */
+	struct lock_watch locks;
 	struct one_shots one_shots;
 };
 

@@ -37,6 +37,7 @@ watches_fini(struct session *session)
 		watch_release(watch);
 	}
 	one_shots_fini(session);
+	free(session->watches.locks.recent);
 	delivery_free(session->watches.scratch);
 	free(session->watches.slots);
 }
@@ -133,6 +134,8 @@ prepare(struct session *session, struct call *call)
 		request.flags |= WATCH_INITIAL;
 	}
 	position_request(&watch->position, &request);
+	if (watch == session->watches.locks.watch)
+		request.flags = WATCH_LOCKS;
 	position_resume(&watch->position);
 	watch->asks_initial = (request.flags & WATCH_INITIAL) != 0;
 	watch->number = ++session->watches.serial * WATCH_SLOTS + watch->slot;
@@ -218,6 +221,8 @@ end(struct session *session, struct synod_watch *watch, int error, struct slice 
 	leave_backlog(session, watch);
 	watch->number = 0;
 	watch->life = WATCH_ENDED;
+	if (watch == session->watches.locks.watch)
+		lock_watch_unshare(session);
 	if (scratch(session) == NULL)
 		return;
 	delivery_end(session->watches.scratch, &watch->position, error, message);
@@ -482,13 +487,14 @@ watches_on_event(struct session *session, const struct frame *frame)
 	if ((event.kind == EVENT_CHANGES || event.kind == EVENT_STATE) &&
 	    event.revision > session->read_revision)
 		session->read_revision = event.revision;
-	if (event.kind != EVENT_MARK)
+	watch = event.watch != 0 ? find(&session->watches, event.watch) : NULL;
+	/* The lock watch mostly echoes the client's own writes. */
+	if (event.kind != EVENT_MARK && (watch == NULL || watch != session->watches.locks.watch))
 		profile_on_other(&session->profile);
 	if (event.watch == 0 && event.kind == EVENT_NOTIFY)
 		return one_shots_on_event(session, &event);
 	if (event.watch == 0)
 		return event.kind == EVENT_MARK ? on_mark(session, event.revision) : SYNOD_OK;
-	watch = find(&session->watches, event.watch);
 	/* An unknown number was that of a watch that is closed or was asked for again. */
 	return watch != NULL ? on_event_of(session, watch, &event) : SYNOD_OK;
 }
@@ -538,11 +544,14 @@ watches_drop(struct session *session, struct synod_watch *watch)
 {
 	leave_backlog(session, watch);
 	send_unwatch(session, watch);
+	if (watch->life == WATCH_SHARED)
+		hash_map_remove(&session->watches.locks.sharers, &watch->by_path);
 	watch->life = WATCH_ENDED;
 	if (session->watches.slots != NULL && session->watches.slots[watch->slot] == watch)
 		session->watches.slots[watch->slot] = NULL;
 	TAILQ_REMOVE(&session->watches.list, watch, link);
-	atomic_fetch_sub(&session->watches.count, 1);
+	if (watch != session->watches.locks.watch)
+		atomic_fetch_sub(&session->watches.count, 1);
 	watch_release(watch);
 }
 
@@ -557,10 +566,15 @@ watches_take_in(struct session *session, struct synod_watch *watch)
 	}
 	/* What is asked for later could overtake the watch, where the member is behind: it may be
 	 * sent only once the watch has begun.  A state that is told first makes up for that. */
-	if (take_slot(&session->watches, watch))
-		watches_ask(session, watch, !watch->initial && !watch->position.is_known);
-	else
+	if (!take_slot(&session->watches, watch))
 		end(session, watch, SYNOD_NO_MEMORY, (struct slice){NULL, 0});
+	else if (watch->life == WATCH_SHARED)
+		hash_map_insert(&session->watches.locks.sharers, &watch->by_path,
+		                hash_bytes(slice_of(watch->path)));
+	else
+		watches_ask(session, watch,
+		            !watch->initial && !watch->position.is_known &&
+		                    watch != session->watches.locks.watch);
 }
 
 static void
@@ -625,6 +639,7 @@ watches_close(struct session *session)
 	struct synod_watch *watch;
 
 	one_shots_end_all(session, SYNOD_CLOSED, NULL);
+	hash_map_fini(&session->watches.locks.sharers);
 	TAILQ_FOREACH(watch, &session->watches.list, link)
 	{
 		leave_backlog(session, watch);

@@ -56,6 +56,7 @@ static struct {
 	char value[64];  /* of the last contender */
 	unsigned callback_depth;
 	unsigned lease_remaining_ms;
+	bool has_lock_watch;
 	bool is_first_release; /* of the member */
 	void (*on_watch_opened)(
 		void); /* before synod_watch_open() returns, as another thread might */
@@ -250,6 +251,26 @@ synod_watch_close(struct synod_watch *watch)
 {
 	if (watch != NULL)
 		watch->is_open = false;
+}
+
+void
+watch_close_async(struct synod_watch *watch)
+{
+	synod_watch_close(watch);
+}
+
+void
+handle_expect_contender(struct synod *synod)
+{
+	(void)synod;
+}
+
+bool
+watch_open_shared(struct synod *synod, const char *contender,
+                  const struct synod_watch_options *options, struct synod_watch **watch)
+{
+	return fake.has_lock_watch &&
+	       synod_watch_open(synod, contender, options, watch) == SYNOD_OK;
 }
 
 int

@@ -274,6 +274,20 @@ a_contender_missing_from_the_state_is_lost(void **state)
 }
 
 static void
+a_later_contender_with_the_same_name_is_not_taken_for_its_own(void **state)
+{
+	const struct synod_node node = {.path = CONTENDER, .stat = {.created = 130, .token = 130}};
+
+	(void)state;
+	assert_int_equal(ask(0, false), SYNOD_OK);
+	answer(0, SYNOD_OK, 0);
+	fake_event(
+		&(struct synod_event){.kind = SYNOD_EVENT_STATE, .nodes = &node, .node_count = 1});
+	assert_int_equal(told.error, SYNOD_NOT_HELD);
+	release_in_callback(SYNOD_NOT_HELD);
+}
+
+static void
 a_deleted_contender_is_a_lost_lock_once(void **state)
 {
 	(void)state;
@@ -896,6 +910,21 @@ a_second_holder_counts_only_while_its_lease_is_certain(void **state)
 }
 
 static void
+the_contender_of_a_lease_waits_for_a_watch_of_its_own(void **state)
+{
+	(void)state;
+	ask_twice();
+	fake.has_lock_watch = true;
+	fake.lease_remaining_ms = 500;
+	fake_finish(1, &(struct synod_result){.id = 9, .ttl_ms = 10000});
+	fake_finish(2, &(struct synod_result){.token = 101, .node.path = CONTENDER});
+	assert_int_equal(told.acquired, 0);
+	fake_event(&(struct synod_event){.kind = SYNOD_EVENT_MARK});
+	assert_int_equal(told.token, 101);
+	fake_close();
+}
+
+static void
 assert_contends_after(struct synod_lock *first, unsigned calls)
 {
 	assert_int_equal(fake.call_count, calls);
@@ -970,6 +999,7 @@ main(void)
 		TEST(a_grant_after_waiting_brings_its_revision_as_the_token),
 		TEST(a_grant_hidden_by_compaction_is_found_in_the_state),
 		TEST(a_contender_missing_from_the_state_is_lost),
+		TEST(a_later_contender_with_the_same_name_is_not_taken_for_its_own),
 		TEST(a_deleted_contender_is_a_lost_lock_once),
 		TEST(the_end_of_the_session_is_the_end_of_the_lock),
 		TEST(a_lock_that_can_no_longer_be_counted_on_is_lost_and_still_given_back),
@@ -1002,6 +1032,7 @@ main(void)
 		TEST(a_non_blocking_release_completes_with_the_response),
 		TEST(try_only_waits_for_a_lock_of_its_handle_that_is_being_released),
 		TEST(a_second_holder_counts_only_while_its_lease_is_certain),
+		TEST(the_contender_of_a_lease_waits_for_a_watch_of_its_own),
 		TEST(a_request_that_gets_no_lease_waits_for_the_session),
 		TEST(try_only_does_not_queue_behind_a_request_without_a_lease),
 		TEST(a_member_of_the_first_release_gets_no_contender_with_a_lease),
