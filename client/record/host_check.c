@@ -65,7 +65,9 @@ host_check_wanted(const struct synod_instance *node)
 	for (size_t i = 0; i < node->check_count; i++) {
 		struct host_check next = from_node_check(node, &node->checks[i]);
 
-		if (severity(&next) > severity(&worst))
+		/* Only an agent's own registrations depend on it, and they have that check too. */
+		if (strcmp(node->checks[i].id, HEARTBEAT_CHECK_ID) != 0 &&
+		    severity(&next) > severity(&worst))
 			worst = next;
 	}
 	return worst;

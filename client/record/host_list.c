@@ -150,7 +150,13 @@ put_on_host(struct host_list *list, struct host *host, const struct host_instanc
 	note_signs_of_life(host, &item->instance, is_its_node);
 }
 
-/* The address of an instance gets a host of its own, unless it is that of the instance's node. */
+static const struct host *
+find_agent(const struct host_list *list, const char *name)
+{
+	return name != NULL ? host_list_find(list, name) : NULL;
+}
+
+/* The address of an instance gets a host of its own, unless a node has it. */
 static void
 place(struct host_list *list, const struct host_instance *item,
       const struct host_placement *placement, const char *node_address)
@@ -160,9 +166,10 @@ place(struct host_list *list, const struct host_instance *item,
 		(placement->node == NULL || strcasecmp(placement->address, node_address) != 0);
 	struct host_names hosts;
 
-	if (placement->node != NULL)
+	if (placement->node != NULL && find_agent(list, placement->node_agent) == NULL)
 		host_list_add(list, (struct host_identity){placement->node, node_address, false});
-	if (has_own_address && placement->member == NULL)
+	if (has_own_address && placement->member == NULL &&
+	    find_agent(list, placement->address_agent) == NULL)
 		host_list_add_address(list, placement->address);
 	host_names_of(placement, &hosts);
 	for (size_t i = 0; i < hosts.count; i++)
@@ -176,11 +183,14 @@ host_list_add_instance(struct host_list *list, const char *service, struct recor
                        const struct host_placement *placement, const char *node_address)
 {
 	const struct host_check wanted = host_check_for(placement, find_node, list);
+	const char *node = placement->node;
 	struct host_instance *item;
 
 	if (instance_is_dormant(instance))
 		return;
 	item = arena_alloc(&list->arena, sizeof *item);
+	if (node != NULL)
+		node = arena_copy(&list->arena, slice_of(node));
 	service = arena_copy(&list->arena, slice_of(service));
 	if (list->arena.has_failed || !ARRAY_TRY_RESERVE(list->instances, list->instance_capacity,
 	                                                 list->instance_count + 1)) {
@@ -191,6 +201,7 @@ host_list_add_instance(struct host_list *list, const char *service, struct recor
 	*item = (struct host_instance){
 		.service = service,
 		.instance = *instance,
+		.node = node,
 		.is_pending = !host_check_is_current(instance, &wanted),
 		.record = record,
 	};
@@ -203,7 +214,10 @@ host_list_add_instance(struct host_list *list, const char *service, struct recor
 static enum synod_health
 health_of(const struct host *host)
 {
-	return host->node != NULL ? host->node->instance.health : SYNOD_PASSING;
+	if (host->node == NULL)
+		return SYNOD_PASSING;
+	return host_has_silent_agent(host) ? instance_true_health(&host->node->instance)
+	                                   : host->node->instance.health;
 }
 
 bool
@@ -212,10 +226,34 @@ host_is_drained(const struct host *host)
 	return health_of(host) == SYNOD_DRAINING;
 }
 
+static const struct synod_check_result *
+heartbeat_of(const struct host *host)
+{
+	for (size_t i = 0; host->node != NULL && i < host->node->instance.check_count; i++)
+		if (strcmp(host->node->instance.checks[i].id, HEARTBEAT_CHECK_ID) == 0)
+			return &host->node->instance.checks[i];
+	return NULL;
+}
+
+bool
+host_has_agent(const struct host *host)
+{
+	return heartbeat_of(host) != NULL;
+}
+
+bool
+host_has_silent_agent(const struct host *host)
+{
+	const struct synod_check_result *heartbeat = heartbeat_of(host);
+
+	return heartbeat != NULL && heartbeat->status != SYNOD_PASSING;
+}
+
 bool
 host_is_dead(const struct host *host)
 {
-	return host->silent > 0 && host->heard == 0;
+	return (host_has_agent(host) ? host_has_silent_agent(host) : host->silent > 0) &&
+	       host->heard == 0;
 }
 
 const char *
@@ -232,6 +270,8 @@ host_reason(const struct host *host)
 
 	if (node != NULL && node->health == SYNOD_DRAINING)
 		return node->maintenance != NULL ? node->maintenance : "";
+	if (host_has_silent_agent(host))
+		return "its agent is silent";
 	if (host_is_dead(host))
 		return "its instances are silent";
 	for (size_t i = 0; node != NULL && node->health != SYNOD_PASSING && i < node->check_count;

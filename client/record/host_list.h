@@ -17,6 +17,7 @@
 struct host_instance {
 	const char *service;
 	struct synod_instance instance;
+	const char *node;      /* of a Consul registration; otherwise NULL */
 	bool is_pending;       /* the leader has yet to copy the state of its hosts into it */
 	struct record *record; /* private */
 };
@@ -74,7 +75,10 @@ void host_list_sort(struct host_list *list);
 
 bool host_is_drained(const struct host *host);
 
-/* Return true if an instance of HOST is silent, and none shows a sign of life. */
+bool host_has_agent(const struct host *host);
+bool host_has_silent_agent(const struct host *host);
+
+/* Return true if the agent or an instance of HOST is silent, and none shows a sign of life. */
 bool host_is_dead(const struct host *host);
 
 /* Return "draining", "dead", or else the state of the node's checks. */

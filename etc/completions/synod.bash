@@ -223,7 +223,7 @@ _synod_argument()
 	"settings 0") _synod_words set reset ;;
 	"settings 1") _synod_words container_linger_ms leader_site ;;
 	"quota 0") if [[ $typed == /* ]]; then _synod_paths; else _synod_words set remove; fi ;;
-	"host 0") _synod_words list drain undrain ;;
+	"host 0") _synod_words list drain undrain remove ;;
 	"host 1") [[ ${arguments[0]} == list ]] || _synod_offer "${synod[@]}" ls /services/@nodes ;;
 	"service 0") _synod_words show add report drain undrain remove brake ;;
 	"resolve 0" | "register 0" | "service 1") _synod_offer "${synod[@]}" ls /services ;;

@@ -117,7 +117,7 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
         case 'quota 0'
             string match -q -- '/*' "$argv[5]"; and __synod_paths $argv[5..-1]; or __synod_words set remove
         case 'host 0'
-            __synod_words list drain undrain
+            __synod_words list drain undrain remove
         case 'host 1'
             test "$argv[3]" = list; or $synod ls -- /services/@nodes 2>/dev/null
         case 'service 0'

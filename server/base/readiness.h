@@ -36,7 +36,9 @@ struct readiness {
 	/* A copy of the state from before this slot must not be used: server/member/catch_up.h. */
 	atomic_uint_least64_t catch_up_slot;
 	atomic_uint_least64_t ballot_round; /* changes when a new leader has taken over */
-	atomic_uint ticks;                  /* advances while the member's strand runs */
+	/* The part of the ensemble's id that a restore changes; 0 while it is unknown. */
+	atomic_uint_least64_t ensemble;
+	atomic_uint ticks; /* advances while the member's strand runs */
 };
 
 /* Describe STATE for logs and error messages. */

@@ -197,6 +197,16 @@ publish_hosts(struct member *member)
 		peers_send_facts(member);
 }
 
+static uint64_t
+ensemble_number(const struct identity *identity)
+{
+	uint64_t number = 0;
+
+	for (size_t i = 0; identity->has_ensemble_id && i < sizeof number; i++)
+		number = number << 8 | identity->ensemble_id[i];
+	return number;
+}
+
 void
 watchdog_tick(struct member *member)
 {
@@ -216,6 +226,7 @@ watchdog_tick(struct member *member)
 	watchdog->state = state;
 	if (published != NULL) {
 		publish_hosts(member);
+		atomic_store(&published->ensemble, ensemble_number(&member->identity));
 		atomic_store(&published->rollout_problem, rollout_problem(member));
 		atomic_store(&published->state, (int)state);
 		atomic_store(&published->awaits_vote,

@@ -145,6 +145,22 @@ is_drained_node(struct slice text, const char *name)
 	return strcmp(expected, name) == 0;
 }
 
+/* Store the NODE that the alias of ADDRESS names, or "". */
+static int
+find_agent(struct namespace *namespace, const char *address, char node[NAME_SIZE])
+{
+	char path[sizeof HOSTS_PATH + CONSUL_NAME_SIZE] = HOSTS_PATH "/";
+	struct node *alias = NULL;
+	int error = SYNOD_OK;
+
+	node[0] = '\0';
+	if (consul_alias_name(address, path + sizeof HOSTS_PATH))
+		error = node_find(namespace, slice_of(path), &alias);
+	if (error == SYNOD_OK && alias != NULL)
+		copy_name(node_of(node_data(alias)), node);
+	return error;
+}
+
 void
 host_drain_pack(struct buffer *packed, struct slice text)
 {
@@ -157,13 +173,19 @@ int
 host_drain_find(struct namespace *namespace, struct cursor *packed, char name[CONSUL_NAME_SIZE])
 {
 	char address[NAME_SIZE], node[NAME_SIZE], path[sizeof HOSTS_PATH + CONSUL_NAME_SIZE];
-	char member[NAME_SIZE];
+	char member[NAME_SIZE], address_agent[NAME_SIZE] = "", node_agent[NAME_SIZE] = "";
 	struct host_placement placement = {.address = copy_name(cursor_binary(packed), address),
-	                                   .member = member};
+	                                   .member = member,
+	                                   .address_agent = address_agent,
+	                                   .node_agent = node_agent};
 	struct host_names hosts;
 	int error = find_member(namespace, address, member);
 
 	placement.node = copy_name(cursor_binary(packed), node);
+	if (error == SYNOD_OK)
+		error = find_agent(namespace, address, address_agent);
+	if (error == SYNOD_OK)
+		error = find_agent(namespace, node, node_agent);
 	if (PLANTED(DRAIN_MISSES_REMOTE) && node[0] != '\0')
 		placement = (struct host_placement){.address = "", .node = node};
 	host_names_of(&placement, &hosts);

@@ -96,3 +96,10 @@ consul_node_record_name(const char *node, char name[CONSUL_NAME_SIZE])
 		write_hashed_name(node, name);
 	}
 }
+
+bool
+consul_alias_name(const char *address, char name[CONSUL_NAME_SIZE])
+{
+	name[0] = '@';
+	return address != NULL && host_format_ip(address, name + 1) != NULL;
+}

@@ -21,4 +21,8 @@ void consul_instance_name(const char *node, const char *id, char name[CONSUL_NAM
 /* Store the name of the record of NODE.  Node names match in any letter case. */
 void consul_node_record_name(const char *node, char name[CONSUL_NAME_SIZE]);
 
+/* Store the name of the alias of ADDRESS (hosts.h).  Returns false if it is NULL or no IP address.
+ */
+bool consul_alias_name(const char *address, char name[CONSUL_NAME_SIZE]);
+
 #endif

@@ -37,6 +37,8 @@ host_names_of(const struct host_placement *placement, struct host_names *hosts)
 	add_name(hosts, placement->address);
 	add_name(hosts, host_format_ip(placement->address, hosts->ip));
 	add_name(hosts, placement->member);
+	add_name(hosts, placement->address_agent);
+	add_name(hosts, placement->node_agent);
 	hosts->checked_count = placement->is_unlisted    ? 0
 	                       : placement->node != NULL ? 1
 	                                                 : hosts->count;

@@ -6,6 +6,10 @@
  * on; of the other two, only a drain applies to it.  The "address" field of a node record is not
  * used: the permission to write one node record must not reach the instances of other hosts.
  *
+ * An agent's node is named after its host.  For each of the host's addresses it has an alias: the
+ * record @ADDRESS, which has that "address" and names the node.  An instance that is on the node
+ * ADDRESS is also on the node that the alias names.
+ *
  * The state machine uses this rule, so it must not change for a released feature level.
  */
 #ifndef SHARED_PROTOCOL_HOSTS_H
@@ -26,12 +30,14 @@
 #define MEMBER_ADDRESSES_PATH "/synod/checkers/addresses"
 
 #define HOST_IP_SIZE          46
-#define HOST_NAMES_MAX        4
+#define HOST_NAMES_MAX        6
 
 struct host_placement {
 	const char *address; /* that the instance publishes */
 	const char *node;    /* of a Consul registration; otherwise NULL */
 	const char *member;  /* the node of the member that has the address, or NULL */
+	const char *address_agent,
+		*node_agent; /* what the aliases of the first two name, or NULL */
 	bool is_unlisted;    /* it is on no node of Consul's catalog, so only drains apply */
 };
 

@@ -22,13 +22,19 @@ check_host(const struct host *host, struct diagnosis *diagnosis)
 {
 	const char *reason = host_reason(host);
 
+	if (host_has_silent_agent(host))
+		diagnosis_advise(diagnosis, host->identity.name, "agent",
+		                 "start synod-agent there, or use `synod host remove` if the "
+		                 "machine is gone",
+		                 "the host's agent is silent");
 	if (host_is_drained(host))
-		add_note(
-			diagnosis, host->identity.name, "drain",
-			"end it with `synod host undrain`, also if the machine is gone: it applies "
-			"to the next machine at that address",
-			must_format("the host is drained%s%s", reason[0] != '\0' ? ": " : "",
-		                    reason));
+		add_note(diagnosis, host->identity.name, "drain",
+		         host_has_agent(host) ? "end it with `synod host undrain`"
+		                              : "end it with `synod host undrain`, also if the "
+		                                "machine is gone: it applies "
+		                                "to the next machine at that address",
+		         must_format("the host is drained%s%s", reason[0] != '\0' ? ": " : "",
+		                     reason));
 }
 
 static bool

@@ -1,4 +1,4 @@
-/* synod host list, drain and undrain. */
+/* synod host list, drain, undrain and remove. */
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -23,6 +23,7 @@ write_host_fields(struct json_writer *json, const struct host *host)
 {
 	json_string(json, "host", host->identity.name);
 	json_string(json, "address", host->identity.address);
+	json_bool(json, "agent", host_has_agent(host));
 	json_string(json, "state", host_state_name(host));
 	json_bool(json, "dead", host_is_dead(host));
 	json_string(json, "reason", host_reason(host));
@@ -107,26 +108,34 @@ edit_node(void *context, struct instance_record *record, char *why)
 }
 
 static int
-write_node(struct cli *cli, struct change *change, const struct host *host)
+update_record(struct cli *cli, struct change *change, const char *service, const char *name,
+              instance_edit *edit)
 {
-	char name[CONSUL_NAME_SIZE], message[INSTANCE_WHY_SIZE];
+	char message[INSTANCE_WHY_SIZE];
 	const struct instance_update_options options = {
 		.call.timeout_ms = cli_timeout_ms(cli),
-		.edit = edit_node,
+		.edit = edit,
 		.edit_context = change,
 		.message = message,
 		.message_size = sizeof message,
 	};
-	int error;
+	int error = instance_update(cli->synod, service, name, &options);
 
-	change->host = host;
-	consul_node_record_name(host->identity.name, name);
-	error = instance_update(cli->synod, CONSUL_NODES_DIRECTORY, name, &options);
 	if (error == SYNOD_OK)
 		return 0;
 	return cli_fail(cli, change->subject, error,
 	                &(struct synod_result){.error = error,
 	                                       .message = message[0] != '\0' ? message : NULL});
+}
+
+static int
+write_node(struct cli *cli, struct change *change, const struct host *host, instance_edit *edit)
+{
+	char name[CONSUL_NAME_SIZE];
+
+	change->host = host;
+	consul_node_record_name(host->identity.name, name);
+	return update_record(cli, change, CONSUL_NODES_DIRECTORY, name, edit);
 }
 
 /* ---- draining ---- */
@@ -239,9 +248,9 @@ write_change(struct json_writer *json, const struct host *host)
 }
 
 static void
-print_change(const struct host *host, const struct change *change, bool is_counted)
+print_change(const struct host *host, const char *verb, bool is_counted)
 {
-	printf("%s ", change->is_drain ? "draining" : "undrained");
+	printf("%s ", verb);
 	cli_print_name(host->identity.name);
 	if (is_counted)
 		printf(": %zu instance%s", host->instance_count,
@@ -301,7 +310,8 @@ report(const struct cli *cli, struct host_reader *reader, const struct change *c
 		instances += host->instance_count;
 		write_change(&json, host);
 		if (!cli->json && !cli->quiet)
-			print_change(host, change, !reader->is_partial);
+			print_change(host, change->is_drain ? "draining" : "undrained",
+			             !reader->is_partial);
 	}
 	if (cli->json)
 		json_end(&json, ']');
@@ -332,11 +342,86 @@ change_host(struct cli *cli, struct change *change)
 		                  "`synod host list` lists the hosts");
 	for (size_t i = 0; i < reader.list.count && code == 0; i++)
 		if (is_meant(reader.list.hosts[i], named, change->subject))
-			code = write_node(cli, change, reader.list.hosts[i]);
+			code = write_node(cli, change, reader.list.hosts[i], edit_node);
 	if (code == 0)
 		code = wait_for_instances(cli, &reader, change->subject);
 	if (code == 0)
 		report(cli, &reader, change);
+	host_reader_fini(&reader);
+	return code;
+}
+
+/* ---- removing ---- */
+
+static int
+remove_record(void *context, struct instance_record *record, char *why)
+{
+	(void)context;
+	return record->exists ? instance_record_deregister(record, why) : SYNOD_OK;
+}
+
+/* A registration of another node stays, even if it publishes an address of HOST. */
+static void
+select_own_instances(const struct host_reader *reader, struct host *host)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < host->instance_count; i++)
+		if (host->instances[i]->node == NULL ||
+		    host_reader_find(reader, host->instances[i]->node) == host)
+			host->instances[count++] = host->instances[i];
+	host->instance_count = count;
+}
+
+/* The node's record goes last, so that its instances never lose a drain or a failing check. */
+static int
+remove_records(struct cli *cli, struct change *change, const struct host *host)
+{
+	int code = 0;
+
+	for (size_t i = 0; i < host->instance_count && code == 0; i++)
+		code = update_record(cli, change, host->instances[i]->service,
+		                     host->instances[i]->instance.id, remove_record);
+	if (code == 0 && host->node != NULL)
+		code = write_node(cli, change, host, remove_record);
+	if (code == 0 && cli->json) {
+		struct json_writer json = json_begin('[');
+
+		write_change(&json, host);
+		json_end(&json, ']');
+	} else if (code == 0 && !cli->quiet) {
+		print_change(host, "removed", true);
+	}
+	return code;
+}
+
+static int
+remove_named(struct cli *cli, const struct host_reader *reader, struct change *change)
+{
+	struct host *host = host_reader_find(reader, change->subject);
+
+	if (reader->is_partial)
+		return cli_refuse(change->subject, SYNOD_DENIED,
+		                  "you may not read all records, so instances could be left behind",
+		                  "use credentials that may read " SERVICES_PATH);
+	if (host == NULL)
+		return cli_refuse(change->subject, SYNOD_NOT_FOUND, "no such host",
+		                  "`synod host list` lists the hosts");
+	if (host->identity.is_member && !host_has_agent(host))
+		return cli_refuse(change->subject, SYNOD_BAD_ARGUMENT, "a member runs on the host",
+		                  "use `synod member remove` first");
+	select_own_instances(reader, host);
+	return remove_records(cli, change, host);
+}
+
+static int
+remove_host(struct cli *cli, struct change *change)
+{
+	struct host_reader reader;
+	int code = host_reader_read(cli, &reader);
+
+	if (code == 0)
+		code = remove_named(cli, &reader, change);
 	host_reader_fini(&reader);
 	return code;
 }
@@ -346,12 +431,14 @@ command_host(struct cli *cli)
 {
 	const char *name = cli->word_count > 0 ? cli->words[0] : "list";
 	bool is_list = strcmp(name, "list") == 0 || strcmp(name, "ls") == 0;
+	bool is_removal = strcmp(name, "remove") == 0;
 	struct change change = {.is_drain = strcmp(name, "drain") == 0,
 	                        .reason = cli->options.text[OPTION_REASON]};
 	int code;
 
-	if (!is_list && !change.is_drain && strcmp(name, "undrain") != 0)
-		return cli_usage(cli, "unknown subcommand '%s'; expected list, drain or undrain",
+	if (!is_list && !change.is_drain && !is_removal && strcmp(name, "undrain") != 0)
+		return cli_usage(cli,
+		                 "unknown subcommand '%s'; expected list, drain, undrain or remove",
 		                 name);
 	if (!change.is_drain && cli->options.given[OPTION_REASON])
 		return cli_usage(cli, "--reason does not apply to %s", name);
@@ -363,6 +450,8 @@ command_host(struct cli *cli)
 	if (code != 0 || is_list)
 		return code != 0 ? code : list_hosts(cli);
 	change.subject = cli->words[1];
+	if (is_removal)
+		return remove_host(cli, &change);
 	code = require_level(cli, change.subject);
 	return code != 0 ? code : change_host(cli, &change);
 }

@@ -15,6 +15,40 @@
 #define PAGE_SIZE   500
 #define NUMBERS_MAX 8 /* addresses of one member's name */
 
+/* ---- agents ---- */
+
+struct agent_alias {
+	struct hash_entry by_name;
+	char *name, *node;
+};
+
+static void
+add_agent(struct host_reader *reader, const char *name, const char *node)
+{
+	struct agent_alias *alias = must(calloc(1, sizeof *alias));
+
+	alias->name = must_copy(name);
+	alias->node = must_copy(node);
+	hash_map_insert(&reader->agents, &alias->by_name, hash_bytes(slice_of(name)));
+}
+
+/* Return the node of the agent that has ADDRESS, or NULL. */
+static const char *
+agent_at(const struct host_reader *reader, const char *address)
+{
+	char name[CONSUL_NAME_SIZE];
+
+	if (!consul_alias_name(address, name))
+		return NULL;
+	HASH_MAP_EACH_MATCH (entry, &reader->agents, hash_bytes(slice_of(name))) {
+		const struct agent_alias *alias = HASH_ITEM(entry, struct agent_alias, by_name);
+
+		if (strcmp(alias->name, name) == 0)
+			return alias->node;
+	}
+	return NULL;
+}
+
 /* ---- members ---- */
 
 static struct host *
@@ -34,8 +68,11 @@ struct host *
 host_reader_find(const struct host_reader *reader, const char *name)
 {
 	struct host *host = find_alias(reader, name);
+	const char *agent = agent_at(reader, name);
 
-	return host != NULL ? host : host_list_find(&reader->list, name);
+	if (host == NULL)
+		host = host_list_find(&reader->list, name);
+	return host == NULL && agent != NULL ? host_list_find(&reader->list, agent) : host;
 }
 
 static void
@@ -194,6 +231,8 @@ visit_node(struct cli *cli, struct host_reader *reader, const char *service,
 	consul_node_record_name(node, name);
 	if (consul_of(&decoded) != NULL && strcmp(name, child->path) == 0)
 		host_list_add_node(&reader->list, node, decoded.record);
+	else if (consul_of(&decoded) != NULL && child->path[0] == '@')
+		add_agent(reader, child->path, node);
 	decoded_record_fini(&decoded);
 	return 0;
 }
@@ -211,6 +250,8 @@ visit_instance(struct cli *cli, struct host_reader *reader, const char *service,
 		.address = address,
 		.node = consul != NULL ? text_or(consul, "node", address) : NULL,
 		.member = member != NULL ? member->identity.name : NULL,
+		.address_agent = agent_at(reader, address),
+		.node_agent = agent_at(reader, text_or(consul, "node", NULL)),
 		.is_unlisted = consul == NULL && !record_address_is_valid(address),
 	};
 
@@ -264,5 +305,14 @@ host_reader_fini(struct host_reader *reader)
 	for (size_t i = 0; i < reader->alias_count; i++)
 		free(reader->aliases[i].text);
 	free(reader->aliases);
+	HASH_MAP_EACH (entry, &reader->agents) {
+		struct agent_alias *alias = HASH_ITEM(entry, struct agent_alias, by_name);
+
+		hash_map_remove(&reader->agents, entry);
+		free(alias->name);
+		free(alias->node);
+		free(alias);
+	}
+	hash_map_fini(&reader->agents);
 	*reader = (struct host_reader){0};
 }

@@ -15,7 +15,8 @@ struct host_reader {
 	struct host_list list;
 	struct host_alias *aliases;
 	size_t alias_count, alias_capacity;
-	bool is_partial; /* the user may not read some records */
+	struct hash_map agents; /* by the names of their aliases (shared/protocol/hosts.h) */
+	bool is_partial;        /* the user may not read some records */
 };
 
 /* Read all records that the user may read.  Returns 0 or an exit code; call host_reader_fini() in
@@ -25,7 +26,8 @@ int host_reader_read(struct cli *cli, struct host_reader *reader);
 int host_reader_read_records(struct cli *cli, struct host_reader *reader);
 void host_reader_fini(struct host_reader *reader);
 
-/* Return the host with this node name, or that of the member with this name or address; or NULL. */
+/* Return the host with this node name, or that of the member or agent with this name or address; or
+ * NULL. */
 struct host *host_reader_find(const struct host_reader *reader, const char *name);
 
 #endif

@@ -10,6 +10,7 @@
 #include "client/record/check_definition.h"
 #include "client/record/host_check.h"
 #include "client/record/record.h"
+#include "server/gateway/consul_format/agent_identity.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/consul_format/typed_objects.h"
 #include "shared/base/check.h"
@@ -187,6 +188,21 @@ host_of_node_check(const struct draft *draft, const char *id)
 	return text_or(cJSON_GetObjectItem(consul, "check_hosts"), id, "");
 }
 
+static void
+read_agent_check(const struct draft *draft, struct catalog_check *check)
+{
+	static const char *const kinds[] = {"http", "tcp", "grpc", "script"};
+	const cJSON *json = field(field(draft->consul, "agent_checks"), check->id);
+
+	if (json == NULL || strcmp(check->kind, "external") != 0)
+		return;
+	check->is_run_by_agent = true;
+	check->sequence = agent_sequence_of(cJSON_GetNumberValue(field(json, "sequence")));
+	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+		if (strcmp(text_or(json, "kind", ""), kinds[i]) == 0)
+			check->kind = kinds[i];
+}
+
 /* Keep the checks sorted by ID, and ignore a second one with the same ID. */
 static void
 add_check(struct draft *draft, struct catalog_check check)
@@ -203,6 +219,8 @@ add_check(struct draft *draft, struct catalog_check check)
 	                           ? print_object(draft, consul_typed_definition(definition, NULL))
 	                           : "";
 	check.host = draft->entry.is_node ? host_of_node_check(draft, check.id) : "";
+	check.is_protected &= !draft->entry.is_node || !catalog_is_heartbeat(&check);
+	read_agent_check(draft, &check);
 	draft->checks[at] = check;
 	draft->entry.check_count++;
 }
@@ -343,6 +361,27 @@ bool
 catalog_is_heartbeat(const struct catalog_check *check)
 {
 	return strcmp(check->id, HEARTBEAT_CHECK_ID) == 0;
+}
+
+bool
+catalog_is_heard(const struct catalog_instance *entry)
+{
+	for (size_t i = 0; i < entry->check_count; i++)
+		if (catalog_is_heartbeat(&entry->checks[i]))
+			return entry->checks[i].status == SYNOD_PASSING;
+	return false;
+}
+
+static enum liveness
+liveness_without_heartbeat(const struct catalog_instance *node)
+{
+	enum liveness liveness = LIVENESS_HEALTHY;
+
+	for (size_t i = 0; i < node->check_count && liveness != LIVENESS_FAILED; i++)
+		if (node->checks[i].status == SYNOD_CRITICAL &&
+		    !catalog_is_heartbeat(&node->checks[i]))
+			liveness = node->checks[i].is_protected ? LIVENESS_KEPT : LIVENESS_FAILED;
+	return liveness;
 }
 
 /* ---- the block ---- */
@@ -530,6 +569,8 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 	if (entry->is_listed)
 		read_checks(draft);
 	entry = pack(draft, text);
+	if (entry->is_node && host_is_agent(entry->host))
+		entry->liveness = liveness_without_heartbeat(entry);
 	while (draft->printed_count > 0)
 		cJSON_free(draft->printed[--draft->printed_count]);
 	free((void *)draft->consul_tags);

@@ -31,6 +31,8 @@ struct catalog_check {
 	enum synod_health status; /* passing, warning or critical, as stored */
 	bool is_protected;        /* critical by silence, and its owner is kept */
 	bool is_derived;          /* it is not an element of the record's "checks" */
+	bool is_run_by_agent;     /* `kind` is then what the agent runs, and may be "script" */
+	uint64_t sequence;        /* of that agent's last result */
 };
 
 /* The node /services/SERVICE/NAME. */
@@ -56,7 +58,8 @@ struct catalog_instance {
 	const struct synod_check_result
 		*host_check; /* "_host", which is not in `checks`; or NULL */
 
-	/* Without regard to its node.  That of a node record ignores the heartbeats of a proxy. */
+	/* Without regard to its node.  That of a node record ignores the heartbeats of its agent.
+	 */
 	enum liveness liveness;
 	bool has_ip;
 	struct catalog_address ip;
@@ -121,6 +124,9 @@ uint64_t catalog_definition_hash(const struct catalog_instance *entry);
 /* Return true if CHECK follows the heartbeats of a machine.  Consul's API shows it as the node's
  * serfHealth. */
 bool catalog_is_heartbeat(const struct catalog_check *check);
+
+/* Return true if ENTRY has that check, and it passes. */
+bool catalog_is_heard(const struct catalog_instance *entry);
 
 /* Return false if TEXT is not an IP address. */
 bool catalog_address_parse(const char *text, struct catalog_address *address);

@@ -112,16 +112,15 @@ count_heartbeat(const char *host, const struct machine *machine)
 
 		if (watch != NULL && !machine_differs(&watch->machine, machine))
 			watch->heartbeats++;
-		if (watch != NULL && machine_is_known(machine))
+		if (watch != NULL && machine->name[0] != '\0')
 			watch->last_machine = *machine;
 	}
 	pthread_mutex_unlock(&mutex);
 }
 
-void
-heartbeats_add(const char *member, const char *ip, struct slice header)
+static void
+count_for_source(const char *member, const char *ip, struct machine machine)
 {
-	const struct machine machine = machine_parse(header);
 	struct host_node node;
 
 	count_heartbeat(ip, &machine);
@@ -132,6 +131,24 @@ heartbeats_add(const char *member, const char *ip, struct slice header)
 		return;
 	count_heartbeat(node.name, &machine);
 	count_heartbeat(node.address, &machine);
+}
+
+void
+heartbeats_add(const char *member, const char *ip, struct slice header)
+{
+	count_for_source(member, ip, machine_parse(header));
+}
+
+/* The host name must not count: an earlier machine at the address may have had it too. */
+void
+heartbeats_add_agent(const char *member, const char *ip, struct slice header, const char *host)
+{
+	struct machine machine = machine_parse(header);
+
+	count_heartbeat(host, &machine);
+	machine.name[0] = '\0';
+	if (machine_is_known(&machine))
+		count_for_source(member, ip, machine);
 }
 
 uint64_t

@@ -23,6 +23,10 @@ bool heartbeats_is_watched(const char *host);
 /* Count a heartbeat that MEMBER has received, for the address IP and for its node.  HEADER is the
  * value of MACHINE_HEADER. */
 void heartbeats_add(const char *member, const char *ip, struct slice header);
+/* Count one of the agent with the identity HOST.  It also counts for what the same boot created
+ * through the proxy. */
+void heartbeats_add_agent(const char *member, const char *ip, struct slice header,
+                          const char *host);
 uint64_t heartbeats_count(const struct heartbeat_watch *watch);
 
 /* Return the machine that the host's heartbeats named last, whether or not they counted.  That may

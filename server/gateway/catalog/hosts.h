@@ -6,8 +6,18 @@
 #include "server/base/member_hosts.h"
 #include "server/gateway/catalog/view.h"
 
-/* The result points into ENTRY and HOME. */
-struct host_placement catalog_placement_of(const struct catalog_instance *entry,
+/* Return the alias of ADDRESS, whose `node` is that of an agent; or NULL. */
+const struct catalog_instance *catalog_get_alias(const struct catalog_view *view,
+                                                 const char *address);
+bool catalog_is_alias(const struct catalog_instance *entry); /* accepts NULL */
+
+/* Return the record of the node that ALIAS names, if that still lists the address; or NULL. */
+const struct catalog_instance *catalog_alias_holder(const struct catalog_view *view,
+                                                    const struct catalog_instance *alias);
+
+/* The result points into VIEW, ENTRY and HOME. */
+struct host_placement catalog_placement_of(const struct catalog_view *view,
+                                           const struct catalog_instance *entry,
                                            struct host_node *home);
 
 /* Return true if ENTRY lacks the check "_host" that the node records of VIEW ask for, or has

@@ -1,4 +1,5 @@
 /* Registers Consul's API with the HTTP server. */
+#include "server/gateway/catalog/sender.h"
 #include "server/gateway/consul/blocking_query.h"
 #include "server/gateway/consul/catalog/topic.h"
 #include "server/gateway/consul/errors.h"
@@ -29,7 +30,7 @@ static struct tally tallies[sizeof routes / sizeof routes[0]];
 static void
 dispatch(struct exchange *exchange, unsigned row)
 {
-	if (query_options_check(exchange, parameter_lists[row]) &&
+	if (sender_admit(exchange) && query_options_check(exchange, parameter_lists[row]) &&
 	    !blocking_query_start(exchange, &routes[row], watches[row]))
 		routes[row].handler(exchange);
 }

@@ -5,13 +5,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/gateway/catalog/request.h"
 #include "server/gateway/consul/agent/client.h"
+#include "server/gateway/consul/catalog/json.h"
 #include "server/gateway/http/authentication.h"
 #include "server/gateway/http/worker_pool.h"
 #include "shared/net/address.h"
 #include "shared/protocol/access.h"
 
-#define REVISION "synod " SYNOD_VERSION
+#define REVISION   "synod " SYNOD_VERSION
+
+#define AGENT_PORT "0" /* agents do not gossip */
 
 /* The values of Status in a member. */
 #define STATUS_ALIVE  1
@@ -62,6 +66,17 @@ consul_write_member(const struct exchange *exchange, struct json_writer *writer,
 	write_agent(exchange, writer, name, &node, address.port, member->reachable);
 }
 
+void
+consul_write_agent(const struct exchange *exchange, struct json_writer *writer,
+                   const struct catalog_instance *record)
+{
+	struct host_node node = {0};
+
+	snprintf(node.name, sizeof node.name, "%s", record->node);
+	snprintf(node.address, sizeof node.address, "%s", record->node_address);
+	write_agent(exchange, writer, NULL, &node, AGENT_PORT, catalog_is_heard(record));
+}
+
 static void
 write_dns(struct json_writer *writer, const char *setting)
 {
@@ -98,13 +113,31 @@ write_debug_config(const struct exchange *exchange, struct json_writer *writer, 
 	json_close(writer, '}');
 }
 
+/* ACCESS is NULL without an agent.  The identity in a request does not permit reading its node. */
 static void
-respond_with_self(struct exchange *exchange)
+write_own_meta(struct json_writer *writer, const struct catalog_access *access, const char *name)
+{
+	const struct catalog_instance *record =
+		access != NULL ? catalog_get_node_record(access->view, name) : NULL;
+
+	if (record != NULL && catalog_permits_record(access->grant, ACCESS_READ, record)) {
+		const struct consul_node node = consul_node_of(access->view, access->grant, record);
+
+		consul_write_node_meta(writer, "Meta", &node);
+	} else {
+		json_raw(writer, "Meta", slice_of("{\"consul-network-segment\":\"\"}"));
+	}
+}
+
+static void
+send_self(struct exchange *exchange, const struct catalog_access *access)
 {
 	const struct gateway_options *options = &exchange->user->client.options;
 	struct json_writer writer = {0};
 	struct address address = {0};
 	struct agent_client client;
+	struct agent_identity agent = {0};
+	bool has_agent = sender_of(exchange, &agent) != SENDER_CLIENT;
 
 	agent_client_init(&client, exchange);
 	address_parse(options->advertise[0] != '\0' ? options->advertise : options->member,
@@ -114,26 +147,45 @@ respond_with_self(struct exchange *exchange)
 	json_string(&writer, "Datacenter", consul_datacenter(exchange));
 	json_string(&writer, "PrimaryDatacenter", consul_datacenter(exchange));
 	json_string(&writer, "NodeName", client.node.name);
-	json_string(&writer, "NodeID", "");
+	json_string(&writer, "NodeID", agent.id);
 	json_string(&writer, "Revision", REVISION);
 	json_bool(&writer, "Server", client.node.is_member);
 	json_string(&writer, "Version", CONSUL_VERSION);
 	json_close(&writer, '}');
 	write_debug_config(exchange, &writer, client.node.name);
 	/* Vault advertises this address as its own. */
-	write_agent(exchange, &writer, "Member", &client.node, address.port, true);
+	write_agent(exchange, &writer, "Member", &client.node,
+	            has_agent ? AGENT_PORT : address.port, true);
 	json_raw(&writer, "Stats", slice_of("{}"));
-	json_raw(&writer, "Meta", slice_of("{\"consul-network-segment\":\"\"}"));
+	write_own_meta(&writer, access, client.node.name);
 	json_close(&writer, '}');
 	exchange_answer_json(exchange, 200, &writer);
+}
+
+static void
+respond_with_self(struct exchange *exchange)
+{
+	send_self(exchange, NULL);
+}
+
+static void
+on_access(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	(void)context;
+	if (access != NULL)
+		send_self(exchange, access);
 }
 
 /* Clients use this route to test their token. */
 void
 consul_agent_self(struct exchange *exchange)
 {
-	if (exchange->user->had_access_control &&
-	    identity_has_secret(&exchange->user->client.identity))
+	struct agent_identity agent;
+
+	if (sender_of(exchange, &agent) != SENDER_CLIENT)
+		catalog_request_start(exchange, SYNOD_LOCAL, on_access, NULL);
+	else if (exchange->user->had_access_control &&
+	         identity_has_secret(&exchange->user->client.identity))
 		authentication_verify(exchange, respond_with_self);
 	else
 		respond_with_self(exchange);

@@ -12,4 +12,9 @@
 void consul_write_member(const struct exchange *exchange, struct json_writer *writer,
                          const char *name, const struct synod_member *member);
 
+/* Write the agent that has the node RECORD as an element of an array. */
+struct catalog_instance;
+void consul_write_agent(const struct exchange *exchange, struct json_writer *writer,
+                        const struct catalog_instance *record);
+
 #endif

@@ -1,13 +1,18 @@
 /* Ensemble status: /v1/status, /v1/operator and /v1/agent/members. */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
+#include "server/gateway/catalog/entry.h"
 #include "server/gateway/consul/self.h"
+#include "server/gateway/consul_format/agent_identity.h"
 #include "server/gateway/http/worker_pool.h"
 #include "shared/base/error.h"
 
 /* The default of max_trailing_logs in Consul's autopilot. */
 #define HEALTHY_LAG_MAX 250
+
+#define PAGE_SIZE       256
 
 static bool
 is_leader(const struct synod_member *member)
@@ -57,6 +62,48 @@ write_peers(const struct exchange *exchange, struct json_writer *writer)
 	return error;
 }
 
+/* An agent with a member's name is listed as that member. */
+static void
+write_if_agent(const struct exchange *exchange, struct json_writer *writer,
+               const struct synod_members *members, const struct synod_node *child)
+{
+	const struct catalog_instance *record =
+		catalog_instance_new(CONSUL_NODES_DIRECTORY, child->path, child);
+	bool is_agent = record->is_listed && host_is_agent(record->host);
+
+	for (size_t i = 0; i < members->member_count; i++)
+		is_agent &= strcasecmp(members->members[i].name, record->node) != 0;
+	if (is_agent)
+		consul_write_agent(exchange, writer, record);
+	catalog_instance_release(record);
+}
+
+/* The list must be available without a quorum or any permission, so an error only ends it. */
+static void
+write_agents(const struct exchange *exchange, struct json_writer *writer,
+             const struct synod_members *members)
+{
+	struct synod_read_options options = {.consistency = SYNOD_LOCAL,
+	                                     .with_stat = true,
+	                                     .with_data = true,
+	                                     .limit = PAGE_SIZE};
+	char after[PATH_COMPONENT_MAX + 1];
+
+	for (bool has_more = true; has_more; options.after = after) {
+		struct synod_result *page = NULL;
+		int error = synod_list(exchange->user->client.synod,
+		                       SERVICES_PATH "/" CONSUL_NODES_DIRECTORY, &options, &page);
+		size_t count = error == SYNOD_OK ? page->child_count : 0;
+
+		for (size_t i = 0; i < count; i++)
+			write_if_agent(exchange, writer, members, &page->children[i]);
+		has_more = count > 0 && page->more;
+		if (has_more)
+			snprintf(after, sizeof after, "%s", page->children[count - 1].path);
+		synod_result_free(page);
+	}
+}
+
 static int
 write_members(const struct exchange *exchange, struct json_writer *writer)
 {
@@ -67,6 +114,8 @@ write_members(const struct exchange *exchange, struct json_writer *writer)
 	json_open(writer, NULL, '[');
 	for (size_t i = 0; error == SYNOD_OK && i < members->member_count; i++)
 		consul_write_member(exchange, writer, NULL, &members->members[i]);
+	if (error == SYNOD_OK && !exchange_has(exchange, "wan"))
+		write_agents(exchange, writer, members);
 	json_close(writer, ']');
 	synod_members_free(members);
 	return error;

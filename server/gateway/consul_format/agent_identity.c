@@ -65,3 +65,9 @@ host_is_same_agent(const char *host, const char *other)
 {
 	return host_is_agent(host) && strncmp(host, other, AGENT_ID_SIZE) == 0;
 }
+
+uint64_t
+agent_sequence_of(double number)
+{
+	return number > 0 && number < 1e15 ? (uint64_t)number : 0;
+}

@@ -37,4 +37,7 @@ bool host_is_agent(const char *host);
 /* Return true if both are identities, with the same id. */
 bool host_is_same_agent(const char *host, const char *other);
 
+/* Return the sequence number of a result that NUMBER stands for, or 0 if it is out of range. */
+uint64_t agent_sequence_of(double number);
+
 #endif

@@ -45,9 +45,21 @@ is_shared(const char *a, const char *b)
 	return a[0] != '\0' && strcmp(a, b) == 0;
 }
 
+/* The kernel writes a boot id with dashes, and systemd without. */
+static bool
+is_same_boot(const char *a, const char *b)
+{
+	for (bool is_empty = true;; a++, b++, is_empty = false) {
+		a += strspn(a, "-");
+		b += strspn(b, "-");
+		if (*a != *b || *a == '\0')
+			return *a == *b && !is_empty;
+	}
+}
+
 bool
 machine_differs(const struct machine *a, const struct machine *b)
 {
 	return machine_is_known(a) && machine_is_known(b) && !is_shared(a->name, b->name) &&
-	       !is_shared(a->boot, b->boot);
+	       !is_same_boot(a->boot, b->boot);
 }

@@ -42,6 +42,11 @@
  *     "machine": "web-1 5f0c",              the owner of its checks and maintenance (machine.h)
  *     "former_nodes": {"disk": "a"},        where each moved check was registered
  *     "check_hosts": {"disk": "10.0.0.9"}}  the client of each check, and of maintenance mode
+ *
+ * In the records of synod-agent, "host" is its identity (agent_identity.h).  They also have:
+ *
+ *     "agent_checks": {"ID": {"kind": "http", "sequence": 17}}  the external checks that it runs
+ *     "addresses": ["10.0.0.9"]             of a node; they count only through their aliases
  */
 #ifndef SERVER_GATEWAY_CONSUL_FORMAT_RECORD_FORMAT_H
 #define SERVER_GATEWAY_CONSUL_FORMAT_RECORD_FORMAT_H

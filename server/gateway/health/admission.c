@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "server/base/checker_metrics.h"
 #include "server/gateway/health/address_rules.h"
@@ -41,6 +42,35 @@ admission_check_target(const struct synod_check_definition *definition, const ch
 		return SYNOD_OK;
 	snprintf(why, INSTANCE_WHY_SIZE, "the target of the check is refused: %s", reason);
 	return SYNOD_BAD_ARGUMENT;
+}
+
+int
+admission_check_agent_target(const struct synod_check_definition *definition, char *why)
+{
+	struct http_url url;
+
+	if (definition->target != NULL && target_parse(definition, &url) == NULL &&
+	    address_rules_means_origin(url.address.host))
+		return SYNOD_OK;
+	return admission_check_target(definition, NULL, why);
+}
+
+void
+admission_format_networks(struct buffer *text)
+{
+	unsigned count = limits.networks != NULL ? limits.networks->count : 0;
+
+	if (count == 0)
+		buffer_append(text, "any", strlen("any"));
+	for (unsigned i = 0; i < count; i++) {
+		const struct ip_network *network = &limits.networks->all[i];
+		char address[IP_ADDRESS_TEXT_SIZE], item[IP_ADDRESS_TEXT_SIZE + 16];
+
+		ip_address_format(&network->address, address);
+		snprintf(item, sizeof item, "%s%s/%u", i > 0 ? "," : "", address,
+		         network->bits - (ip_address_is_v4(&network->address) ? 96 : 0));
+		buffer_append(text, item, strlen(item));
+	}
 }
 
 int

@@ -20,6 +20,12 @@ void admission_configure(const struct ip_networks *networks, uint64_t checks_max
 int admission_check_target(const struct synod_check_definition *definition, const char *caller,
                            char *why);
 
+/* The same for a check that an agent runs, which may always reach its own host. */
+int admission_check_agent_target(const struct synod_check_definition *definition, char *why);
+
+/* Append the allowed networks to TEXT, as ip_networks_parse() reads them. */
+void admission_format_networks(struct buffer *text);
+
 /* Return SYNOD_LIMIT and WHY if ADDED more HTTP, TCP or gRPC checks would exceed checks_max. */
 int admission_check_count(size_t added, char *why);
 

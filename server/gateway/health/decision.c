@@ -188,6 +188,14 @@ missing_node_action(const struct check_table *table, const struct tracked_check 
 	return CHECK_ACTION_NONE;
 }
 
+/* A drain must outlast a repair, however long the host's agent is silent. */
+static bool
+is_drained_host(const struct tracked_check *check)
+{
+	return check->instance->is_draining && strcmp(check->id, HEARTBEAT_CHECK_ID) == 0 &&
+	       strcmp(check->instance->service->name, CONSUL_NODES_DIRECTORY) == 0;
+}
+
 static enum check_action
 critical_action(const struct check_table *table, const struct tracked_check *check,
                 uint64_t *wake_ms)
@@ -200,6 +208,8 @@ critical_action(const struct check_table *table, const struct tracked_check *che
 	if (check->instance->state == INSTANCE_KEPT && tracked_check_is_silent(check) &&
 	    table->uptime_ms < end_ms)
 		return CHECK_ACTION_PROTECT;
+	if (is_drained_host(check))
+		return CHECK_ACTION_NONE;
 	if (check_result_silence(&check->stored) == CHECK_DORMANT)
 		return is_due(table, table->uptime_ms + dormancy_left_ms(table, check), wake_ms)
 		               ? CHECK_ACTION_DEREGISTER

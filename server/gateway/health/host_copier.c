@@ -229,6 +229,16 @@ is_drained_node(const struct catalog_instance *entry)
 	       entry->instance.health == SYNOD_DRAINING;
 }
 
+/* Return true if ENTRY is the alias of a drained node, which also reaches unlisted instances. */
+static bool
+examine_alias(struct host_copier *copier, const struct catalog_instance *entry)
+{
+	if (!catalog_is_alias(entry))
+		return false;
+	catalog_each_on_host(copier->view, entry->instance.address, examine, copier);
+	return is_drained_node(catalog_get_node_record(copier->view, entry->node));
+}
+
 static void
 on_update(void *context, const struct catalog_update *update)
 {
@@ -245,6 +255,9 @@ on_update(void *context, const struct catalog_update *update)
 
 		if (is_drained_node(before) != is_drained_node(after))
 			examines_all = true;
+		else if (catalog_is_alias(before) || catalog_is_alias(after))
+			examines_all |=
+				examine_alias(copier, before) + examine_alias(copier, after) > 0;
 		else if (after != NULL && after->is_node && after->is_listed)
 			catalog_each_on_host(copier->view, after->node, examine, copier);
 		else if (before != NULL && before->is_node && before->is_listed)

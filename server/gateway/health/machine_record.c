@@ -5,13 +5,14 @@
 
 #include <cjson/cJSON.h>
 
+#include "server/gateway/consul_format/agent_identity.h"
 #include "shared/base/check.h"
 
 /* With the day for which it stays dormant, this is the 72 hours after which Consul reaps a node. */
 #define DEREGISTER_AFTER_MS (48 * 3600000ULL)
 
-static void
-remove_checks_and_drain(struct instance_record *record)
+void
+machine_record_clear(struct instance_record *record)
 {
 	for (size_t i = record->check_count; i > 0; i--)
 		instance_record_remove_check(record, record->checks[i - 1].id, NULL);
@@ -35,7 +36,7 @@ machine_record_drop_inherited(struct instance_record *record, const struct machi
 	const struct machine old = machine_of_checks(record->checks, record->check_count);
 
 	if (machine_differs(&old, machine))
-		remove_checks_and_drain(record);
+		machine_record_clear(record);
 }
 
 int
@@ -89,11 +90,13 @@ machine_record_bind_node(struct instance_record *record, const struct machine *m
 {
 	cJSON *consul = instance_record_parse_field(record, "consul");
 	const struct machine old = machine_of_node(consul);
+	const char *host = cJSON_GetStringValue(cJSON_GetObjectItem(consul, "host"));
 	char name[MACHINE_TEXT_SIZE], *text;
 
-	if (cJSON_IsObject(consul) && machine_is_known(machine)) {
+	if (cJSON_IsObject(consul) && machine_is_known(machine) &&
+	    (host == NULL || !host_is_agent(host))) {
 		if (machine_differs(&old, machine)) {
-			remove_checks_and_drain(record);
+			machine_record_clear(record);
 			cJSON_DeleteItemFromObject(consul, "definitions");
 			cJSON_DeleteItemFromObject(consul, "check_hosts");
 			cJSON_DeleteItemFromObject(consul, "former_nodes");

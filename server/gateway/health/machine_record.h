@@ -14,6 +14,9 @@
 /* Return the machine of the instance that has these checks; it may be unknown. */
 struct machine machine_of_checks(const struct synod_check_result *checks, size_t count);
 
+/* Remove all checks and the drain. */
+void machine_record_clear(struct instance_record *record);
+
 /* Remove the checks and the drain of an instance that another machine than MACHINE registered. */
 void machine_record_drop_inherited(struct instance_record *record, const struct machine *machine);
 

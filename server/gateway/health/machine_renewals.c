@@ -8,6 +8,7 @@
 #include "client/discovery/instance/instance_update.h"
 #include "client/lease_renew.h"
 #include "server/gateway/catalog/heartbeats.h"
+#include "server/gateway/consul_format/agent_identity.h"
 #include "server/gateway/health/machine_record.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
@@ -31,13 +32,14 @@ struct renewal {
 
 /* ---- rounds ---- */
 
-/* Equal hosts and machines have the same watch. */
+/* Equal hosts and machines have the same watch.  An agent's identity outlasts both. */
 static struct heard_machine *
 find_machine(struct machine_renewals *renewals, const struct catalog_instance *entry)
 {
 	const struct machine machine =
 		machine_of_checks(entry->instance.checks, entry->stored_check_count);
-	struct heartbeat_watch *watch = heartbeats_watch(entry->host, &machine);
+	struct heartbeat_watch *watch = heartbeats_watch(
+		entry->host, host_is_agent(entry->host) ? &(struct machine){0} : &machine);
 	uint64_t hash = hash_integer((uintptr_t)watch);
 	struct heard_machine *found =
 		HASH_ITEM(hash_map_find(&renewals->machines, hash), struct heard_machine, by_watch);
@@ -80,6 +82,8 @@ visit_check(struct machine_renewals *renewals, const struct tracked_check *check
 	if (!machine->is_heard || check->node == CHECK_NODE_UNKNOWN ||
 	    (is_running && machine->renewed_ms != now_ms))
 		return;
+	if (!is_running && host_is_agent(entry->host))
+		return; /* its results may be outdated, so only a sync ends the silence */
 	ARRAY_RESERVE(renewals->queue, renewals->capacity, renewals->queued + 1);
 	renewals->queue[renewals->queued++] = (struct renewal){
 		catalog_instance_retain(entry), is_running ? check->stored.lease : 0};

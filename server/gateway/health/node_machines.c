@@ -10,6 +10,8 @@
 #include "server/base/log.h"
 #include "server/base/member_hosts.h"
 #include "server/gateway/catalog/heartbeats.h"
+#include "server/gateway/catalog/hosts.h"
+#include "server/gateway/consul_format/agent_identity.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/health/machine_record.h"
 #include "shared/base/check.h"
@@ -138,10 +140,9 @@ last_machine(const struct round *round, const struct watched_node *node,
 	return newest.machine;
 }
 
-static bool
-visit_record(void *context, const struct catalog_instance *record)
+static void
+follow_machine(struct round *round, const struct catalog_instance *record)
 {
-	struct round *round = context;
 	struct watched_node *node = find_node(round->machines, record->instance.id);
 	uint64_t now_ms = round->machines->round_ms, before = node->heartbeats;
 	struct machine last;
@@ -159,6 +160,38 @@ visit_record(void *context, const struct catalog_instance *record)
 	     now_ms >= node->heard_ms + HOST_TIMEOUT_MS) &&
 	    now_ms >= node->retry_ms && round->machines->in_flight < IN_FLIGHT_MAX)
 		start_write(round, node, &last);
+}
+
+static void
+delete_alias(struct round *round, const struct catalog_instance *alias)
+{
+	const struct synod_condition unchanged = {.kind = SYNOD_IF_MODIFIED,
+	                                          .number = alias->instance.modified};
+	const struct synod_write_options options = {
+		.call = {.done = on_bound, .context = round->machines},
+		.conditions = &unchanged,
+		.condition_count = 1,
+	};
+	char path[SERVICE_PATH_SIZE];
+
+	record_path(path, CONSUL_NODES_DIRECTORY, alias->instance.id);
+	round->machines->in_flight++;
+	if (synod_delete(round->synod, path, &options, NULL) != SYNOD_OK)
+		round->machines->in_flight--;
+}
+
+static bool
+visit_record(void *context, const struct catalog_instance *record)
+{
+	struct round *round = context;
+
+	if (catalog_is_alias(record)) {
+		if (round->machines->in_flight < IN_FLIGHT_MAX &&
+		    catalog_alias_holder(round->view, record) == NULL)
+			delete_alias(round, record);
+	} else if (!host_is_agent(record->host)) {
+		follow_machine(round, record);
+	}
 	return true;
 }
 

@@ -6,6 +6,8 @@
  *
  * `synod host drain` names no machine.  The record of a dead host goes to the machine that was
  * heard last, or else to that of its newest registration, so that the next one inherits nothing.
+ *
+ * An agent claims its node itself, and the leader only deletes the aliases that it no longer lists.
  */
 #ifndef SERVER_GATEWAY_HEALTH_NODE_MACHINES_H
 #define SERVER_GATEWAY_HEALTH_NODE_MACHINES_H

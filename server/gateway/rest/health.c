@@ -4,8 +4,7 @@
 
 #include "server/base/advertised.h"
 #include "server/base/gateway_problem.h"
-#include "server/gateway/catalog/heartbeats.h"
-#include "server/gateway/consul_format/agent_identity.h"
+#include "server/gateway/catalog/sender.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 
@@ -141,11 +140,10 @@ static void
 probe_read(struct exchange *exchange)
 {
 	enum readiness_state state = readiness_of(exchange->user);
-	char ip[CLIENT_IP_SIZE];
 
-	exchange_client_ip(exchange, ip);
-	heartbeats_add(exchange->user->client.options.name, ip,
-	               head_field(&exchange->head, MACHINE_HEADER));
+	if (!sender_admit(exchange))
+		return;
+	sender_add_heartbeat(exchange);
 	if (head_count(&exchange->head, AGENT_HEADER) > 0)
 		advertise(exchange);
 	if (state == READINESS_OK)

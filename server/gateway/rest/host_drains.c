@@ -58,10 +58,10 @@ struct scan {
 };
 
 static bool
-is_on_host(const struct catalog_instance *entry, const char *name)
+is_on_host(const struct catalog_view *view, const struct catalog_instance *entry, const char *name)
 {
 	struct host_node home;
-	const struct host_placement placement = catalog_placement_of(entry, &home);
+	const struct host_placement placement = catalog_placement_of(view, entry, &home);
 	struct host_names hosts;
 
 	host_names_of(&placement, &hosts);
@@ -89,7 +89,8 @@ examine(void *context, const struct catalog_instance *entry)
 	struct scan *scan = context;
 	const struct catalog_service *service;
 
-	if (entry->is_node || entry->is_dormant || !is_on_host(entry, scan->drain->node.name))
+	if (entry->is_node || entry->is_dormant ||
+	    !is_on_host(scan->access->view, entry, scan->drain->node.name))
 		return true;
 	note_if_pending(scan, entry);
 	service = catalog_get_service(scan->access->view, entry->service);
@@ -233,6 +234,7 @@ take_address(void *context, const struct catalog_instance *entry)
 }
 
 struct search {
+	const struct catalog_view *view;
 	const char *host;
 	bool is_found;
 };
@@ -242,7 +244,7 @@ find_instance(void *context, const struct catalog_instance *entry)
 {
 	struct search *search = context;
 
-	search->is_found = !entry->is_node && is_on_host(entry, search->host);
+	search->is_found = !entry->is_node && is_on_host(search->view, entry, search->host);
 	return !search->is_found;
 }
 
@@ -250,7 +252,7 @@ find_instance(void *context, const struct catalog_instance *entry)
 static bool
 is_known(const struct host_drain *drain, const struct catalog_view *view)
 {
-	struct search search = {.host = drain->node.name};
+	struct search search = {.view = view, .host = drain->node.name};
 	char ip[HOST_IP_SIZE];
 
 	if (drain->node.is_member || host_format_ip(drain->node.name, ip) != NULL ||
@@ -266,12 +268,16 @@ on_access(struct exchange *exchange, const struct catalog_access *access, void *
 {
 	struct host_drain *drain = context;
 	char name[CONSUL_NAME_SIZE], why[FAILURE_SIZE];
+	const char *meant;
 
 	(void)exchange;
 	if (access == NULL) {
 		drain_free(drain);
 		return;
 	}
+	meant = host_meant_by(access->view, drain->node.name);
+	if (meant != drain->node.name)
+		snprintf(drain->node.name, sizeof drain->node.name, "%s", meant);
 	consul_node_record_name(drain->node.name, name);
 	if (!catalog_permits(access->grant, ACCESS_WRITE, CONSUL_NODES_DIRECTORY, name)) {
 		catalog_explain_denial(access->grant, ACCESS_WRITE, CONSUL_NODES_DIRECTORY, why,

@@ -59,7 +59,8 @@ add_instance(void *context, const struct catalog_instance *entry)
 	if (!entry->is_node && entry->is_listed &&
 	    catalog_permits_instance(page->grant, ACCESS_READ, entry)) {
 		struct host_node home;
-		const struct host_placement placement = catalog_placement_of(entry, &home);
+		const struct host_placement placement =
+			catalog_placement_of(page->document.view, entry, &home);
 
 		host_list_add_instance(&page->list, entry->service, entry->record, &entry->instance,
 		                       &placement, entry->node_address);
@@ -147,6 +148,7 @@ write_summary(const struct host_page *page, const char *key, const struct host *
 	json_string(json, "host", host->identity.name);
 	json_string(json, "address", host->identity.address);
 	json_bool(json, "member", host->identity.is_member);
+	json_bool(json, "agent", host_has_agent(host));
 	json_string(json, "state", host_state_name(host));
 	json_bool(json, "dead", host_is_dead(host));
 	json_string(json, "reason", host_reason(host));
@@ -327,6 +329,12 @@ on_access(struct exchange *exchange, const struct catalog_access *access, void *
 		free_page(&page->document);
 		return;
 	}
+	if (page->name != NULL) {
+		char *name = check_strdup(host_meant_by(access->view, page->name));
+
+		free(page->name);
+		page->name = name;
+	}
 	page->document.type = page->name != NULL ? &instances_type : &hosts_type;
 	page->document.view = access->view;
 	page->document.is_slow = page->query.word_count > 0;
@@ -373,4 +381,12 @@ request_host(const struct exchange *exchange, struct host_node *node)
 	if (!member_hosts_find_member(name, false, node))
 		member_hosts_find(host_format_ip(name, ip) != NULL ? ip : name, node);
 	return strlen(name) < sizeof node->name ? node->name : name;
+}
+
+const char *
+host_meant_by(const struct catalog_view *view, const char *name)
+{
+	const struct catalog_instance *alias = catalog_get_alias(view, name);
+
+	return alias != NULL && catalog_get_node_record(view, name) == NULL ? alias->node : name;
 }

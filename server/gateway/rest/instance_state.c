@@ -8,6 +8,7 @@
 #include "client/json/instance.h"
 #include "client/record/record.h"
 #include "server/gateway/catalog/hosts.h"
+#include "server/gateway/rest/rest.h"
 
 /* No resolver can ask for a service whose name is invalid, so only Consul's API may have one. */
 enum instance_state
@@ -70,10 +71,10 @@ write_hosts(struct json_writer *json, const struct catalog_view *view,
             const struct catalog_grant *grant, const struct catalog_instance *entry)
 {
 	struct host_node home;
-	const struct host_placement placement = catalog_placement_of(entry, &home);
+	const struct host_placement placement = catalog_placement_of(view, entry, &home);
 	struct host_names hosts;
 
-	json_string(json, "host", entry->is_consul ? entry->node : home.name);
+	json_string(json, "host", host_meant_by(view, entry->is_consul ? entry->node : home.name));
 	host_names_of(&placement, &hosts);
 	for (size_t i = 0; i < hosts.count && host_check_is_drain(entry->host_check); i++) {
 		const struct catalog_instance *node = catalog_get_node_record(view, hosts.names[i]);

@@ -67,6 +67,11 @@ struct host_node;
  * is too long. */
 const char *request_host(const struct exchange *exchange, struct host_node *node);
 
+/* Return the node of the agent that has the address NAME, unless NAME has a record; or else NAME.
+ */
+struct catalog_view;
+const char *host_meant_by(const struct catalog_view *view, const char *name);
+
 /* Does only a member's response show that the client of EXCHANGE may see a status? */
 bool status_needs_login(const struct exchange *exchange);
 /* If no member responded, and one denied access or a login is needed, free STATUS and return the

@@ -17,11 +17,12 @@ enum host {
 	NAMED,
 	MEMBER_A,
 	MEMBER_C,
+	AGENT,
 	HOSTS,
 };
 
-static const char *const node_names[HOSTS] = {"10.0.0.7",   "10.0.0.20", "2001:db8::7",
-                                              "db.example", "a",         "c"};
+static const char *const node_names[HOSTS] = {"10.0.0.7", "10.0.0.20", "2001:db8::7", "db.example",
+                                              "a",        "c",         "Web-1"};
 
 static const struct {
 	const char *text;
@@ -30,6 +31,7 @@ static const struct {
 	{"10.0.0.7", PLAIN},    {"::ffff:10.0.0.7", PLAIN}, {"10.0.0.20", DEPLOYER},
 	{"2001:db8::7", IPV6},  {"2001:DB8:0::7", IPV6},    {"DB.example", NAMED},
 	{"10.0.1.1", MEMBER_A}, {"10.0.1.3", MEMBER_C},     {"10.0.2.3", MEMBER_C},
+	{"10.0.3.1", AGENT},    {"FD00:0::1", AGENT},
 };
 
 struct world {
@@ -96,6 +98,15 @@ set_quota(struct fixture *fixture, const char *definition)
 	buffer_fini(&path);
 }
 
+static void
+write_aliases(struct fixture *fixture)
+{
+	static const char text[] = "{\"consul\":{\"node\":\"Web-1\"}}";
+
+	write_node(fixture, OP_PUT, OP_PARENTS, "/services/@nodes/@10.0.3.1", text);
+	write_node(fixture, OP_PUT, OP_PARENTS, "/services/@nodes/@fd00::1", text);
+}
+
 /* ---- random histories ---- */
 
 static void
@@ -122,7 +133,7 @@ draw_record(struct world *world, char text[TEXT_SIZE])
 	char consul[TEXT_SIZE / 2];
 
 	snprintf(consul, sizeof consul, "\"consul\":{\"node\":\"%s\",\"format\":2}",
-	         node_names[node]);
+	         node == AGENT && draw(world, 2) == 0 ? "10.0.3.1" : node_names[node]);
 	snprintf(text, TEXT_SIZE, "{\"address\":\"%s\",\"weight\":%u,%s}", addresses[address].text,
 	         (unsigned)world->random % 1000,
 	         format == 0   ? consul
@@ -168,6 +179,7 @@ drains_hold_through_random_histories(void **state)
 
 		fixture_open(&world.fixture);
 		record_members(&world.fixture);
+		write_aliases(&world.fixture);
 		write_node(&world.fixture, OP_CREATE, OP_PARENTS, "/services/web", NULL);
 		for (unsigned step = 0; step < STEPS; step++) {
 			if (draw(&world, 5) == 0)

@@ -10,6 +10,8 @@
 #define NO_TTL_FORMAT     "CheckID \"%.512s\" does not have associated TTL"
 #define NO_SERVICE_FORMAT "ServiceID \"%.512s\" does not exist"
 
+#define NOT_RUN_FORMAT    "this agent runs no check with the ID \"%.512s\""
+
 /* Run EDIT on the check request->id, and return false if there is none.  OWNER is NULL if the user
  * may read no record that has it. */
 static bool
@@ -62,11 +64,38 @@ report(struct agent_request *request, const struct catalog_instance *instance)
 	agent_request_run(request);
 }
 
+static int
+edit_result(struct agent_request *request, const struct agent_step *step,
+            struct instance_record *record, char *why)
+{
+	int error = SYNOD_NOT_FOUND;
+
+	if (agent_record_has_host(record, request->client.host))
+		error = agent_record_report(record, step->id, request->status,
+		                            request->lacks_space ? "" : request->text,
+		                            request->sequence, why);
+	return error == SYNOD_NOT_FOUND ? agent_edit_fail(request, 404, NOT_RUN_FORMAT, step->id)
+	                                : error;
+}
+
+/* Take the result of a check from the agent that runs it. */
+static void
+report_result(struct agent_request *request, const struct catalog_instance *instance)
+{
+	if (instance == NULL) {
+		agent_request_refuse(request, 404, NOT_RUN_FORMAT, request->id);
+		return;
+	}
+	agent_add_step_on(request, instance, edit_result, request->id);
+	agent_request_run(request);
+}
+
 static void
 plan_report(struct agent_request *request)
 {
 	request->is_report = true;
-	agent_find(request, AGENT_CHECK_ID, report);
+	agent_find(request, AGENT_CHECK_ID,
+	           request->client.sender == SENDER_AGENT ? report_result : report);
 }
 
 static void
@@ -109,6 +138,8 @@ consul_check_update(struct exchange *exchange)
 		return;
 	request->id = consul_path_suffix(exchange);
 	request->text = definition_string(request->body, "Output", &error);
+	request->sequence = agent_sequence_of(
+		cJSON_GetNumberValue(definition_field(request->body, "Sequence")));
 	status = definition_string(request->body, "Status", &error);
 	if (!consul_parse_status(status, &request->status))
 		definition_fail(&error, 400, "Invalid check status: '%.40s'", status);
@@ -126,6 +157,11 @@ edit_service_check(struct agent_request *request, const struct agent_step *step,
 {
 	if (!record->exists)
 		return agent_edit_fail(request, 500, NO_SERVICE_FORMAT, step->id);
+	/* Its results would outlast the agent. */
+	if (request->checks.is_for_agent && !agent_record_has_host(record, request->client.host))
+		return agent_edit_fail(request, 500,
+		                       NO_SERVICE_FORMAT ": register it through this agent first",
+		                       step->id);
 	return agent_record_put_checks(record, &request->checks, step->id, NULL, why);
 }
 
@@ -159,19 +195,40 @@ register_service_check(struct agent_request *request, const struct catalog_insta
 	finish_registration(request, instance->node);
 }
 
+/* Remove the check from the node that the host had before it got an agent. */
+static bool
+remove_former_check(void *context, const struct catalog_instance *node)
+{
+	struct agent_request *request = context;
+	const struct catalog_check *check =
+		agent_check_of(node, request->checks.items[0]->definition.id);
+
+	if (check != NULL && strcmp(node->instance.id, request->node_record) != 0 &&
+	    agent_owns_check(&request->client, check))
+		agent_add_step_on(request, node, agent_edit_check_removal, check->id)->is_optional =
+			true;
+	return true;
+}
+
 static void
 register_node_check(struct agent_request *request)
 {
 	const char *id = request->checks.items[0]->definition.id;
 
-	if (agent_plan_node_check(request, id, edit_node_check) == 0)
+	if (request->checks.is_for_agent ||
+	    agent_plan_node_check(request, id, edit_node_check) == 0)
 		agent_plan_node_change(request, edit_node_check);
+	if (request->checks.is_for_agent)
+		agent_each_node_record(&request->client, request->view, remove_former_check,
+		                       request);
 	finish_registration(request, request->client.node.name);
 }
 
 static void
 plan_registration(struct agent_request *request)
 {
+	if (agent_refuse_taken_id(request))
+		return;
 	if (request->id[0] == '\0')
 		register_node_check(request);
 	else
@@ -186,6 +243,7 @@ consul_check_register(struct exchange *exchange)
 
 	if (request == NULL)
 		return;
+	request->checks.is_for_agent = request->client.sender != SENDER_CLIENT;
 	if (!consul_parse_check(request->body, &request->checks, &error)) {
 		agent_request_refuse(request, error.status, "%s", error.text);
 		return;

@@ -68,8 +68,8 @@ is_ip(const char *host)
 	return ip_address_parse(host, &unused);
 }
 
-void
-agent_client_init(struct agent_client *client, const struct exchange *exchange)
+static void
+infer_from_source(struct agent_client *client, const struct exchange *exchange)
 {
 	const struct gateway_options *options = &exchange->user->client.options;
 	struct host_node *node = &client->node, source;
@@ -102,14 +102,57 @@ agent_client_init(struct agent_client *client, const struct exchange *exchange)
 		          is_remote && !is_ip(node->address) ? client->ip : node->address);
 }
 
+void
+agent_client_init(struct agent_client *client, const struct exchange *exchange)
+{
+	struct agent_identity agent;
+
+	infer_from_source(client, exchange);
+	client->inferred = client->node;
+	client->sender = sender_of(exchange, &agent);
+	if (client->sender == SENDER_CLIENT)
+		return;
+	agent_identity_format(&agent, client->host);
+	if (!member_hosts_is_local(agent.address))
+		copy_host(client->address, agent.address);
+	client->node = (struct host_node){0};
+	copy_host(client->node.name, agent.node);
+	copy_host(client->node.address, client->address);
+	client->is_uncertain = false;
+}
+
+bool
+agent_conflicts_with(const struct agent_client *client, const struct catalog_instance *record,
+                     char *why)
+{
+	bool is_copy = record != NULL && host_is_same_agent(record->host, client->host);
+	struct agent_identity other;
+
+	if (client->sender == SENDER_CLIENT || record == NULL ||
+	    strcmp(record->host, client->host) == 0 || !catalog_is_heard(record) ||
+	    !agent_identity_parse(slice_of(record->host), &other))
+		return false;
+	snprintf(why, INSTANCE_WHY_SIZE,
+	         "the %s is in use by the agent of node \"%s\" at %s: %s. If that agent has "
+	         "stopped, this one takes over within %d seconds",
+	         is_copy ? "agent id" : "node name", other.node, other.address,
+	         is_copy ? "do not copy an agent's data directory, but start with an empty one"
+	                 : "choose another name with --node",
+	         (HOST_TIMEOUT_MS / 1000) + 15);
+	return true;
+}
+
 /* ---- records ---- */
 
-/* An empty HOST leaves RECORD on its node. */
+/* An empty HOST leaves RECORD on its node, and so does an agent. */
 static void
 find_home(const struct catalog_instance *record, const char *host, struct host_node *home)
 {
-	bool by_loopback = host[0] == MACHINE_PREFIX || member_hosts_is_local(host);
+	bool by_loopback;
 
+	if (host_is_agent(record->host))
+		host = "";
+	by_loopback = host[0] == MACHINE_PREFIX || member_hosts_is_local(host);
 	if ((by_loopback || strcmp(host, record->node_address) == 0) &&
 	    member_hosts_find_member(record->node, by_loopback, home))
 		return;
@@ -149,8 +192,29 @@ agent_check_home(const struct catalog_check *check, struct host_node *home)
 static bool
 is_source(const struct agent_client *client, const char *host)
 {
-	return (!client->node.is_member || client->is_container) && host[0] != '\0' &&
+	return (!client->inferred.is_member || client->is_container) && host[0] != '\0' &&
 	       strcmp(host, client->ip) == 0;
+}
+
+static bool
+is_own_node(const struct agent_client *client, const char *name)
+{
+	return strcasecmp(name, client->node.name) == 0 ||
+	       strcasecmp(name, client->inferred.name) == 0;
+}
+
+static bool
+are_both_agents(const struct agent_client *client, const struct catalog_instance *record)
+{
+	return client->sender != SENDER_CLIENT && host_is_agent(record->host);
+}
+
+/* With the same id on another node, it was renamed, unless the other one is still heard. */
+static bool
+is_of_same_agent(const struct agent_client *client, const struct catalog_instance *record)
+{
+	return host_is_same_agent(record->host, client->host) &&
+	       (is_own_node(client, record->node) || !catalog_is_heard(record));
 }
 
 bool
@@ -159,13 +223,15 @@ agent_owns_instance(const struct agent_client *client, const struct catalog_inst
 	struct catalog_address ip;
 	struct host_node home;
 
+	if (are_both_agents(client, instance))
+		return is_of_same_agent(client, instance);
 	/* This decides the usual case of a search through a fleet without the table. */
-	if (!client->node.is_member && strcmp(instance->host, instance->node) == 0 &&
+	if (!client->inferred.is_member && strcmp(instance->host, instance->node) == 0 &&
 	    catalog_address_parse(instance->host, &ip))
-		return strcmp(instance->node, client->node.name) == 0;
+		return is_own_node(client, instance->node);
 	agent_instance_home(instance, &home);
 	return instance->is_consul &&
-	       (strcasecmp(home.name, client->node.name) == 0 || is_source(client, instance->host));
+	       (is_own_node(client, home.name) || is_source(client, instance->host));
 }
 
 bool
@@ -173,13 +239,15 @@ agent_owns_check(const struct agent_client *client, const struct catalog_check *
 {
 	struct host_node home;
 
+	if (are_both_agents(client, check->owner))
+		return is_of_same_agent(client, check->owner);
 	if (strcmp(check->id, NODE_MAINTENANCE_ID) == 0 &&
 	    agent_has_shared_maintenance(check->owner) &&
 	    strcasecmp(check->owner->node, client->member) == 0)
 		return true;
 	agent_check_home(check, &home);
 	return check->owner->is_consul &&
-	       (strcasecmp(home.name, client->node.name) == 0 ||
+	       (is_own_node(client, home.name) ||
 	        is_source(client, check->owner->is_node ? check->host : check->owner->host));
 }
 
@@ -215,7 +283,7 @@ agent_is_at_client(const struct agent_client *client, const struct catalog_insta
 {
 	const char *address = instance->instance.address;
 
-	if (instance->host[0] == '\0' || instance->is_node)
+	if (instance->host[0] == '\0' || instance->is_node || client->sender != SENDER_CLIENT)
 		return false;
 	/* Members can share a client address, which is then the default on all their hosts. */
 	if (client->node.is_member && !instance->is_address_omitted &&
@@ -253,5 +321,5 @@ agent_has_shared_maintenance(const struct catalog_instance *record)
 	                                            ? agent_check_of(record, NODE_MAINTENANCE_ID)
 	                                            : NULL;
 
-	return check != NULL && check->host[0] == '\0';
+	return check != NULL && check->host[0] == '\0' && !host_is_agent(record->host);
 }

@@ -6,11 +6,15 @@
  * bridges of a member's machine belong to that member's host.  A record stores both the host and
  * the node.  They disagree after an upgrade or a membership change, until the record has been moved
  * (relocation.h), so requests go by the host.
+ *
+ * synod-agent names its node itself, and its identity is the host.  Its clients also own what their
+ * source address registered without it.
  */
 #ifndef SERVER_GATEWAY_CONSUL_AGENT_CLIENT_H
 #define SERVER_GATEWAY_CONSUL_AGENT_CLIENT_H
 
 #include "server/base/member_hosts.h"
+#include "server/gateway/catalog/sender.h"
 #include "server/gateway/catalog/view.h"
 #include "server/gateway/consul_format/machine.h"
 #include "server/gateway/http/exchange.h"
@@ -24,7 +28,9 @@
 #define HEARTBEAT_HEADER "X-Synod-Heartbeat"
 
 struct agent_client {
+	enum sender sender;
 	struct host_node node;
+	struct host_node inferred; /* from the source address; without an agent, that is `node` */
 	char ip[CLIENT_IP_SIZE];
 	char host[ADDRESS_HOST_MAX + 1];    /* the "host" of its records */
 	char address[ADDRESS_HOST_MAX + 1]; /* the default for its services */
@@ -37,6 +43,11 @@ struct agent_client {
 };
 
 void agent_client_init(struct agent_client *client, const struct exchange *exchange);
+
+/* Return true, and the reason in WHY (INSTANCE_WHY_SIZE), if CLIENT has an agent and the node
+ * RECORD, which may be NULL, belongs to another one that is alive. */
+bool agent_conflicts_with(const struct agent_client *client, const struct catalog_instance *record,
+                          char *why);
 
 /* Find the node of the host that registered INSTANCE, or CHECK. */
 void agent_instance_home(const struct catalog_instance *instance, struct host_node *home);

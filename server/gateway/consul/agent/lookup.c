@@ -179,7 +179,8 @@ agent_find_check(const struct exchange *exchange, const struct catalog_view *vie
 static bool
 needs_legacy(const struct agent_request *request, const struct catalog_instance *instance)
 {
-	return request->legacy != NULL && legacy_migration_is_pending() &&
+	return request->legacy != NULL && request->client.sender == SENDER_CLIENT &&
+	       legacy_migration_is_pending() &&
 	       (instance == NULL ||
 	        (instance->is_legacy && strcmp(instance->node, request->client.member) == 0));
 }
@@ -273,6 +274,14 @@ is_same_machine(const struct agent_client *client, const struct catalog_instance
 	        (strcmp(address, instance->host) == 0 || strcmp(address, client->host) == 0));
 }
 
+bool
+agent_is_of_predecessor(const struct agent_client *client, const struct catalog_instance *instance)
+{
+	return client->sender != SENDER_CLIENT && host_is_agent(instance->host) &&
+	       !host_is_same_agent(instance->host, client->host) && !catalog_is_heard(instance) &&
+	       strcasecmp(instance->node, client->node.name) == 0;
+}
+
 static bool
 visit_replaced(void *context, const struct catalog_instance *instance)
 {
@@ -293,7 +302,7 @@ visit_replaced(void *context, const struct catalog_instance *instance)
 	if (strcmp(instance->instance.address, address) == 0 &&
 	    instance->instance.port == service->port)
 		rank |= RANK_SAME_ENDPOINT;
-	if (is_own)
+	if (is_own || agent_is_of_predecessor(search->client, instance))
 		consider(search, instance, rank | RANK_OWN);
 	else if (rank == (RANK_SAME_SERVICE | RANK_SAME_ENDPOINT) &&
 	         is_same_machine(search->client, instance))
@@ -314,6 +323,46 @@ agent_find_replaced(const struct agent_request *request)
 	return search.best;
 }
 
+static bool
+note_other_user(void *context, const struct catalog_instance *entry)
+{
+	struct search *search = context;
+
+	if (strcmp(entry->host, search->client->host) == 0 &&
+	    !permits(search, ACCESS_READ | ACCESS_WRITE, entry))
+		search->elsewhere = entry;
+	return true;
+}
+
+static bool
+note_check_of_other_user(void *search, const struct catalog_check *check)
+{
+	return note_other_user(search, check->owner);
+}
+
+bool
+agent_refuse_taken_id(struct agent_request *request)
+{
+	const struct agent_client *client = &request->client;
+	const char *const nodes[] = {client->node.name, client->inferred.name};
+	struct search search = {.client = client, .grant = request->grant};
+
+	for (size_t n = 0; n < 2 && client->sender != SENDER_CLIENT; n++) {
+		if (request->service.name != NULL)
+			catalog_each_on_node(request->view, nodes[n], request->service.id,
+			                     note_other_user, &search);
+		for (size_t i = 0; i < request->checks.count; i++)
+			catalog_each_check(request->view, nodes[n],
+			                   request->checks.items[i]->definition.id,
+			                   note_check_of_other_user, &search);
+	}
+	if (search.elsewhere != NULL)
+		agent_request_fail(request, SYNOD_DENIED,
+		                   "this agent has a service or check with the same ID, which the "
+		                   "token may not change");
+	return search.elsewhere != NULL;
+}
+
 /* ---- everything of one host ---- */
 
 /* Store the client's node, and those where its records can be before they are moved. */
@@ -325,7 +374,9 @@ list_nodes(const struct agent_client *client, const struct catalog_view *view,
 	size_t count = 0;
 
 	names[count++] = client->node.name;
-	if (client->node.is_member && catalog_get_member(view, client->ip) == NULL)
+	if ((client->node.is_member ||
+	     (client->sender != SENDER_CLIENT && strcmp(client->ip, client->node.name) != 0)) &&
+	    catalog_get_member(view, client->ip) == NULL)
 		names[count++] = client->ip;
 	for (size_t i = 0; i < members->count && i < MEMBER_HOSTS_MAX; i++)
 		if (strcasecmp(members->rows[i].name, client->node.name) != 0)

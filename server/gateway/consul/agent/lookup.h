@@ -51,6 +51,14 @@ bool agent_refuse_other_host(struct agent_request *request, enum agent_id_kind k
  * registered from another source address, refuse the request and return true. */
 bool agent_refuse_other_node(struct agent_request *request);
 
+/* An agent runs one check for each ID.  If the registration has a service or check ID that another
+ * user has in the same agent, refuse it and return true. */
+bool agent_refuse_taken_id(struct agent_request *request);
+
+/* Return true if an earlier machine with the name of CLIENT's agent has left INSTANCE behind. */
+bool agent_is_of_predecessor(const struct agent_client *client,
+                             const struct catalog_instance *instance);
+
 /* Return true if INSTANCE was first registered on NODE.  The name of its record shows that. */
 bool agent_began_on(const struct catalog_instance *instance, const char *node);
 

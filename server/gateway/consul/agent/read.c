@@ -47,7 +47,8 @@ is_from_other_machine(const struct agent_view *agent, const struct catalog_insta
 	const struct machine machine =
 		machine_of_checks(instance->instance.checks, instance->stored_check_count);
 
-	return machine_differs(&machine, &agent->client.machine);
+	return !host_is_same_agent(instance->host, agent->client.host) &&
+	       machine_differs(&machine, &agent->client.machine);
 }
 
 static bool
@@ -70,8 +71,8 @@ add_instance(void *context, const struct catalog_instance *instance)
 	if (!agent->wants_checks)
 		add_row(agent, instance->consul_id, instance, instance, distance);
 	for (size_t i = 0; agent->wants_checks && i < instance->check_count; i++)
-		if (instance->is_node ? agent_owns_check(&agent->client, &instance->checks[i])
-		                      : !catalog_is_heartbeat(&instance->checks[i]))
+		if (!catalog_is_heartbeat(&instance->checks[i]) &&
+		    (!instance->is_node || agent_owns_check(&agent->client, &instance->checks[i])))
 			add_row(agent, instance->checks[i].id, &instance->checks[i], instance,
 			        distance);
 	return true;

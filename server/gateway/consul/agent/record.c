@@ -67,6 +67,90 @@ register_fields(struct instance_record *record, cJSON *fields,
 	return error;
 }
 
+/* ---- checks that an agent runs ---- */
+
+/* Return the entry of "agent_checks" for ID, or NULL.  The caller deletes it. */
+static cJSON *
+copy_agent_check(const struct instance_record *record, const char *id)
+{
+	cJSON *consul = instance_record_parse_field(record, "consul");
+	const cJSON *entry = get(get(consul, "agent_checks"), id);
+	cJSON *copy = cJSON_IsObject(entry) ? cJSON_Duplicate(entry, true) : NULL;
+
+	cJSON_Delete(consul);
+	return copy;
+}
+
+static bool
+is_run_by_agent(const struct consul_checks *checks, enum synod_check_kind kind)
+{
+	return checks->is_for_agent && (check_kind_is_probe(kind) || kind == SYNOD_CHECK_COMMAND);
+}
+
+/* The Status of a definition is only the initial one. */
+static int
+put_agent_check(struct instance_record *record, const struct consul_check *check, char *why)
+{
+	struct synod_check_definition stored = consul_check_as_external(check);
+	enum synod_check_kind kind = check->definition.kind;
+	cJSON *entry = copy_agent_check(record, stored.id);
+
+	if (entry == NULL)
+		entry = cJSON_CreateObject();
+	set(entry, "kind",
+	    cJSON_CreateString(kind == SYNOD_CHECK_COMMAND ? "script"
+	                                                   : synod_check_kind_name(kind)));
+	host_record_set_check_entry(record, "agent_checks", stored.id, entry);
+	stored.has_status &= instance_record_check(record, stored.id) == NULL;
+	return instance_record_put_check(record, &stored, why);
+}
+
+int
+agent_record_report(struct instance_record *record, const char *id, enum synod_health status,
+                    const char *output, uint64_t sequence, char *why)
+{
+	cJSON *entry = copy_agent_check(record, id);
+
+	if (entry == NULL)
+		return SYNOD_NOT_FOUND;
+	if (sequence < agent_sequence_of(cJSON_GetNumberValue(get(entry, "sequence")))) {
+		cJSON_Delete(entry);
+		return SYNOD_OK;
+	}
+	set(entry, "sequence", cJSON_CreateNumber((double)sequence));
+	host_record_set_check_entry(record, "agent_checks", id, entry);
+	return instance_record_report(record, id, status, output, why);
+}
+
+bool
+agent_record_has_host(const struct instance_record *record, const char *host)
+{
+	cJSON *consul = instance_record_parse_field(record, "consul");
+	bool has_host = record->exists && strcmp(consul_json_string(consul, "host"), host) == 0;
+
+	cJSON_Delete(consul);
+	return has_host;
+}
+
+/* RECORD, whose "consul" object was OLD, passes to HOST.  No other host runs the checks of an
+ * agent, and another agent is another machine. */
+static void
+leave_agent(struct instance_record *record, const cJSON *old, const char *host)
+{
+	const char *former = consul_json_string(old, "host");
+	const cJSON *checks = get(old, "agent_checks"), *entry;
+
+	if (!host_is_agent(former) || host_is_same_agent(former, host))
+		return;
+	cJSON_ArrayForEach(entry, checks)
+	{
+		if (entry->string != NULL)
+			agent_record_remove_check(record, entry->string, NULL);
+	}
+	if (host_is_agent(host))
+		machine_record_clear(record);
+}
+
 /* ---- checks ---- */
 
 void
@@ -119,7 +203,7 @@ admit_new_probes(const struct instance_record *record, const struct consul_check
 		         check_kind_is_probe(definition->kind) &&
 		         (old == NULL || !check_kind_is_probe(old->kind));
 	}
-	return count > 0 ? admission_check_count(count, why) : SYNOD_OK;
+	return count > 0 && !checks->is_for_agent ? admission_check_count(count, why) : SYNOD_OK;
 }
 
 /* Of several checks with one ID, the last counts. */
@@ -144,7 +228,13 @@ agent_record_put_checks(struct instance_record *record, const struct consul_chec
 
 		if (!belongs_to(check, service_id) || is_superseded(checks, i))
 			continue;
-		error = instance_record_put_check(record, &check->definition, why);
+		if (is_run_by_agent(checks, check->definition.kind)) {
+			error = put_agent_check(record, check, why);
+		} else {
+			error = instance_record_put_check(record, &check->definition, why);
+			host_record_set_check_entry(record, "agent_checks", check->definition.id,
+			                            NULL);
+		}
 		instance_record_extend_ttl(record, check->definition.id, check->extra_ttl_ms);
 		agent_record_describe_check(record, check->definition.id, check->catalog_definition,
 		                            host);
@@ -168,6 +258,7 @@ agent_record_remove_check(struct instance_record *record, const char *id, char *
 		return SYNOD_OK;
 	agent_record_describe_check(record, id, NULL, NULL);
 	agent_record_set_former_node(record, id, NULL);
+	host_record_set_check_entry(record, "agent_checks", id, NULL);
 	return is_stored ? instance_record_remove_check(record, id, why)
 	                 : instance_record_undrain(record, why);
 }
@@ -422,9 +513,54 @@ service_fields(const struct consul_service *service, const struct service_placem
 	if (service->enables_tag_override)
 		cJSON_AddTrueToObject(consul, "enable_tag_override");
 	set(consul, "definitions", cJSON_Duplicate(get(old, "definitions"), true));
+	set(consul, "agent_checks", cJSON_Duplicate(get(old, "agent_checks"), true));
 	set(fields, "metadata", copy_map(service->meta));
 	set(fields, "consul", consul);
 	return fields;
+}
+
+static void
+drop_inherited(struct instance_record *record, const cJSON *old,
+               const struct service_placement *placement)
+{
+	leave_agent(record, old, placement->host);
+	if (placement->machine != NULL &&
+	    !host_is_same_agent(consul_json_string(old, "host"), placement->host))
+		machine_record_drop_inherited(record, placement->machine);
+}
+
+static bool
+has_expired_heartbeat(const struct instance_record *record)
+{
+	const struct synod_check_result *heartbeat =
+		instance_record_check(record, HEARTBEAT_CHECK_ID);
+
+	return heartbeat != NULL && heartbeat->status != SYNOD_PASSING;
+}
+
+/* The results of an agent count only together with its heartbeats.  After silence they are
+ * outdated, so the checks fail until the agent reports them again. */
+static int
+bind_to_machine(struct instance_record *record, const char *host, const struct machine *machine,
+                char *why)
+{
+	int error;
+
+	for (size_t i = 0; i < record->check_count && has_expired_heartbeat(record); i++) {
+		cJSON *entry = copy_agent_check(record, record->checks[i].id);
+
+		if (entry != NULL && record->checks[i].status != SYNOD_CRITICAL)
+			instance_record_report(record, record->checks[i].id, SYNOD_CRITICAL,
+			                       NO_RESULT_OUTPUT, why);
+		cJSON_Delete(entry);
+	}
+	error = machine_record_bind_instance(record, machine, why);
+	if (error != SYNOD_OK || host == NULL || !host_is_agent(host) ||
+	    instance_record_check(record, HEARTBEAT_CHECK_ID) != NULL)
+		return error;
+	snprintf(why, INSTANCE_WHY_SIZE, "with an agent, a service can have at most %d checks",
+	         INSTANCE_CHECKS_MAX - 1);
+	return SYNOD_BAD_ARGUMENT;
 }
 
 int
@@ -438,19 +574,19 @@ agent_record_register(struct instance_record *record, const struct consul_servic
 	int error = register_fields(record, service_fields(service, placement, old), &registration,
 	                            why);
 
-	cJSON_Delete(old);
 	if (error == SYNOD_OK && moves)
 		error = move_previous(record, checks, placement, why);
 	if (error == SYNOD_OK && placement->host != NULL)
 		error = agent_record_remove_check(record, SUPERSEDED_CHECK_ID, why);
 	if (error == SYNOD_OK && placement->replaces_checks)
 		error = remove_other_checks(record, checks, why);
-	if (error == SYNOD_OK && placement->machine != NULL)
-		machine_record_drop_inherited(record, placement->machine);
+	if (error == SYNOD_OK && placement->host != NULL)
+		drop_inherited(record, old, placement);
+	cJSON_Delete(old);
 	if (error == SYNOD_OK)
 		error = agent_record_put_checks(record, checks, service->id, NULL, why);
 	if (error == SYNOD_OK && placement->machine != NULL)
-		error = machine_record_bind_instance(record, placement->machine, why);
+		error = bind_to_machine(record, placement->host, placement->machine, why);
 	return error;
 }
 
@@ -477,6 +613,10 @@ set_node(struct instance_record *record, const struct node_definition *node, boo
 		if (strcmp(item->string, "definitions") == 0 ||
 		    strcmp(item->string, "check_hosts") == 0 ||
 		    strcmp(item->string, "machine") == 0 ||
+		    strcmp(item->string, "agent_checks") == 0 ||
+		    strcmp(item->string, "addresses") == 0 ||
+		    (strcmp(item->string, "host") == 0 &&
+		     host_is_agent(consul_json_string(old, "host"))) ||
 		    strcmp(item->string, "former_nodes") == 0)
 			set(consul, item->string, cJSON_Duplicate(item, true));
 	set(fields, "consul", consul);
@@ -499,12 +639,62 @@ agent_record_ensure_node(struct instance_record *record, const struct host_node 
 	return record->exists ? SYNOD_OK : set_node(record, &definition, true, why);
 }
 
+static int
+describe_agent(struct instance_record *record, const struct agent_client *client, const cJSON *meta,
+               const cJSON *addresses, char *why)
+{
+	char id[AGENT_ID_SIZE];
+	const struct node_definition node = {
+		.name = client->node.name, .id = id, .address = client->node.address, .meta = meta};
+	cJSON *consul;
+	int error;
+
+	snprintf(id, sizeof id, "%.*s", AGENT_ID_SIZE - 1, client->host);
+	error = set_node(record, &node, true, why);
+	if (error != SYNOD_OK)
+		return error;
+	consul = instance_record_parse_field(record, "consul");
+	set(consul, "host", cJSON_CreateString(client->host));
+	set(consul, "addresses", cJSON_Duplicate(addresses, true));
+	set(consul, "machine", NULL);
+	write_field(record, "consul", consul);
+	cJSON_Delete(consul);
+	return SYNOD_OK;
+}
+
+int
+agent_record_join(struct instance_record *record, const struct agent_client *client,
+                  const cJSON *meta, const cJSON *addresses, char *why)
+{
+	cJSON *old = instance_record_parse_field(record, "consul");
+	const char *holder = consul_json_string(old, "host");
+	const struct synod_check_result *heartbeat =
+		instance_record_check(record, HEARTBEAT_CHECK_ID);
+	int error = SYNOD_EXISTS;
+
+	if (heartbeat != NULL && heartbeat->status == SYNOD_PASSING && host_is_agent(holder) &&
+	    strcmp(holder, client->host) != 0) {
+		snprintf(why, INSTANCE_WHY_SIZE, "the node name is in use by another agent");
+	} else {
+		leave_agent(record, old, client->host);
+		error = describe_agent(record, client, meta, addresses, why);
+	}
+	cJSON_Delete(old);
+	return error == SYNOD_OK ? bind_to_machine(record, client->host, &client->machine, why)
+	                         : error;
+}
+
 int
 agent_record_claim_node(struct instance_record *record, const struct agent_client *client,
                         char *why)
 {
-	int error = agent_record_ensure_node(record, &client->node, why);
+	int error;
 
+	if (client->sender != SENDER_CLIENT)
+		return agent_record_has_host(record, client->host)
+		               ? SYNOD_OK
+		               : agent_record_join(record, client, NULL, NULL, why);
+	error = agent_record_ensure_node(record, &client->node, why);
 	if (error == SYNOD_OK)
 		machine_record_bind_node(record, &client->machine);
 	return error;

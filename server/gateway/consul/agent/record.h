@@ -14,6 +14,8 @@
 /* See supersession.h. */
 #define SUPERSEDED_CHECK_ID "_superseded"
 
+#define NO_RESULT_OUTPUT    "the agent has not reported a result since it was silent"
+
 struct service_placement {
 	const char *node, *node_address;
 	const char *instance;          /* the name of the record */
@@ -42,6 +44,18 @@ int agent_record_ensure_node(struct instance_record *record, const struct host_n
  */
 int agent_record_claim_node(struct instance_record *record, const struct agent_client *client,
                             char *why);
+
+/* Give a node to the agent of CLIENT, unless another one that is alive has it.  META and ADDRESSES
+ * may be NULL.  The checks and the drain of an earlier agent are removed. */
+int agent_record_join(struct instance_record *record, const struct agent_client *client,
+                      const cJSON *meta, const cJSON *addresses, char *why);
+
+bool agent_record_has_host(const struct instance_record *record, const char *host);
+
+/* Store an agent's result, unless the check has a later one.  Returns SYNOD_NOT_FOUND if no agent
+ * runs the check ID. */
+int agent_record_report(struct instance_record *record, const char *id, enum synod_health status,
+                        const char *output, uint64_t sequence, char *why);
 
 /* Put a node into maintenance mode for HOST.  As in Consul, the first reason stays. */
 int agent_record_drain_node(struct instance_record *record, const char *reason, const char *host,

@@ -133,7 +133,7 @@ has_updated(struct pass *pass, const char *service, const char *name, int error)
 static bool
 has_old_address(const struct catalog_instance *record, const struct host_node *home)
 {
-	return home->is_reported && record->host[0] != '\0' &&
+	return home->is_reported && record->host[0] != '\0' && !host_is_agent(record->host) &&
 	       strcasecmp(home->name, record->node) == 0 &&
 	       strcmp(home->address, record->node_address) != 0;
 }

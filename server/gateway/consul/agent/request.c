@@ -26,6 +26,7 @@ agent_request_free(struct agent_request *request)
 	free(request->steps);
 	consul_checks_fini(&request->checks);
 	cJSON_Delete(request->body);
+	cJSON_Delete(request->aliases);
 	catalog_view_release(request->view);
 	free(request);
 }
@@ -142,15 +143,28 @@ on_view(struct exchange *exchange, const struct catalog_access *access, void *co
 		agent_request_use_legacy(request);
 	} else if (is_upgrading) {
 		agent_request_refuse(request, 400, "this request %s", LEGACY_UPGRADE_HINT);
-	} else if (request->service.name == NULL && !request->is_read_only &&
+	} else if (request->service.name == NULL && !request->is_read_only && !request->is_sync &&
 	           !may_change_some(request, access->grant)) {
 		catalog_explain_denial(access->grant, ACCESS_WRITE, NULL, why, sizeof why);
 		agent_request_fail(request, SYNOD_DENIED, why);
+	} else if (request->node.name == NULL &&
+	           agent_conflicts_with(
+			   &request->client,
+			   catalog_get_node_record(access->view, request->client.node.name), why)) {
+		agent_request_refuse(request, 409, "%s", why);
 	} else {
 		request->view = catalog_view_retain(access->view);
 		request->grant = access->grant;
 		request->plan(request);
 	}
+}
+
+static int
+admit(const struct agent_request *request, const struct synod_check_definition *check, char *why)
+{
+	return request->checks.is_for_agent
+	               ? admission_check_agent_target(check, why)
+	               : admission_check_target(check, request->client.ip, why);
 }
 
 void
@@ -164,8 +178,7 @@ agent_request_start(struct agent_request *request, agent_plan *plan)
 		return;
 	}
 	for (size_t i = 0; i < request->checks.count; i++)
-		if (admission_check_target(&request->checks.items[i]->definition,
-		                           request->client.ip, why) != SYNOD_OK) {
+		if (admit(request, &request->checks.items[i]->definition, why) != SYNOD_OK) {
 			agent_request_refuse(request, 400, "Invalid check: %s", why);
 			return;
 		}
@@ -302,7 +315,9 @@ on_step_done(void *context, const struct synod_result *result)
 		return;
 	}
 	request->steps_done++;
-	if (result->error == SYNOD_OK || (result->error == SYNOD_DENIED && step->is_optional))
+	failure_set(&request->warning, result->error, result->message);
+	if (result->error == SYNOD_OK || request->is_sync ||
+	    (result->error == SYNOD_DENIED && step->is_optional))
 		agent_request_run(request);
 	else if (request->error.status != 0)
 		agent_request_refuse(request, request->error.status, "%s", request->error.text);

@@ -49,6 +49,12 @@ struct agent_request {
 	const char *text; /* the output of a check, or the reason for maintenance */
 	bool is_report;
 	bool is_read_only; /* a transaction of "get" operations */
+	/* It needs no permission, and goes on after a step has failed.  `warning` has the first
+	 * error. */
+	bool is_sync;
+	struct failure warning;
+	cJSON *aliases;    /* maps the name of each to its address */
+	uint64_t sequence; /* of an agent's results */
 	unsigned attempts; /* of a transaction */
 	bool lacks_space;  /* a full disk or quota has refused the report once */
 	bool is_enabled;   /* ?enable, or ?replace-existing-checks */

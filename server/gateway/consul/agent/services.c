@@ -44,16 +44,27 @@ plan_duplicate_removal(struct agent_request *request, const struct catalog_insta
 
 /* ---- registration ---- */
 
-/* An instance must not escape the checks of its old node: relocation.c moves them together. */
+/* An instance must not escape the checks of its old node: relocation.c moves them together.  To an
+ * agent's node only a drain moves, and the other checks are registered again. */
+static bool
+must_stay(const struct agent_request *request, const struct catalog_instance *old)
+{
+	const struct agent_client *client = &request->client;
+	const struct catalog_instance *node = catalog_get_node_record(request->view, old->node);
+
+	if (client->sender != SENDER_CLIENT)
+		return node != NULL && node->instance.health == SYNOD_DRAINING &&
+		       !host_is_agent(node->host);
+	return node != NULL || agent_has_shared_maintenance(
+				       catalog_get_node_record(request->view, client->node.name));
+}
+
 static void
 place(struct agent_request *request, const struct catalog_instance *old)
 {
 	const struct agent_client *client = &request->client;
 	bool stays = old != NULL && strcasecmp(old->node, client->node.name) != 0 &&
-	             agent_owns_instance(client, old) &&
-	             (catalog_get_node_record(request->view, old->node) != NULL ||
-	              agent_has_shared_maintenance(
-			      catalog_get_node_record(request->view, client->node.name)));
+	             agent_owns_instance(client, old) && must_stay(request, old);
 
 	request->placement = (struct service_placement){
 		.node = stays ? old->node : client->node.name,
@@ -70,6 +81,8 @@ plan_registration(struct agent_request *request)
 {
 	const struct catalog_instance *old;
 
+	if (agent_refuse_taken_id(request))
+		return;
 	consul_service_directory(request->service.name, request->directory);
 	old = agent_find_replaced(request);
 	place(request, old);
@@ -92,6 +105,7 @@ consul_service_register(struct exchange *exchange)
 
 	if (request == NULL)
 		return;
+	request->checks.is_for_agent = request->client.sender != SENDER_CLIENT;
 	if (!consul_parse_service(request->body, &request->service, &request->checks, &error)) {
 		agent_request_refuse(request, error.status, "%s", error.text);
 		return;

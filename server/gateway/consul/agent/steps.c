@@ -29,6 +29,22 @@ remove_instance(struct agent_request *request, const struct agent_step *step,
 	return record->exists ? instance_record_deregister(record, why) : SYNOD_OK;
 }
 
+/* The record may have been registered again since the view. */
+static int
+remove_if_same_host(struct agent_request *request, const struct agent_step *step,
+                    struct instance_record *record, char *why)
+{
+	(void)request;
+	return agent_record_has_host(record, step->id) ? instance_record_deregister(record, why)
+	                                               : SYNOD_OK;
+}
+
+void
+agent_plan_privileged_removal(struct agent_request *request, const struct catalog_instance *entry)
+{
+	agent_add_step_on(request, entry, remove_if_same_host, entry->host)->is_privileged = true;
+}
+
 void
 agent_plan_removal(struct agent_request *request, const struct catalog_instance *instance)
 {
@@ -222,7 +238,8 @@ plan_move_home(void *context, const struct catalog_instance *instance)
 void
 agent_plan_node_change(struct agent_request *request, agent_edit *edit)
 {
-	if (catalog_permits(request->grant, ACCESS_WRITE, CONSUL_NODES_DIRECTORY,
+	if (request->client.sender == SENDER_CLIENT &&
+	    catalog_permits(request->grant, ACCESS_WRITE, CONSUL_NODES_DIRECTORY,
 	                    request->node_record))
 		agent_each_candidate(&request->client, request->view, plan_move_home, request);
 	agent_add_step(request, CONSUL_NODES_DIRECTORY, request->node_record, edit, NULL);

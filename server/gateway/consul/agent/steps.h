@@ -10,6 +10,10 @@ void agent_plan_registration(struct agent_request *request, const struct catalog
 
 void agent_plan_removal(struct agent_request *request, const struct catalog_instance *instance);
 
+/* Remove an agent's ENTRY as the gateway.  The caller has checked that the request may. */
+void agent_plan_privileged_removal(struct agent_request *request,
+                                   const struct catalog_instance *entry);
+
 /* Remove the check step->id. */
 agent_edit agent_edit_check_removal;
 

@@ -5,6 +5,7 @@
 
 #include "client/record/host_check.h"
 #include "server/gateway/catalog/selection.h"
+#include "server/gateway/consul_format/agent_identity.h"
 #include "shared/base/check.h"
 
 #define SEGMENT_KEY    "consul-network-segment"
@@ -101,8 +102,8 @@ write_node_addresses(struct json_writer *json, const struct consul_node *node)
 	json_close(json, '}');
 }
 
-static void
-write_node_meta(struct json_writer *json, const char *key, const struct consul_node *node)
+void
+consul_write_node_meta(struct json_writer *json, const char *key, const struct consul_node *node)
 {
 	static const struct synod_instance none;
 	const struct synod_instance *record =
@@ -128,7 +129,7 @@ write_node_fields(struct json_writer *json, const struct consul_node *node, cons
 	json_string(json, "Address", node->address);
 	json_string(json, "Datacenter", datacenter);
 	write_node_addresses(json, node);
-	write_node_meta(json, meta_key, node);
+	consul_write_node_meta(json, meta_key, node);
 }
 
 void
@@ -191,9 +192,19 @@ write_tagged_addresses(struct json_writer *json, const char *key,
 		write_raw(json, key, "{}");
 }
 
-void
-consul_write_service(struct json_writer *json, const char *key,
-                     const struct catalog_instance *instance, bool is_agent_form)
+/* An empty address means NODE_ADDRESS.  Clients without an agent have always had it filled in. */
+static const char *
+catalog_address_of(const struct catalog_instance *instance, const char *node_address)
+{
+	return instance->is_address_omitted && host_is_agent(instance->host) &&
+	                       strcmp(instance->instance.address, node_address) == 0
+	               ? ""
+	               : instance->instance.address;
+}
+
+static void
+write_service(struct json_writer *json, const char *key, const struct catalog_instance *instance,
+              const char *node_address, bool is_agent_form)
 {
 	json_open(json, key, '{');
 	json_string(json, "ID", instance->consul_id);
@@ -201,8 +212,9 @@ consul_write_service(struct json_writer *json, const char *key,
 	write_tags(json, "Tags", instance);
 	/* Nomad registers again unless the agent returns the address that it sent. */
 	json_string(json, "Address",
-	            is_agent_form && instance->is_address_omitted ? ""
-	                                                          : instance->instance.address);
+	            is_agent_form && instance->is_address_omitted
+	                    ? ""
+	                    : catalog_address_of(instance, node_address));
 	write_tagged_addresses(json, "TaggedAddresses", instance);
 	write_meta(json, "Meta", &instance->instance,
 	           is_agent_form || instance->has_metadata ? "{}" : empty_map(instance));
@@ -218,6 +230,13 @@ consul_write_service(struct json_writer *json, const char *key,
 }
 
 void
+consul_write_service(struct json_writer *json, const char *key,
+                     const struct catalog_instance *instance, bool is_agent_form)
+{
+	write_service(json, key, instance, instance->node_address, is_agent_form);
+}
+
+void
 consul_write_catalog_entry(struct json_writer *json, const struct catalog_view *view,
                            const struct catalog_grant *grant,
                            const struct catalog_instance *instance, const char *datacenter)
@@ -230,7 +249,7 @@ consul_write_catalog_entry(struct json_writer *json, const struct catalog_view *
 	json_string(json, "ServiceID", instance->consul_id);
 	json_string(json, "ServiceName", instance->consul_service);
 	write_tags(json, "ServiceTags", instance);
-	json_string(json, "ServiceAddress", instance->instance.address);
+	json_string(json, "ServiceAddress", catalog_address_of(instance, node.address));
 	write_tagged_addresses(json, "ServiceTaggedAddresses", instance);
 	write_weights(json, "ServiceWeights", instance);
 	write_meta(json, "ServiceMeta", &instance->instance, "{}");
@@ -340,13 +359,22 @@ serf_health_of(const struct consul_node *node, const struct catalog_instance *in
 	               : NULL;
 }
 
+/* An instance that depends on the heartbeats of its node's agent has a check of its own for them.
+ */
+static bool
+is_in_entry(const struct catalog_check *check)
+{
+	return !check->owner->is_node || !catalog_is_heartbeat(check);
+}
+
 static void
 write_checks_of(struct json_writer *json, const struct catalog_view *view,
                 const struct catalog_instance *instance, const struct catalog_instance *owner)
 {
 	for (size_t i = 0; owner != NULL && i < owner->check_count; i++)
-		write_check(json, NULL, &owner->checks[i],
-		            status_in_entry(view, instance, &owner->checks[i]), false);
+		if (is_in_entry(&owner->checks[i]))
+			write_check(json, NULL, &owner->checks[i],
+			            status_in_entry(view, instance, &owner->checks[i]), false);
 }
 
 void
@@ -358,7 +386,7 @@ consul_write_health_entry(struct json_writer *json, const struct catalog_view *v
 
 	json_open(json, NULL, '{');
 	consul_write_node(json, "Node", &node, datacenter);
-	consul_write_service(json, "Service", instance, false);
+	write_service(json, "Service", instance, node.address, false);
 	json_open(json, "Checks", '[');
 	write_checks_of(json, view, instance, instance->is_consul ? node.record : NULL);
 	write_checks_of(json, view, instance, serf_health_of(&node, instance));
@@ -374,7 +402,8 @@ are_checks_passing(const struct catalog_view *view, const struct catalog_instanc
 	if (owner != NULL && catalog_is_expired(view, owner))
 		return false;
 	for (size_t i = 0; owner != NULL && i < owner->check_count; i++)
-		if (status_in_entry(view, instance, &owner->checks[i]) != SYNOD_PASSING)
+		if (is_in_entry(&owner->checks[i]) &&
+		    status_in_entry(view, instance, &owner->checks[i]) != SYNOD_PASSING)
 			return false;
 	return true;
 }

@@ -24,6 +24,8 @@ const char *consul_node_meta(const struct consul_node *node, const char *key);
 
 /* In all of these, KEY is the object's name, or NULL inside an array.  The agent's form of an
  * object is that of /v1/agent. */
+void consul_write_node_meta(struct json_writer *json, const char *key,
+                            const struct consul_node *node);
 void consul_write_node(struct json_writer *json, const char *key, const struct consul_node *node,
                        const char *datacenter);
 void consul_write_service(struct json_writer *json, const char *key,

@@ -246,15 +246,15 @@ awaits_watch(const struct creation *creation)
 static void
 watch_own_host(struct creation *creation)
 {
+	const struct agent_client *client = &creation->client;
+	const char *source = member_hosts_is_local(client->ip) ? client->node.address : client->ip;
 	char machine[MACHINE_TEXT_SIZE];
 
 	machine_format(&creation->client.machine, machine);
 	if (machine[0] != '\0')
 		cJSON_AddStringToObject(creation->session, SESSION_MACHINE, machine);
 	cJSON_AddStringToObject(creation->session, SESSION_HOST,
-	                        member_hosts_is_local(creation->client.ip)
-	                                ? creation->client.node.address
-	                                : creation->client.ip);
+	                        client->sender == SENDER_CLIENT ? source : client->host);
 }
 
 struct check_search {
@@ -348,6 +348,35 @@ bind_member(struct creation *creation, const struct catalog_view *view,
 	return member->is_host_alive;
 }
 
+/* The session ends when the agent's node is removed.  RECORD may be NULL. */
+static bool
+bind_own_agent(struct creation *creation, const struct catalog_instance *record)
+{
+	char why[INSTANCE_WHY_SIZE];
+
+	if (agent_conflicts_with(&creation->client, record, why)) {
+		consul_respond_error(creation->exchange, 409, "%s", why);
+		return false;
+	}
+	if (record != NULL && strcmp(record->host, creation->client.host) == 0)
+		session_bind(creation->session, record, NULL);
+	return true;
+}
+
+static bool
+bind_other_agent(struct creation *creation, const struct catalog_instance *record)
+{
+	session_bind(creation->session, record, NULL);
+	if (!awaits_watch(creation))
+		return true;
+	if (catalog_is_heard(record))
+		cJSON_AddStringToObject(creation->session, SESSION_HOST, record->host);
+	else
+		consul_respond_error(creation->exchange, 500,
+		                     "Check '" SERF_CHECK "' is in critical state");
+	return catalog_is_heard(record);
+}
+
 static bool
 bind_node(struct creation *creation, const struct catalog_view *view)
 {
@@ -355,6 +384,8 @@ bind_node(struct creation *creation, const struct catalog_view *view)
 	const struct catalog_node *node = catalog_get_node(view, name);
 	const struct catalog_member *member = catalog_get_member(view, name);
 
+	if (creation->client.sender != SENDER_CLIENT && is_on_own_node(creation))
+		return bind_own_agent(creation, node != NULL ? node->record : NULL);
 	if (member != NULL)
 		return bind_member(creation, view, member);
 	/* The record of a client's host comes and goes with its node checks. */
@@ -362,6 +393,8 @@ bind_node(struct creation *creation, const struct catalog_view *view)
 		return true;
 	if (node == NULL)
 		consul_respond_error(creation->exchange, 500, "Missing node registration");
+	else if (node->record != NULL && host_is_agent(node->record->host))
+		return bind_other_agent(creation, node->record);
 	else if (node->record != NULL)
 		session_bind(creation->session, node->record, NULL);
 	return node != NULL;
@@ -394,7 +427,8 @@ is_own_host_heard(const struct creation *creation)
 {
 	const struct exchange *exchange = creation->exchange;
 
-	return head_field(&exchange->head, HEARTBEAT_HEADER).size > 0 ||
+	return creation->client.sender != SENDER_CLIENT ||
+	       head_field(&exchange->head, HEARTBEAT_HEADER).size > 0 ||
 	       member_hosts_is_local(creation->client.ip) ||
 	       strcmp(creation->client.node.name, exchange->user->client.options.name) == 0;
 }
@@ -405,7 +439,8 @@ needs_catalog(const struct creation *creation)
 {
 	const char *ids[SESSION_CHECKS_MAX];
 
-	return !is_on_own_node(creation) || session_check_ids(creation->session, ids) > 0 ||
+	return creation->client.sender != SENDER_CLIENT || !is_on_own_node(creation) ||
+	       session_check_ids(creation->session, ids) > 0 ||
 	       (creation->client.node.is_member && awaits_watch(creation));
 }
 

@@ -11,6 +11,7 @@
 #include "server/gateway/catalog/heartbeats.h"
 #include "server/gateway/catalog/members.h"
 #include "server/gateway/consul/session/session.h"
+#include "server/gateway/consul_format/agent_identity.h"
 #include "shared/base/check.h"
 #include "shared/base/hash_map.h"
 #include "shared/protocol/op.h"
@@ -154,8 +155,10 @@ hears_host(const struct session_renewals *renewals, struct tracked *session)
 {
 	uint64_t before = session->heartbeats;
 
-	session->heartbeats =
-		heartbeats_count(session->host_watch) + heartbeats_count(session->node_watch);
+	session->heartbeats = heartbeats_count(session->host_watch);
+	if (host_is_agent(session->host))
+		return session->heartbeats != before;
+	session->heartbeats += heartbeats_count(session->node_watch);
 	return session->heartbeats != before ||
 	       (!session->has_machine && renewals->members != NULL &&
 	        catalog_members_reach(renewals->members, session->node, session->host));

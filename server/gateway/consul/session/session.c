@@ -5,7 +5,7 @@
 
 #include "client/lease_renew.h"
 #include "client/local.h"
-#include "server/gateway/catalog/heartbeats.h"
+#include "server/gateway/catalog/sender.h"
 #include "shared/base/check.h"
 #include "shared/protocol/op.h"
 
@@ -132,11 +132,7 @@ finish_renew(struct session_change *change, int error, const char *reason)
 	struct json_writer writer = {0};
 
 	if (error == SYNOD_OK) {
-		char ip[CLIENT_IP_SIZE];
-
-		exchange_client_ip(exchange, ip);
-		heartbeats_add(exchange->user->client.options.name, ip,
-		               head_field(&exchange->head, MACHINE_HEADER));
+		sender_add_heartbeat(exchange);
 		json_open(&writer, NULL, '[');
 		session_write(&writer, change->session, &change->stat);
 		json_close(&writer, ']');

@@ -29,8 +29,8 @@
 /** @typedef {{matching: number, total: number, counts: Counts, services: Service[]}} ServiceList */
 /** @typedef {{matching: number, service: Service, records: ServiceRecord[]}} RecordList */
 /**
- * @typedef {{host: string, address: string, member: boolean, state: State | "dead", dead: boolean, reason: string,
- *   path: string, counts: Counts, services: string[]}} Host
+ * @typedef {{host: string, address: string, member: boolean, agent: boolean, state: State | "dead", dead: boolean,
+ *   reason: string, path: string, counts: Counts, services: string[]}} Host
  */
 /** @typedef {{matching: number, total: number, hosts: Host[]}} HostList */
 /** @typedef {{matching: number, host?: Host, records: ServiceRecord[]}} HostRecords */

@@ -17,10 +17,10 @@ const pageOf = (filters) => ({ search: filters.get("search"), offset: filters.of
 async function loadHosts(filters) {
   /** @type {import("../core/types.js").HostList} */
   const { hosts, total, matching } = await read("/v1/hosts", pageOf(filters));
-  const empty = total === 0 ? "No host has an instance." : "No host matches.";
+  const empty = total === 0 ? "No host has an agent or an instance." : "No host matches.";
   return [
     table({ label: "Hosts", rows: hosts, key: ({ host }) => host, empty }, [
-      ["Host", ({ host, member }) => [hostLink(host), member && dim(" member")], "fixed"],
+      ["Host", (host) => [hostLink(host.host), host.member && dim(" member"), host.agent && dim(" agent")], "fixed"],
       ["Address", ({ host, address }) => address !== host && text(address)],
       ["State", hostBadges, "fixed"],
       ["Instances", ({ counts }) => make("div", { class: "counts" }, countBadges(counts))],

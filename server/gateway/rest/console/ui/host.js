@@ -27,6 +27,7 @@ export const hostBadges = (host) => [
 /** @param {Host} host */
 export function hostReason({ state, reason }) {
   if (state === "draining") return reason ? ["Drained: ", excerpt(reason, 240)] : "Drained without a reason.";
+  if (reason === "its agent is silent") return "Its agent is silent.";
   if (state === "dead") return "Its instances are silent.";
   return reason && ["Check ", excerpt(reason, 60), ` is ${state}.`];
 }

@@ -1,0 +1,67 @@
+/* Reads the headers of synod-agent. */
+#include "server/gateway/catalog/sender.h"
+
+#include <string.h>
+
+#include "server/gateway/catalog/heartbeats.h"
+#include "server/gateway/http/api.h"
+
+enum sender
+sender_of(const struct exchange *exchange, struct agent_identity *agent)
+{
+	char id[AGENT_ID_SIZE] = "";
+	struct slice key;
+
+	if (!agent_identity_parse(head_field(&exchange->head, AGENT_HEADER), agent))
+		return SENDER_CLIENT;
+	key = head_field(&exchange->head, AGENT_KEY_HEADER);
+	if (key.size > 0)
+		agent_id_of_key(key, id);
+	return strcmp(id, agent->id) == 0 ? SENDER_AGENT : SENDER_CLIENT_OF_AGENT;
+}
+
+static bool
+refuse(struct exchange *exchange, unsigned status, const char *why)
+{
+	exchange_answer(exchange, status, "text/plain; charset=utf-8", slice_of(why));
+	return false;
+}
+
+bool
+sender_admit(struct exchange *exchange)
+{
+	const atomic_uint *level = exchange->user->client.options.feature_level;
+	struct agent_identity agent;
+	struct machine machine;
+
+	if (head_field(&exchange->head, AGENT_HEADER).bytes == NULL)
+		return true;
+	if (level != NULL && atomic_load(level) < AGENT_LEVEL)
+		return refuse(exchange, 501,
+		              "agents need version 0.6.0 on every member, and a finalized upgrade: "
+		              "see `synod upgrade status`");
+	machine = machine_parse(head_field(&exchange->head, MACHINE_HEADER));
+	if (sender_of(exchange, &agent) == SENDER_CLIENT || !machine_is_known(&machine))
+		return refuse(exchange, 400,
+		              AGENT_HEADER
+		              " must be \"ID NODE ADDRESS\", and needs " MACHINE_HEADER);
+	return true;
+}
+
+void
+sender_add_heartbeat(const struct exchange *exchange)
+{
+	const char *member = exchange->user->client.options.name;
+	struct slice machine = head_field(&exchange->head, MACHINE_HEADER);
+	char ip[CLIENT_IP_SIZE], host[AGENT_IDENTITY_SIZE];
+	struct agent_identity agent;
+	enum sender sender = sender_of(exchange, &agent);
+
+	exchange_client_ip(exchange, ip);
+	if (sender == SENDER_CLIENT) {
+		heartbeats_add(member, ip, machine);
+	} else if (sender == SENDER_AGENT) {
+		agent_identity_format(&agent, host);
+		heartbeats_add_agent(member, ip, machine, host);
+	}
+}
