@@ -3,7 +3,7 @@
  * record has the best health that the rules allow, and a drain has reached every worker.  A standby
  * that could see an operator's removal has ended.
  */
-#include "client/discovery/register/registration.h"
+#include "client/discovery/register/shell.h"
 #include "tests/sim/workload/living.h"
 
 static struct sharing
@@ -20,10 +20,11 @@ note_removal(struct living_client *client, const struct chronicled *change)
 	const struct synod_service *service = sharer->handle;
 	uint64_t revision;
 
-	if (service == NULL || !service->is_standby || service->is_watch_broken ||
-	    registration_is_ours(service, change->owner))
+	if (service == NULL || service->machine.state != REGISTRATION_STANDBY ||
+	    service->machine.watch.has_ended ||
+	    registration_has_session(&service->machine, change->owner))
 		return;
-	revision = synod_watch_revision(service->monitor.watch);
+	revision = synod_watch_revision(service->watch);
 	if (revision != 0 && revision < change->revision && sharer->removed_after == 0) {
 		sharer->removed_after = revision;
 		client->living->world->statistics.sharers_removed++;
@@ -47,8 +48,9 @@ is_live(const struct sharer *sharer)
 {
 	const struct synod_service *service = sharer->handle;
 
-	return service != NULL && service->status != SYNOD_SERVICE_REMOVED &&
-	       !(service->is_drained && service->phase == PHASE_OVER);
+	return service != NULL && service->machine.current.status != SYNOD_SERVICE_REMOVED &&
+	       !(service->machine.record.is_drained &&
+	         service->machine.state == REGISTRATION_ENDED);
 }
 
 static const char *

@@ -50,6 +50,7 @@ static struct {
 	uint64_t modified[FAKE_CALLS_MAX]; /* of the second condition; 0: there is none */
 	unsigned brake_percent;
 	bool make_parents;
+	bool is_transaction[FAKE_CALLS_MAX];
 } asked;
 
 static struct {
@@ -166,6 +167,27 @@ synod_create(struct synod *synod, const char *path, const void *data, size_t siz
 	(void)synod;
 	(void)result;
 	return submit("create", path, data, size, options);
+}
+
+/* It is recorded as its write of the record, with the options of the service's creation. */
+int
+synod_txn(struct synod *synod, const struct synod_transaction *transaction,
+          const struct synod_write_options *options, struct synod_result **result)
+{
+	const struct synod_operation *record = transaction->then_operations;
+	const struct synod_operation *parent = transaction->else_operations;
+	int error;
+
+	assert_ptr_equal(options->call.done, record->write->call.done);
+	assert_string_equal(transaction->conditions->path, "/services/web");
+	assert_string_equal(parent->path, "/services/web");
+	assert_int_equal(parent->write->kind, SYNOD_SERVICE);
+	asked.is_transaction[fake.call_count] = true;
+	error = (record->op == SYNOD_OP_PUT ? synod_put : synod_create)(
+		synod, record->path, record->data, record->size, record->write, result);
+	asked.brake_percent = parent->write->brake_percent;
+	asked.make_parents = parent->write->make_parents;
+	return error;
 }
 
 int
@@ -432,11 +454,12 @@ what_the_ensemble_says_of_a_refusal_is_passed_on(void **state)
 	options.message = why;
 	options.message_size = sizeof why;
 	assert_int_equal(synod_service_register(&fake.handle, "web", &options, &service), SYNOD_OK);
-	answer_with(0, (struct synod_result){.error = SYNOD_QUOTA, .message = "1 node"});
+	answer(0, SYNOD_QUOTA);
+	answer_with(1, (struct synod_result){.error = SYNOD_QUOTA, .message = "1 node"});
 	assert_told(SYNOD_SERVICE_PENDING, SYNOD_QUOTA);
 	assert_string_equal(why, "1 node");
 	fake_time();
-	answer(1, SYNOD_OK);
+	answer(2, SYNOD_OK);
 	assert_told(SYNOD_SERVICE_REGISTERED, SYNOD_OK);
 	assert_string_equal(why, "");
 	end();
@@ -480,21 +503,44 @@ what_may_have_been_registered_is_deleted(void **state)
 }
 
 static void
-a_service_that_does_not_exist_is_made(void **state)
+the_first_write_also_creates_the_service(void **state)
+{
+	struct synod_service_options options = plain();
+	struct synod_result results[2] = {[1].node.stat.owner = 7};
+
+	(void)state;
+	options.brake_percent = 70;
+	assert_int_equal(synod_service_register(&fake.handle, "web", &options, &service), SYNOD_OK);
+	assert_true(asked.is_transaction[0]);
+	assert_int_equal(asked.brake_percent, 70);
+	assert_true(asked.make_parents);
+	fake_finish(0,
+	            &(struct synod_result){.revision = 9, .results = results, .result_count = 2});
+	assert_told(SYNOD_SERVICE_REGISTERED, SYNOD_OK);
+	assert_int_equal(fake.call_count, 1);
+	end();
+}
+
+static void
+a_refused_transaction_is_repeated_as_plain_writes(void **state)
 {
 	struct synod_service_options options = plain();
 
 	(void)state;
 	options.brake_percent = 70;
 	assert_int_equal(synod_service_register(&fake.handle, "web", &options, &service), SYNOD_OK);
-	answer(0, SYNOD_NO_PARENT);
-	assert_asked(1, "create /services/web");
-	assert_int_equal(asked.kind[1], SYNOD_SERVICE);
+	answer(0, SYNOD_DENIED);
+	assert_int_equal(told.calls, 0);
+	assert_asked(1, "put " PATH);
+	assert_false(asked.is_transaction[1]);
+	answer(1, SYNOD_NO_PARENT);
+	assert_asked(2, "create /services/web");
+	assert_int_equal(asked.kind[2], SYNOD_SERVICE);
 	assert_int_equal(asked.brake_percent, 70);
 	assert_true(asked.make_parents);
-	answer(1, SYNOD_EXISTS);
-	assert_asked(2, "put " PATH);
-	answer(2, SYNOD_OK);
+	answer(2, SYNOD_EXISTS);
+	assert_asked(3, "put " PATH);
+	answer(3, SYNOD_OK);
 	assert_told(SYNOD_SERVICE_REGISTERED, SYNOD_OK);
 	end();
 }
@@ -543,10 +589,11 @@ what_the_ensemble_refuses_for_good_is_final(void **state)
 		set_up(state);
 		start();
 		answer(0, errors[i]);
+		answer(1, errors[i]);
 		assert_told(SYNOD_SERVICE_REFUSED, errors[i]);
 		fake_time();
 		fake_state(SYNOD_EXPIRED, 0, 0);
-		assert_int_equal(fake.call_count, 1);
+		assert_int_equal(fake.call_count, 2);
 		end();
 	}
 }
@@ -999,9 +1046,9 @@ what_a_predecessor_has_under_way_is_waited_for(void **state)
 	}
 	open_session(7);
 	answer(0, SYNOD_OK);
+	fake_leave();
 	assert_asked(1, "delete " PATH);
 	assert_int_equal(asked.owner[1], 7);
-	fake_leave();
 	answer(1, SYNOD_OK);
 	assert_nothing_left();
 }
@@ -1103,6 +1150,37 @@ what_vanishes_is_registered_again(void **state)
 	assert_asked(3, "get " PATH);
 	answer(3, SYNOD_NOT_FOUND);
 	answer(4, SYNOD_OK);
+	end();
+}
+
+static void
+the_suspect_of_an_unseen_successor_is_taken_back(void **state)
+{
+	struct synod_node node = {.stat = {.kind = SYNOD_SUSPECT, .modified = 150}};
+
+	(void)state;
+	hold();
+	fake_event(&(struct synod_event){SYNOD_EVENT_STATE, 150, .nodes = &node, .node_count = 1});
+	assert_told(SYNOD_SERVICE_PENDING, SYNOD_NOT_FOUND);
+	looked(1, 0, "{}");
+	answer(2, SYNOD_OK);
+	assert_told(SYNOD_SERVICE_REGISTERED, SYNOD_OK);
+	end();
+}
+
+static void
+a_write_of_unknown_outcome_is_undone_after_a_final_status(void **state)
+{
+	(void)state;
+	hold();
+	see_deleted(150, 7, SYNOD_CAUSE_EXPIRED);
+	answer(1, SYNOD_NOT_FOUND);
+	answer(2, SYNOD_UNKNOWN);
+	see(151, 55, "{}"); /* it may be deleted before the write is executed */
+	assert_told(SYNOD_SERVICE_TAKEN_OVER, SYNOD_OK);
+	assert_asked(3, "delete " PATH);
+	assert_int_equal(asked.owner[3], 7);
+	answer(3, SYNOD_OK);
 	end();
 }
 
@@ -1590,7 +1668,8 @@ main(void)
 		TEST(what_the_ensemble_says_of_a_refusal_is_passed_on),
 		TEST(a_refused_update_is_reported_until_it_succeeds),
 		TEST(what_may_have_been_registered_is_deleted),
-		TEST(a_service_that_does_not_exist_is_made),
+		TEST(the_first_write_also_creates_the_service),
+		TEST(a_refused_transaction_is_repeated_as_plain_writes),
 		TEST(what_fails_is_told_and_tried_again),
 		TEST(what_the_library_does_not_take_is_tried_again),
 		TEST(what_the_ensemble_refuses_for_good_is_final),
@@ -1625,6 +1704,8 @@ main(void)
 		TEST(what_is_anothers_before_its_answer_was_taken_over),
 		TEST(what_its_predecessor_left_says_nothing_of_the_next),
 		TEST(what_vanishes_is_registered_again),
+		TEST(the_suspect_of_an_unseen_successor_is_taken_back),
+		TEST(a_write_of_unknown_outcome_is_undone_after_a_final_status),
 		TEST(draining_by_somebody_else_stays),
 		TEST(a_write_that_crosses_a_drain_is_repeated_with_it),
 		TEST(the_end_of_a_drain_restores_the_present_health),
