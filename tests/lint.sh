@@ -76,7 +76,8 @@ declare -A may_include=(
 
 # What the gateways may use of the client library, besides the layers above.
 gateway_headers='client/synod.h client/discovery.h client/local.h client/lease_grant.h client/lease_renew.h
-	client/watch_resume.h client/discovery/instance/instance_update.h client/discovery/health/http_transfer.h'
+	client/watch_resume.h client/discovery/instance/instance_update.h client/discovery/health/http_transfer.h
+	client/discovery/health/check_run.h'
 
 # tsort names the layers of a cycle, and ignores a layer that lists itself.
 check_cycles() {

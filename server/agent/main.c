@@ -14,6 +14,7 @@
 #include "server/agent/forward/http_port.h"
 #include "server/agent/forward/identity.h"
 #include "server/agent/options.h"
+#include "server/agent/registry/registry.h"
 #include "server/daemon/notify.h"
 #include "server/daemon/process.h"
 #include "shared/base/error.h"
@@ -268,8 +269,12 @@ main(int argc, char **argv)
 		fail(EXIT_FAILURE, "cannot start: out of memory, threads or descriptors");
 	if (!start(why))
 		fail(EXIT_FAILURE, why);
+	struct registry *registry = registry_open(&agent, &config, why);
+	if (registry == NULL)
+		fail(EXIT_USAGE, why);
 	agent_config_fini(&config);
 	run();
+	registry_close(registry);
 	stop();
 	return EXIT_SUCCESS;
 }

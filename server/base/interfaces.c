@@ -52,20 +52,27 @@ format_address(const struct ifaddrs *interface, char text[IP_ADDRESS_TEXT_SIZE])
 	       strchr(text, '%') == NULL;
 }
 
+unsigned
+interfaces_list_addresses(char (*own)[IP_ADDRESS_TEXT_SIZE], unsigned count_max)
+{
+	struct ifaddrs *all = NULL;
+	unsigned count = 0;
+
+	/* The C library lists all IPv4 addresses first. */
+	if (getifaddrs(&all) != 0)
+		return 0;
+	for (const struct ifaddrs *one = all; one != NULL && count < count_max; one = one->ifa_next)
+		if ((one->ifa_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP &&
+		    !is_container_bridge(one) && format_address(one, own[count]))
+			count++;
+	freeifaddrs(all);
+	return count;
+}
+
 void
 interfaces_first_address(char own[IP_ADDRESS_TEXT_SIZE])
 {
-	struct ifaddrs *all = NULL;
-	bool is_found = false;
-
-	/* The C library lists all IPv4 addresses first. */
-	if (getifaddrs(&all) == 0) {
-		for (const struct ifaddrs *one = all; one != NULL && !is_found; one = one->ifa_next)
-			is_found = (one->ifa_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP &&
-			           !is_container_bridge(one) && format_address(one, own);
-		freeifaddrs(all);
-	}
-	if (!is_found)
+	if (interfaces_list_addresses((char(*)[IP_ADDRESS_TEXT_SIZE])own, 1) == 0)
 		snprintf(own, IP_ADDRESS_TEXT_SIZE, "127.0.0.1");
 }
 

@@ -10,6 +10,10 @@
  * is no route. */
 bool interfaces_address_towards(const char *ip, char own[IP_ADDRESS_TEXT_SIZE]);
 
+/* Store up to COUNT_MAX addresses that other machines may be able to reach, and return their
+ * number. IPv4 comes first. */
+unsigned interfaces_list_addresses(char (*own)[IP_ADDRESS_TEXT_SIZE], unsigned count_max);
+
 /* Store the first address that other machines may be able to reach, IPv4 before IPv6, or else
  * 127.0.0.1. */
 void interfaces_first_address(char own[IP_ADDRESS_TEXT_SIZE]);

@@ -28,6 +28,7 @@
 
 #define OUTPUT_MAX                                                                                 \
 	1024 /* of it the first line is shown; the rest is read, so that it can be written */
+#define PIPE_CAPACITY  65536
 #define EXIT_WARNING   1
 #define EXIT_BY_SIGNAL 128
 
@@ -36,6 +37,7 @@
 #define LOWEST_FD       10
 
 struct command {
+	struct check_run *run;
 	pid_t pid;
 	int output_fd; /* -1: nothing more comes */
 	int status_fd;
@@ -131,14 +133,13 @@ command_start(struct command *command, const char *target)
 static bool
 read_output(struct command *command)
 {
-	char surplus[4096];
-	size_t room = OUTPUT_MAX - command->output_size;
-	ssize_t got =
-		room > 0 ? read(command->output_fd, command->output + command->output_size, room)
-			 : read(command->output_fd, surplus, sizeof surplus);
+	char bytes[PIPE_CAPACITY];
+	ssize_t got = read(command->output_fd, bytes, sizeof bytes);
 
-	if (got > 0 && room > 0)
-		command->output_size += (size_t)got;
+	for (ssize_t i = 0; i < got && command->output_size < OUTPUT_MAX; i++)
+		command->output[command->output_size++] = bytes[i];
+	if (got > 0 && command->run->on_output != NULL)
+		command->run->on_output(command->run, bytes, (size_t)got);
 	return got > 0 || (got < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
@@ -235,7 +236,7 @@ judge(struct check_run *run, struct command *command)
 enum synod_health
 check_run_command(struct check_run *run)
 {
-	struct command command = {0};
+	struct command command = {.run = run};
 	enum check_wait wait;
 	int error = command_start(&command, run->check->target);
 

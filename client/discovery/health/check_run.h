@@ -22,6 +22,8 @@ struct check_run {
 	struct http_client *http; /* of HTTP checks; aborted to stop them */
 	uint64_t deadline_ms;
 	char why[CHECK_WHY_SIZE];
+	/* Optional: receives everything that a command writes. */
+	void (*on_output)(struct check_run *run, const char *bytes, size_t size);
 };
 
 /* The outcomes; what they say means nothing once stop_fd is readable. */

@@ -126,6 +126,8 @@ address_rules_apply(const struct address_rules *rules, struct ip_address *addres
 	if (is_local(address) && !rules->is_origin_local &&
 	    (!ip_address_parse(rules->origin, address) || is_local(address)))
 		return FOREIGN_LOOPBACK;
+	if (is_local(address) && rules->is_for_agent)
+		return NULL;
 	why = is_local(address) ? NULL : refuse(address);
 	if (why == NULL && rules->allowed != NULL && !ip_networks_contain(rules->allowed, address))
 		return NOT_ALLOWED;

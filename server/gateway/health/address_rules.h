@@ -15,6 +15,7 @@ struct address_rules {
 	/* The host that registered the check: an address without brackets, or a name. */
 	const char *origin;
 	bool is_origin_local; /* it was registered through the loopback interface of this host */
+	bool is_for_agent;    /* `allowed` does not restrict loopback */
 };
 
 /* Return whether HOST is a loopback or unspecified address, "localhost" or a name below it. */

@@ -1,0 +1,149 @@
+/* Applies the definitions of the configuration directory. */
+#include <stdio.h>
+
+#include "server/agent/registry/state.h"
+#include "server/base/log.h"
+#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/health/target.h"
+#include "shared/base/text.h"
+
+static bool
+refuse(const char *origin, const char *reason, char why[AGENT_WHY_SIZE])
+{
+	snprintf(why, AGENT_WHY_SIZE, "%.400s: %s", origin, reason);
+	log_defuse(why);
+	return false;
+}
+
+static bool
+add_definition(struct entries *table, const struct agent_definition *definition,
+               char why[AGENT_WHY_SIZE])
+{
+	char *credentials = definition->token != NULL ? call_credentials(definition->token) : NULL;
+	struct definition_error error;
+
+	if (definition->token != NULL && credentials == NULL)
+		return refuse(definition->origin, "the token has a control character", why);
+	entries_add(table, definition->kind, definition->body, credentials, definition->origin,
+	            &error);
+	text_erase(credentials);
+	return error.status == 0 || refuse(definition->origin, error.text, why);
+}
+
+/* Return why the members would refuse the target of CHECK, or NULL. */
+static const char *
+refuse_target(const struct registry *registry, const struct consul_check *check)
+{
+	struct http_url url;
+	const char *reason;
+
+	if (!check_kind_is_probe(check->definition.kind))
+		return NULL;
+	reason = target_parse(&check->definition, &url);
+	return reason != NULL
+	               ? reason
+	               : address_rules_refuse_host(&registry->monitors.rules, url.address.host);
+}
+
+static bool
+parse(const struct registry *registry, const struct agent_config *config, struct entries *table,
+      char why[AGENT_WHY_SIZE])
+{
+	struct definition_error error = {0};
+
+	for (size_t i = 0; i < config->count; i++)
+		if (!add_definition(table, &config->definitions[i], why))
+			return false;
+	ENTRIES_EACH (entry, table) {
+		const char *reason = entry->kind == ENTRY_CHECK
+		                             ? refuse_target(registry, entry->parsed.items[0])
+		                             : NULL;
+
+		if (reason != NULL)
+			return refuse(entry->origin, reason, why);
+	}
+	return config->count == 0 || entries_have_space(&registry->accepted, table, &error) ||
+	       refuse(registry->agent->config_dir, error.text, why);
+}
+
+static void
+name_ignored(struct registry *registry, const cJSON *ignored)
+{
+	const cJSON *item;
+
+	cJSON_ArrayForEach(item, ignored)
+	{
+		if (!cJSON_HasObjectItem(registry->files.ignored, item->string))
+			log_warning(
+				"%s: ignoring the setting %s, which does not apply to this agent",
+				item->valuestring, item->string);
+	}
+	cJSON_Delete(registry->files.ignored);
+	registry->files.ignored = cJSON_Duplicate(ignored, true);
+}
+
+/* A service keeps its old checks until the members accept its new ones: see updates_accept(). */
+static void
+withdraw_missing(struct registry *registry, const struct entries *table)
+{
+	ENTRIES_EACH (entry, &registry->accepted)
+		if (entry->origin != NULL && entries_find(table, entry->kind, entry->id) == NULL &&
+		    entries_find(table, ENTRY_SERVICE, entry->service_id) == NULL)
+			sync_withdraw(registry, entry);
+}
+
+bool
+files_apply(struct registry *registry, const struct agent_config *config, char why[AGENT_WHY_SIZE])
+{
+	struct entries table;
+	bool is_valid;
+
+	entries_init(&table);
+	is_valid = parse(registry, config, &table, why);
+	if (is_valid) {
+		name_ignored(registry, config->ignored);
+		withdraw_missing(registry, &table);
+		entries_clear(&registry->files.proposed);
+		ENTRIES_EACH (entry, &table)
+			updates_schedule(registry,
+			                 entries_move(&table, entry, &registry->files.proposed));
+		cJSON_Delete(registry->files.node_meta);
+		registry->files.node_meta = config->node_meta != NULL
+		                                    ? cJSON_Duplicate(config->node_meta, true)
+		                                    : cJSON_CreateObject();
+		if (registry->sync.node != NODE_IN_USE)
+			registry->sync.node = NODE_JOINING;
+		registry->sync.due_ms = 0;
+	}
+	entries_clear(&table);
+	return is_valid;
+}
+
+bool
+files_reload(struct registry *registry, char why[AGENT_WHY_SIZE])
+{
+	const char *directory = registry->agent->config_dir;
+	struct agent_config config = {0};
+	bool is_valid = (directory == NULL || agent_config_read(directory, &config, why)) &&
+	                files_apply(registry, &config, why);
+
+	registry->files.is_reload_due = false;
+	if (is_valid)
+		log_info("reloaded the configuration: definitions=%zu", config.count);
+	else
+		log_error("keeping the previous configuration: %s", why);
+	agent_config_fini(&config);
+	return is_valid;
+}
+
+bool
+files_are_pending(const struct registry *registry)
+{
+	const struct entries *proposed = &registry->files.proposed;
+
+	ENTRIES_EACH (entry, proposed)
+		if (entry->failures == 0 &&
+		    entries_find(proposed, ENTRY_SERVICE, entry->service_id) == NULL)
+			return true;
+	return false;
+}

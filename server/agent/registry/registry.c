@@ -1,0 +1,226 @@
+/* Opens and closes the registry, and chooses its next step. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "server/agent/forward/data_file.h"
+#include "server/agent/registry/state.h"
+#include "server/base/log.h"
+#include "shared/base/check.h"
+#include "shared/base/clock.h"
+
+#define REQUEST_WAIT_MS 30000
+#define STOPPING_TEXT   "the agent is stopping"
+
+void
+registry_call(struct registry *registry, const char *target, const char *credentials, bool has_key,
+              struct slice body, call_done *done)
+{
+	const struct call_options options = {.method = METHOD_PUT,
+	                                     .target = target,
+	                                     .credentials = credentials,
+	                                     .fields = has_key ? registry->agent->key_field : NULL,
+	                                     .body = body};
+
+	registry->call = call_start(registry->agent, &options, done, registry);
+}
+
+struct registry *
+registry_end_call(void *context, const struct call_response *response)
+{
+	struct registry *registry = context;
+	uint64_t now_ms = registry->agent->loop.now_ms;
+
+	registry->call = NULL;
+	if (response->status >= 500 && registry->sync.has_failed && now_ms > REQUEST_WAIT_MS)
+		requests_fail_waiting(
+			registry, now_ms - REQUEST_WAIT_MS,
+			"the request was not sent, because the members are unavailable");
+	return registry;
+}
+
+uint64_t
+registry_next_sequence(struct registry *registry)
+{
+	uint64_t wall_ms = clock_wall_ms(clock_real());
+
+	return registry->sync.sequence = MAX(registry->sync.sequence + 1, wall_ms);
+}
+
+/* ---- steps ---- */
+
+static bool
+sends_updates(const struct registry *registry)
+{
+	return registry->phase != REGISTRY_UNSYNCED && registry->sync.node != NODE_IN_USE;
+}
+
+static uint64_t
+next_write_ms(const struct registry *registry)
+{
+	return registry->store.write == NULL ? registry->store.due_ms : DEADLINE_NEVER;
+}
+
+/* Start the update or the request that has waited longest, or else set the time of the next step.
+ */
+static void
+start_oldest(struct registry *registry, uint64_t now_ms)
+{
+	const struct registry_request *request = registry->requests.current == NULL
+	                                                 ? TAILQ_FIRST(&registry->requests.waiting)
+	                                                 : NULL;
+	struct entry *entry = sends_updates(registry) ? updates_next(registry) : NULL;
+	uint64_t entry_ms =
+		entry != NULL ? MAX(entry->due_ms, registry->resume_ms) : DEADLINE_NEVER;
+
+	if (request != NULL && request->arrived_ms < entry_ms)
+		requests_start(registry);
+	else if (entry_ms <= now_ms)
+		updates_start(registry, entry);
+	else
+		registry->review_ms =
+			MIN(entry_ms, MIN(registry->sync.due_ms, next_write_ms(registry)));
+}
+
+/* A reload responds when each definition was sent, or one has failed. */
+static bool
+can_respond(const struct registry *registry)
+{
+	return registry->requests.current != NULL && registry->store.write == NULL &&
+	       (!requests_is_reloading(registry) || registry->requests.error[0] != '\0' ||
+	        !sends_updates(registry) || !files_are_pending(registry));
+}
+
+static void
+take_step(struct registry *registry, uint64_t now_ms)
+{
+	bool is_running = registry->agent->state == AGENT_RUNNING;
+	char why[AGENT_WHY_SIZE];
+
+	if (registry->phase == REGISTRY_STARTING && !files_are_pending(registry))
+		registry->phase = REGISTRY_RUNNING;
+	if (next_write_ms(registry) <= now_ms) {
+		store_start(registry);
+	} else if (is_running && registry->files.is_reload_due) {
+		files_reload(registry, why);
+	} else if (is_running && registry->sync.due_ms <= now_ms) {
+		sync_start(registry);
+	} else if (can_respond(registry)) {
+		requests_finish(registry);
+	} else if (is_running) {
+		start_oldest(registry, now_ms);
+	} else {
+		requests_fail_waiting(registry, now_ms, STOPPING_TEXT);
+		registry->review_ms = DEADLINE_NEVER;
+	}
+}
+
+static uint64_t
+on_turn(void *context)
+{
+	struct registry *registry = context;
+	uint64_t now_ms = registry->agent->loop.now_ms, next_ms;
+
+	while (registry->call == NULL && registry->review_ms <= now_ms)
+		take_step(registry, now_ms);
+	next_ms = registry->phase == REGISTRY_RUNNING ? monitors_turn(&registry->monitors)
+	                                              : DEADLINE_NEVER;
+	return registry->call != NULL ? next_ms : MIN(next_ms, registry->review_ms);
+}
+
+static void
+on_connected(void *context)
+{
+	struct registry *registry = context;
+
+	registry->sync.due_ms = registry->review_ms = 0;
+}
+
+static void
+on_reload(void *context)
+{
+	struct registry *registry = context;
+
+	registry->files.is_reload_due = true;
+	registry->review_ms = 0;
+}
+
+static void
+on_check_change(struct monitor *monitor)
+{
+	struct entry *entry = CONTAINER_OF(monitor, struct entry, monitor);
+
+	if (monitor->status == SYNOD_PASSING)
+		log_info("check \"%s\" is passing", entry->id);
+	else
+		log_warning("check \"%s\" is %s: %.200s", entry->id,
+		            synod_health_name(monitor->status), monitor->output);
+	entry->failures = 0;
+	updates_schedule(CONTAINER_OF(monitor->all, struct registry, monitors), entry);
+}
+
+/* ---- life cycle ---- */
+
+static void
+free_registry(struct registry *registry)
+{
+	entries_clear(&registry->accepted);
+	entries_clear(&registry->files.proposed);
+	monitors_fini(&registry->monitors);
+	cJSON_Delete(registry->files.node_meta);
+	cJSON_Delete(registry->files.ignored);
+	cJSON_Delete(registry->sync.unwanted[ENTRY_SERVICE]);
+	cJSON_Delete(registry->sync.unwanted[ENTRY_CHECK]);
+	free(registry);
+}
+
+struct registry *
+registry_open(struct agent *agent, const struct agent_config *config, char why[AGENT_WHY_SIZE])
+{
+	struct registry *registry = check_malloc(sizeof *registry);
+
+	*registry = (struct registry){
+		.agent = agent,
+		.store.due_ms = DEADLINE_NEVER,
+		.sync.unwanted = {cJSON_CreateArray(), cJSON_CreateArray()},
+	};
+	entries_init(&registry->accepted);
+	entries_init(&registry->files.proposed);
+	entries_init(&registry->requests.proposed);
+	TAILQ_INIT(&registry->requests.waiting);
+	data_file_read("/proc/sys/kernel/random", "boot_id", registry->current_boot,
+	               REGISTRY_TEXT_SIZE);
+	snprintf(agent->problem, AGENT_WHY_SIZE, "this host is not registered yet");
+	if (!monitors_init(&registry->monitors, &agent->loop, on_check_change)) {
+		snprintf(why, AGENT_WHY_SIZE, "cannot start the health checks: %s",
+		         strerror(errno));
+	} else if (store_load(registry, why) && files_apply(registry, config, why)) {
+		agent->hooks = (struct agent_hooks){.context = registry,
+		                                    .intercept = requests_intercept,
+		                                    .turn = on_turn,
+		                                    .on_connected = on_connected,
+		                                    .on_reload = on_reload};
+		return registry;
+	}
+	free_registry(registry);
+	return NULL;
+}
+
+void
+registry_close(struct registry *registry)
+{
+	if (registry == NULL)
+		return;
+	registry->agent->hooks = (struct agent_hooks){0};
+	call_cancel(registry->call);
+	store_wait(registry);
+	store_start(registry);
+	store_wait(registry);
+	snprintf(registry->requests.error, AGENT_WHY_SIZE, STOPPING_TEXT);
+	if (registry->requests.current != NULL)
+		requests_finish(registry);
+	requests_fail_waiting(registry, DEADLINE_NEVER, STOPPING_TEXT);
+	free_registry(registry);
+}

@@ -1,0 +1,46 @@
+# Runs a driver of this folder against an ensemble with TLS and access control: sourced, not run.
+# shellcheck shell=bash
+
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+PATH=$PATH:/usr/sbin:$PWD/build/ci/consul/bin
+need_tool consul "consul, from conda-forge"
+need_module grpc python3-grpcio
+# shellcheck source=tests/support/hosts.sh
+. tests/support/hosts.sh
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+
+restore() {
+	local name
+	for name in "$@"; do
+		member_kill "$name"
+		rm -r "${ENSEMBLE_DIR:?}/$name"
+	done
+	for name in "$@"; do
+		member_start "$name" --restore "$ENSEMBLE_DIR/backup.db"
+	done
+	ensemble_agrees 60
+}
+
+signal_member() {
+	kill_own "$1" "${MEMBER_PID[$2]}"
+}
+
+# run_driver FILE MEMBER...: each line that the driver prints is a command for this shell.
+run_driver() {
+	local step driver
+	ENSEMBLE_GATEWAYS=yes MEMBER_OPTIONS=(--tls-passwords on --check-networks 10.77.0.8/29)
+	ensemble_start "${@:2}"
+	export ENSEMBLE_DIR ENSEMBLE_PKI ENSEMBLE_SYNOD SYNOD_ENDPOINTS=$ENDPOINTS
+	exec 5< <(/usr/bin/python3 -B -u "tests/system/agent/registry/$1" "${MEMBER_HTTP[@]}")
+	driver=$!
+	while read -ra step <&5; do
+		"${step[@]}" 5<&-
+		touch "$ENSEMBLE_DIR/done"
+	done
+	wait "$driver" || {
+		tail -n 25 "$ENSEMBLE_DIR"/*.log
+		return 1
+	}
+}
