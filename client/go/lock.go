@@ -54,8 +54,9 @@ type Lock struct {
 	owner     *owner
 	session   *session
 	contender string
-	stream    *stream
-	isWatched bool // the stream has started, so a loss would be noticed
+	from      uint64  // the first revision that a watch has to report
+	stream    *stream // its own watch, unless the session's follows it
+	isWatched bool    // a watch has started, so a loss would be noticed
 	changed   broadcast
 	token     uint64
 	lost      error
@@ -76,7 +77,8 @@ type turn struct {
 // Clients get a lock in the order of their requests. Goroutines of one client exclude each other
 // too, so a lock is not reentrant. After an error, the lock is neither held nor awaited.
 //
-// Each lock uses a watch to notice its loss. At the limit of watches, Lock fails with [ErrLimit].
+// A session's locks share a watch that notices their loss. A lock that needs its own, as with members
+// before 0.6.0, fails with [ErrLimit] at the limit of watches.
 func (c *Client) Lock(ctx context.Context, path string, options ...LockOption) (*Lock, error) {
 	l, err := c.lock(ctx, path, lockOptions{}.with(options))
 	return l, opError("lock", path, err)
@@ -136,7 +138,7 @@ func (l *Lock) acquire(ctx context.Context, o lockOptions) error {
 	if o.onQueued != nil {
 		o.onQueued()
 	}
-	if err := c.await(ctx, &l.changed, func() (bool, error) { return l.token != 0, l.lost }); err != nil {
+	if err := c.await(ctx, &l.changed, func() (bool, error) { return l.isWatched && l.token != 0, l.lost }); err != nil {
 		return err
 	}
 	// A grant that arrives after the deadline counts only after the next renewal.
@@ -223,6 +225,7 @@ func (l *Lock) findOwner(ctx context.Context) error {
 		return c.withSession(ctx, func(s *session) {
 			l.session = s
 			l.relyOn(&s.owner)
+			s.locks.open(c, s)
 		})
 	}
 	lease, err := c.grant(ctx, c.settings.SessionTimeout)
@@ -255,8 +258,16 @@ func (l *Lock) onQueued(r *response, err error) {
 		l.lose(errorf(ErrBadMessage, "the result names no contender"))
 		return
 	}
-	// The caller waits for this watch. It continues from a known revision, and so needs no quorum round.
-	l.stream = &stream{path: l.contender, scope: scopeNode, consistency: atLeast, from: r.revision + 1, isStarted: true, onEvent: l.onEvent}
+	l.from = r.revision + 1
+	if l.isWatched = l.session != nil && l.session.locks.add(l); !l.isWatched {
+		l.watchAlone()
+	}
+}
+
+// watchAlone watches the contender. That continues from a known revision, and so needs no quorum round.
+func (l *Lock) watchAlone() {
+	l.isWatched = false
+	l.stream = &stream{path: l.contender, scope: scopeNode, consistency: atLeast, from: l.from, isStarted: true, onEvent: l.onEvent}
 	l.stream.onStart = func() {
 		l.isWatched = true
 		l.changed.notify()
@@ -271,20 +282,34 @@ func (l *Lock) onQueued(r *response, err error) {
 }
 
 func (l *Lock) onEvent(event Event, _ int) {
-	token := uint64(0)
-	if event.IsState && (len(event.Nodes) == 0 || event.Nodes[0].Owner != l.owner.id) {
-		l.lose(errorf(ErrNotHeld, "its contender was deleted"))
-	} else if event.IsState {
-		token = event.Nodes[0].Token
+	if event.IsState {
+		l.onState(event.Nodes)
 	}
 	for _, change := range event.Changes {
-		switch change.Kind {
-		case Granted:
-			token = change.Revision
-		case Deleted:
-			l.lose(errorf(ErrNotHeld, "its contender was deleted (%v)", change.Cause))
+		l.onChange(change)
+	}
+}
+
+func (l *Lock) onState(nodes []Node) {
+	for i := range nodes {
+		if node := &nodes[i]; node.Path == l.contender && node.Owner == l.owner.id {
+			l.onToken(node.Token)
+			return
 		}
 	}
+	l.lose(errorf(ErrNotHeld, "its contender was deleted"))
+}
+
+func (l *Lock) onChange(change Change) {
+	switch change.Kind {
+	case Granted:
+		l.onToken(change.Revision)
+	case Deleted:
+		l.lose(errorf(ErrNotHeld, "its contender was deleted (%v)", change.Cause))
+	}
+}
+
+func (l *Lock) onToken(token uint64) {
 	if l.token == 0 {
 		l.token = token
 		l.changed.notify()
@@ -327,6 +352,8 @@ func (l *Lock) release() (request *call) {
 	}
 	if l.stream != nil {
 		l.stream.end(ErrNotHeld)
+	} else if l.session != nil {
+		l.session.locks.remove(l)
 	}
 	if l.turn != nil {
 		<-l.turn.taken

@@ -90,7 +90,7 @@ func (r *Registration) converge(ctx context.Context) error {
 	for {
 		err := r.reconcile(ctx)
 		if isAny(err, ErrNoParent) {
-			_, err = r.client.Create(ctx, r.servicePath, nil, WithParents(), withKind(KindService, 0, 0))
+			_, err = r.client.write(ctx, nil, r.serviceCreation())
 			if err != nil && !isAny(err, ErrExists) {
 				return err
 			}
@@ -182,23 +182,41 @@ func (r *Registration) create(ctx context.Context, s *session, missingAt uint64)
 func (r *Registration) store(ctx context.Context, s *session, condition Condition) error {
 	c, wanted := r.client, record{}
 	c.locked(func() { wanted = r.wanted() })
-	data, result, err := wanted.encode(), Result{}, error(ErrTooLarge)
+	data, revision, err := wanted.encode(), uint64(0), error(ErrTooLarge)
 	r.written = nil
 	if len(data) <= maxRecordBytes {
-		result, err = c.write(ctx, s, OpPut(r.path, data, Ephemeral(), condition))
+		revision, err = r.put(ctx, s, data, condition)
 	}
 	if isAny(err, ErrTooLarge, ErrQuota, ErrNoSpace) { // the state matters more than its reasons
 		wanted.maintenance, wanted.failures = "", nil
-		result, err = c.write(ctx, s, OpPut(r.path, wanted.encode(), Ephemeral(), condition))
+		revision, err = r.put(ctx, s, wanted.encode(), condition)
 	}
 	if err != nil {
 		return err
 	}
-	r.writer, r.written, r.writtenAt = s, data, result.Revision
+	r.writer, r.written, r.writtenAt = s, data, revision
 	c.locked(func() {
-		if r.observe(wanted, s.id, result.Revision); r.stream == nil {
-			r.watch(result.Revision + 1)
+		if r.observe(wanted, s.id, revision); r.stream == nil {
+			r.watch(revision + 1)
 		}
 	})
 	return nil
+}
+
+// put creates a missing record together with its service. If that is refused, a plain write follows: it
+// needs no permission on the service's node, and its error has a message.
+func (r *Registration) put(ctx context.Context, s *session, data []byte, condition Condition) (revision uint64, err error) {
+	put := OpPut(r.path, data, Ephemeral(), condition)
+	if condition.comparison().field == fieldExists {
+		txn := Txn{If: []Condition{IfExists(r.servicePath)}, Then: []Op{put}, Else: []Op{r.serviceCreation(), put}}
+		if result, err := r.client.transact(ctx, s, txn); err == nil || isOutage(err) || isAny(err, ErrConflict) {
+			return result.Revision, err
+		}
+	}
+	result, err := r.client.write(ctx, s, put)
+	return result.Revision, err
+}
+
+func (r *Registration) serviceCreation() Op {
+	return OpCreate(r.servicePath, nil, WithParents(), withKind(KindService, 0, 0))
 }

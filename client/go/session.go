@@ -24,6 +24,7 @@ type session struct {
 	binding *conn // where SESSION_OPEN or SESSION_ATTACH was sent
 	bound   *conn // where it succeeded
 	public  *Session
+	locks   lockWatch
 
 	waiting      []*call // never sent
 	numbered     []*call // from acknowledged + 1
@@ -152,10 +153,13 @@ func (c *Client) onBound(s *session, r *response, err error) {
 		c.endSession(ErrSessionMoved)
 	default:
 		if s.id == 0 {
-			s.id = id
+			s.id, s.asked, s.askedOn = id, s.renewed, c.conn // opening counts as a renewal
 			s.extend(s.renewed, timeout)
 		}
 		s.bound, s.sent, s.pausedBy = c.conn, 0, nil
+		if s.locks.stream != nil {
+			s.locks.stream.request()
+		}
 		c.renew(c.uptime())
 		c.changed.notify()
 	}
@@ -254,6 +258,9 @@ func (c *Client) endSession(reason error) {
 		reason = &Error{Code: ErrSessionEnded, Err: reason}
 	}
 	c.endOwner(&s.owner, reason)
+	if s.locks.stream != nil {
+		s.locks.stream.end(reason)
+	}
 	if s.id != 0 {
 		c.announce(SessionEnded, reason)
 	}

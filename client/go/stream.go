@@ -7,9 +7,11 @@ const (
 	scopeNode     = 1
 	scopeChildren = 2
 	scopeSubtree  = 3
+	scopeOwned    = 4
 
 	watchInitial = 1
 	watchData    = 2
+	watchLocks   = 8
 
 	eventChanges = 1
 	eventState   = 2
@@ -26,7 +28,8 @@ type stream struct {
 	path         string
 	scope, flags uint64
 	consistency  uint64
-	from         uint64 // the next revision; 0 until that is known
+	from         uint64   // the next revision; 0 until that is known
+	session      *session // for scopeOwned, which needs a connection that is bound to it
 	barrier      barrier
 	isBackground bool
 	onStart      func()
@@ -62,7 +65,7 @@ func (s *stream) request() {
 
 func (s *stream) newRequest() *call {
 	c, conn, flags := s.client, s.client.conn, s.flags
-	if conn == nil || s.isPaused {
+	if conn == nil || s.isPaused || s.session != nil && s.session.bound != conn {
 		return nil
 	}
 	if s.from != 0 {
@@ -115,8 +118,11 @@ func (c *Client) unwatch(id uint64) {
 	c.submit(&call{op: opUnwatch, body: wire.Array(1).Uint(id), conn: c.conn})
 }
 
+// isRunning reports whether the current member has accepted the watch.
+func (s *stream) isRunning() bool { return s.client.conn != nil && s.client.conn.streams[s.id] == s }
+
 func (s *stream) pause() {
-	if conn := s.client.conn; conn != nil && conn.streams[s.id] == s {
+	if s.isRunning() {
 		s.client.unwatch(s.id)
 	}
 	s.pending, s.isPaused, s.partial = nil, true, Event{}
@@ -149,7 +155,9 @@ func (c *Client) onEvent(f *wire.Fields, size int) {
 		return
 	}
 	raise(&c.revision, revision)
-	c.profile.others++
+	if s == nil || s.scope != scopeOwned { // the events of locks belong to their writes
+		c.profile.others++
+	}
 	switch {
 	case kind == eventMark:
 		for _, s := range c.conn.streams {

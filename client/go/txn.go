@@ -37,11 +37,16 @@ func (e *TxnError) Unwrap() error { return e.Err }
 
 // Txn executes a transaction. If an operation fails, nothing changes, and the error is a [*TxnError].
 func (c *Client) Txn(ctx context.Context, txn Txn) (TxnResult, error) {
+	return c.transact(ctx, nil, txn)
+}
+
+// transact executes txn in the session s, or in any if that is nil.
+func (c *Client) transact(ctx context.Context, s *session, txn Txn) (TxnResult, error) {
 	body, err := txn.encode()
 	if err != nil {
 		return TxnResult{}, err
 	}
-	return txn.decode(c.do(ctx, &call{op: opTxn, body: body, isWrite: true}))
+	return txn.decode(c.do(ctx, &call{op: opTxn, body: body, isWrite: true, session: s}))
 }
 
 func (txn Txn) encode() ([]byte, error) {

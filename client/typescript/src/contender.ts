@@ -1,18 +1,19 @@
 // One attempt to get a lock, from the local queue to the release.
 
 import { checkInteger, checkPath, type CleanupOptions, toBytes } from './arguments';
-import { Call, Consistency, Flag, Op } from './call';
+import { Call, Consistency, Flag, Op, type Response } from './call';
 import { Backoff } from './clock';
 import type { Core } from './core';
 import { about, is, isOutage, reword, SynodError } from './errors';
 import { grant, revoke } from './lease';
 import type { LockOptions } from './lock';
+import type { Node } from './node';
 import type { Hold, Owner } from './owner';
 import { malformed, type Value } from './pack';
 import { Notifier, type Scope } from './scope';
 import type { SessionState } from './session';
 import { Stream, type StreamListener } from './stream';
-import type { WatchEvent } from './watch';
+import type { Change, WatchEvent } from './watch';
 
 export const RELEASED = new SynodError('NOT_HELD', 'it was released');
 
@@ -29,13 +30,16 @@ export class Contender implements StreamListener {
   token = 0n;
   /** The path of its node. */
   node = '';
+  /** The first revision after its ACQUIRE. */
+  from = 0n;
   /** Exists once the lock is held. */
   hold!: Hold;
   /** The session if that owns the node, and otherwise a lease of its own. */
   #owner?: Owner;
   #session?: SessionState;
+  /** Its own watch, unless the session's follows it. */
   #stream?: Stream;
-  /** The stream has started, so a loss would be noticed. */
+  /** A watch has started, so a loss would be noticed. */
   #isWatched = false;
   #lost?: SynodError;
   readonly #changed = new Notifier();
@@ -115,22 +119,34 @@ export class Contender implements StreamListener {
   async #enqueue(scope: Scope, body: Value[]): Promise<void> {
     const { core } = this;
     const call = Call.write(Op.ACQUIRE, [...body, this.#lease], this.#session);
-    const { error, revision, result } = await core.exchange(scope, call);
+    this.#session?.locks.open(this.#session);
+    const { error } = await core.exchange(scope, call, (response) => this.#onQueued(response));
     if (error?.code === 'HELD' && this.#session) core.contenders.delete(this); // there is nothing to release
     if (error) throw error;
-    [this.token, this.node] = [result.bigint(), result.text()];
     if (!this.node) throw malformed('the result names no contender');
-    // The watch continues from a known revision, and so needs no quorum round.
-    const options = { path: this.node, withData: false, from: revision + 1n, consistency: Consistency.AT_LEAST };
-    this.#stream = new Stream(core, { ...options, scope: 'node' }, this);
+    await this.#until(scope, this.#changed, () => this.#isWatched);
+  }
+
+  #onQueued({ error, revision, result }: Response): void {
+    if (error) return;
+    [this.token, this.node, this.from] = [result.bigint(), result.text(), revision + 1n];
+    this.#isWatched = this.#session?.locks.add(this) ?? false;
+    if (!this.#isWatched) this.watchAlone(this.from);
+  }
+
+  /** Watches its node. That continues from a known revision, and so needs no quorum round. */
+  watchAlone(from: bigint): void {
+    if (this.#lost) return;
+    const options = { path: this.node, withData: false, from, consistency: Consistency.AT_LEAST };
+    this.#isWatched = false;
+    this.#stream = new Stream(this.core, { ...options, scope: 'node' }, this);
     this.#stream.isStarted = true;
     this.#stream.open();
-    await this.#until(scope, this.#changed, () => this.#isWatched);
   }
 
   async #awaitGrant(scope: Scope, { delayMs = 0, runsWork }: Request): Promise<void> {
     const owner = this.#owner!;
-    await this.#until(scope, this.#changed, () => this.token > 0n);
+    await this.#until(scope, this.#changed, () => this.#isWatched && this.token > 0n);
     // A grant that arrives after the deadline counts only after the next renewal.
     await this.#until(scope, this.core.changed, () => {
       if (!owner.isSafe()) return false;
@@ -161,13 +177,21 @@ export class Contender implements StreamListener {
     this.#changed.notify();
   }
 
-  onEvent({ isState, nodes: [node], changes }: WatchEvent): void {
-    if (isState && node?.owner !== this.#owner?.id) this.onEnd(new SynodError('NOT_HELD', 'its contender was deleted'));
-    this.token ||= node?.token ?? 0n;
-    for (const { kind, revision, cause } of changes) {
-      if (kind === 'granted') this.token ||= revision;
-      if (kind === 'deleted') this.onEnd(new SynodError('NOT_HELD', `its contender was deleted (${cause})`));
-    }
+  onEvent({ isState, nodes, changes }: WatchEvent): void {
+    if (isState) this.onState(nodes);
+    for (const change of changes) this.onChange(change);
+  }
+
+  onState(nodes: Node[]): void {
+    const node = nodes.find(({ path, owner }) => path === this.node && owner === this.#owner?.id);
+    if (!node) return this.onEnd(new SynodError('NOT_HELD', 'its contender was deleted'));
+    this.token ||= node.token;
+    this.#changed.notify();
+  }
+
+  onChange({ kind, revision, cause }: Change): void {
+    if (kind === 'granted') this.token ||= revision;
+    if (kind === 'deleted') this.onEnd(new SynodError('NOT_HELD', `its contender was deleted (${cause})`));
     this.#changed.notify();
   }
 
@@ -196,6 +220,7 @@ export class Contender implements StreamListener {
     }
     if (core.working.delete(this)) core.changed.notify();
     this.#stream?.end(RELEASED);
+    this.#session?.locks.remove(this);
     const turns = core.turns.get(path);
     if (turns?.delete(this)) {
       const [next] = turns;

@@ -186,14 +186,15 @@ export class Core {
     return reason instanceof Error ? reword(error, `${error.message}: ${reason.message}`) : error;
   }
 
-  /** Submits a call, and resolves with its outcome even if that is an error. */
-  exchange(scope: Scope, call: Call): Promise<Response> {
+  /** Submits a call, and resolves with its outcome even if that is an error. `onFinish` precedes the next frame. */
+  exchange(scope: Scope, call: Call, onFinish?: (response: Response) => void): Promise<Response> {
     return new Promise((resolve) => {
       const abandon = () => this.abandon(call, this.#interruption(scope.error!, call.retries?.refusal));
       call.deadline = scope.deadline;
       call.onFinish = (response) => {
         scope.delete(abandon);
         resolve(response);
+        onFinish?.(response);
       };
       scope.add(abandon);
       if (scope.error) abandon();

@@ -3,13 +3,14 @@
 import { badArgument } from './arguments';
 import { Call, FILLER, Flag, Op } from './call';
 import type { Checker } from './check';
-import type { Condition } from './condition';
+import { type Condition, encodeConditions } from './condition';
 import type { Core } from './core';
 import { about, ignoring, is, isOutage, SynodError, toError } from './errors';
 import { completeInstance, defaultId, findFault, HEALTHS, type Instance, lacksAddress, takesTraffic } from './instance';
 import { localAddress } from './local-address';
 import { get, KINDS, type Node } from './node';
 import type { Observer } from './observer';
+import type { Value } from './pack';
 import { decodeRecord, encodeRecord, MAX_RECORD_BYTES, type ServiceRecord, withSharing } from './record';
 import { Latch, Notifier, Scope, within } from './scope';
 import type { SessionState } from './session';
@@ -195,8 +196,7 @@ export class Publisher {
         return await this.#reconcile(scope, await this.core.safeSession(scope));
       } catch (error) {
         if (is(error, 'NO_PARENT')) {
-          const body = [this.servicePath, Flag.PARENTS, null, [], KINDS.indexOf('service')];
-          await write(this.core, scope, Op.CREATE, body).catch(ignoring('EXISTS'));
+          await write(this.core, scope, Op.CREATE, this.#serviceCreation).catch(ignoring('EXISTS'));
         } else if (!is(error, 'CONFLICT', 'EXISTS', 'NOT_FOUND', 'SESSION_ENDED')) throw error;
       }
     }
@@ -256,10 +256,7 @@ export class Publisher {
   }
 
   async #store(scope: Scope, session: SessionState, condition: Condition): Promise<void> {
-    const put = async (data: string) => {
-      if (Buffer.byteLength(data) > MAX_RECORD_BYTES) throw new SynodError('TOO_LARGE');
-      return write(this.core, scope, Op.PUT, encodeBody(this.path, data, { ephemeral: true, if: condition }), session);
-    };
+    const put = (data: string) => this.#put(scope, session, data, condition);
     const wanted = this.wanted();
     const data = encodeRecord(wanted);
     if (this.#written) this.#written.data = undefined;
@@ -269,6 +266,27 @@ export class Publisher {
     this.#written = { session, data, revision };
     this.observer.observe(wanted, session.id, revision);
     if (!this.#stream) this.#watch(revision + 1n);
+  }
+
+  /**
+   * Creates a missing record together with its service. If that is refused, a plain write follows: it needs no
+   * permission on the service's node, and its error has a message.
+   */
+  async #put(scope: Scope, session: SessionState, data: string, condition: Condition): Promise<{ revision: bigint }> {
+    if (Buffer.byteLength(data) > MAX_RECORD_BYTES) throw new SynodError('TOO_LARGE');
+    const body = encodeBody(this.path, data, { ephemeral: true, if: condition });
+    if ('exists' in condition) {
+      const [hasService, put] = [encodeConditions({ path: this.servicePath, exists: true }), [Op.PUT, body]];
+      const call = Call.write(Op.TXN, [hasService, [put], [[Op.CREATE, this.#serviceCreation], put]], session);
+      const { revision, error } = await this.core.exchange(scope, call);
+      if (!error) return { revision };
+      if (isOutage(error) || is(error, 'CONFLICT')) throw error;
+    }
+    return write(this.core, scope, Op.PUT, body, session);
+  }
+
+  get #serviceCreation(): Value[] {
+    return [this.servicePath, Flag.PARENTS, null, [], KINDS.indexOf('service')];
   }
 
   /** Takes another process's record if that leaves or has failed, and otherwise makes itself known. */

@@ -6,6 +6,7 @@ import { now } from './clock';
 import type { Connection } from './connection';
 import type { Core } from './core';
 import { is, SynodError } from './errors';
+import { LockWatch } from './lock-watch';
 import { type Hold, Owner } from './owner';
 import { malformed, type Value } from './pack';
 
@@ -24,6 +25,7 @@ export class SessionState extends Owner {
   readonly waiting = new Set<Call>();
   /** The writes from `acknowledged + 1`. */
   readonly numbered: Call[] = [];
+  readonly locks = new LockWatch();
   readonly #secret = randomBytes(16);
   #bindingTo?: Connection;
   /** How many numbered writes the current connection has. */
@@ -81,10 +83,14 @@ export class SessionState extends Owner {
     if (error) return this.end(error);
     if (!id || !timeoutMs) throw malformed('a session has no ID or timeout');
     if (lastApplied > this.#acknowledged + this.numbered.length) return this.end(new SynodError('SESSION_MOVED'));
-    if (!this.id) this.extend(this.renewedAt, timeoutMs);
-    this.id ||= id;
+    if (!this.id) {
+      this.id = id;
+      this.extend(this.renewedAt, timeoutMs);
+      this.claimRenewal(connection, this.renewedAt); // opening counts as one
+    }
     this.boundTo = connection;
     this.#sent = this.pausedUntil = 0;
+    this.locks.stream?.request();
     this.core.keepalive.renew(connection, now());
     this.core.changed.notify();
   }
@@ -141,6 +147,7 @@ export class SessionState extends Owner {
     const reason = this.id && cause.code !== 'SESSION_ENDED' ? new SynodError('SESSION_ENDED', '', cause) : cause;
     core.session = undefined;
     core.keepalive.end(this, reason);
+    this.locks.stream?.end(reason);
     if (this.id) core.announce('session_ended', reason);
     core.connection?.forget(this.numbered);
     for (const call of this.numbered.splice(0)) core.abandon(call, reason);

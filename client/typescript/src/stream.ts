@@ -7,10 +7,11 @@ import type { Core } from './core';
 import { SynodError } from './errors';
 import { decodeNode } from './node';
 import { type Fields, malformed, wide } from './pack';
+import type { SessionState } from './session';
 import type { Change, WatchEvent } from './watch';
 
-const SCOPES = { node: 1, children: 2, subtree: 3 };
-const [INITIAL, WITH_DATA] = [1, 2];
+const SCOPES = { node: 1, children: 2, subtree: 3, owned: 4 };
+const [INITIAL, WITH_DATA, LOCKS] = [1, 2, 8];
 const [CHANGES, STATE, MARK, END] = [1, 2, 3, 4];
 const CHANGE_KINDS = ['other', 'created', 'modified', 'deleted', 'granted'] as const;
 const CAUSES = ['request', 'closed', 'expired', 'revoked', 'superseded'] as const;
@@ -23,6 +24,8 @@ export interface StreamOptions {
   /** The first revision. Without it, `initial` says whether the stream begins with the state. */
   from?: bigint;
   initial?: boolean;
+  /** For the scope `owned`, which needs a connection that is bound to this session. */
+  locksOf?: SessionState;
   consistency?: number;
   isBlocked?: () => boolean;
 }
@@ -72,6 +75,15 @@ export class Stream {
     return this.core.streams.has(this);
   }
 
+  /** The current member has accepted it. */
+  get isRunning(): boolean {
+    return this.core.connection?.streams.get(this.#id) === this;
+  }
+
+  get from(): bigint {
+    return this.#from;
+  }
+
   open(): void {
     const refusal = this.core.isClosed ? new SynodError('CLOSED') : this.core.refusal;
     if (refusal) return this.listener.onEnd(refusal);
@@ -83,10 +95,10 @@ export class Stream {
   /** Sends WATCH on the current connection. */
   request(consistency = this.options.consistency ?? Consistency.LINEARIZABLE, notBefore = 0): void {
     const { connection, revision } = this.core;
-    if (!connection || this.#isPaused) return;
-    const { path, scope, withData, isBlocked } = this.options;
+    const { path, scope, withData, locksOf, isBlocked } = this.options;
+    if (!connection || this.#isPaused || (locksOf && locksOf.boundTo !== connection)) return;
     const id = (this.#id = ++connection.lastWatch);
-    const flags = (withData ? WITH_DATA : 0) | (this.#wantsState && !this.#from ? INITIAL : 0);
+    const flags = (withData ? WITH_DATA : 0) | (this.#wantsState && !this.#from ? INITIAL : 0) | (locksOf ? LOCKS : 0);
     const call = new Call(Op.WATCH, [wide(id), path, SCOPES[scope], flags, this.#from]);
     Object.assign(call, { a: consistency, b: revision, connection, isBlocked, notBefore });
     call.onFinish = (response) => {
@@ -172,7 +184,7 @@ export function onEvent(core: Core, connection: Connection, fields: Fields, size
   if (kind < CHANGES || kind > END) return;
   const [hasMore, items, compacted] = [fields.boolean(), fields.array(), fields.boolean()];
   if (revision > core.revision) core.revision = revision;
-  core.monitor.profile.others++;
+  if (!stream?.options.locksOf) core.monitor.profile.others++; // the events of locks belong to their writes
   if (kind === MARK) for (const each of connection.streams.values()) each.onMark(revision);
   else if (kind === END) stream?.end(decodeRefusal(items));
   else stream?.onPart({ revision, isState: kind === STATE, compacted, changes: [], nodes: [] }, items, size, hasMore);

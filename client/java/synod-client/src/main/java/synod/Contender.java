@@ -15,6 +15,8 @@ final class Contender {
     Owner owner;
     /** The path of its node, or empty. */
     String node = "";
+    /** The first revision after its ACQUIRE. */
+    long from;
 
     long token;
     /** Null until the lock is held. */
@@ -28,9 +30,9 @@ final class Contender {
     private final Thread caller;
     /** Null if a lease owns the node. */
     private SessionState session;
-
+    /** Its own watch, or null while the session's follows it. */
     private Subscription subscription;
-    /** The subscription has started, so a loss would be noticed. */
+    /** A watch has started, so a loss would be noticed. */
     private boolean isWatched;
 
     private SynodException lost;
@@ -106,7 +108,7 @@ final class Contender {
                 .then(queued -> until(scope, changed, () -> isWatched))
                 .then(watched -> {
                     options.onQueued.run();
-                    return until(scope, changed, () -> token != 0);
+                    return until(scope, changed, () -> isWatched && token != 0);
                 })
                 // A grant that arrives after the deadline counts only after the next renewal.
                 .then(granted -> until(scope, core.changed, owner::isSafe))
@@ -142,6 +144,7 @@ final class Contender {
                 .then(first -> core.sessions.await(scope))
                 .map(current -> {
                     session = current;
+                    session.locks.open(core, session);
                     return adopt(current);
                 });
     }
@@ -181,16 +184,24 @@ final class Contender {
             if (node.isEmpty()) {
                 throw ErrorCode.BAD_MESSAGE.error("the result names no contender");
             }
-            watch(response.revision() + 1);
+            from = response.revision() + 1;
+            isWatched = session != null && session.locks.add(this);
+            if (!isWatched) {
+                watchAlone(from);
+            }
             return Step.of(null);
         });
     }
 
-    /** The watch continues from a known revision, and so needs no quorum round. */
-    private void watch(long from) {
+    /** Watches its node. That continues from a known revision, and so needs no quorum round. */
+    void watchAlone(long revision) {
+        if (lost != null) {
+            return;
+        }
+        isWatched = false;
         subscription = new Subscription(core, node);
         subscription.consistency = Wire.AT_LEAST;
-        subscription.from = from;
+        subscription.from = revision;
         subscription.isStarted = true;
         subscription.onStart = () -> {
             isWatched = true;
@@ -204,19 +215,32 @@ final class Contender {
     }
 
     private void onEvent(Event event) {
-        if (event.isState()
-                && (event.nodes().isEmpty() || event.nodes().get(0).stat().owner() != owner.id)) {
-            lose(ErrorCode.NOT_HELD.error("its contender was deleted"));
-        } else if (event.isState() && token == 0) {
-            token = event.nodes().get(0).stat().token();
+        if (event.isState()) {
+            onState(event.nodes());
         }
-        for (Change change : event.changes()) {
-            if (change.kind() == Change.Kind.GRANTED && token == 0) {
-                token = change.revision();
-            } else if (change.kind() == Change.Kind.DELETED) {
-                lose(ErrorCode.NOT_HELD.error("its contender was deleted (" + change.cause() + ")"));
+        event.changes().forEach(this::onChange);
+    }
+
+    void onState(List<Node> nodes) {
+        for (Node found : nodes) {
+            if (found.path().equals(node) && found.stat().owner() == owner.id) {
+                onToken(found.stat().token());
+                return;
             }
         }
+        lose(ErrorCode.NOT_HELD.error("its contender was deleted"));
+    }
+
+    void onChange(Change change) {
+        if (change.kind() == Change.Kind.GRANTED) {
+            onToken(change.revision());
+        } else if (change.kind() == Change.Kind.DELETED) {
+            lose(ErrorCode.NOT_HELD.error("its contender was deleted (" + change.cause() + ")"));
+        }
+    }
+
+    private void onToken(long granted) {
+        token = token == 0 ? granted : token;
         changed.fire();
     }
 
@@ -251,6 +275,8 @@ final class Contender {
         }
         if (subscription != null) {
             subscription.end(RELEASED);
+        } else if (session != null) {
+            session.locks.remove(this);
         }
         Set<Contender> turn = core.turns.get(path);
         if (turn != null && turn.remove(this)) {

@@ -5,7 +5,6 @@ import static synod.Clock.MILLISECOND;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.Map;
-import java.util.function.Function;
 
 /**
  * Brings the record of a registration up to date once. It reads the record, and writes it on the condition that it is
@@ -14,12 +13,14 @@ import java.util.function.Function;
 final class Reconciler {
     private static final long UNUSABLE_DELAY =
             100 * MILLISECOND; // for which such a standby leaves the record to others
+    private static final Condition IS_MISSING = Condition.missing("");
 
     final String path;
 
     private final Core core;
     private final Publisher publisher;
     private final Observations seen;
+    private final Op createService;
     /** Null until the first write. */
     private Subscription subscription;
     /** The session, data and revision of the latest successful write. */
@@ -35,6 +36,8 @@ final class Reconciler {
         this.publisher = publisher;
         this.path = path;
         seen = publisher.seen;
+        createService = Op.create(
+                publisher.servicePath, null, WriteOption.parents(), WriteOption.kind(Stat.Kind.SERVICE, 0, 0));
     }
 
     boolean hasWritten() {
@@ -43,8 +46,6 @@ final class Reconciler {
 
     /** Repeats the steps while other writers interfere. */
     Step<Void> converge(Scope scope) {
-        Op createService = Op.create(
-                publisher.servicePath, null, WriteOption.parents(), WriteOption.kind(Stat.Kind.SERVICE, 0, 0));
         return Step.repeat(() -> core.sessions
                         .await(scope)
                         .then(session -> reconcile(scope, session))
@@ -59,8 +60,7 @@ final class Reconciler {
             seen.revision = 0; // the ensemble may have been recreated
         }
         if (writer == null && !seen.isWorker) { // most instances are new, which saves the read
-            return store(scope, session, Condition.missing(""))
-                    .recover(error -> read(scope, session), ErrorCode.CONFLICT);
+            return store(scope, session, IS_MISSING).recover(error -> read(scope, session), ErrorCode.CONFLICT);
         }
         return isWantedWritten(session) && isWatching() && seen.revision == writtenAt
                 ? Step.of(null)
@@ -177,7 +177,7 @@ final class Reconciler {
                 })
                 .then(known -> {
                     if (writer != session || seen.isStandby) {
-                        return store(scope, session, Condition.missing(""));
+                        return store(scope, session, IS_MISSING);
                     }
                     // If the session still executes a write, it has outlived its record.
                     return Call.FILLER
@@ -190,30 +190,50 @@ final class Reconciler {
     private Step<Void> store(Scope scope, SessionState session, Condition condition) {
         InstanceRecord wanted = publisher.wanted();
         byte[] data = wanted.encode();
-        Function<byte[], Step<Result>> put = bytes -> bytes.length > Json.MAX_BYTES
-                ? Step.failed(ErrorCode.TOO_LARGE.error())
-                : Op.put(path, bytes, WriteOption.ephemeral(), condition).execute(scope, session);
         written = null;
-        return put.apply(data)
+        return put(scope, session, data, condition)
                 .recover(
                         error -> { // the state matters more than its reasons
                             wanted.maintenance = "";
                             wanted.failures.clear();
-                            return put.apply(wanted.encode());
+                            return put(scope, session, wanted.encode(), condition);
                         },
                         ErrorCode.TOO_LARGE,
                         ErrorCode.QUOTA,
                         ErrorCode.NO_SPACE)
-                .map(result -> {
+                .map(revision -> {
                     writer = session;
                     written = data;
-                    writtenAt = result.revision();
+                    writtenAt = revision;
                     seen.onRecord(wanted, session.id, writtenAt);
                     if (subscription == null && publisher.ended == null) {
                         watch(writtenAt + 1);
                     }
                     return null;
                 });
+    }
+
+    /**
+     * Returns the revision of the write. A missing record is created together with its service. If that is refused, a
+     * plain write follows: it needs no permission on the service's node, and its error has a message.
+     */
+    private Step<Long> put(Scope scope, SessionState session, byte[] data, Condition condition) {
+        if (data.length > Json.MAX_BYTES) {
+            return Step.failed(ErrorCode.TOO_LARGE.error());
+        }
+        Op put = Op.put(path, data, WriteOption.ephemeral(), condition);
+        if (condition != IS_MISSING) {
+            return put.execute(scope, session).map(Result::revision);
+        }
+        Txn txn = Txn.when(Condition.exists(publisher.servicePath)).then(put).otherwise(createService, put);
+        return txn.execute(scope, session).handle((outcome, error) -> {
+            if (error == null) {
+                return Step.of(outcome.revision());
+            }
+            return SynodException.isOutage(error) || SynodException.has(error, ErrorCode.CONFLICT)
+                    ? Step.failed(error)
+                    : put.execute(scope, session).map(Result::revision);
+        });
     }
 
     private boolean isWatching() {

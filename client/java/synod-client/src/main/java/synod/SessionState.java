@@ -21,6 +21,7 @@ final class SessionState extends Owner {
     private static final int WINDOW_BYTES = 2 << 20; // keepalives queue behind them
 
     final byte[] secret = new byte[16];
+    final LockWatch locks = new LockWatch();
     /** The writes that were never sent. */
     final Deque<Call> waiting = new ArrayDeque<>();
     /** The writes from acknowledged + 1. */

@@ -110,10 +110,12 @@ final class Sessions {
             if (current.id == 0) {
                 current.id = response.result().id(0);
                 current.extend(current.renewed, response.result().duration(1));
+                current.claimRenewal(core.connection, current.renewed); // opening counts as one
             }
             current.bound = core.connection;
             current.sent = 0;
             current.pausedBy = null;
+            current.locks.resume();
             core.keepalives.renew(Clock.now());
             core.changed.fire();
         }
@@ -164,6 +166,7 @@ final class Sessions {
                 ? cause
                 : ErrorCode.SESSION_ENDED.causedBy(cause);
         core.keepalives.end(session, reason);
+        session.locks.end(reason);
         if (session.id != 0) {
             core.notifications.onSessionEnded(reason);
         }

@@ -7,8 +7,8 @@ import java.util.function.Consumer;
 
 /** A watch of the protocol that resumes on every connection. */
 final class Subscription {
-    static final int NODE = 1, CHILDREN = 2, SUBTREE = 3;
-    static final int INITIAL = 1, WITH_DATA = 2;
+    static final int NODE = 1, CHILDREN = 2, SUBTREE = 3, OWNED = 4;
+    static final int INITIAL = 1, WITH_DATA = 2, LOCKS = 8;
     private static final int CHANGES = 1, STATE = 2, MARK = 3, END = 4;
     private static final long MAX_EVENT_BYTES = 256 << 20;
 
@@ -18,6 +18,8 @@ final class Subscription {
     int consistency = Wire.LINEARIZABLE;
     /** The next revision, or 0 until that is known. */
     long from;
+    /** For the scope OWNED, which needs a connection that is bound to it. */
+    SessionState session;
 
     SessionState.Barrier barrier = SessionState.Barrier.NONE;
     boolean isStarted;
@@ -50,6 +52,11 @@ final class Subscription {
         return core.subscriptions.contains(this);
     }
 
+    /** Reports whether the current member has accepted it. */
+    boolean isRunning() {
+        return core.connection != null && core.connection.subscriptions.get(id) == this;
+    }
+
     void open() {
         isPaused = false;
         if (core.isClosed || core.refusal != null) {
@@ -62,7 +69,7 @@ final class Subscription {
 
     /** Sends WATCH on the current connection. */
     void request() {
-        if (core.connection != null && !isPaused) {
+        if (core.connection != null && !isPaused && (session == null || session.bound == core.connection)) {
             request(consistency, 0);
         }
     }
@@ -146,7 +153,9 @@ final class Subscription {
         long kind = fields.number(1);
         long revision = fields.number(2);
         core.revision = Math.max(core.revision, revision);
-        core.mover.others++;
+        if (target == null || target.scope != OWNED) { // the events of locks belong to their writes
+            core.mover.others++;
+        }
         if (kind == MARK) {
             for (Subscription each : core.connection.subscriptions.values()) {
                 if (each.from != 0 && each.partial == null) {

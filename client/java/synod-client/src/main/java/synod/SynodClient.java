@@ -185,12 +185,12 @@ public final class SynodClient implements AutoCloseable {
 
     /** Executes a transaction. If an operation fails, nothing changes, and {@link SynodException#failedOp} names it. */
     public Txn.Outcome txn(Txn txn) {
-        return call("txn", "", txn::execute).join();
+        return call("txn", "", scope -> txn.execute(scope, null)).join();
     }
 
     /** Like {@link #txn}, as a future. */
     public CompletableFuture<Txn.Outcome> txnAsync(Txn txn) {
-        return call("txn", "", txn::execute).future();
+        return call("txn", "", scope -> txn.execute(scope, null)).future();
     }
 
     private Operation<Watch> watchCall(String path, WatchOption[] options) {

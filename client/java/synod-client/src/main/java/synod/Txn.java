@@ -45,11 +45,12 @@ public final class Txn {
                 Stream.concat(otherwise.stream(), Stream.of(ops)).toList());
     }
 
-    Step<Outcome> execute(Scope scope) {
+    /** Executes it in this session, or in any if that is null. */
+    Step<Outcome> execute(Scope scope, SessionState session) {
         Call call = Call.write(
                 Wire.TXN,
                 Wire.encode(conditions.stream().map(Condition::encode).toList(), encode(then), encode(otherwise)),
-                null);
+                session);
         return scope.send(call)
                 .handle((response, error) -> error != null
                         ? Step.failed(blame(call.response, error))
