@@ -23,7 +23,7 @@ type entry struct {
 
 func (c *catalog) apply(event Event) {
 	if event.IsState {
-		*c = catalog{path: c.path, filters: c.filters}
+		*c = catalog{path: c.path, filters: c.filters, entries: make([]entry, 0, len(event.Nodes))}
 	}
 	for _, node := range event.Nodes {
 		if node.Path == c.path {
@@ -33,7 +33,7 @@ func (c *catalog) apply(event Event) {
 		}
 	}
 	for _, change := range event.Changes {
-		id := strings.TrimPrefix(change.Path, c.path+"/")
+		id := change.Path[strings.LastIndexByte(change.Path, '/')+1:]
 		switch _, old := c.find(id); {
 		case change.Path == c.path:
 			c.needsStat = true

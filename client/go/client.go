@@ -57,6 +57,7 @@ type Client struct {
 	conn       *conn // nil while disconnected
 	route      route
 	late       time.Duration // the recent lateness of the timers
+	namesAge   stopwatch     // since the members' names were resolved
 	refusal    error         // of the login, while it is refused
 	revision   uint64        // the highest in any response or event
 	answered   uint64        // the highest in a response to a read or write
@@ -120,7 +121,6 @@ func newClient(settings *settings) *Client {
 func (c *Client) startWorkers() {
 	goIn(&c.workers, c.runConnections)
 	goIn(&c.workers, c.runTimers)
-	goIn(&c.workers, c.runRefresh)
 }
 
 func (c *Client) start(ctx context.Context) error {
@@ -207,29 +207,57 @@ func (c *Client) spawn(f func()) error {
 
 // pollInterval grows with the lateness of the timers, so that the many clients of an overloaded process
 // do not add to its load. It stays short beside the time for which a session or lease is safe, if any.
-func pollInterval(late, safe time.Duration) time.Duration {
+func pollInterval(wanted, late, safe time.Duration) time.Duration {
 	const least, most = 100 * time.Millisecond, time.Second
-	interval := clamp(4*late, least, most)
+	interval := clamp(wanted+4*late, least, most)
 	if safe > 0 {
 		return clamp(safe/16, least, interval)
 	}
 	return interval
 }
 
+// idleInterval returns a longer time between polls if nothing is held or overdue, and otherwise 0.
+func (c *Client) idleInterval() time.Duration {
+	conn := c.conn
+	if conn == nil || conn.stall != nil || conn.away > 0 || len(c.holds)+len(c.leases)+len(c.delayed) > 0 ||
+		conn.silent.exceeds(probeDelay) || conn.unanswered.exceeds(probeDelay) || conn.unrenewed.exceeds(probeDelay) {
+		return 0
+	}
+	return clamp(c.settings.SessionTimeout/20, 0, pingInterval/4)
+}
+
 // runTimers does all work that is due at some time. It polls, because Go's timers stand still
 // while the machine is suspended.
 func (c *Client) runTimers() {
-	for pause, slept := time.Duration(0), time.Now(); sleep(c.ctx, pause, c.wake); slept = time.Now() {
+	pause := pollInterval(0, 0, 0)
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	for slept := time.Now(); ; slept = time.Now() {
+		select {
+		case <-timer.C: // a tick from before the Reset only causes another poll
+		case <-c.wake:
+		case <-c.ctx.Done():
+			return
+		}
 		c.locked(func() {
 			c.late = clamp(time.Since(slept)-pause, c.late*15/16, time.Second)
-			now := c.uptime()
-			pause = c.expireHolds(now, pollInterval(c.late, c.ownerExpiry(now)-now))
-			pause = c.resumeCalls(now, pause)
-			if c.conn != nil {
-				c.renew(now)
-				c.updateProfile(now)
-				c.checkConnection(now)
-			}
+			pause = c.poll(c.uptime())
 		})
+		timer.Reset(pause)
 	}
+}
+
+// poll returns the time until the next one.
+func (c *Client) poll(now time.Duration) (pause time.Duration) {
+	pause = c.expireHolds(now, pollInterval(c.idleInterval(), c.late, c.ownerExpiry(now)-now))
+	pause = c.resumeCalls(now, pause)
+	if c.conn != nil {
+		c.renew(now)
+		c.updateProfile(now)
+		c.checkConnection(now)
+	}
+	if c.namesAge.exceeds(lookupRefresh) {
+		c.refreshNames()
+	}
+	return pause
 }

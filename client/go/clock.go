@@ -86,6 +86,9 @@ func clamp(d, low, high time.Duration) time.Duration {
 
 // sleep waits for d or for wake, which may be nil. It returns false if ctx is done.
 func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	if d <= 0 {
+		return ctx.Err() == nil
+	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

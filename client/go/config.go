@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -101,7 +102,17 @@ func (s *settings) validate(name string) error {
 	return nil
 }
 
+var processName struct {
+	sync.Once
+	text string
+}
+
 func defaultClientName() string {
+	processName.Do(func() { processName.text = describeProcess() })
+	return processName.text
+}
+
+func describeProcess() string {
 	program, _ := os.Executable()
 	host, _ := os.Hostname()
 	return strings.ToValidUTF8(fmt.Sprintf("%.48s[%d]@%.64s", filepath.Base(program), os.Getpid(), host), "?")

@@ -64,6 +64,7 @@ func (conn *conn) sendCall(call *call) {
 	call.xid = conn.lastXID
 	call.copies++
 	conn.inFlight[call.xid] = call
+	conn.unanswered.start()
 	conn.unsent = call.appendFrame(conn.unsent)
 	conn.hasUnsent.notify()
 }
@@ -90,6 +91,7 @@ func (c *Client) adopt(conn *conn) {
 	c.conn, c.refusal, c.route.cluster, c.route.level = conn, nil, conn.cluster, conn.level
 	c.announce(Connected, nil)
 	c.ping()
+	c.requestMembers()
 	for s := range c.streams {
 		s.request()
 	}
@@ -104,6 +106,7 @@ func (c *Client) disconnect(reason error) {
 	}
 	c.conn, conn.err = nil, reason
 	conn.cancel()
+	goIn(&c.workers, func() { conn.socket.Close() })
 	if reason != errMoving {
 		c.announce(Disconnected, reason)
 	}
@@ -246,11 +249,16 @@ func (c *Client) onPong(f *wire.Fields) {
 	c.conn.lastPong = number
 	if c.conn.away = fromMillis(away); away == 0 {
 		c.route.onLeader()
+	} else {
+		c.wake.notify()
 	}
-	if number != 1 && membership == c.conn.membership {
-		return
+	if membership != c.conn.membership {
+		c.conn.membership = membership
+		c.requestMembers()
 	}
-	c.conn.membership = membership
+}
+
+func (c *Client) requestMembers() {
 	c.submit(&call{op: opMembers, body: noArguments, conn: c.conn, onFinish: func(r *response, err error) {
 		if err == nil {
 			c.route.learn(decodeMembers(&r.result))

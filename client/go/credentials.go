@@ -131,7 +131,9 @@ func isFile(name string) bool {
 func fromEnvironment(keys ...string) credentials {
 	c := credentials{}
 	for _, key := range keys {
-		c[key] = os.Getenv("SYNOD_" + strings.ToUpper(key))
+		if value := os.Getenv("SYNOD_" + strings.ToUpper(key)); value != "" {
+			c[key] = value
+		}
 	}
 	return c
 }

@@ -23,6 +23,8 @@ const (
 
 var hello = wire.Array(9).Uint(1).Uint(1).Uint(1).Nil().Uint(0).Nil().Uint(0).Str("").Str("synod-go")
 
+var greeting = wire.AppendFrame(wire.AppendFrame(nil, wire.Hello, hello), wire.Ping, wire.Array(1).Uint(1))
+
 // runConnections keeps the client connected until it is closed.
 func (c *Client) runConnections() {
 	var pauses backoff
@@ -64,7 +66,6 @@ func (c *Client) runConnection(conn *conn) (next *conn) {
 	})
 	goIn(&c.workers, func() { c.runReader(conn) })
 	goIn(&c.workers, func() { c.runWriter(conn) })
-	goIn(&c.workers, func() { <-conn.ctx.Done(); conn.socket.Close() })
 	c.logf("synod: connected to %s", conn.address)
 	for next == nil && conn.ctx.Err() == nil {
 		next = c.awaitSuccessor(c.ctx, conn)
@@ -242,27 +243,25 @@ func (c *Client) greet(ctx context.Context, address string) (*conn, error) {
 		conn.output = tls.Client(socket, config)
 	}
 	conn.transfer.source = conn.output
-	conn.input = bufio.NewReaderSize(&conn.transfer, 8<<10)
-	frames := wire.AppendFrame(wire.AppendFrame(nil, wire.Hello, hello), wire.Ping, wire.Array(1).Uint(1))
-	f, err := conn.exchange(ctx, frames, wire.Hello)
-	if err == nil {
-		err = conn.decodeHello(&f)
-	}
-	if err == nil {
-		f, err = conn.exchange(ctx, nil, wire.Pong)
-	}
-	if err == nil {
-		f.Skip(1)
-		conn.away = fromMillis(f.Uint())
-		err = f.Err()
-	}
-	if err != nil {
+	conn.input = bufio.NewReaderSize(&conn.transfer, 4<<10)
+	if err := conn.exchange(ctx, greeting, conn.readGreeting); err != nil {
 		socket.Close()
 		err = classifyHandshake(err)
 		c.noteHandshake(conn, err)
 		return nil, err
 	}
 	return conn, nil
+}
+
+func (conn *conn) readGreeting() error {
+	if err := conn.expect(wire.Hello, conn.decodeHello); err != nil {
+		return err
+	}
+	return conn.expect(wire.Pong, func(f *wire.Fields) error {
+		f.Skip(1)
+		conn.away, conn.membership = fromMillis(f.Uint()), f.Uint()
+		return f.Err()
+	})
 }
 
 func (conn *conn) decodeHello(f *wire.Fields) error {
@@ -309,37 +308,43 @@ func (c *Client) authenticate(ctx context.Context, conn *conn) (err error) {
 func (conn *conn) ask(ctx context.Context, op uint64, body []byte) error {
 	conn.lastXID++
 	request := call{xid: conn.lastXID, op: op, body: body}
-	f, err := conn.exchange(ctx, request.appendFrame(nil), wire.Response)
-	if err != nil {
-		return err
+	decode := func(f *wire.Fields) error {
+		r := decodeResponse(f)
+		return firstError(f.Err(), r.err())
 	}
-	if r := decodeResponse(&f); f.Err() == nil {
-		return r.err()
-	}
-	return f.Err()
+	return conn.exchange(ctx, request.appendFrame(nil), func() error { return conn.expect(wire.Response, decode) })
 }
 
-// exchange sends a frame, if any, during the handshake, and waits for one of the wanted type.
-func (conn *conn) exchange(ctx context.Context, frame []byte, want byte) (f wire.Fields, err error) {
+// expect decodes the next frame of the wanted type.
+func (conn *conn) expect(want byte, decode func(*wire.Fields) error) error {
+	for {
+		kind, body, err := wire.ReadFrame(conn.input)
+		switch f := wire.Decode(body); {
+		case err != nil:
+			return err
+		case kind == wire.Refused:
+			return decodeRefusal(&f)
+		case kind == want:
+			return decode(&f)
+		}
+	}
+}
+
+// exchange sends frames during the handshake, and waits until read has their answers.
+func (conn *conn) exchange(ctx context.Context, frames []byte, read func() error) (err error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if frame != nil {
-			_, err = conn.output.Write(frame)
-		}
-		for kind, body := byte(0), []byte(nil); err == nil && kind != want; {
-			kind, body, err = wire.ReadFrame(conn.input)
-			if f = wire.Decode(body); kind == wire.Refused {
-				err = decodeRefusal(&f)
-			}
+		if _, err = conn.output.Write(frames); err == nil {
+			err = read()
 		}
 	}()
 	if awaitHandshake(ctx, done, handshakeTimeout, conn.lateness) {
-		return f, err
+		return err
 	}
 	conn.socket.Close()
 	<-done
-	return f, errors.New("the member does not respond")
+	return errors.New("the member does not respond")
 }
 
 // awaitHandshake reports whether done is closed in time. A process whose timers are late may be the

@@ -106,7 +106,11 @@ func servicePath(service string) (string, error) {
 	return "/services/" + service, nil
 }
 
-func (in Instance) defaultID() string {
+// completeID returns the ID or its default.
+func (in Instance) completeID() string {
+	if in.ID != "" {
+		return in.ID
+	}
 	host, port := strings.TrimLeft(notInName.ReplaceAllString(in.Address, "-"), "._-"), "-"+strconv.Itoa(in.Port)
 	if len(host)+len(port) > maxName {
 		host = host[:maxName-len(port)]

@@ -3,97 +3,194 @@ package synod
 import (
 	"encoding/json"
 	"strings"
+	"sync"
+	"unicode/utf8"
 )
 
-type (
-	object    map[string]any
-	duplicate struct{} // the value of a key that occurs twice
+type jsonKind byte
+
+const (
+	jsonNull jsonKind = iota // or missing
+	jsonFalse
+	jsonTrue
+	jsonNumber
+	jsonText
+	jsonArray
+	jsonObject
+	jsonDuplicate // the value of a key that occurs twice
 )
 
-// A recordReader is stricter than json.Unmarshal, which ignores duplicates and the case of keys, and
-// several times as fast as json.Decoder. Its text must have passed json.Valid.
-type recordReader struct {
-	rest  string
-	isBad bool
+// A jsonValue is a node of a parsed document. The zero value is null.
+type jsonValue struct {
+	kind        jsonKind
+	key, text   string
+	first, next *jsonValue // its first element or member, and its successor
 }
 
-func isSeparator(c byte) bool { return c <= ' ' || c == ',' || c == ':' }
+var missingValue, duplicateValue = &jsonValue{}, &jsonValue{kind: jsonDuplicate}
 
-// peek skips separators, and returns the first byte of the next token.
-func (d *recordReader) peek() byte {
-	start := 0
-	for isSeparator(d.rest[start]) {
-		start++
+// get returns a member of an object. The result is never nil.
+func (v *jsonValue) get(key string) *jsonValue {
+	found := missingValue
+	for member := v.as(jsonObject).first; member != nil; member = member.next {
+		if member.key != key {
+			continue
+		}
+		if found != missingValue {
+			return duplicateValue
+		}
+		found = member
 	}
-	d.rest = d.rest[start:]
-	return d.rest[0]
+	return found
 }
 
-func (d *recordReader) take(size int) (token string) {
-	token, d.rest = d.rest[:size], d.rest[size:]
-	return token
+// as returns v if it has this kind, and otherwise null.
+func (v *jsonValue) as(kind jsonKind) *jsonValue {
+	if v.kind != kind {
+		return missingValue
+	}
+	return v
 }
 
-// takeEnd reports whether an array or object ends here, or need not be read further.
-func (d *recordReader) takeEnd(bracket byte) bool {
-	return d.isBad || d.peek() == bracket && d.take(1) != ""
-}
+func (v *jsonValue) isTrue() bool { return v.kind == jsonTrue }
 
-func (d *recordReader) text() string {
-	end, hasEscape := 1, false
-	for ; d.rest[end] != '"'; end++ {
-		if d.rest[end] == '\\' {
-			end, hasEscape = end+1, true
+// members returns the members of an object by their keys.
+func (v *jsonValue) members() map[string]*jsonValue {
+	all := map[string]*jsonValue{}
+	for member := v.first; member != nil; member = member.next {
+		if all[member.key] == nil {
+			all[member.key] = member
+		} else {
+			all[member.key] = duplicateValue
 		}
 	}
-	quoted := d.take(end + 1)
-	if !hasEscape {
-		return quoted[1:end]
+	return all
+}
+
+// A recordReader is stricter than json.Unmarshal, which ignores duplicates and the case of keys. Every
+// resolver parses every change of its service, so the values of a usual record need no allocation.
+type recordReader struct {
+	rest   string
+	isBad  bool
+	used   int
+	values [64]jsonValue
+}
+
+var recordReaders = sync.Pool{New: func() any { return new(recordReader) }}
+
+// parse returns a value that lasts until the next call. Its strings last longer.
+func (d *recordReader) parse(data []byte) *jsonValue {
+	d.rest, d.isBad, d.used = string(data), !utf8.Valid(data), 0
+	root := d.value(0)
+	d.skipSpace()
+	d.require(d.rest == "")
+	return root
+}
+
+func (d *recordReader) require(condition bool) { d.isBad = d.isBad || !condition }
+
+func (d *recordReader) newValue() *jsonValue {
+	if d.used == len(d.values) {
+		return &jsonValue{}
 	}
-	var text string
-	if json.Unmarshal([]byte(quoted), &text) != nil || strings.ContainsRune(text, 0) {
-		d.isBad = true
+	v := &d.values[d.used]
+	*v, d.used = jsonValue{}, d.used+1
+	return v
+}
+
+func isSpace(c byte) bool { return c <= ' ' && (c == ' ' || c == '\n' || c == '\r' || c == '\t') }
+
+func (d *recordReader) skipSpace() {
+	for d.rest != "" && isSpace(d.rest[0]) {
+		d.rest = d.rest[1:]
 	}
+}
+
+// accept consumes the next character if it is c.
+func (d *recordReader) accept(c byte) bool {
+	if d.skipSpace(); d.rest == "" || d.rest[0] != c {
+		return false
+	}
+	d.rest = d.rest[1:]
+	return true
+}
+
+// text reads a string after its opening quote.
+func (d *recordReader) text() string {
+	rest, hasEscape := d.rest, false
+	for end := 0; end < len(rest) && rest[end] >= ' '; end++ {
+		switch rest[end] {
+		case '\\':
+			end, hasEscape = end+1, true
+		case '"':
+			if d.rest = rest[end+1:]; hasEscape {
+				return d.unescape(rest[:end])
+			}
+			return rest[:end]
+		}
+	}
+	d.isBad = true
+	return ""
+}
+
+func (d *recordReader) unescape(escaped string) (text string) {
+	d.require(json.Unmarshal([]byte(`"`+escaped+`"`), &text) == nil && !strings.ContainsRune(text, 0))
 	return text
 }
 
-func (d *recordReader) literal() any {
-	end := 1
-	for end < len(d.rest) && !isSeparator(d.rest[end]) && d.rest[end] != ']' && d.rest[end] != '}' {
-		end++
+func (d *recordReader) literal() (jsonKind, string) {
+	rest, end, hasOnlyDigits := d.rest, 0, true
+	for ; end < len(rest) && !isSpace(rest[end]) && rest[end] != ',' && rest[end] != ']' && rest[end] != '}'; end++ {
+		hasOnlyDigits = hasOnlyDigits && '0' <= rest[end] && rest[end] <= '9'
 	}
-	switch token := d.take(end); token {
+	token := rest[:end]
+	switch d.rest = rest[end:]; token {
 	case "null":
-		return nil
-	case "true", "false":
-		return token == "true"
-	default:
-		return json.Number(token)
+		return jsonNull, ""
+	case "false":
+		return jsonFalse, ""
+	case "true":
+		return jsonTrue, ""
 	}
+	d.require(hasOnlyDigits && token != "" && token[0] != '0' || json.Valid([]byte(token)))
+	return jsonNumber, token
 }
 
-func (d *recordReader) value(depth int) any {
-	switch first := d.peek(); {
-	case first == '"':
-		return d.text()
-	case first != '[' && first != '{':
-		return d.literal()
-	case depth == maxRecordDepth:
-		d.isBad = true
+// elements reads the rest of an array or object, and returns its first element.
+func (d *recordReader) elements(closing byte, depth int) (first *jsonValue) {
+	if d.require(depth < maxRecordDepth); d.accept(closing) {
 		return nil
-	case first == '[':
-		var elements []any
-		for d.take(1); !d.takeEnd(']'); {
-			elements = append(elements, d.value(depth+1))
-		}
-		return elements
 	}
-	members := object{}
-	for d.take(1); !d.takeEnd('}'); {
-		key, count := d.text(), len(members)
-		if members[key] = d.value(depth + 1); len(members) == count {
-			members[key] = duplicate{}
+	for last, hasMore := first, true; hasMore && !d.isBad; hasMore = d.accept(',') {
+		key := ""
+		if closing == '}' {
+			d.require(d.accept('"'))
+			key = d.text()
+			d.require(d.accept(':'))
 		}
+		element := d.value(depth + 1)
+		if element.key = key; last == nil {
+			first = element
+		} else {
+			last.next = element
+		}
+		last = element
 	}
-	return members
+	d.require(d.accept(closing))
+	return first
+}
+
+func (d *recordReader) value(depth int) *jsonValue {
+	v := d.newValue()
+	switch {
+	case d.accept('"'):
+		v.kind, v.text = jsonText, d.text()
+	case d.accept('{'):
+		v.kind, v.first = jsonObject, d.elements('}', depth)
+	case d.accept('['):
+		v.kind, v.first = jsonArray, d.elements(']', depth)
+	default:
+		v.kind, v.text = d.literal()
+	}
+	return v
 }

@@ -9,6 +9,32 @@ import (
 	"unicode/utf8"
 )
 
+type (
+	object    map[string]any
+	duplicate struct{}
+)
+
+// plainValue converts a value to the types of referenceValue.
+func plainValue(v *jsonValue) any {
+	switch v.kind {
+	case jsonArray:
+		var elements []any
+		for element := v.first; element != nil; element = element.next {
+			elements = append(elements, plainValue(element))
+		}
+		return elements
+	case jsonObject:
+		members := object{}
+		for key := range v.members() {
+			members[key] = plainValue(v.get(key))
+		}
+		return members
+	}
+	return map[jsonKind]any{
+		jsonFalse: false, jsonTrue: true, jsonNumber: json.Number(v.text), jsonText: v.text, jsonDuplicate: duplicate{},
+	}[v.kind]
+}
+
 // referenceValue reads a value with the standard tokenizer, and reports whether records may contain it.
 func referenceValue(tokens *json.Decoder, depth int) (value any, isAllowed bool) {
 	token, _ := tokens.Token()
@@ -40,20 +66,26 @@ func FuzzRecordReaderAgreesWithTheStandardTokenizer(f *testing.F) {
 	for _, text := range []string{
 		`0`, ` -1.5e+3 `, `true`, `null`, `""`, `[]`, `{}`, `[[],{},[null,false,1]]`, "{ \"a\"\t:\r\n[ 1 , 2 ] , \"\":{\"b\":3}}",
 		`["a\\","\"",":,]}","\u00e9\ud83d\ude00\ud800","é"]`, `{"a":1,"\u0061":2,"a":3,"b":null,"b":null}`, `{"\u0000":1}`,
-		`["\\u0000"]`, `[["\u0000"],1]`, curatorRecord,
+		`["\\u0000"]`, `[["\u0000"],1]`, curatorRecord, "[" + strings.Repeat("1,", 100) + "2]",
+		``, `01`, `1.`, `-`, `+1`, `nul`, `1 2`, `[1,]`, `[,1]`, `[1 2]`, `[1}`, `[1`, `{"a"}`, `{"a" 1}`, `{a":1}`, `{"a":1,}`, `{}}`,
+		`"a`, `"\`, `"\x"`, "\"\n\"", "\"\xff\"", "\f1",
 		strings.Repeat("[", 32) + strings.Repeat("]", 32), strings.Repeat(`{"a":`, 33) + "1" + strings.Repeat("}", 33),
 	} {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
+		var reader recordReader
+		got := plainValue(reader.parse(text))
 		if !utf8.Valid(text) || !json.Valid(text) {
+			if !reader.isBad {
+				t.Errorf("%q is accepted", text)
+			}
 			return
 		}
 		tokens := json.NewDecoder(bytes.NewReader(text))
 		tokens.UseNumber()
 		want, isAllowed := referenceValue(tokens, 0)
-		reader := recordReader{rest: string(text)}
-		if got := reader.value(0); reader.isBad == isAllowed || isAllowed && !reflect.DeepEqual(got, want) {
+		if reader.isBad == isAllowed || isAllowed && !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %#v and isBad %v, want %#v", text, got, reader.isBad, want)
 		}
 	})
@@ -61,7 +93,7 @@ func FuzzRecordReaderAgreesWithTheStandardTokenizer(f *testing.F) {
 
 func TestDecodingARecordAllocatesLittle(t *testing.T) {
 	data := recordWith(`,"state":"passing","weight":100,"tags":["http","prod"],"metadata":{"version":"1.2.3"}`)
-	if count := testing.AllocsPerRun(100, func() { decodeRecord("id", data) }); count > 40 {
+	if count := testing.AllocsPerRun(100, func() { decodeRecord("id", data) }); count > 6 {
 		t.Errorf("%v allocations", count)
 	}
 }

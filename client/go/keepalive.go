@@ -36,6 +36,9 @@ func (o *owner) addDependent(key any, end func(error)) {
 
 func (c *Client) addLease(o *owner) {
 	c.leases[o], c.leasesByID[o.id] = true, append(c.leasesByID[o.id], o)
+	if len(c.leases) == 1 {
+		c.wake.notify() // the timers may be idle
+	}
 }
 
 func (c *Client) dropLease(o *owner) {

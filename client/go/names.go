@@ -158,6 +158,9 @@ func (t *nameTable) dial(ctx context.Context, network, address string, timeout t
 // dialNth begins with the nth address of a name, modulo their number.
 func (t *nameTable) dialNth(ctx context.Context, network, address string, nth uint, timeout time.Duration) (net.Conn, error) {
 	dialer := &net.Dialer{Timeout: timeout}
+	if t.hasHandshake {
+		dialer.KeepAlive = -1 // the protocol has PING
+	}
 	name := t.query(address)
 	if name == nil {
 		return dialer.DialContext(ctx, network, address)
@@ -228,13 +231,8 @@ func (t *nameTable) confirms(conn *conn, since time.Time) bool {
 
 // refreshNames resolves all members' names in the background, so that a failover does not depend on DNS.
 func (c *Client) refreshNames() {
+	c.namesAge = stopwatch{time.Now()}
 	for _, address := range c.route.order {
 		c.names.query(address)
-	}
-}
-
-func (c *Client) runRefresh() {
-	for sleep(c.ctx, lookupRefresh, nil) {
-		c.locked(c.refreshNames)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"regexp"
 	"strconv"
@@ -150,7 +151,8 @@ func TestMalformedFramesAreErrors(t *testing.T) {
 func busyClient() *Client {
 	c := newClient(&settings{})
 	c.locked(func() {
-		c.adopt(&conn{})
+		socket, _ := net.Pipe()
+		c.adopt(&conn{socket: socket})
 		l := &Lock{client: c}
 		l.relyOn(&c.needSession().owner)
 		c.addLease(&owner{id: 21})
@@ -165,7 +167,7 @@ func busyClient() *Client {
 			}})
 		}
 	})
-	for _, xid := range []uint64{2, 4, 6, 17} { // three watches and the session
+	for _, xid := range []uint64{3, 5, 7, 18} { // three watches and the session
 		c.locked(func() {
 			_ = c.onFrame(wire.Response, wire.Array(5).Uint(xid).Uint(0).Uint(1).Uint(0).Array(2).Uint(6).Uint(30000))
 		})
@@ -229,6 +231,23 @@ func TestDeadlineCountsFromSendingAndNeverMovesBack(t *testing.T) {
 	// No timer runs here, as directly after a suspension.
 	if now++; !isClosed(h.Done()) || h.cause() != ErrNotRenewed || child.Err() == nil {
 		t.Error("not canceled at nine tenths of the timeout")
+	}
+}
+
+func TestOnlyAClientThatHoldsNothingAndIsServedPollsRarely(t *testing.T) {
+	for name, change := range map[string]func(*Client){
+		"a lock":            func(c *Client) { c.newHold(&c.session.owner, nil) },
+		"a lease":           func(c *Client) { c.addLease(&owner{id: 22}) },
+		"an overdue answer": func(c *Client) { c.conn.unanswered.since = time.Now().Add(-time.Second) },
+		"no leader":         func(c *Client) { c.conn.away = time.Millisecond },
+		"no connection":     func(c *Client) { c.conn = nil },
+	} {
+		c := newClient(&settings{Config: Config{SessionTimeout: 4 * time.Second}})
+		c.conn, c.session = &conn{}, &session{}
+		idle := c.idleInterval()
+		if change(c); idle != 200*time.Millisecond || c.idleInterval() != 0 {
+			t.Errorf("%v while idle, and %v with %s", idle, c.idleInterval(), name)
+		}
 	}
 }
 

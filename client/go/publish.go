@@ -15,7 +15,7 @@ func (r *Registration) run(ctx context.Context) {
 		}
 		c.locked(func() { r.end(reason) })
 	}()
-	for pause, retries := time.Duration(0), c.newRetrier(); sleep(ctx, pause, r.wake); {
+	for pause, retries := time.Hour, c.newRetrier(); sleep(ctx, pause, r.wake); {
 		switch err := r.publish(ctx); {
 		case isAny(err, ErrCanceled, ErrClosed):
 			return
@@ -73,6 +73,7 @@ func (r *Registration) wanted() record {
 func (r *Registration) publish(ctx context.Context) error {
 	c, edits := r.client, 0
 	err := r.claimPath(ctx)
+	r.wake.clear() // this attempt covers all earlier changes
 	if c.locked(func() { edits = r.edits }); err == nil {
 		err = r.converge(ctx)
 	}

@@ -6,7 +6,6 @@ import (
 	"math"
 	"sort"
 	"strconv"
-	"unicode/utf8"
 )
 
 const (
@@ -55,23 +54,15 @@ func encodeJSON(value any) []byte {
 	return text.Bytes()
 }
 
-func required[T any](d *recordReader, value any) T {
-	typed, ok := value.(T)
-	d.isBad = d.isBad || !ok
-	return typed
-}
-
-func optional[T any](d *recordReader, value any, otherwise T) T {
-	if value == nil {
-		return otherwise
-	}
-	return required[T](d, value)
+// optional returns v, which must be null or have this kind.
+func (d *recordReader) optional(v *jsonValue, kind jsonKind) *jsonValue {
+	d.require(v.kind == kind || v.kind == jsonNull)
+	return v
 }
 
 // smallNumber returns 0 for anything but an integer from 1 to 65535.
-func smallNumber(value any) int {
-	number, _ := value.(json.Number)
-	if n, _ := number.Float64(); n >= 1 && n <= 65535 && n == math.Trunc(n) {
+func smallNumber(v *jsonValue) int {
+	if n, _ := strconv.ParseFloat(v.as(jsonNumber).text, 64); n >= 1 && n <= 65535 && n == math.Trunc(n) {
 		return int(n)
 	}
 	return 0
@@ -79,25 +70,14 @@ func smallNumber(value any) int {
 
 // decodeRecord returns the zero record, which takes no traffic, for a malformed one.
 func decodeRecord(id string, data []byte) record {
-	if len(data) > maxRecordBytes || !utf8.Valid(data) || !json.Valid(data) {
+	if len(data) > maxRecordBytes {
 		return record{}
 	}
-	d := &recordReader{rest: string(data)}
-	fields := required[object](d, d.value(0))
-	r := record{Instance: Instance{
-		ID: id, Address: required[string](d, fields["address"]), Port: smallNumber(fields["port"]),
-		Health: Health(optional(d, fields["state"], string(Passing))),
-		Weight: smallNumber(optional(d, fields["weight"], json.Number(strconv.Itoa(defaultWeight)))),
-		Zone:   optional(d, fields["zone"], ""), Version: optional(d, fields["version"], ""), Metadata: map[string]string{},
-	}}
-	for _, tag := range optional[[]any](d, fields["tags"], nil) {
-		r.Tags = append(r.Tags, required[string](d, tag))
-	}
-	for key, value := range optional[object](d, fields["metadata"], nil) {
-		r.Metadata[key] = required[string](d, value)
-	}
-	r.maintenance, _ = fields["maintenance"].(string)
-	r.sharing = decodeSharing(fields["sharing"])
+	d := recordReaders.Get().(*recordReader)
+	defer recordReaders.Put(d)
+	fields := d.parse(data)
+	r := record{Instance: d.instance(id, fields)}
+	r.maintenance, r.sharing = fields.get("maintenance").as(jsonText).text, decodeSharing(fields.get("sharing"))
 	r.readCurator(fields)
 	r.readChecks(fields)
 	if d.isBad || r.validate() != nil {
@@ -106,31 +86,53 @@ func decodeRecord(id string, data []byte) record {
 	return r
 }
 
-func (r *record) readChecks(fields object) {
-	checks, _ := fields["checks"].([]any)
-	for _, element := range checks {
-		check, _ := element.(object)
-		r.hasHostCheck = r.hasHostCheck || check["id"] == "_host"
-		if check["status"] == string(Critical) {
-			r.isProtected = r.isProtected || check["protected"] == true
-			r.isDormant = r.isDormant || check["dormant"] == true && !r.Health.takesTraffic()
+func (d *recordReader) instance(id string, fields *jsonValue) Instance {
+	text := func(key string) string { return d.optional(fields.get(key), jsonText).text }
+	in := Instance{
+		ID: id, Address: text("address"), Port: smallNumber(fields.get("port")), Health: Passing, Weight: defaultWeight,
+		Zone: text("zone"), Version: text("version"), Metadata: map[string]string{},
+	}
+	if state := fields.get("state"); state.kind != jsonNull {
+		in.Health = Health(state.as(jsonText).text)
+	}
+	if weight := fields.get("weight"); weight.kind != jsonNull {
+		in.Weight = smallNumber(weight)
+	}
+	tags := make([]string, 0, 8) // on the stack
+	for tag := d.optional(fields.get("tags"), jsonArray).first; tag != nil; tag = tag.next {
+		tags = append(tags, tag.as(jsonText).text)
+	}
+	in.Tags = append(in.Tags, tags...)
+	for entry := d.optional(fields.get("metadata"), jsonObject).first; entry != nil; entry = entry.next {
+		count := len(in.Metadata)
+		in.Metadata[entry.key] = entry.text
+		d.require(entry.kind == jsonText && len(in.Metadata) > count)
+	}
+	return in
+}
+
+func (r *record) readChecks(fields *jsonValue) {
+	for check := fields.get("checks").as(jsonArray).first; check != nil; check = check.next {
+		r.hasHostCheck = r.hasHostCheck || check.get("id").text == "_host"
+		if check.get("status").text == string(Critical) {
+			r.isProtected = r.isProtected || check.get("protected").isTrue()
+			r.isDormant = r.isDormant || check.get("dormant").isTrue() && !r.Health.takesTraffic()
 		}
 	}
 }
 
 // readCurator reads the fields of Apache Curator's ServiceInstance.
-func (r *record) readCurator(fields object) {
-	_, hasType := fields["serviceType"].(string)
-	if _, hasTime := fields["registrationTimeUTC"].(json.Number); !hasType || !hasTime {
+func (r *record) readCurator(fields *jsonValue) {
+	if fields.get("serviceType").kind != jsonText || fields.get("registrationTimeUTC").kind != jsonNumber {
 		return
 	}
-	payload, _ := fields["payload"].(object)
-	spring, _ := payload["metadata"].(object)
-	sslPort := smallNumber(fields["sslPort"])
-	if fields["port"] == nil {
+	payload, sslPort := fields.get("payload"), smallNumber(fields.get("sslPort"))
+	spring := payload.get("metadata")
+	if fields.get("port").kind == jsonNull {
 		r.Port = sslPort
 	}
-	if fields["state"] == nil && (fields["enabled"] == false || spring["instance_status"] == "OUT_OF_SERVICE") {
+	isDisabled := fields.get("enabled").kind == jsonFalse || spring.get("instance_status").text == "OUT_OF_SERVICE"
+	if isDisabled && fields.get("state").kind == jsonNull {
 		r.Health = Draining
 	}
 	if len(r.Metadata) > 0 {
@@ -139,15 +141,15 @@ func (r *record) readCurator(fields object) {
 	if sslPort != 0 {
 		r.Metadata["ssl_port"] = strconv.Itoa(sslPort)
 	}
-	if spring != nil {
-		payload = spring
-	} else if payload == nil {
-		payload = object{"payload": fields["payload"]}
+	entries := map[string]*jsonValue{"payload": payload}
+	if spring.kind == jsonObject {
+		entries = spring.members()
+	} else if payload.kind == jsonObject {
+		entries = payload.members()
 	}
-	for _, key := range sortedKeys(payload) {
-		value, isText := payload[key].(string)
-		if isText && key != "" && key != "@class" && isPrintable(key) && len(r.Metadata) < maxList {
-			r.Metadata[key] = orDefault(r.Metadata[key], value)
+	for _, key := range sortedKeys(entries) {
+		if entries[key].kind == jsonText && key != "" && key != "@class" && isPrintable(key) && len(r.Metadata) < maxList {
+			r.Metadata[key] = orDefault(r.Metadata[key], entries[key].text)
 		}
 	}
 }

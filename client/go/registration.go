@@ -102,7 +102,7 @@ func (r *Registration) claimPath(ctx context.Context) (err error) {
 	if in.lacksAddress() {
 		in.Address = first.Address
 	}
-	in.ID = orDefault(in.ID, in.defaultID())
+	in.ID = in.completeID()
 	path := r.servicePath + "/" + in.ID
 	if c.registered[path] != nil {
 		return errorf(ErrExists, "this client has already registered %s", in.ID)
@@ -168,7 +168,7 @@ func (r *Registration) setInstance(in Instance) error {
 	if r.path == "" && in.lacksAddress() { // claimPath checks it again
 		complete.Address, complete.ID = "pending", orDefault(in.ID, "pending")
 	} else if r.path == "" {
-		complete.ID = orDefault(in.ID, in.defaultID())
+		complete.ID = in.completeID()
 	}
 	switch err := complete.validate(); {
 	case err != nil:

@@ -125,11 +125,16 @@ func (r *Resolver) update(ctx context.Context, watch *Watch) error {
 	if err := watch.takeAll(ctx, func(all []Event) bool { events = all; return true }); err != nil {
 		return err
 	}
-	r.client.callbacks.call(func() { // it runs the filters
+	apply := func() {
 		for _, event := range events {
 			r.catalog.apply(event)
 		}
-	})
+	}
+	if r.catalog.filters == nil {
+		apply()
+	} else {
+		r.client.callbacks.call(apply) // this costs a stack trace
+	}
 	if r.catalog.needsStat {
 		node, err := r.client.Get(ctx, r.catalog.path, AtLeast(0), WithoutData())
 		if err != nil && !isAny(err, ErrNotFound) {

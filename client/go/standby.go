@@ -20,9 +20,8 @@ type sharing struct {
 	IsOwnDrain bool `json:"own_drain,omitempty"`
 }
 
-func decodeSharing(value any) sharing {
-	field, _ := value.(object)
-	return sharing{field["expected"] == true, field["standby"] == true, field["leaving"] == true, field["own_drain"] == true}
+func decodeSharing(v *jsonValue) sharing {
+	return sharing{v.get("expected").isTrue(), v.get("standby").isTrue(), v.get("leaving").isTrue(), v.get("own_drain").isTrue()}
 }
 
 type withoutStandby struct{}

@@ -12,7 +12,7 @@ func TestAnOverloadedClientPollsLessOften(t *testing.T) {
 		{0, 0, 100 * ms}, {10 * ms, time.Minute, 100 * ms}, {100 * ms, -time.Hour, 400 * ms}, {time.Second, time.Minute, time.Second},
 		{time.Second, 8 * time.Second, 500 * ms}, {time.Second, 900 * ms, 100 * ms},
 	} {
-		if got := pollInterval(row.late, row.safe); got != row.want {
+		if got := pollInterval(0, row.late, row.safe); got != row.want {
 			t.Errorf("%+v: got %v", row, got)
 		}
 	}

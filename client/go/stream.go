@@ -186,9 +186,12 @@ func (s *stream) collect(event Event, items *wire.Fields, size int) {
 		event.Nodes, event.Changes, event.Compacted = p.Nodes, p.Changes, event.Compacted || p.Compacted
 		size += s.partialSize
 	}
+	if event.IsState {
+		event.Nodes = withRoom(event.Nodes, items.Len())
+	}
 	for items.More() {
 		if f := items.Array(); event.IsState {
-			event.Nodes = append(withRoom(event.Nodes), decodeNode(f.Str(), event.Revision, &f))
+			event.Nodes = append(event.Nodes, decodeNode(f.Str(), event.Revision, &f))
 		} else {
 			event.Changes = append(event.Changes, decodeChange(&f))
 		}
@@ -196,10 +199,10 @@ func (s *stream) collect(event Event, items *wire.Fields, size int) {
 	s.partial, s.partialSize = event, size
 }
 
-// withRoom doubles a full slice. By itself, append would copy a large state about five times.
-func withRoom(nodes []Node) []Node {
-	if len(nodes) < cap(nodes) {
+// withRoom at least doubles a slice that is too short. By itself, append would copy a large state about five times.
+func withRoom(nodes []Node, count int) []Node {
+	if len(nodes)+count <= cap(nodes) {
 		return nodes
 	}
-	return append(make([]Node, 0, 2*len(nodes)+1), nodes...)
+	return append(make([]Node, 0, 2*len(nodes)+count), nodes...)
 }

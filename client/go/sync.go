@@ -14,6 +14,13 @@ func (s signal) notify() {
 	}
 }
 
+func (s signal) clear() {
+	select {
+	case <-s:
+	default:
+	}
+}
+
 // A broadcast is a condition variable that works with select. It needs its owner's mutex.
 type broadcast struct{ waiters chan struct{} }
 
@@ -53,7 +60,11 @@ type set[T comparable] map[T]bool
 // pop removes the first element of a queue, and keeps no reference to it.
 func pop[T any](queue *[]T) (first T) {
 	first, (*queue)[0] = (*queue)[0], first
-	*queue = (*queue)[1:]
+	if len(*queue) == 1 && cap(*queue) <= 16 { // a short queue needs no allocation for its next element
+		*queue = (*queue)[:0]
+	} else {
+		*queue = (*queue)[1:]
+	}
 	return first
 }
 

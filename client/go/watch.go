@@ -182,11 +182,11 @@ func (w *Watch) Next(ctx context.Context) (event Event, err error) {
 // takeAll waits for events, and passes all that have arrived to apply, with mu held, until it returns true.
 func (w *Watch) takeAll(ctx context.Context, apply func([]Event) bool) error {
 	return w.stream.client.await(ctx, &w.changed, func() (bool, error) {
-		var events []Event
+		events := make([]Event, 0, len(w.backlog))
 		for len(w.backlog) > 0 {
 			events = append(events, w.take())
 		}
-		if events != nil && apply(events) {
+		if len(events) > 0 && apply(events) {
 			return true, nil
 		}
 		return false, w.failure()

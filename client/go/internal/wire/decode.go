@@ -122,6 +122,9 @@ func (f *Fields) Err() error {
 // More reports whether another element can be read.
 func (f *Fields) More() bool { return f.count > 0 && f.body.err == nil }
 
+// Len returns the number of unread elements. Decode has checked that they exist.
+func (f *Fields) Len() int { return f.count }
+
 // Peek returns the type of the next element.
 func (f *Fields) Peek() Type {
 	if !f.More() {

@@ -19,9 +19,9 @@ const (
 	primeMixA = 0x165667919e3779f9
 	primeMixB = 0x9fb21c651e98df25
 
-	secretSize   = 192
-	stripeSize   = 64
-	blockStripes = 16
+	secretSize = 192
+	stripeSize = 64
+	blockSize  = 16 * stripeSize
 )
 
 var secret, _ = hex.DecodeString(
@@ -102,14 +102,14 @@ func hashLarge(in []byte, seed uint64) uint64 {
 		binary.LittleEndian.PutUint64(key[i+8:], le64(secret, i+8)-seed)
 	}
 	lanes := [8]uint64{prime32c, prime64a, prime64b, prime64c, prime64d, prime32b, prime64e, prime32a}
-	for stripe := 0; (stripe+1)*stripeSize < len(in); stripe++ {
-		accumulate(&lanes, in[stripe*stripeSize:], key[stripe%blockStripes*8:])
-		if (stripe+1)%blockStripes == 0 {
-			for i, lane := range lanes {
-				lanes[i] = (lane ^ lane>>47 ^ le64(key, secretSize-stripeSize+i*8)) * prime32a
-			}
+	rest := in
+	for ; len(rest) > blockSize; rest = rest[blockSize:] {
+		accumulate(&lanes, rest[:blockSize], key)
+		for i := range lanes {
+			lanes[i] = (lanes[i] ^ lanes[i]>>47 ^ le64(key, secretSize-stripeSize+i*8)) * prime32a
 		}
 	}
+	accumulate(&lanes, rest[:len(rest)-1], key)
 	accumulate(&lanes, in[len(in)-stripeSize:], key[secretSize-71:])
 	sum := uint64(len(in)) * prime64a
 	for i := 0; i < 8; i += 2 {
@@ -118,11 +118,19 @@ func hashLarge(in []byte, seed uint64) uint64 {
 	return avalanche(sum)
 }
 
-func accumulate(lanes *[8]uint64, stripe, key []byte) {
-	for i := range lanes {
-		word := le64(stripe, i*8)
-		keyed := word ^ le64(key, i*8)
-		lanes[i^1] += word
-		lanes[i] += (keyed & 0xffffffff) * (keyed >> 32)
+// accumulate adds the whole stripes of in. It is unrolled, and uses arrays to avoid bounds checks.
+func accumulate(lanes *[8]uint64, in, keys []byte) {
+	for i := 0; i < len(in)/stripeSize; i++ {
+		stripe, key := (*[stripeSize]byte)(in[i*stripeSize:])[:], (*[stripeSize]byte)(keys[i*8:])[:]
+		addPair(lanes[0:], le64(stripe, 0), le64(stripe, 8), le64(key, 0), le64(key, 8))
+		addPair(lanes[2:], le64(stripe, 16), le64(stripe, 24), le64(key, 16), le64(key, 24))
+		addPair(lanes[4:], le64(stripe, 32), le64(stripe, 40), le64(key, 32), le64(key, 40))
+		addPair(lanes[6:], le64(stripe, 48), le64(stripe, 56), le64(key, 48), le64(key, 56))
 	}
+}
+
+func addPair(lanes []uint64, a, b, keyA, keyB uint64) {
+	keyA, keyB = keyA^a, keyB^b
+	lanes[0] += b + uint64(uint32(keyA))*(keyA>>32)
+	lanes[1] += a + uint64(uint32(keyB))*(keyB>>32)
 }
