@@ -34,8 +34,8 @@ chunk_new(struct arena *arena, size_t needed)
 	return chunk;
 }
 
-void *
-arena_alloc(struct arena *arena, size_t size)
+static void *
+alloc_uninitialized(struct arena *arena, size_t size)
 {
 	const size_t unit = alignof(max_align_t);
 	struct arena_chunk *chunk = arena->chunks;
@@ -48,7 +48,15 @@ arena_alloc(struct arena *arena, size_t size)
 		return NULL;
 	memory = chunk->bytes + chunk->used;
 	chunk->used += needed;
-	return memset(memory, 0, size);
+	return memory;
+}
+
+void *
+arena_alloc(struct arena *arena, size_t size)
+{
+	void *memory = alloc_uninitialized(arena, size);
+
+	return memory != NULL ? memset(memory, 0, size) : NULL;
 }
 
 const char *
@@ -58,10 +66,11 @@ arena_copy(struct arena *arena, struct slice bytes)
 
 	if (bytes.bytes == NULL)
 		return NULL;
-	copy = arena_alloc(arena, bytes.size + 1);
-	if (copy != NULL && bytes.size > 0)
-		memcpy(copy, bytes.bytes, bytes.size);
-	return copy;
+	copy = alloc_uninitialized(arena, bytes.size + 1);
+	if (copy == NULL)
+		return NULL;
+	copy[bytes.size] = '\0';
+	return memcpy(copy, bytes.bytes, bytes.size);
 }
 
 void

@@ -17,6 +17,7 @@
 #define PARTIAL_BYTES_PER_MS 16
 
 #define LARGE_PARTIAL_BYTES  (16U << 10)
+#define LARGE_FRAME_BYTES    (128U << 10)
 
 struct accepted {
 	struct actor_item item;
@@ -259,6 +260,17 @@ refuse_bytes(struct connection *connection, int error, struct slice bytes)
 	connection_refuse(connection, error, is_tls ? "received TLS on a plain-text port" : NULL);
 }
 
+/* Give a large frame a block of the maximum size, unless a budget would count its untouched pages.
+ * It never has to grow, and glibc then keeps twice that much freed memory (mallopt(3)), so that the
+ * next frame causes no page faults. */
+static void
+reserve_frame(struct connection *connection, size_t size)
+{
+	if (size >= LARGE_FRAME_BYTES && connection->stream->account == NULL &&
+	    connection->body_max == FRAME_CLIENT_MAX)
+		buffer_reserve(&connection->partial, FRAME_CLIENT_MAX);
+}
+
 static void
 read_frames(struct connection *connection, struct slice bytes, uint64_t now_ms)
 {
@@ -272,6 +284,7 @@ read_frames(struct connection *connection, struct slice bytes, uint64_t now_ms)
 		if (error == SYNOD_RETRY) {
 			connection->partial_ms = now_ms;
 			budget_expect(connection->stream, used);
+			reserve_frame(connection, used);
 			keep(connection, &bytes, bytes.size);
 			return;
 		}

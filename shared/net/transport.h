@@ -24,7 +24,7 @@
  * happen while a dial is going on; stream_flush() sends what is there, in one
  * send, if none is in flight; what is written meanwhile leaves in the next one.
  * When the buffer would exceed its bound the stream is closed (the peer does not
- * read).
+ * read).  A large write may leave before its flush, to save the copy.
  *
  * Lifetime.  on_close is the last handler called, exactly once for each stream
  * that was started or dialled.  A stream is freed by stream_release(), after or

@@ -37,9 +37,12 @@
 #define EVENTS                (EPOLLIN | EPOLLOUT | EPOLLRDHUP)
 
 /* Buffers start small, because most connections are idle, and follow what passes through. */
-#define INPUT_SIZE_MIN 1024
-#define INPUT_SIZE_MAX (256u << 10)
-#define INPUT_GROWTH   4
+#define INPUT_SIZE_MIN  1024
+#define INPUT_SIZE_MAX  (256u << 10)
+#define INPUT_GROWTH    4
+#define LARGE_READ_MIN  (16u << 10)
+
+#define DIRECT_SEND_MIN (64u << 10) /* copying so much costs more than a send of its own */
 
 /* The stream whose on_data or on_open this thread is calling. */
 static _Thread_local const struct epoll_stream *being_told;
@@ -291,7 +294,9 @@ note_input(struct epoll_stream *stream, size_t size)
 		if (stream->input_capacity < INPUT_SIZE_MAX)
 			stream->input_capacity *= INPUT_GROWTH;
 	}
-	if (stream->has_ended)
+	/* A large read opens the window, so the rest of a message may be there by the next one.
+	 * Without a budget, all ready streams would otherwise hold their first parts together. */
+	if (stream->has_ended || (size >= LARGE_READ_MIN && stream->base.account == NULL))
 		stream->is_readable = true;
 	stream->quiet_receives =
 		size < stream->input_capacity / 16 ? stream->quiet_receives + 1 : 0;
@@ -441,6 +446,20 @@ send_all(struct epoll_stream *stream)
 		shutdown(stream->socket.descriptor.fd, SHUT_WR);
 }
 
+/* Locked.  Send what the socket takes of BYTES, and return the rest.  Its flush reports a full
+ * socket or a failure. */
+static struct slice
+send_directly(struct epoll_stream *stream, struct slice bytes)
+{
+	ssize_t sent = send(stream->socket.descriptor.fd, bytes.bytes, bytes.size,
+	                    MSG_DONTWAIT | MSG_NOSIGNAL);
+
+	if (sent <= 0)
+		return bytes;
+	stream->sent_bytes += (size_t)sent;
+	return (struct slice){bytes.bytes + sent, bytes.size - (size_t)sent};
+}
+
 void
 epoll_write(struct stream *base, struct slice bytes)
 {
@@ -450,6 +469,9 @@ epoll_write(struct stream *base, struct slice bytes)
 	if (!stream->is_closing && !stream->is_finishing) {
 		size_t pending = outgoing_pending(&stream->output);
 
+		if (bytes.size >= DIRECT_SEND_MIN && bytes.size <= STREAM_OUTPUT_MAX &&
+		    pending == 0 && stream->socket.descriptor.fd >= 0)
+			bytes = send_directly(stream, bytes);
 		if (bytes.size > STREAM_OUTPUT_MAX - pending)
 			epoll_stream_fail(stream, SYNOD_BUSY, STREAM_NOT_READ, 0);
 		else

@@ -299,6 +299,43 @@ a_forked_child_keeps_no_connection_open(void **state)
 	close(listener);
 }
 
+/* ---- sending ---- */
+
+/* The socket takes only a part of the first write, and the second must stay behind the rest. */
+static void
+large_writes_leave_without_a_copy_and_in_order(void **state)
+{
+	static uint8_t sent[12 << 20], received[sizeof sent];
+	const size_t first_size = sizeof sent - (1 << 20);
+	size_t early_size;
+	unsigned port = 0;
+	int listener = listen_at("127.0.0.1", &port, 8), fd;
+	struct end end = {0};
+	char address[64];
+
+	(void)state;
+	for (size_t i = 0; i < sizeof sent; i++)
+		sent[i] = (uint8_t)(i % 251);
+	snprintf(address, sizeof address, "127.0.0.1:%u", port);
+	dial(&end, address);
+	fd = accept(listener, NULL, NULL);
+	wait_until(atomic_load(&end.open_count) == 1);
+	stream_write(end.stream, (struct slice){sent, first_size});
+	early_size = first_size - transport->ops->pending(end.stream);
+	assert_true(early_size > 0);
+	assert_int_equal(recv(fd, received, early_size, MSG_WAITALL), early_size);
+	stream_write(end.stream, (struct slice){sent + first_size, sizeof sent - first_size});
+	stream_flush(end.stream);
+	assert_int_equal(recv(fd, received + early_size, sizeof sent - early_size, MSG_WAITALL),
+	                 sizeof sent - early_size);
+	assert_int_equal(memcmp(sent, received, sizeof sent), 0);
+	stream_close(end.stream);
+	wait_until(atomic_load(&end.close_count) == 1);
+	stream_release(end.stream);
+	close(fd);
+	close(listener);
+}
+
 /* ---- the end ---- */
 
 static unsigned
@@ -354,6 +391,7 @@ main(void)
 		cmocka_unit_test(says_that_an_interface_is_not_there),
 		cmocka_unit_test(says_that_a_connection_was_refused),
 		cmocka_unit_test(a_forked_child_keeps_no_connection_open),
+		cmocka_unit_test(large_writes_leave_without_a_copy_and_in_order),
 		cmocka_unit_test(leaves_neither_threads_nor_descriptors),
 		cmocka_unit_test(reaches_a_name_whose_first_address_is_dead),
 	};
