@@ -17,17 +17,19 @@ from synod.testing import Ensemble, Member
 NAME = "members.test"  # resolves to all members; their certificates have it, and the runner's own address
 PORT = 7400
 PERMISSIONS = "read,write,create,delete,lock,watch"
+RELEASED_SYNODD = os.environ.get("RELEASED_SYNODD")  # from run.sh
+RELEASED_MEMBERS = os.environ.get("RELEASED_MEMBERS", "").split()
 
 
 class _HostSandbox:
-    """Starts a member's processes on its host."""
+    """Starts a member's processes on its host, with the program SYNODD."""
 
-    def __init__(self, sandbox: Any, host: Host) -> None:
-        self._sandbox, self._host = sandbox, host
+    def __init__(self, sandbox: Any, host: Host, synodd: str) -> None:
+        self._sandbox, self._host, self._synodd = sandbox, host, synodd
 
     def spawn(self, command: list[str], log_file: str) -> subprocess.Popen[bytes]:
         with self._host.entered():
-            return self._sandbox.spawn(command, log_file)
+            return self._sandbox.spawn([self._synodd, *command[1:]], log_file)
 
 
 class Cluster(Ensemble):
@@ -129,7 +131,8 @@ class Cluster(Ensemble):
         host = self.hosts[member.name]
         member.endpoint = member.settings["clients"] = f"{host.address}:{PORT}"
         member._peer_address = f"{host.address}:{PORT + 1}"
-        member._sandbox = _HostSandbox(member._sandbox, host)
+        synodd = RELEASED_SYNODD if member.name in RELEASED_MEMBERS else self.synodd
+        member._sandbox = _HostSandbox(member._sandbox, host, synodd)
         if self._is_hidden:
             member.settings["advertise"] = f"{host.address}:9"
         return member

@@ -10,6 +10,14 @@ need_namespaces --net --mount
 # shellcheck source=tests/support/hosts.sh
 . tests/support/hosts.sh
 
+if [ -n "${RELEASED_MEMBERS:-}" ]; then
+	B=$SYNOD_BIN
+	# shellcheck source=tests/support/released.sh
+	. tests/support/released.sh
+	released_build "$LATEST_RELEASE" || skip_without "the git history" "a clone of the repository"
+	export RELEASED_SYNODD=${RELEASED_BIN[$LATEST_RELEASE]}/synodd
+fi
+
 CONFORMANCE_DIR=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
 export CONFORMANCE_DIR
 trap 'rm -rf "$CONFORMANCE_DIR"' EXIT

@@ -6,7 +6,7 @@ import socket
 from typing import Any
 
 import synod
-from cluster import Cluster
+from cluster import PERMISSIONS, Cluster
 from harness import STEADY
 from hosts import ENSEMBLE_HOST
 from program import SHORT_SESSION, Program, until
@@ -56,6 +56,13 @@ def test_a_check_decides_the_health(program: Program, ensemble: Cluster) -> None
 def test_a_refused_registration_fails(program: Program) -> None:
     with fails(synod.Denied):
         register(program.connect(credentials=program.add_user()), program, service="forbidden")
+
+
+def test_permissions_on_the_instance_are_enough_in_an_existing_service(program: Program, ensemble: Cluster) -> None:
+    credentials = program.add_user()
+    program.revoke()
+    ensemble.run("access", "grant", program.name, PERMISSIONS, f"/services/{program.name}/one")
+    register(program.connect(credentials=credentials), program).until(active=True, problem=0)
 
 
 def test_an_instance_returns_after_its_session_has_expired(program: Program, ensemble: Cluster) -> None:

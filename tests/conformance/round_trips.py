@@ -1,0 +1,94 @@
+"""A relay that allows a client only a given list of round trips, so that counting them needs no clock."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import io
+from typing import Iterator, NamedTuple
+
+from cluster import Cluster
+from relays import HELLO, FrameRelay, frame, read_frames
+
+_FRAMES = {HELLO: "HELLO", 3: "PING", 4: "PONG", 12: "KEEPALIVE"}
+_WRITES = {10: "CREATE", 11: "SET", 12: "PUT", 13: "DELETE", 14: "TXN", 16: "ACQUIRE", 17: "RELEASE",
+           20: "SESSION_OPEN", 23: "LEASE_GRANT", 26: "REGISTER"}
+_OPERATIONS = {**_WRITES, 1: "GET", 31: "MEMBERS", 40: "WATCH", 41: "UNWATCH"}
+
+
+def _read_head(body: io.BytesIO) -> int:
+    """Read an integer, or the length of a short array or string."""
+    tag = body.read(1)[0]
+    if width := {0xCC: 1, 0xCD: 2, 0xCE: 4, 0xCF: 8, 0xD9: 1}.get(tag):
+        return int.from_bytes(body.read(width), "big")
+    return tag if tag < 0x80 else tag & (0x0F if tag < 0xA0 else 0x1F)
+
+
+def _name_of(kind: int, body: bytes) -> str:
+    """Return the name of a client's frame or operation.  That of WATCH is followed by its path."""
+    if kind in _FRAMES:
+        return _FRAMES[kind]
+    fields = io.BytesIO(body)
+    _count, _xid, operation, _a, _b, _arguments = (_read_head(fields) for _ in range(6))
+    name = _OPERATIONS.get(operation, f"operation {operation}")
+    if name != "WATCH":
+        return name
+    _read_head(fields)
+    return f"WATCH {fields.read(_read_head(fields)).decode()}"
+
+
+class _Held(NamedTuple):
+    name: str
+    frame: bytes
+    member: asyncio.StreamWriter
+
+
+class RoundTripRelay(FrameRelay):
+    """`sent` names all frames of the client.
+
+    A client that gets no response connects again, and the relay then holds nothing back: see `has_reconnected`."""
+
+    def __init__(self, ensemble: Cluster) -> None:
+        super().__init__(ensemble)
+        self.sent: list[str] = []
+        self._held: list[_Held] = []
+        self._allowed: list[list[str]] | None = None
+
+    @property
+    def has_reconnected(self) -> bool:
+        return self.sent.count("HELLO") > 1
+
+    @property
+    def writes(self) -> list[str]:
+        """The requests that the ensemble has to replicate."""
+        return [name for name in self.sent if name in _WRITES.values()]
+
+    @contextlib.contextmanager
+    def allowing(self, *round_trips: list[str]) -> Iterator[None]:
+        """Pass on the frames of each round trip once all of them have arrived, and the others after the block."""
+        self._call(lambda: self._allow(list(round_trips)))
+        yield
+        self._call(lambda: self._allow(None))
+
+    def _allow(self, round_trips: list[list[str]] | None) -> None:
+        self._allowed = round_trips
+        self._forward()
+
+    def _forward(self) -> None:
+        if self._allowed is None or self.has_reconnected:
+            self._send(self._held)
+        while self._allowed and set(self._allowed[0]) <= set(names := [held.name for held in self._held]):
+            self._send([self._held[index] for index in sorted(map(names.index, self._allowed.pop(0)))])
+
+    def _send(self, frames: list[_Held]) -> None:
+        self._held = [held for held in self._held if held not in frames]
+        for held in frames:
+            if not held.member.is_closing():
+                held.member.write(held.frame)
+
+    async def _copy(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with contextlib.closing(writer):
+            async for kind, body in read_frames(reader):
+                self.sent.append(_name_of(kind, body))
+                self._held.append(_Held(self.sent[-1], frame(kind, body), writer))
+                self._forward()

@@ -1,0 +1,76 @@
+"""Registering, resolving and locking take no more round trips and writes than the protocol needs."""
+
+import itertools
+import time
+from typing import Callable
+
+import pytest
+
+from cluster import Cluster
+from harness import STEADY
+from program import Program
+from protocol import WAIT, Remote
+from round_trips import RoundTripRelay
+from steps import register
+
+ENSEMBLE = {"is_hidden": True, "settings": STEADY}
+SERVICE_KIND = 7
+
+
+def on_one_connection(program: Program, ensemble: Cluster,
+                      steps: Callable[[RoundTripRelay, str], None]) -> RoundTripRelay:
+    """Run STEPS, with a new relay and a new name, until the client needs no second connection for them.
+
+    A pause of the machine can cause one.  A client that waits for a further round trip always needs it."""
+    deadline = time.monotonic() + WAIT
+    for number in itertools.count():
+        relay = program.cleanup.enter_context(RoundTripRelay(ensemble))
+        steps(relay, f"{program.name}-{number}")
+        if not relay.has_reconnected:
+            break
+        assert time.monotonic() < deadline, f"the client waits for a further round trip: {relay.sent}"
+    return relay
+
+
+def connect_with_session(program: Program, relay: RoundTripRelay) -> Remote:
+    client = program.connect(endpoints=relay.endpoint)
+    client.put(path=program.path)
+    return client
+
+
+@pytest.mark.parametrize("service", ["new", "existing"])
+def test_a_program_connects_registers_and_resolves_in_four_round_trips(program: Program, ensemble: Cluster,
+                                                                       service: str) -> None:
+    def steps(relay: RoundTripRelay, name: str) -> None:
+        if service == "existing":
+            ensemble.admin.set_brake(name, None)
+        with relay.allowing(["HELLO", "PING"], ["SESSION_OPEN"], ["TXN"], [f"WATCH /services/{name}"]):
+            client = program.connect(endpoints=relay.endpoint)
+            registration = register(client, program, service=name)
+            client.resolve(service=name).has(instances=["one"])
+        assert ensemble.admin.stat(f"/services/{name}").stat.kind == SERVICE_KIND
+        registration.until(active=True)
+        with relay.allowing(["DELETE"]):
+            registration.close()
+
+    assert on_one_connection(program, ensemble, steps).writes == ["SESSION_OPEN", "TXN", "DELETE"]
+
+
+def test_a_free_lock_takes_one_round_trip(program: Program, ensemble: Cluster) -> None:
+    """With an earlier member it takes two."""
+    def steps(relay: RoundTripRelay, name: str) -> None:
+        client, locks = connect_with_session(program, relay), []
+        for number in range(3):
+            path = f"{program.path}/{name}-{number}"
+            round_trips = [["ACQUIRE"] if locks else ["WATCH /", "ACQUIRE"]]
+            if not relay.has_lock_watch:
+                round_trips = [["ACQUIRE"], [f"WATCH {path}/0000000000"]]
+            with relay.allowing(*round_trips):
+                locks.append(client.lock(path=path))
+        for lock in locks:
+            with relay.allowing(["RELEASE"]):
+                lock.close()
+
+    relay = on_one_connection(program, ensemble, steps)
+    assert relay.writes == ["SESSION_OPEN", "PUT"] + ["ACQUIRE"] * 3 + ["RELEASE"] * 3
+    assert not relay.has_lock_watch or [name for name in relay.sent if "WATCH" in name] == ["WATCH /"]
