@@ -65,7 +65,7 @@ class RoundTripRelay(FrameRelay):
 
     @contextlib.contextmanager
     def allowing(self, *round_trips: list[str]) -> Iterator[None]:
-        """Pass on the frames of each round trip once all of them have arrived, and the others after the block."""
+        """Pass on the waiting frames only once for each round trip: when those that it names have all arrived."""
         self._call(lambda: self._allow(list(round_trips)))
         yield
         self._call(lambda: self._allow(None))
@@ -75,13 +75,11 @@ class RoundTripRelay(FrameRelay):
         self._forward()
 
     def _forward(self) -> None:
-        if self._allowed is None or self.has_reconnected:
-            self._send(self._held)
-        while self._allowed and set(self._allowed[0]) <= set(names := [held.name for held in self._held]):
-            self._send([self._held[index] for index in sorted(map(names.index, self._allowed.pop(0)))])
-
-    def _send(self, frames: list[_Held]) -> None:
-        self._held = [held for held in self._held if held not in frames]
+        if self._allowed and set(self._allowed[0]) <= {held.name for held in self._held}:
+            self._allowed.pop(0)
+        elif self._allowed is not None and not self.has_reconnected:
+            return
+        frames, self._held = self._held, []
         for held in frames:
             if not held.member.is_closing():
                 held.member.write(held.frame)

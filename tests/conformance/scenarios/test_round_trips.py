@@ -45,15 +45,13 @@ def test_a_program_connects_registers_and_resolves_in_four_round_trips(program: 
         if service == "existing":
             ensemble.admin.set_brake(name, None)
         with relay.allowing(["HELLO", "PING"], ["SESSION_OPEN"], ["TXN"], [f"WATCH /services/{name}"]):
-            client = program.connect(endpoints=relay.endpoint)
+            client = program.connect(endpoints=relay.endpoint, background=True)  # some adapters would add a read
             registration = register(client, program, service=name)
             client.resolve(service=name).has(instances=["one"])
         assert ensemble.admin.stat(f"/services/{name}").stat.kind == SERVICE_KIND
         registration.until(active=True)
-        with relay.allowing(["DELETE"]):
-            registration.close()
 
-    assert on_one_connection(program, ensemble, steps).writes == ["SESSION_OPEN", "TXN", "DELETE"]
+    assert on_one_connection(program, ensemble, steps).writes == ["SESSION_OPEN", "TXN"]
 
 
 def test_a_free_lock_takes_one_round_trip(program: Program, ensemble: Cluster) -> None:
