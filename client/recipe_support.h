@@ -37,6 +37,14 @@ bool handle_has_lease_contenders(struct synod *synod);
 int watch_open_confirmed(struct synod *synod, const char *path,
                          const struct synod_watch_options *options, struct synod_watch **watch);
 
+/*
+ * For a blocking function, around its non-blocking calls: the calling thread sends them at the end,
+ * which saves waking the library's thread.  It must not wait in between, and at the end must hold
+ * no mutex that a callback takes.
+ */
+void handle_begin_batch(struct synod *synod);
+void handle_end_batch(struct synod *synod);
+
 /* Call this before synod_contend() for the session, so that watch_open_shared() can succeed. */
 void handle_expect_contender(struct synod *synod);
 

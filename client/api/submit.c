@@ -1,6 +1,7 @@
 /* From the application's thread into the session's actor, and back. */
 #include "client/api/submit.h"
 
+#include "client/recipe_support.h"
 #include "shared/base/error.h"
 
 int
@@ -120,4 +121,16 @@ submit(struct synod *synod, struct call *call, const struct synod_call *how, int
 	error = start(synod, call, how, error, why, result);
 	leave(synod, how);
 	return error;
+}
+
+void
+handle_begin_batch(struct synod *synod)
+{
+	session_begin_batch(synod->session);
+}
+
+void
+handle_end_batch(struct synod *synod)
+{
+	session_end_batch(synod->session);
 }

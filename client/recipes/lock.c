@@ -110,6 +110,8 @@ acquire(struct synod *synod, const char *path, const struct synod_lock_options *
 	if (lock == NULL)
 		return SYNOD_NO_MEMORY;
 	*result = lock;
+	if (is_blocking)
+		handle_begin_batch(synod);
 	monitor_lock(&lock->monitor);
 	error = lock_start(lock);
 	if (error == SYNOD_BAD_PATH)
@@ -117,6 +119,8 @@ acquire(struct synod *synod, const char *path, const struct synod_lock_options *
 	if (options->message != NULL)
 		snprintf(options->message, options->message_size, "%s", why);
 	lock_end_steps(lock);
+	if (is_blocking)
+		handle_end_batch(synod);
 	if (error == SYNOD_OK && is_blocking)
 		error = await_outcome(lock);
 	if (error != SYNOD_OK)
@@ -258,8 +262,7 @@ on_released(void *context, int error, const char *message)
 	monitor_lock(monitor);
 	wait->is_done = true;
 	wait->error = error;
-	monitor_signal(monitor);
-	monitor_unlock(monitor);
+	monitor_unlock_and_signal(monitor);
 }
 
 static bool
@@ -275,8 +278,11 @@ release_and_wait(struct synod_lock *lock, unsigned timeout_ms)
 {
 	bool was_cancelled = cancel_was_called(cancel_of_thread());
 	struct release_wait wait = {.monitor = &lock->monitor};
-	int error = release(lock, timeout_ms, &(struct lock_completion){on_released, &wait});
+	int error;
 
+	handle_begin_batch(lock->synod);
+	error = release(lock, timeout_ms, &(struct lock_completion){on_released, &wait});
+	handle_end_batch(lock->synod);
 	if (error != SYNOD_OK)
 		return error;
 	if (!was_cancelled && monitor_await(&lock->monitor, is_released, &wait) != SYNOD_OK) {

@@ -285,7 +285,8 @@ lock_run(struct synod_lock *lock, struct lock_event event)
 	if (machine->use != LOCK_IN_USE)
 		lock->place.intent =
 			machine->state == LOCK_RETRYING ? INTENT_LEAVES_LATER : INTENT_LEAVES_SOON;
-	if (was_acquiring && !lock_is_acquiring(machine))
+	/* Otherwise the outcome is among the deferred actions. */
+	if (was_acquiring && !lock_is_acquiring(machine) && !event.may_notify)
 		monitor_signal(&lock->monitor);
 	synod_cancel_use(cancel);
 	return event.remaining_ms;
@@ -326,7 +327,10 @@ lock_end_steps(struct synod_lock *lock)
 
 	lock->deferred = 0;
 	STAILQ_CONCAT(&admitted, &lock->admitted);
-	monitor_unlock(&lock->monitor);
+	if (actions & LOCK_NOTIFY_OUTCOME)
+		monitor_unlock_and_signal(&lock->monitor);
+	else
+		monitor_unlock(&lock->monitor);
 	begin_turns(&admitted);
 	if ((actions & LOCK_NOTIFY_OUTCOME) && options->on_acquired != NULL)
 		options->on_acquired(options->context, machine.use == LOCK_IN_USE ? lock : NULL,

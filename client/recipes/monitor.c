@@ -55,6 +55,15 @@ monitor_signal(struct monitor *monitor)
 		handle_interrupt(monitor->synod);
 }
 
+void
+monitor_unlock_and_signal(struct monitor *monitor)
+{
+	if (monitor->wake_fd >= 0 || monitor->is_dispatching)
+		monitor_signal(monitor);
+	monitor_unlock(monitor);
+	pthread_cond_signal(&monitor->changed);
+}
+
 /* Another thread may dispatch what this one waits for: its signal comes through wake_fd. */
 static void
 dispatch(struct monitor *monitor)

@@ -34,6 +34,10 @@ void monitor_unlock(struct monitor *monitor);
 /* Held: what the waiting thread waits for may have come. */
 void monitor_signal(struct monitor *monitor);
 
+/* Unlock and signal, so that the woken thread need not wait for the mutex.  The caller must have a
+ * reference. */
+void monitor_unlock_and_signal(struct monitor *monitor);
+
 /* Held, and given up meanwhile: return after a signal, or without one.  Not in a callback. */
 void monitor_wait(struct monitor *monitor);
 

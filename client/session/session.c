@@ -429,10 +429,34 @@ session_new(const struct session_options *options, struct session **result)
 	return SYNOD_OK;
 }
 
+static _Thread_local struct {
+	const struct session *session;
+	bool must_resume;
+} batch;
+
+void
+session_begin_batch(const struct session *session)
+{
+	batch.session = session;
+	batch.must_resume = false;
+}
+
+void
+session_end_batch(struct session *session)
+{
+	batch.session = NULL;
+	if (batch.must_resume)
+		actor_resume(session->actor);
+}
+
 void
 session_post(struct session *session, struct actor_item *item)
 {
-	if (actor_enqueue(session->actor, item))
+	if (!actor_enqueue(session->actor, item))
+		return;
+	if (batch.session == session)
+		batch.must_resume = true;
+	else
 		session->resume_timer->ops->timer_set(session->resume_timer, 0);
 }
 

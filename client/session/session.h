@@ -218,6 +218,10 @@ void session_close(struct session *session);
  */
 void session_post(struct session *session, struct actor_item *item);
 
+/* See handle_begin_batch(). */
+void session_begin_batch(const struct session *session);
+void session_end_batch(struct session *session);
+
 /* Any thread: look soon what is due. */
 void session_wake(struct session *session);
 

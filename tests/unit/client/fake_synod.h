@@ -260,6 +260,18 @@ watch_close_async(struct synod_watch *watch)
 }
 
 void
+handle_begin_batch(struct synod *synod)
+{
+	(void)synod;
+}
+
+void
+handle_end_batch(struct synod *synod)
+{
+	(void)synod;
+}
+
+void
 handle_expect_contender(struct synod *synod)
 {
 	(void)synod;
