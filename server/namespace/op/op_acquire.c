@@ -31,8 +31,11 @@ mode_of(const struct operation *operation)
 static int
 find_cleared(struct namespace *namespace, struct slice path, struct node **node)
 {
-	int error = node_find(namespace, path, node);
+	/* An entry for a missing node saves a query in each later lookup of a new lock. */
+	int error = node_find_entry(namespace, path, node);
 
+	if (error == SYNOD_OK)
+		error = node_find(namespace, path, node);
 	if (error != SYNOD_OK || namespace->level < 4 || *node == NULL ||
 	    (*node)->stat.kind != NODE_PERSISTENT || (*node)->stat.children == 0)
 		return error;
