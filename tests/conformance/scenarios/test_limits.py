@@ -4,7 +4,7 @@ import synod
 from cluster import Cluster
 from harness import STEADY
 from program import Program, until
-from protocol import Failure, Remote
+from protocol import Failure, Remote, fails
 from steps import await_contenders, changes, contenders, throughout
 
 ENSEMBLE = {"settings": STEADY}
@@ -39,6 +39,8 @@ def test_a_lock_at_the_watch_limit_is_refused_or_monitored(program: Program, ens
             lock.has(active=True)
         ensemble.admin.delete(contenders(ensemble, path)[0])
         lock.wait()
+        with fails(synod.NotHeld):
+            lock.close()
     revision = ensemble.admin.put(program.path)
     for watch in watches:
         assert changes(watch, 1)[0]["revision"] == revision
