@@ -9,7 +9,7 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	$(addprefix conformance/,endpoints.sh mixed.sh outages.sh services.sh sessions.sh watches.sh) \
 	$(addprefix conformance/,lock_watch.sh mixed_members.sh released_members.sh) \
 	agent_registry_faults.sh \
-	catalog_index.sh consul.sh consul_concurrent.sh consul_machines.sh consul_records_upgrade.sh \
+	agent_hosts.sh catalog_index.sh consul.sh consul_concurrent.sh consul_machines.sh consul_records_upgrade.sh \
 	daemon/memory.sh transfers_full_link.sh storm fleet.sh histories.sh \
 	crowd partial_faults.sh replace_all.sh demo.sh gateway_stress.sh typescript/toolchains.sh \
 	$(foreach name,go java typescript,$(name)/outside.sh) java/versions.sh python_learners.sh python_recipes.sh python_stress.sh \
@@ -21,7 +21,7 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 # These run under ASan instead: parsers, protocols and the library.
 SANITIZED_TESTS = $(call system_tests, \
 	acl_clients.sh agent_registry.sh audit.sh logins.sh recover.sh doctor.sh hostile members.sh failed_sync.sh damage_alone.sh \
-	consul_agent.sh consul_isolation.sh consul_requests.sh dns.sh health_checks.sh lookups.sh sharing \
+	agent_protocol.sh consul_agent.sh consul_isolation.sh consul_requests.sh dns.sh health_checks.sh lookups.sh sharing \
 	http_instances.sh http_protocol.sh http_tls.sh candidates forks inherited shutdown examples.sh large_requests.sh lock_paths.sh \
 	python_objects.sh python_registration.sh zookeeper_commands.sh zookeeper_filter.sh zookeeper_kazoo.sh \
 	zookeeper_sasl.sh)

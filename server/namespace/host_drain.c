@@ -156,7 +156,7 @@ find_agent(struct namespace *namespace, const char *address, char node[NAME_SIZE
 	node[0] = '\0';
 	if (consul_alias_name(address, path + sizeof HOSTS_PATH))
 		error = node_find(namespace, slice_of(path), &alias);
-	if (error == SYNOD_OK && alias != NULL)
+	if (error == SYNOD_OK && alias != NULL && !PLANTED(DRAIN_MISSES_ALIAS))
 		copy_name(node_of(node_data(alias)), node);
 	return error;
 }

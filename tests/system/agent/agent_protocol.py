@@ -184,6 +184,10 @@ def identity_grants_nothing() -> Iterator[None]:
     agent.register("ann", "ann", 403, ID="guarded")
     agent.register("ann", "ann", 403, Check={**PROBE, "CheckID": "service:guarded"})
     agent.send("/v1/agent/reload", "", "agents")
+    forged = {"address": "::2", "checks": [{"id": "x", "kind": "external", "status": "passing", "source": "report", "since_ms": 1}],
+              "consul": {"format": 2, "host": agent.headers["X-Synod-Agent"], "agent_checks": {"x": {"sequence": 10**15 - 1}}}}
+    get("/v1/tree/services/forged/1?parents", forged, status=201)
+    assert 10**14 < agent.sync()["Sequence"] < 2 * 10**14
     narrow = Agent("narrow")
     add_native("bystander", "127.0.2.1")
     assert "needs write" in narrow.sync("narrow", Join=True, Addresses=["127.0.2.1"])["Warning"]
@@ -296,6 +300,17 @@ def renamed_machine_keeps_its_drain() -> Iterator[None]:
     assert get("/v1/catalog/node/old-name") is None and hosts()["new-name"]["reason"] == "disk"
 
 
+def only_undrained_nodes_expire() -> Iterator[None]:
+    heartbeat = {"id": "_heartbeat", "kind": "ttl", "status": "critical", "source": "expiry", "since_ms": 1, "ttl_ms": 1000,
+                 "deregister_after_ms": 1000}
+    for state in "draining", "critical":
+        get("/v1/tree/services/@nodes/" + state, {"address": "::3", "state": state, "checks": [heartbeat],
+                                                  "consul": {"node": state, "format": 2}}, status=201)
+    yield
+    wait_until(lambda: get("/v1/catalog/node/critical") is None, "the node is deleted")
+    assert get("/v1/catalog/node/draining")
+
+
 def agent_takes_over_from_the_proxy() -> Iterator[None]:
     proxy = Host("switched")
     proxy.register("moved")
@@ -327,7 +342,7 @@ threading.Thread(target=send_heartbeats, daemon=True).start()
 scenarios = [
     agent_takes_over_from_the_proxy(), silence_ends_only_with_current_results(), host_is_a_node_without_services(),
     agent_runs_the_checks(), identity_grants_nothing(), drain_covers_all_addresses(), sessions_belong_to_one_boot(),
-    new_machine_inherits_nothing(), renamed_machine_keeps_its_drain(),
+    new_machine_inherits_nothing(), renamed_machine_keeps_its_drain(), only_undrained_nodes_expire(),
 ]
 for scenario in scenarios + scenarios:
     next(scenario, None)

@@ -1,6 +1,5 @@
 /* The requests about a whole host: /v1/agent/leave, force-leave and reload. */
 #include <stdio.h>
-#include <strings.h>
 
 #include "server/gateway/catalog/members.h"
 #include "server/gateway/consul/agent/lookup.h"

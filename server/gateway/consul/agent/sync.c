@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
+#include <sys/param.h>
 
 #include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/agent/join.h"
@@ -15,9 +15,13 @@
 #include "server/gateway/health/admission.h"
 #include "server/gateway/health/machine_record.h"
 #include "shared/base/check.h"
+#include "shared/base/clock.h"
 #include "shared/base/error.h"
 
 #define UNREPORTED_OUTPUT "the agent could not report the output: its log says why"
+
+/* Any user can store a sequence number in a record, but must not use up those of the agent. */
+#define SEQUENCE_LEAD_MAX UINT64_C(100000000000000)
 
 /* ---- the agent's records ---- */
 
@@ -167,7 +171,8 @@ write_records(struct agent_request *request, struct json_writer *json)
 	json_open(json, "Checks", '{');
 	each_own_record(&visit);
 	json_close(json, '}');
-	json_number(json, "Sequence", visit.sequence);
+	json_number(json, "Sequence",
+	            MIN(visit.sequence, clock_wall_ms(clock_real()) + SEQUENCE_LEAD_MAX));
 }
 
 static uint64_t
