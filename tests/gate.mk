@@ -5,7 +5,7 @@
 # Keep a system test of every feature and client library in the gate.
 
 NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
-	tokens.sh backup/backup.sh bench_pause.sh cli_words.sh \
+	agent_failover.sh tokens.sh backup/backup.sh bench_pause.sh cli_words.sh \
 	$(addprefix conformance/,endpoints.sh mixed.sh outages.sh services.sh sessions.sh watches.sh) \
 	$(addprefix conformance/,lock_watch.sh mixed_members.sh released_members.sh) \
 	agent_registry_faults.sh \
@@ -24,7 +24,7 @@ SANITIZED_TESTS = $(call system_tests, \
 	agent_protocol.sh consul_agent.sh consul_isolation.sh consul_requests.sh dns.sh health_checks.sh lookups.sh sharing \
 	http_instances.sh http_protocol.sh http_tls.sh candidates forks inherited shutdown examples.sh large_requests.sh lock_paths.sh \
 	python_objects.sh python_registration.sh zookeeper_commands.sh zookeeper_filter.sh zookeeper_kazoo.sh \
-	zookeeper_sasl.sh)
+	zookeeper_sasl.sh agent_forwarding.sh agent_retries.sh)
 
 # The gate builds only the latest release.  It omits the scripts that name another, and runs a part of those that choose.
 LATEST_RELEASE  = $(shell sed -n 's/^declare_release \([0-9.]*\) .*/\1/p' tests/support/released.sh | tail -n 1)

@@ -40,6 +40,16 @@ check_head(struct slice bytes)
 }
 
 static void
+check_response(struct slice bytes)
+{
+	struct head head;
+
+	CHECK(head_read_response(bytes, &head) < 600);
+	for (unsigned i = 0; i < head.field_count; i++)
+		check_inside(bytes, head_field_at(&head, i).value);
+}
+
+static void
 check_body(struct slice bytes)
 {
 	struct buffer whole = BUFFER_EMPTY, pieces = BUFFER_EMPTY;
@@ -63,8 +73,10 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	struct slice all = {bytes, size};
 	size_t head = head_size(all, 0);
 
-	if (head > 0 && head <= HEAD_SIZE_MAX)
+	if (head > 0 && head <= HEAD_SIZE_MAX) {
 		check_head((struct slice){bytes, head});
+		check_response((struct slice){bytes, head});
+	}
 	check_body((struct slice){bytes + head, size - head});
 	return 0;
 }

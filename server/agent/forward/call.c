@@ -112,7 +112,7 @@ serve_queue(struct agent *agent, struct connection_pool *pool)
 			wakeup_now(&call->wakeup);
 		} else if (pool->connecting < CONNECTING_MAX) {
 			channel = channel_dial(agent->upstreams->transport, call->member->http,
-			                       &call->wakeup);
+			                       call->member->address_index, &call->wakeup);
 		} else {
 			return;
 		}

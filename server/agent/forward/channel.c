@@ -113,13 +113,13 @@ channel_accept(struct stream *stream, struct wakeup *owner)
 }
 
 struct channel *
-channel_dial(struct transport *transport, const char *address, struct wakeup *owner)
+channel_dial(struct transport *transport, const char *address, unsigned nth, struct wakeup *owner)
 {
 	struct channel *channel = check_calloc(1, sizeof *channel);
 	int error;
 
 	channel->owner = owner;
-	error = transport_dial(transport, address, 0, CONNECT_MS, &handler, channel,
+	error = transport_dial(transport, address, nth, CONNECT_MS, &handler, channel,
 	                       &channel->stream);
 	if (error == SYNOD_OK) {
 		/* Otherwise TLS discards what arrives together with the end of the stream. */

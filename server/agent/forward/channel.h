@@ -45,7 +45,7 @@ struct channel {
 };
 
 struct channel *channel_accept(struct stream *stream, struct wakeup *owner);
-struct channel *channel_dial(struct transport *transport, const char *address,
+struct channel *channel_dial(struct transport *transport, const char *address, unsigned nth,
                              struct wakeup *owner);
 /* Close and free CHANNEL, which may be NULL. */
 void channel_close(struct channel *channel);

@@ -109,7 +109,8 @@ send_tcp(struct relayed_query *query, const char *member)
 {
 	const uint8_t size[] = {(uint8_t)(query->message.size >> 8), (uint8_t)query->message.size};
 
-	query->channel = channel_dial(query->relay->agent->loop.transport, member, &query->wakeup);
+	query->channel =
+		channel_dial(query->relay->agent->loop.transport, member, 0, &query->wakeup);
 	if (query->channel->state == CHANNEL_CLOSED)
 		return false;
 	stream_write(query->channel->stream, (struct slice){size, sizeof size});

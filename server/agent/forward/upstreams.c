@@ -182,6 +182,7 @@ judge(struct upstream *member, const struct call_response *response)
 		text = "it does not serve agents, which need Synod 0.6.0 or later";
 	snprintf(member->problem, sizeof member->problem, "%.*s", (int)strcspn(text, "\r\n"), text);
 	member->failures++;
+	member->address_index += !is_answered;
 	if (!is_supported && (response->status < 500 || member->state >= UPSTREAM_NEW))
 		return UPSTREAM_UNUSABLE;
 	if (member->state <= UPSTREAM_SUSPECT && member->failures < FAILURES_MAX)
@@ -190,15 +191,18 @@ judge(struct upstream *member, const struct call_response *response)
 }
 
 static void
-set_state(struct agent *agent, struct upstream *member, enum upstream_state state)
+update_state(struct agent *agent, struct upstream *member, const struct call_response *response)
 {
+	char old_problem[sizeof member->problem];
 	enum upstream_state before = member->state;
 	bool was_connected = upstreams_best_state(agent) <= UPSTREAM_SUSPECT;
 
-	member->state = state;
+	memcpy(old_problem, member->problem, sizeof old_problem);
+	enum upstream_state state = member->state = judge(member, response);
 	if (state == UPSTREAM_READY && before > UPSTREAM_SUSPECT)
 		log_info("member %s is ready", member->http);
-	else if (state > UPSTREAM_SUSPECT && state != before)
+	else if ((state > UPSTREAM_SUSPECT && state != before) ||
+	         (state == UPSTREAM_UNUSABLE && strcmp(old_problem, member->problem) != 0))
 		log_warning("member %s is not ready: %s", member->http, member->problem);
 	if (state != UPSTREAM_READY)
 		calls_review(member, state >= UPSTREAM_DOWN && state != before);
@@ -215,7 +219,7 @@ on_heartbeat(void *context, const struct call_response *response)
 
 	member->heartbeat = NULL;
 	connection_pool_trim(agent, &member->requests, response->outcome != CALL_ANSWERED);
-	set_state(agent, member, judge(member, response));
+	update_state(agent, member, response);
 	if (response->outcome == CALL_ANSWERED)
 		follow_dns(agent, member, response->head);
 	if (member->state == UPSTREAM_READY) {

@@ -41,6 +41,7 @@ struct upstream {
 	bool is_advertised;
 	uint64_t advertised_ms; /* when a member last named it */
 	unsigned failures;      /* heartbeats in a row */
+	unsigned address_index; /* which address of a name to try first */
 	uint64_t round_trip_ms;
 	uint64_t dns_avoided_until_ms;
 	uint64_t last_choice[2]; /* by enum upstream_use */

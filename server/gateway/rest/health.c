@@ -5,6 +5,7 @@
 #include "server/base/advertised.h"
 #include "server/base/gateway_problem.h"
 #include "server/gateway/catalog/sender.h"
+#include "server/gateway/http/server.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 
@@ -180,7 +181,13 @@ probe_rollout(struct exchange *exchange)
 void
 readyz_get(struct exchange *exchange)
 {
-	if (exchange_has(exchange, "rollout"))
+	/* This member would refuse everything that the agent forwards. */
+	if (exchange->user->server->tls.needs_certificate &&
+	    head_count(&exchange->head, AGENT_HEADER) > 0)
+		exchange_answer(
+			exchange, 403, "text/plain; charset=utf-8",
+			slice_of("agents have no client certificate: set tls_passwords = on\n"));
+	else if (exchange_has(exchange, "rollout"))
 		probe_rollout(exchange);
 	else if (exchange_has(exchange, "read"))
 		probe_read(exchange);

@@ -15,6 +15,7 @@ import time
 from typing import Any, Callable, Iterator, Optional
 
 import web
+from agent import response_of
 from hosts import Host
 from waiting import wait_until
 
@@ -43,14 +44,6 @@ def run_block(block: str) -> None:
 
 def token() -> dict[str, str]:
     return {"X-Consul-Token": (WORK / "token").read_text()}
-
-
-def response_of(connection: http.client.HTTPConnection) -> tuple[int, bytes]:
-    """The status is 0 if the connection was closed."""
-    with contextlib.closing(connection), contextlib.suppress(ConnectionError):
-        response = connection.getresponse()
-        return response.status, response.read()
-    return 0, b""
 
 
 class Machine(Host):
@@ -321,11 +314,12 @@ def only_reads_are_repeated() -> None:
     assert CLIENT.request("PUT", "/v1/kv/freeze")[0] in (0, 500) and received.count(("PUT", "/v1/kv/freeze")) == 1
 
 
-with Member("a", 21) as A, Member("b", 22) as B, Member("c", 23) as C, Machine(11) as CLIENT, Machine(12) as DOOMED:
-    MEMBERS = (A, B, C)
-    for step in (install, the_proxy_adds_no_identity_and_verifies_members, waiting_reads_end_without_health_checks,
-                 clients_and_sessions_survive_the_faults_of_one_member, a_session_ends_only_if_no_member_hears_its_host,
-                 a_dead_member_ends_only_the_sessions_of_its_node, reads_survive_without_a_quorum_and_without_space,
-                 only_reads_are_repeated):
-        print(time.strftime("%T"), step.__name__, flush=True)
-        step()
+if __name__ == "__main__":
+    with Member("a", 21) as A, Member("b", 22) as B, Member("c", 23) as C, Machine(11) as CLIENT, Machine(12) as DOOMED:
+        MEMBERS = (A, B, C)
+        for step in (install, the_proxy_adds_no_identity_and_verifies_members, waiting_reads_end_without_health_checks,
+                     clients_and_sessions_survive_the_faults_of_one_member,
+                     a_session_ends_only_if_no_member_hears_its_host, a_dead_member_ends_only_the_sessions_of_its_node,
+                     reads_survive_without_a_quorum_and_without_space, only_reads_are_repeated):
+            print(time.strftime("%T"), step.__name__, flush=True)
+            step()
