@@ -6,6 +6,7 @@ bench-%: programs
 .PHONY: bench
 bench: bench-run ## measure three members on loopback (BENCH_SECONDS, BENCH_RUNS)
 bench-gateways: ## measure HTTP and DNS of a member (BENCH_SECONDS, BENCH_RUNS, BENCH_PARTS)
+bench-agent: ## compare the agent's latency and memory with HAProxy and Consul's agent (BENCH_SECONDS, BENCH_RUNS)
 bench-catalog: ## measure catalog and DNS requests with 100,000 instances (BENCH_INSTANCES)
 bench-discovery: ## compare DNS queries and the catalog's load with BASELINE=DIR (BENCH_PARTS, BENCH_RUNS)
 bench-checks: ## measure the cost of 10,000 health checks (BENCH_CHECKS, BENCH_SECONDS, BENCH_RUNS)
