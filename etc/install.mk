@@ -54,7 +54,7 @@ EXAMPLE_FOLDERS    := $(shell $(FIND_EXAMPLES) -type d)
 PYTHON_FILES       := $(patsubst client/python/%,%,$(call tree,client/python/synod,*.py)) synod/py.typed
 DOCUMENTS  := $(call tree,docs,*.*) CHANGELOG.md SECURITY.md
 MONITORING := etc/grafana/synod.json etc/prometheus/synod.rules.yml
-UNITS      := synodd.service synod-backup.service synod-backup.timer
+UNITS      := synodd.service synod-agent.service synod-backup.service synod-backup.timer
 FILL_PATHS  = sed -e 's|@BINDIR@|$(BINDIR)|' -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' \
                   -e 's|@DOCDIR@|$(DOCDIR)|' -e 's|@USERSDIR@|$(USERSDIR)|'
 
@@ -80,7 +80,8 @@ install-library: libraries ## install only the library, its headers and its man 
 .PHONY: install
 install: all install-library ## install under PREFIX (and DESTDIR)
 	install -d $(DESTDIR)$(BINDIR) $(DESTDIR)$(SBINDIR) $(DESTDIR)$(UNITDIR) $(DESTDIR)$(SYSCONFDIR)
-	install -m 755 $(B)/synodd $(DESTDIR)$(SBINDIR)/synodd
+	[ -e $(DESTDIR)$(SYSCONFDIR)/synod-agent.d ] || install -d $(DESTDIR)$(SYSCONFDIR)/synod-agent.d
+	install -m 755 $(B)/synodd $(B)/synod-agent $(DESTDIR)$(SBINDIR)
 	install -m 755 $(B)/synod $(DESTDIR)$(BINDIR)/synod
 	$(REMOVE_PYTHON)
 	for file in $(PYTHON_FILES); do install -D -m 644 client/python/$$file $(DESTDIR)$(PYTHONDIR)/$$file || exit 1; done
@@ -91,8 +92,9 @@ install: all install-library ## install under PREFIX (and DESTDIR)
 	$(FILL_PATHS) etc/systemd/synodd-setup.sh >$(DESTDIR)$(SBINDIR)/synodd-setup
 	chmod 755 $(DESTDIR)$(SBINDIR)/synodd-setup
 	install -D -m 644 etc/systemd/synod.sysusers $(DESTDIR)$(USERSDIR)/synod.conf
+	install -m 644 etc/systemd/synod-agent.sysusers $(DESTDIR)$(USERSDIR)/synod-agent.conf
 	if [ -z "$(DESTDIR)" ] && [ "$$(id -u)" = 0 ] && [ -d /run/systemd/system ] && \
-		[ -n "$(filter /usr /usr/local,$(PREFIX))" ]; then systemd-sysusers $(USERSDIR)/synod.conf; fi
+		[ -n "$(filter /usr /usr/local,$(PREFIX))" ]; then systemd-sysusers $(USERSDIR)/synod.conf $(USERSDIR)/synod-agent.conf; fi
 	for page in $(MAN_PAGES); do \
 		section=$${page##*.}; install -D -m 644 $$page $(DESTDIR)$(MANDIR)/man$$section/$${page##*/} || exit 1; \
 	done
@@ -121,6 +123,7 @@ uninstall: $(B)/man/libsynod.3 ## remove the installed files, except configurati
 		$(DESTDIR)$(LIBDIR)/libsynod.so.$(VERSION) $(DESTDIR)$(LIBDIR)/pkgconfig/synod.pc \
 		$(PUBLIC_HEADERS:client/%=$(DESTDIR)$(INCLUDEDIR)/synod/%) $(UNITS:%=$(DESTDIR)$(UNITDIR)/%) \
 		$(DESTDIR)$(SBINDIR)/synodd-setup $(DESTDIR)$(USERSDIR)/synod.conf \
+		$(DESTDIR)$(SBINDIR)/synod-agent $(DESTDIR)$(USERSDIR)/synod-agent.conf \
 		$(DESTDIR)$(DATADIR)/bash-completion/completions/synod \
 		$(DESTDIR)$(DATADIR)/zsh/site-functions/_synod \
 		$(DESTDIR)$(DATADIR)/fish/vendor_completions.d/synod.fish $(DESTDIR)$(SYSCONFDIR)/synod.conf.new \
@@ -130,7 +133,7 @@ uninstall: $(B)/man/libsynod.3 ## remove the installed files, except configurati
 	rm -f $(INSTALLED_EXAMPLES:examples/%=$(DESTDIR)$(DOCDIR)/examples/%)
 	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/monitoring/,$(notdir $(MONITORING))) $(DESTDIR)$(DOCDIR)/haproxy/consul.cfg
 	rm -f $(CMAKE_FILES:%=$(DESTDIR)$(LIBDIR)/cmake/synod/%)
-	-rmdir $(DESTDIR)$(LIBDIR)/cmake/synod $(DESTDIR)$(INCLUDEDIR)/synod/cpp 2>/dev/null
+	-rmdir $(DESTDIR)$(LIBDIR)/cmake/synod $(DESTDIR)$(INCLUDEDIR)/synod/cpp $(DESTDIR)$(SYSCONFDIR)/synod-agent.d 2>/dev/null
 	-rmdir $(DESTDIR)$(INCLUDEDIR)/synod $(addprefix $(DESTDIR)$(DOCDIR)/,$(EXAMPLE_FOLDERS) examples $(patsubst docs/%,%,$(wildcard docs/*/))) \
 		$(DESTDIR)$(DOCDIR)/monitoring $(DESTDIR)$(DOCDIR)/haproxy $(DESTDIR)$(DOCDIR) 2>/dev/null
 
@@ -149,7 +152,7 @@ $(eval $(call dependency_rule,wheel,deps-build))
 # What `make install` puts into its places, divided into packages.
 MULTIARCH = $(shell PATH='$(PATH)' dpkg-architecture -qDEB_HOST_MULTIARCH)
 .PHONY: package
-package: deps-package all ## Debian packages of server, tools, library and headers in build/package
+package: deps-package all ## Debian packages of server, agent, tools, library and headers in build/package
 	$(Q)rm -rf $(BUILD)/package && mkdir -p $(BUILD)/package
 	+$(Q)$(MAKE) install PREFIX=/usr SYSCONFDIR=/etc LIBDIR=/usr/lib/$(MULTIARCH) UNITDIR=/lib/systemd/system \
 		DESTDIR=$(abspath $(BUILD))/package/root >$(BUILD)/package/install.log

@@ -29,7 +29,7 @@ find_library() {
 
 add_programs() {
 	local applet
-	install -s "$build/synodd" "$build/synod" "$root/usr/bin"
+	install -s "$build/synodd" "$build/synod" "$build/synod-agent" "$root/usr/bin"
 	install "$(command -v busybox)" "$root/bin"
 	for applet in $(busybox --list); do [ -e "$root/bin/$applet" ] || ln -s busybox "$root/bin/$applet"; done
 	install -D -m 644 "${0%/*}/../../LICENSE" "$root/usr/share/doc/synod/LICENSE"

@@ -124,6 +124,15 @@ END
 chmod 755 "$work/python3-synod/DEBIAN/prerm"
 
 sysusers="systemd | systemd-standalone-sysusers | systemd-sysusers"
+install -D -m 644 etc/debian/synod-agent.default "$root/etc/default/synod-agent"
+package synod-agent net "$curl, ca-certificates, procps, $sysusers" "coordination and service discovery - agent
+This package contains the agent for each client host. It forwards Consul's HTTP API and DNS to the ensemble, registers the
+host's services and runs their health checks. Its systemd unit is not enabled on installation." \
+	usr/sbin/synod-agent usr/share/man/man8/synod-agent.8 usr/lib/sysusers.d/synod-agent.conf \
+	lib/systemd/system/synod-agent.service etc/default/synod-agent
+field synod-agent "Suggests: synod"
+echo /etc/default/synod-agent >"$work/synod-agent/DEBIAN/conffiles"
+
 # The backup service runs the synod command, which must understand the server's data.  Reloading needs /bin/kill.
 package synod-server net "$curl, ca-certificates, procps, $sysusers, synod (>= $version)" \
 	"coordination and service discovery - server
@@ -134,8 +143,8 @@ scheduled backups. The units are not enabled on installation." \
 sasl="Recommends: libsasl2-modules, libsasl2-modules-gssapi-mit"
 field synod-server "$sasl"
 echo /etc/synod.conf >"$work/synod-server/DEBIAN/conffiles"
-for script in postinst prerm postrm; do
-	install -m 755 "etc/debian/synod-server.$script" "$work/synod-server/DEBIAN/$script"
+for script in synod-{agent,server}.{postinst,prerm,postrm}; do
+	install -m 755 "etc/debian/$script" "$work/${script%.*}/DEBIAN/${script#*.}"
 done
 
 rest=()
@@ -147,4 +156,4 @@ field synod "Suggests: synod-server, sqlite3"
 # The servers of these releases depend on the command's exact version, but work with this one.
 field synod "Provides: synod (= 0.3.0), synod (= 0.4.0)"
 
-for name in libsynod-dev "$library" python3-synod synod-server synod; do finish "$name"; done
+for name in libsynod-dev "$library" python3-synod synod-agent synod-server synod; do finish "$name"; done

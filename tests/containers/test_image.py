@@ -23,6 +23,11 @@ def test_default_command_serves_checks_health_and_keeps_its_data(image, network)
     run(*member.exec_prefix(), "sh", "-c", "touch /data/secrets && ls /usr/lib/*/sasl2/libgssapiv2.so")
     run(*member.exec_prefix(), "synodd", "-n", "--data=/data/new", "--zookeeper=127.0.0.1:2181",
         "--zookeeper-sasl-secrets=/data/secrets")
+    agent = Container(image, "agent", network.attach(),
+                      ["synod-agent", f"--join={member.address}:7480", "--data=/data/agent", "--http=0.0.0.0:8500"],
+                      [(image.create_volume(), image.volume, False)])
+    assert until(lambda: attempt("curl", "-fs", f"http://{agent.address}:8500/v1/tree/colour").stdout) == "blue"
+    assert agent.stop() == 0
     assert member.stop() == 0
 
     member = Container(image, "single", network.attach(), image.command, mounts)

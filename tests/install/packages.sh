@@ -29,10 +29,10 @@ use_packages() {
 	dpkg -i /packages/*.deb
 	cd /root
 	man -w 1 synod && man -w 8 synodd && man -w 5 synod.conf && man -w 3 synod_put
-	man -w 8 synodd-setup
+	man -w 8 synodd-setup synod-agent
 	test -s /usr/share/doc/synod/operating/deployment.md
 	test -s /usr/share/doc/synod/haproxy/consul.cfg
-	systemd-analyze verify --man=no /lib/systemd/system/synod{d.service,-backup.*} 2>/root/findings
+	systemd-analyze verify --man=no /lib/systemd/system/synod{d.service,-agent.service,-backup.*} 2>/root/findings
 	! grep synod /root/findings || fail "systemd does not understand the units"
 	[ "$(stat -c %U /var/lib/synod /var/log/synod | xargs)" = 'synod synod' ]
 	synodd -n -f /etc/synod.conf
@@ -67,7 +67,7 @@ with synod.testing.Ensemble() as ensemble:
 	for deb in /packages/*.deb; do names+=("$(dpkg-deb -f "$deb" Package)"); done
 	dpkg -r "${names[@]}"
 	grep '^# mine' /etc/synod.conf
-	dpkg -P synod-server
+	dpkg -P synod-server synod-agent
 }
 export -f use_packages
 

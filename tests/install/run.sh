@@ -61,6 +61,7 @@ fi
 # Python writes bytecode here, which uninstall must remove.
 PYTHONPATH=$modules SYNOD_LIBRARY=libsynod.so.1 env -u PYTHONDONTWRITEBYTECODE python3 -c 'import synod.aio, synod.testing'
 
+"$root/sbin/synod-agent" --version >/dev/null
 "$root/sbin/synodd" -n -f etc/synod.conf >"$place/log" 2>&1 || { cat "$place/log"; exit 1; }
 : >"$place/synodd.log" # the shell may open it later than it is read
 "$root/sbin/synodd" --data "$place/data" --clients 127.0.0.1:0 --listen 127.0.0.1:0 2>"$place/synodd.log" &

@@ -18,6 +18,7 @@ cd "$(dirname "$0")/../.."
 if ! hosts_are_isolated; then
 	need_tool /lib/systemd/systemd systemd
 	need_tool jq jq
+	need_tool curl curl
 	need_tool dig bind9-dnsutils
 	hosts_isolate bash "$SCRIPT" "$PACKAGES"
 fi
@@ -136,6 +137,34 @@ create_ensemble() {
 	fails on "$A" setpriv --reuid=nobody --regid=nogroup --clear-groups synod --timeout 0.5 get /setting
 	prints '^synod$' on "$A" ps -o user= -p "$(property "$A" synodd MainPID)"
 	on "$A" cmp /etc/synod.conf - <"$(host_root "$ADMIN")/root/ensemble/a/synod.conf"
+}
+
+has_passing_instance() {
+	on "$ADMIN" curl -fsS -H "X-Consul-Token: $1" 'localhost:8500/v1/health/service/web?passing' | jq -e 'length == 1'
+}
+
+run_agent() {
+	local root token
+	step "the agent says why it is not ready, and runs a script from its directory as its own user"
+	root=$(host_root "$ADMIN")
+	cp "$PACKAGES"/synod-agent_*.deb "$root/root/"
+	on "$ADMIN" sh -c 'dpkg -i synod-agent_*.deb && install -m 644 ensemble/admin/members.crt /etc/synod-agent.d'
+	fails on "$ADMIN" systemctl start synod-agent
+	on "$ADMIN" sh -c 'sed -i s/^#SYNOD/SYNOD/ /etc/default/synod-agent && systemctl enable --now synod-agent'
+	eventually prints '^Not serving: .*tls_passwords' property "$ADMIN" synod-agent StatusText
+	on "$A" sh -c 'echo "tls_passwords = on" >>/etc/synod.conf && systemctl restart synodd'
+	eventually prints '^Serving as agent$' property "$ADMIN" synod-agent StatusText
+	synod user add web <<<passphrase
+	synod access grant web all /services
+	token=$(synod user token web)
+	jq -n --arg token "$token" '{enable_local_script_checks: true, service: {name: "web", $token,
+		check: {args: ["sh", "-c", "id -un | grep -x synod-agent"], interval: "1s"}}}' |
+		install -m 640 /dev/stdin "$root/etc/synod-agent.d/web.json"
+	on "$ADMIN" systemctl reload synod-agent
+	eventually has_passing_instance "$token"
+	on "$ADMIN" curl -fsS -X PUT -H "X-Consul-Token: $token" localhost:8500/v1/agent/leave
+	eventually prints '^inactive$' property "$ADMIN" synod-agent ActiveState
+	on "$ADMIN" dpkg -P synod-agent
 }
 
 # is_voter NAME [FORMER_ID]
@@ -381,6 +410,7 @@ upgrade_from_dynamic_user() {
 
 install_packages
 create_ensemble
+run_agent
 rejoin
 grow
 reload_and_port_53
