@@ -15,7 +15,7 @@ passed=0 failed=0 skipped=0
 for program in $1; do
 	declare -A runs=()
 	for server in $2; do
-		timeout --kill-after=10 900 bash "$runner" "$program" "$server" \
+		timeout --kill-after=10 1800 bash "$runner" "$program" "$server" \
 			>"$logs/$program-$server.log" 2>&1 </dev/null &
 		runs[$server]=$!
 	done

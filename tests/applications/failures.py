@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 import subprocess
 import sys
 
@@ -16,7 +17,7 @@ agents: dict[str, subprocess.Popen] = {}
 def start_agent(name: str) -> None:
     role = ["-server", "-bootstrap-expect", str(len(NAMES))] if name in NAMES else []
     agents[name] = start(f"consul-{name}", "consul", "agent", *role, "-node", name, "-data-dir", f"consul-{name}",
-                         "-bind", HOSTS[name], "-client", HOSTS[name], "-serf-wan-port", "-1",
+                         "-bind", HOSTS[name], "-client", HOSTS[name] if role else "127.0.0.1", "-serf-wan-port", "-1",
                          *(f"-retry-join={HOSTS[other]}" for other in NAMES), "-retry-interval", "1s",
                          "-hcl", "disable_update_check = true", "-hcl", 'check_update_interval = "0s"',
                          "-hcl", "performance { raft_multiplier = 2 }")
@@ -31,7 +32,7 @@ def start_consul_cluster() -> None:
 
 def consul_leader() -> str:
     """Return the leader's name if all servers are healthy voters, and otherwise nothing."""
-    status, body = fetch(f"http://{HOSTS['client']}:8500/v1/operator/autopilot/health")
+    status, body = fetch("http://127.0.0.1:8500/v1/operator/autopilot/health")
     servers = json.loads(body)["Servers"] or [] if status == 200 else []
     if sum(server["Healthy"] and server["Voter"] for server in servers) < len(NAMES):
         return ""
@@ -70,3 +71,23 @@ def restart_in_turn(server: Server) -> None:
             restart_agent(name)
         else:
             ask_ensemble(f"restart-{name}")
+
+
+def kill(server: Server, name: str) -> None:
+    agents[name].kill() if server.is_consul else ask_ensemble(f"kill-{name}")
+
+
+def start_again(server: Server, name: str) -> None:
+    restart_agent(name) if server.is_consul else ask_ensemble(f"start-{name}")
+
+
+def freeze(server: Server, name: str) -> None:
+    agents[name].send_signal(signal.SIGSTOP) if server.is_consul else ask_ensemble(f"freeze-{name}")
+
+
+def thaw(server: Server, name: str) -> None:
+    if server.is_consul:
+        agents[name].send_signal(signal.SIGCONT)
+        until("Consul's servers are in sync", consul_leader)
+    else:
+        ask_ensemble(f"thaw-{name}")

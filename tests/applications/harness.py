@@ -93,8 +93,8 @@ class Server:
         self.member_pid = 0
         if ca:
             os.chmod(self.ca, 0o644)
-            self.token = self._create_user("program", permissions)
-            self.own_token = self._create_user("test", {"/": "all"})
+            self.token = self.create_user("program", permissions)
+            self.own_token = self.create_user("test", {"/": "all"})
         if self.is_consul:
             start_consul()
         until("the server has a leader", lambda: self.request("GET", "status/leader"))
@@ -119,7 +119,7 @@ class Server:
             assert self.request("GET", "kv/" + lock)[0].get("Session") == holder
 
     @staticmethod
-    def _create_user(name, permissions):
+    def create_user(name, permissions):
         subprocess.run(["synod", "-q", "user", "add", name], input=os.urandom(12).hex(), text=True, check=True)
         for path, granted in permissions.items():
             run("synod", "access", "grant", name, granted, path)

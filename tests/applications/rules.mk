@@ -16,10 +16,12 @@ $(eval $(call dependency_rule,clients,deps-all))
 # SERVERS=consul runs the control.
 PROGRAMS       ?= patroni vault opentofu nomad traefik
 SERVERS        ?= open secured proxied
-CONDA_PROGRAMS := $(filter-out patroni spring go,$(PROGRAMS)) $(filter consul,$(SERVERS))
+CONDA_PROGRAMS := $(filter-out patroni spring go,$(PROGRAMS:agents=vault rabbitmq-server)) $(filter consul,$(SERVERS))
 CONDA_PREFIXES := $(CONDA_PROGRAMS:%=$(abspath $(BUILD))/programs/%)
+# RabbitMQ 3 names its peers after their nodes.
+VERSION_rabbitmq-server := =3.10.8
 $(CONDA_PREFIXES:%=%/complete):
-	$(call conda_install,$(notdir $(@D)))
+	$(call conda_install,$(notdir $(@D))$(VERSION_$(notdir $(@D))))
 	$(Q)touch $@
 
 SPRING_JAR := $(abspath $(BUILD))/spring/shop.jar
@@ -36,6 +38,11 @@ $(GO_PREFIX)/complete:
 $(GO_CLIENT): $(wildcard tests/applications/go/*) $(GO_PREFIX)/complete
 	$(Q)cd tests/applications/go && export PATH=$(GO_PREFIX)/bin:$$PATH CGO_ENABLED=0 && go vet && go build -buildvcs=false -o $@
 
+CONSUL_TEMPLATE := $(dir $(GO_CLIENT))consul-template
+$(CONSUL_TEMPLATE): $(GO_PREFIX)/complete
+	$(Q)PATH=$(GO_PREFIX)/bin:$$PATH CGO_ENABLED=0 GOBIN=$(@D) go install -gcflags='all=-N -l' github.com/hashicorp/consul-template@v0.41.1
+
+NEEDED_BY_agents  := deps-patroni deps-spring $(SPRING_JAR) $(CONSUL_TEMPLATE) $(B)/synod-agent
 NEEDED_BY_patroni := deps-patroni
 NEEDED_BY_spring  := deps-spring $(SPRING_JAR)
 NEEDED_BY_go      := deps-proxy $(GO_CLIENT)
@@ -49,11 +56,16 @@ check-consul-clients: ## run Patroni with and without the proxy, and Spring Clou
 	+$(Q)$(MAKE) check-programs PROGRAMS=patroni SERVERS="secured proxied"
 	+$(Q)$(MAKE) check-programs PROGRAMS=spring SERVERS=proxied
 
+.PHONY: check-agent-applications
+check-agent-applications: ## run RabbitMQ, consul-template, Patroni, Vault and Spring through agents, with Consul as the control (as root)
+	+$(Q)$(MAKE) check-programs PROGRAMS=agents SERVERS="secured consul"
+
 # One after another, also with -j, because each starts several JVMs.  Locks need the proxy.
 .PHONY: check-applications
 check-applications: ## run Spring Cloud, Consul's Go client and the ZooKeeper applications through failures, with controls (as root)
 	+$(Q)TIMED=yes $(MAKE) check-programs PROGRAMS=spring SERVERS="secured proxied consul"
 	+$(Q)$(MAKE) check-programs PROGRAMS=go SERVERS="proxied consul"
+	+$(Q)$(MAKE) check-agent-applications
 	+$(Q)$(MAKE) check-zookeeper-applications
 
 # CLIENTS=vault comes from conda-forge.  CLIENT_SERVERS=zookeeper runs the control.

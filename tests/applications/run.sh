@@ -4,6 +4,7 @@
 #     SYNOD_BIN=build/release tests/applications/run.sh PROGRAM SERVER
 #
 # PROGRAM  patroni, vault, opentofu, nomad, traefik, spring or go; its executables must be in PATH
+#          or agents: five programs on several hosts, each with an agent (secured or consul)
 # SERVER   open      three members without TLS or access control
 #          secured   three members with both; the program's token has only the permissions that it needs
 #          proxied   the same through the shipped HAProxy configuration
@@ -26,11 +27,22 @@ patroni) need_tool patroni "patroni postgresql" ;;
 opentofu) need_tool tofu opentofu ;;
 spring) need_tool java default-jdk-headless ;;
 go) need_tool consul-go-client "make check-applications" ;;
+agents) need_tool consul-template "make check-agent-applications" ;;
 *) need_tool "$program" ;;
 esac
+
+add_hosts() {
+	[ "$server" = proxied ] || [ "$program" = agents ] || return 0
+	export PYTHONPATH=$PWD/tests/support${PYTHONPATH:+:$PYTHONPATH}
+	SCRIPT_IN_NAMESPACES=$0
+	# shellcheck source=tests/support/hosts.sh
+	. tests/support/hosts.sh
+}
+
 arguments=()
 if [ "$server" = consul ]; then
 	need_tool consul
+	add_hosts
 else
 	ENSEMBLE_STEADY=no
 	# shellcheck source=tests/support/ensemble.sh
@@ -41,12 +53,8 @@ else
 	else
 		MEMBER_OPTIONS=(--tls-passwords on)
 	fi
-	if [ "$server" = proxied ]; then
-		need_tool haproxy
-		SCRIPT_IN_NAMESPACES=$0
-		# shellcheck source=tests/support/hosts.sh
-		. tests/support/hosts.sh
-	fi
+	[ "$server" != proxied ] || need_tool haproxy
+	add_hosts
 	ensemble_start a b c
 	export SYNOD_ENDPOINTS=$ENDPOINTS PATH=$SYNOD_BIN:$PATH
 	arguments=(--members "${MEMBER_HTTP[a]}" "${MEMBER_HTTP[b]}" "${MEMBER_HTTP[c]}")
@@ -72,8 +80,12 @@ serve_failures() {
 			member_stop "${request#restart-}"
 			member_start "${request#restart-}"
 			;;
+		kill-*) member_kill "${request#kill-}" ;;
+		start-*) member_start "${request#start-}" ;;
+		freeze-*) kill -STOP "${MEMBER_PID[${request#freeze-}]}" ;;
+		thaw-*) kill -CONT "${MEMBER_PID[${request#thaw-}]}" ;;
 		esac
-		ensemble_agrees 120
+		[[ $request == kill-? || $request == freeze-? ]] || ensemble_agrees 120
 		echo >&4
 	done
 }
