@@ -35,17 +35,19 @@ class RabbitMQ(Program):
         home = machine.directory
         return {"HOME": home, "RABBITMQ_CONFIG_FILE": f"{home}/rabbitmq.conf", "RABBITMQ_LOGS": "-", "LANG": "C.UTF-8",
                 "RABBITMQ_ENABLED_PLUGINS_FILE": f"{home}/plugins", "RABBITMQ_MNESIA_BASE": f"{home}/rabbitmq",
-                "RABBITMQ_LOG_BASE": home, "RABBITMQ_ERLANG_COOKIE": "test"}
+                "RABBITMQ_LOG_BASE": home, "ERL_FLAGS": "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none"}
 
     def start(self, machine):
         token = f"cluster_formation.consul.acl_token = {self.server.token}\n" if self.server.token else ""
+        write(f"{machine.directory}/.erlang.cookie", "test")
+        os.chmod(f"{machine.directory}/.erlang.cookie", 0o400)
         write(f"{machine.directory}/plugins", "[rabbitmq_peer_discovery_consul].\n")
         write(f"{machine.directory}/rabbitmq.conf",
               "cluster_formation.peer_discovery_backend = consul\ncluster_formation.consul.host = localhost\n"
               f"cluster_partition_handling = autoheal\n{token}")
         broker = machine.start("rabbitmq", "rabbitmq-server", env=self.environment(machine))
         until(f"the broker on {machine.name} starts",
-              lambda: "Server startup complete" in machine.log("rabbitmq") or broker.poll() is not None)
+              lambda: "Server startup complete" in machine.log("rabbitmq") or broker.poll() is not None, timeout_s=600)
         assert broker.poll() is None
         self.is_verified = False
 

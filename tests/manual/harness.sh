@@ -114,8 +114,9 @@ select_block() {
 # Maps the system paths in standard input to the current machine.
 relocate() {
 	local root=$ENSEMBLE_DIR/machines/$MACHINE
-	mkdir -p "$root"/{etc,run/synod,var/lib/synod-{service,backups},var/log/synod}
-	sed -E -e "s,/(etc|run|var/lib|var/log)/synod,$root&,g" -e "s/^member=.*/member=$MACHINE/"
+	mkdir -p "$root"/{etc/{default,synod-agent.d},run/synod,var/lib/synod-{service,backups},var/log/synod}
+	sed -E -e "s,/((etc|etc/default|run|var/lib|var/log)/synod|etc/consul),$root&,g" -e "s/^member=.*/member=$MACHINE/" \
+		-e "s/-g synod-agent/-g $(id -g)/"
 }
 
 # load_block [SED]: sets BLOCK to the selected block, and OUTPUT to a new file.
@@ -238,6 +239,12 @@ systemctl() {
 		systemctl stop synodd
 		systemctl start synodd
 		;;
+	'enable --now synod-agent' | 'restart synod-agent')
+		! member_runs "$MACHINE" || member_stop "$MACHINE"
+		start_member "bash -c '. $(relocate <<</etc/default/synod-agent); exec $(unit_lines synod-agent ExecStart) --node $MACHINE'"
+		;;
+	'reload synod-agent') kill -HUP "${MEMBER_PID[$MACHINE]}" ;;
+	'disable --now consul') member_kill consul ;;
 	*) fail "the test does not implement: systemctl $*" ;;
 	esac
 }

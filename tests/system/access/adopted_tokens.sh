@@ -27,7 +27,7 @@ export SYNOD_TOKEN
 synod access grant ann admin /
 synod access enable
 [ "$(printf '\xef\xbb\xbf %s \r\n' $secret | synod user token web 'from Consul' --file -)" = 'the token was adopted' ]
-synod access grant web all /consul/keys/web
+synod access grant web all /web
 has_status web/a 200
 has_status other 403
 

@@ -9,6 +9,7 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 
+PATH=$PATH:$PWD/build/ci/consul/bin
 need_tool curl
 need_tool jq
 need_tool sqlite3
@@ -33,13 +34,14 @@ run_page() {
 	fi
 }
 
-for page in ${MANUAL_PAGES:-deployment backup security libraries certificates upgrades monitoring troubleshooting comparison \
+for page in ${MANUAL_PAGES:-deployment backup consul-migration security libraries certificates upgrades monitoring troubleshooting comparison \
 	getting-started service-discovery rolling-deployments leader-election locks configuration limits zookeeper \
 	rejoining python python-testing README}; do
 	if [ "$page" = comparison ]; then
 		have_tool etcd etcd-server || continue
 		have_tool etcdctl etcd-client || continue
 	fi
+	[ "$page" != consul-migration ] || have_tool consul || continue
 	[ "$(jobs -pr | wc -l)" -lt 3 ] || wait -n || true
 	run_page "$page" &
 done
