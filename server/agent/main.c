@@ -82,6 +82,19 @@ read_token_file(char why[AGENT_WHY_SIZE])
 	return true;
 }
 
+static void
+reload_token(const char *token)
+{
+	char why[AGENT_WHY_SIZE];
+
+	if (options.token_file == NULL) {
+		text_erase(agent.credentials);
+		agent.credentials = token != NULL ? call_credentials(token) : NULL;
+	} else if (!read_token_file(why)) {
+		log_error("%s", why);
+	}
+}
+
 static bool
 configure(const struct agent_config *config, char why[AGENT_WHY_SIZE])
 {
@@ -103,6 +116,7 @@ configure(const struct agent_config *config, char why[AGENT_WHY_SIZE])
 	agent.has_fixed_address = options.advertise != NULL;
 	if (agent.has_fixed_address)
 		host_format_ip(options.advertise, agent.identity.address);
+	agent.reload_token = reload_token;
 	if (config->agent_token != NULL)
 		agent.credentials = call_credentials(config->agent_token);
 	if (options.token_file != NULL && !read_token_file(why))
@@ -120,8 +134,6 @@ reload(void *unused)
 	char why[AGENT_WHY_SIZE];
 
 	(void)unused;
-	if (options.token_file != NULL && !read_token_file(why))
-		log_error("%s", why);
 	if (tls != NULL && tls_reload(tls, why) != SYNOD_OK)
 		log_error("%s", why);
 	if (agent.hooks.on_reload != NULL)

@@ -47,6 +47,8 @@ struct agent {
 	/* Why the members do not accept this agent, or "".  It is not ready meanwhile. */
 	char problem[AGENT_WHY_SIZE];
 	char *credentials; /* the agent's own, as in struct call_options, or NULL */
+	/* Read those credentials again.  TOKEN is the one in the configuration files, or NULL. */
+	void (*reload_token)(const char *token);
 	struct agent_hooks hooks;
 	struct deadlines wakeups;    /* channel.h */
 	struct upstreams *upstreams; /* the members */

@@ -128,10 +128,12 @@ files_reload(struct registry *registry, char why[AGENT_WHY_SIZE])
 	                files_apply(registry, &config, why);
 
 	registry->files.is_reload_due = false;
-	if (is_valid)
+	if (is_valid) {
+		registry->agent->reload_token(config.agent_token);
 		log_info("reloaded the configuration: definitions=%zu", config.count);
-	else
+	} else {
 		log_error("keeping the previous configuration: %s", why);
+	}
 	agent_config_fini(&config);
 	return is_valid;
 }

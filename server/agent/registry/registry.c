@@ -171,8 +171,10 @@ free_registry(struct registry *registry)
 	monitors_fini(&registry->monitors);
 	cJSON_Delete(registry->files.node_meta);
 	cJSON_Delete(registry->files.ignored);
-	cJSON_Delete(registry->sync.unwanted[ENTRY_SERVICE]);
-	cJSON_Delete(registry->sync.unwanted[ENTRY_CHECK]);
+	for (int kind = ENTRY_SERVICE; kind <= ENTRY_CHECK; kind++) {
+		cJSON_Delete(registry->sync.unwanted[kind]);
+		cJSON_Delete(registry->sync.in_doubt[kind]);
+	}
 	free(registry);
 }
 
@@ -185,6 +187,7 @@ registry_open(struct agent *agent, const struct agent_config *config, char why[A
 		.agent = agent,
 		.store.due_ms = DEADLINE_NEVER,
 		.sync.unwanted = {cJSON_CreateArray(), cJSON_CreateArray()},
+		.sync.in_doubt = {cJSON_CreateObject(), cJSON_CreateObject()},
 	};
 	entries_init(&registry->accepted);
 	entries_init(&registry->files.proposed);

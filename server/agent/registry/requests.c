@@ -141,22 +141,62 @@ apply_registration(struct registry *registry, const struct agent_request *http)
 	free(replace);
 }
 
+/* Return the entry that REQUEST deregisters, or NULL. */
+static struct entry *
+find_deregistered(const struct registry *registry, const struct registry_request *request)
+{
+	return request->route->action == ACTION_DEREGISTER
+	               ? entries_find(&registry->accepted, request->route->kind,
+	                              request->http->path + strlen(request->route->path))
+	               : NULL;
+}
+
+static bool
+is_from_owner(const struct agent_request *http, const struct entry *entry)
+{
+	char *credentials = agent_request_credentials(http);
+	bool is_same = entry_has_credentials(entry, credentials);
+
+	text_erase(credentials);
+	return is_same;
+}
+
 /* A member also responds with 200 to a user who may not see the ID.  So unless the client has
  * registered it, a sync must show that it is gone. */
 static void
 apply_deregistration(struct registry *registry, const struct registry_request *request)
 {
-	struct entry *entry = entries_find(&registry->accepted, request->route->kind,
-	                                   request->http->path + strlen(request->route->path));
-	char *credentials = agent_request_credentials(request->http);
+	struct entry *entry = find_deregistered(registry, request);
 
-	if (entry != NULL && entry_has_credentials(entry, credentials)) {
+	if (entry != NULL && is_from_owner(request->http, entry)) {
 		forget_checks(registry, entry);
 		entries_remove(&registry->accepted, entry);
 	} else if (entry != NULL) {
+		sync_set_in_doubt(registry, entry->kind, entry->id, false);
 		registry->sync.due_ms = 0;
 	}
-	text_erase(credentials);
+}
+
+/* A program that stops while the members are unavailable must not stay in the catalog.  A member
+ * would refuse probes and web pages; a browser's PUT always has an Origin. */
+static bool
+defer_deregistration(struct registry *registry, const struct registry_request *request,
+                     enum call_outcome outcome)
+{
+	struct entry *entry = find_deregistered(registry, request);
+	const struct head *head = &request->http->head;
+
+	if (entry == NULL)
+		return false;
+	if (outcome == CALL_LOST)
+		sync_set_in_doubt(registry, entry->kind, entry->id, true);
+	if (!is_from_owner(request->http, entry) || head->method != METHOD_PUT ||
+	    head_count(head, "origin") > 0 || head_count(head, "synod-check") > 0)
+		return false;
+	forget_checks(registry, entry);
+	sync_withdraw(registry, entry);
+	registry->store.due_ms = 0;
+	return true;
 }
 
 static void
@@ -199,6 +239,9 @@ on_relayed(void *context, const struct call_response *response)
 		apply(registry, registry->requests.current);
 		return;
 	}
+	if (response->status >= 500 &&
+	    defer_deregistration(registry, registry->requests.current, response->outcome))
+		return;
 	if (response->status >= 500 && response->outcome != CALL_NOT_SENT)
 		roll_back(registry, registry->requests.current);
 	agent_request_pass(end_current(registry), response);

@@ -72,7 +72,10 @@ struct registry {
 		uint64_t sequence; /* the last one sent, also with a report */
 		enum node_state node;
 		cJSON *unwanted[2]; /* by kind: arrays of the IDs to remove */
-		bool is_minimal;    /* the members have just refused a complete request */
+		/* By kind: maps each ID that an unanswered request may still remove to the time of
+		 * that. */
+		cJSON *in_doubt[2];
+		bool is_minimal; /* the members have just refused a complete request */
 		bool has_failed;
 		char problem[AGENT_WHY_SIZE]; /* the last one in the log */
 	} sync;
@@ -124,6 +127,10 @@ bool files_are_pending(const struct registry *registry);
 void sync_start(struct registry *registry);
 /* Forget the accepted ENTRY, and have the members remove it. */
 void sync_withdraw(struct registry *registry, struct entry *entry);
+/* Record whether a request to remove ID got no response.  If the ID is registered again and then
+ * disappears, that counts as a loss. */
+void sync_set_in_doubt(struct registry *registry, enum agent_definition_kind kind, const char *id,
+                       bool is_in_doubt);
 /* Join and register everything again. */
 void sync_assume_loss(struct registry *registry);
 

@@ -11,6 +11,7 @@
 #include "shared/base/clock.h"
 
 #define RETRY_MS          1000
+#define DOUBT_MS          600000
 #define HOUR_MS           3600000
 #define LOSS_HOURS        24 /* after this, the members may have deleted a silent host */
 
@@ -43,11 +44,20 @@ clear_unwanted(struct registry *registry, enum agent_definition_kind kind)
 void
 sync_withdraw(struct registry *registry, struct entry *entry)
 {
-	log_info("deregistering %s \"%s\": no file defines it", entry_kind_name(entry->kind),
-	         entry->id);
+	log_info("deregistering %s \"%s\"", entry_kind_name(entry->kind), entry->id);
 	add_unwanted(registry, entry->kind, entry->id);
 	entries_remove(&registry->accepted, entry);
 	registry->sync.due_ms = 0;
+}
+
+void
+sync_set_in_doubt(struct registry *registry, enum agent_definition_kind kind, const char *id,
+                  bool is_in_doubt)
+{
+	cJSON_DeleteItemFromObjectCaseSensitive(registry->sync.in_doubt[kind], id);
+	if (is_in_doubt)
+		cJSON_AddNumberToObject(registry->sync.in_doubt[kind], id,
+		                        (double)registry->agent->loop.now_ms);
 }
 
 void
@@ -56,6 +66,13 @@ sync_assume_loss(struct registry *registry)
 	registry->sync.node = NODE_JOINING;
 	ENTRIES_EACH (entry, &registry->accepted)
 		updates_assume_loss(registry, entry);
+}
+
+/* The results of an earlier boot say nothing about this one. */
+static bool
+has_rebooted(const struct registry *registry)
+{
+	return registry->boot[0] != '\0' && strcmp(registry->boot, registry->current_boot) != 0;
 }
 
 /* Log PROBLEM, unless it is empty or the same as last time. */
@@ -108,7 +125,6 @@ follow_node(struct registry *registry, const struct listing *listing)
 		registry->sync.node = NODE_REMOVED;
 	}
 	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s", listing->generation);
-	snprintf(registry->boot, REGISTRY_TEXT_SIZE, "%s", registry->current_boot);
 	registry->synced_hour = hour;
 }
 
@@ -133,7 +149,7 @@ compare_status(struct registry *registry, struct entry *entry, const char *text)
 	if (text != NULL)
 		consul_parse_status(text, &stored);
 	monitor_start(&entry->monitor, &registry->monitors, entry->parsed.items[0]);
-	if (registry->phase == REGISTRY_UNSYNCED)
+	if (registry->phase == REGISTRY_UNSYNCED && !has_rebooted(registry))
 		monitor_resume(&entry->monitor, stored);
 	if (monitor_is_current(&entry->monitor) && entry->monitor.status != stored &&
 	    entry->failures == 0)
@@ -168,6 +184,24 @@ handle_unlisted(struct registry *registry, struct entry *entry)
 }
 
 static void
+settle_doubts(struct registry *registry, enum agent_definition_kind kind)
+{
+	cJSON *all = registry->sync.in_doubt[kind];
+
+	for (cJSON *item = all->child, *next; item != NULL; item = next) {
+		struct entry *entry = entries_find(&registry->accepted, kind, item->string);
+		bool is_missing = entry != NULL && !entry->is_listed;
+
+		next = item->next;
+		if (is_missing)
+			updates_assume_loss(registry, entry);
+		if (is_missing ||
+		    (double)registry->agent->loop.now_ms > item->valuedouble + DOUBT_MS)
+			cJSON_Delete(cJSON_DetachItemViaPointer(all, item));
+	}
+}
+
+static void
 compare(struct registry *registry, const struct listing *listing)
 {
 	bool is_incomplete = false;
@@ -187,6 +221,8 @@ compare(struct registry *registry, const struct listing *listing)
 		if (entry != NULL)
 			compare_status(registry, entry, cJSON_GetStringValue(item));
 	}
+	settle_doubts(registry, ENTRY_SERVICE);
+	settle_doubts(registry, ENTRY_CHECK);
 	ENTRIES_EACH (entry, &registry->accepted)
 		if (!entry->is_listed)
 			is_incomplete |= handle_unlisted(registry, entry);
@@ -210,6 +246,7 @@ on_listing(struct registry *registry, const struct listing *listing)
 		note_problem(registry, "", listing->warning);
 	follow_node(registry, listing);
 	compare(registry, listing);
+	memcpy(registry->boot, registry->current_boot, REGISTRY_TEXT_SIZE);
 	if (removed == 0 && (registry->sync.unwanted[ENTRY_SERVICE]->child != NULL ||
 	                     registry->sync.unwanted[ENTRY_CHECK]->child != NULL))
 		registry->sync.due_ms = 0;
@@ -234,6 +271,11 @@ on_failure(struct registry *registry, const struct call_response *response)
 		note_problem(registry, "cannot register this host: ",
 		             status != 200 ? (const char *)response->body.bytes
 		                           : "the member's response is invalid");
+	for (int kind = ENTRY_SERVICE; kind <= ENTRY_CHECK && response->outcome == CALL_LOST;
+	     kind++)
+		for (const cJSON *id = registry->sync.unwanted[kind]->child; id != NULL;
+		     id = id->next)
+			sync_set_in_doubt(registry, kind, id->valuestring, true);
 	if (status == 409) {
 		sync_assume_loss(registry);
 		registry->sync.node = NODE_IN_USE;
@@ -284,18 +326,14 @@ add_removals(const struct registry *registry, enum agent_definition_kind kind, c
 	}
 }
 
-/* The results of an earlier boot say nothing about this one. */
 static void
 add_statuses(const struct registry *registry, cJSON *checks)
 {
-	bool has_rebooted =
-		registry->boot[0] != '\0' && strcmp(registry->boot, registry->current_boot) != 0;
-
 	ENTRIES_EACH (entry, &registry->accepted) {
 		if (monitor_is_current(&entry->monitor))
 			cJSON_AddStringToObject(checks, entry->id,
 			                        synod_health_name(entry->monitor.status));
-		else if (has_rebooted && entry->kind == ENTRY_CHECK &&
+		else if (has_rebooted(registry) && entry->kind == ENTRY_CHECK &&
 		         monitor_can_run(entry->parsed.items[0]))
 			cJSON_AddStringToObject(checks, entry->id,
 			                        synod_health_name(SYNOD_CRITICAL));

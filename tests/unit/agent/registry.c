@@ -465,6 +465,27 @@ another_users_deregistration_counts_only_if_it_had_an_effect(void **state)
 }
 
 static void
+an_unanswered_deregistration_succeeds_and_cannot_undo_a_later_registration(void **state)
+{
+	(void)state;
+	add(WEB);
+	ask("bob", "/v1/agent/service/deregister/web", "");
+	respond(client.path, 500, "");
+	assert_int_equal(client.status, 500);
+	ask("ann", "/v1/agent/service/deregister/web", "");
+	respond(client.path, LOST, "");
+	assert_has(sent.body, "'RemoveServices':['web']");
+	list(HAS_NOTHING);
+	assert_int_equal(client.status, 200);
+	add(WEB);
+	list(HAS_NOTHING);
+	assert_has(sent.body, "'CheckID':'c'");
+	respond(AGAIN, 200, "");
+	list(HAS_NOTHING);
+	assert_null(check());
+}
+
+static void
 a_files_old_check_stays_until_the_new_definition_is_accepted(void **state)
 {
 	(void)state;
@@ -549,6 +570,7 @@ main(void)
 		TEST(a_registration_without_a_response_is_rolled_back),
 		TEST(a_service_is_never_left_without_its_check),
 		TEST(another_users_deregistration_counts_only_if_it_had_an_effect),
+		TEST(an_unanswered_deregistration_succeeds_and_cannot_undo_a_later_registration),
 		TEST(a_files_old_check_stays_until_the_new_definition_is_accepted),
 		TEST(files_must_not_share_a_check_id),
 		TEST(disk_errors_are_not_hidden),

@@ -12,6 +12,7 @@
 #include "server/gateway/catalog/request.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "server/gateway/health/admission.h"
+#include "server/gateway/http/connection.h"
 #include "shared/base/array.h"
 #include "shared/base/error.h"
 
@@ -130,6 +131,17 @@ published_address(const struct agent_request *request)
 	               : request->service.address;
 }
 
+/* An agent closes the connection when it gives up on this member.  Its later requests may have been
+ * applied since, and this one must not undo them. */
+static bool
+is_abandoned(const struct agent_request *request)
+{
+	const struct http_connection *connection = request->exchange->connection;
+
+	return host_is_agent(request->client.host) &&
+	       (connection == NULL || connection->is_half_closed);
+}
+
 static void
 on_view(struct exchange *exchange, const struct catalog_access *access, void *context)
 {
@@ -139,6 +151,8 @@ on_view(struct exchange *exchange, const struct catalog_access *access, void *co
 
 	if (access == NULL) {
 		agent_request_free(request);
+	} else if (is_abandoned(request)) {
+		agent_request_fail(request, SYNOD_CLOSED, "the agent has closed the connection");
 	} else if (is_upgrading && request->legacy != NULL) {
 		agent_request_use_legacy(request);
 	} else if (is_upgrading) {

@@ -5,7 +5,7 @@ import signal
 from pathlib import Path
 
 import grpc
-from rig import DIRECTORY, Agent, add_user, ask_members, checks, expect, run, services, synod
+from rig import DIRECTORY, OPERATOR, Agent, add_user, ask_members, checks, expect, run, services, synod
 from waiting import wait_until
 
 ANN, BOB = add_user("ann", "/services/api"), add_user("bob", "/services/other")
@@ -139,6 +139,12 @@ def revoked_tokens_hide_no_failure(agent: Agent) -> None:
     expect(api="passing")
 
 
+def a_reload_replaces_the_agents_token(agent: Agent) -> None:
+    agent.write("acl", acl={"tokens": {"default": OPERATOR}}, node_meta={"row": "2"})
+    agent.put("reload")
+    assert ask_members("/v1/catalog/node/host1")["Node"]["Meta"]["row"] == "2"
+
+
 run(files_are_registered_once_a_member_is_reachable, a_bad_file_changes_nothing, scripts_end_with_their_children,
     the_api_registers_probes_but_no_scripts, other_users_change_nothing, a_restart_keeps_instances_and_removals,
-    a_host_leaves_and_returns, revoked_tokens_hide_no_failure)
+    a_host_leaves_and_returns, revoked_tokens_hide_no_failure, a_reload_replaces_the_agents_token)

@@ -81,6 +81,19 @@ def reports_survive_the_failure_of_each_member(agent: Agent) -> None:
         shell("ensemble_agrees 60")
 
 
+def a_delayed_deregistration_has_no_effect(agent: Agent) -> None:
+    agent.put("service/register", {"Name": "restarted"})
+    for member in "abc":
+        shell(f"signal_member STOP {member}")
+        agent.put("service/deregister/restarted")
+        wait_until(lambda: agent.ask("PUT", "/v1/agent/service/register", {"Name": "restarted"})[0] == 200)
+        created = services()["restarted"]["CreateIndex"]
+        shell(f"signal_member CONT {member}")
+        shell("ensemble_agrees 60")
+        wait_until(lambda: agent.ask("PUT", "/v1/agent/reload")[0] == 200)
+        assert services()["restarted"]["CreateIndex"] == created
+
+
 def a_critical_service_is_deregistered(agent: Agent) -> None:
     wait_until(lambda: 'forgetting service "doomed"' in agent.log())
     assert "doomed" not in services()
@@ -90,9 +103,11 @@ def a_failure_during_a_partition_is_never_hidden(agent: Agent) -> None:
     agent.host.cut()
     agent.targets.statuses["/s99"] = 500
     wait_until(lambda: checks()["serfHealth"]["Status"] == "critical" or time.sleep(1))
+    agent.put("service/deregister/restarted")
     agent.host.restore()
     found = wait_until(lambda: (now := checks())["serfHealth"]["Status"] == "passing" and now)
     assert found["s99"]["Status"] == "critical"
+    wait_until(lambda: "restarted" not in services())
     set_all(agent, 200)
     expect_all("passing")
 
@@ -132,5 +147,5 @@ def a_removed_host_returns_only_with_a_reload(agent: Agent) -> None:
 
 
 run(results_are_those_of_consul, resolved_names_obey_check_networks, reports_survive_the_failure_of_each_member,
-    a_critical_service_is_deregistered, a_failure_during_a_partition_is_never_hidden, a_restore_loses_and_revives_nothing,
-    a_reboot_discards_the_results, a_removed_host_returns_only_with_a_reload)
+    a_delayed_deregistration_has_no_effect, a_critical_service_is_deregistered, a_failure_during_a_partition_is_never_hidden,
+    a_restore_loses_and_revives_nothing, a_reboot_discards_the_results, a_removed_host_returns_only_with_a_reload)
