@@ -108,6 +108,23 @@ dns_becomes a s3.service "NOERROR 10.1.0.3"
 synod -q put /services/s4/broken '{'
 until_true responds admin /v1/services/s4 200 '"malformed": *1'
 
+# Permissions on a service are enough to create it with its first instance, in one write.  Those on one instance are enough to join it.
+ensemble_user team read,write,create,delete,watch /services/cart
+ensemble_user single read,write,create,delete,watch /services/cart/single
+for user in team single; do
+	SYNOD_CREDENTIALS=$ENSEMBLE_PKI/$user/credentials spawn "$user" register cart --id "$user" --address "$user.example" --port 80
+	owners+=("$pid")
+	until_true responds admin /v1/services/cart 200 "$user.example"
+done
+created() {
+	synod --json stat "$1" | grep -o '"created": *[0-9]*'
+}
+revision=$(created /services/cart)
+[ "$(created /services/cart/team)" = "$revision" ] || fail "the service and its first instance took two writes"
+kill_own TERM "${owners[@]}"
+wait "${owners[@]}" || true
+owners=()
+
 # A user without rules, such as a metrics scraper, gets the number of suspects without their names.
 ensemble_user scraper
 for i in 1 2 3; do
