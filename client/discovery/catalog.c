@@ -102,19 +102,17 @@ void
 catalog_fini(struct catalog *catalog)
 {
 	ordered_each(catalog->known, free_node, NULL);
+	hash_map_fini(&catalog->by_hash);
 }
 
 static struct instance *
 find_known(const struct catalog *catalog, const char *id)
 {
-	const struct ordered_node *node = catalog->known;
+	HASH_MAP_EACH_MATCH (entry, &catalog->by_hash, hash_bytes(slice_of(id))) {
+		struct instance *instance = HASH_ITEM(entry, struct instance, by_hash);
 
-	while (node != NULL) {
-		int order = strcmp(id, instance_of(node)->id);
-
-		if (order == 0)
-			return instance_of(node);
-		node = node->children[order > 0];
+		if (strcmp(id, instance->id) == 0)
+			return instance;
 	}
 	return NULL;
 }
@@ -147,6 +145,7 @@ know(struct catalog *catalog, const char *id, uint64_t now_ms)
 	if (instance == NULL)
 		return NULL;
 	ordered_insert(&catalog->known, &instance->by_id, compare_ids);
+	hash_map_insert(&catalog->by_hash, &instance->by_hash, hash_bytes(slice_of(id)));
 	catalog->known_count++;
 	begin_absence(catalog, instance, now_ms);
 	return instance;
@@ -189,22 +188,20 @@ struct said {
 	uint64_t modified;
 };
 
-/* RECORD, as it was read, becomes the instance's. */
+/* Complete and retain RECORD, which must not be shared yet. */
 static int
-set_record(struct catalog *catalog, struct instance *instance, const struct record *read,
+set_record(struct catalog *catalog, struct instance *instance, struct record *record,
            const struct said *said)
 {
-	struct record *record =
-		record_with(read, said->is_suspect, said->owner, said->created, said->modified);
-	struct target *target;
+	struct target *target = record != NULL ? target_new(record, instance->health) : NULL;
 
-	if (record == NULL)
+	if (target == NULL)
 		return SYNOD_NO_MEMORY;
-	target = target_new(record, instance->health);
-	if (target == NULL) {
-		record_release(record);
-		return SYNOD_NO_MEMORY;
-	}
+	record->instance.is_suspect = said->is_suspect;
+	record->instance.owner = said->owner;
+	record->instance.created = said->created;
+	record->instance.modified = said->modified;
+	record_retain(record);
 	instance_clear(instance);
 	instance->record = record;
 	instance->target = target;
@@ -270,9 +267,8 @@ set_said(struct catalog *catalog, struct instance *instance, const struct said *
 	int error = SYNOD_OK;
 
 	if (instance->record != NULL) {
-		struct record *record = instance->record;
+		struct record *record = record_copy(&instance->record->instance);
 
-		record_retain(record);
 		error = set_record(catalog, instance, record, said);
 		record_release(record);
 	}
@@ -480,6 +476,7 @@ forget_absent(struct catalog *catalog, uint64_t now_ms)
 
 		end_absence(catalog, oldest);
 		ordered_remove(&catalog->known, &oldest->by_id, compare_ids);
+		hash_map_remove(&catalog->by_hash, &oldest->by_hash);
 		catalog->known_count--;
 		instance_free(oldest);
 		oldest = next;

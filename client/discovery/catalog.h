@@ -19,6 +19,7 @@
 
 #include "client/discovery/balance/balance.h"
 #include "client/record/usable.h"
+#include "shared/base/hash_map.h"
 
 /* How long an instance that is gone is remembered, and how many of them are. */
 #define CATALOG_ABSENCE_MS  60000
@@ -46,6 +47,7 @@ struct instance {
 	struct slate_change change;
 	TAILQ_ENTRY(instance) absence; /* unless it is present */
 	struct ordered_node by_id;
+	struct hash_entry by_hash;
 	char id[];
 };
 
@@ -60,6 +62,7 @@ struct catalog {
 	size_t path_size;
 	const struct synod_filter *filter;
 	struct ordered_node *known; /* by id; those that are gone, too */
+	struct hash_map by_hash;    /* the same, for lookups */
 	size_t known_count;
 	TAILQ_HEAD(absent_list, instance) absent; /* the oldest absence first */
 	size_t absent_count;

@@ -48,7 +48,9 @@ profile_pump(struct session *session)
 	if (!profile->may_report)
 		return;
 	profile->is_reported = true;
-	placement_write_profile(&uplink->output, ++uplink->ping_number, &profile->current);
+	uplink->gets_away_notice |= uplink->is_listening; /* which saves a PING */
+	placement_write_profile(&uplink->output, ++uplink->ping_number, uplink->is_listening,
+	                        &profile->current);
 }
 
 void

@@ -260,6 +260,8 @@ set_current(struct uplink *uplink, struct connection *connection, unsigned index
 	uplink->index = index;
 	uplink->level = level;
 	uplink->heard_us = now_us;
+	uplink->members_version = 0;
+	uplink->next_ping_us = now_us; /* find out whether it has a leader */
 }
 
 void
@@ -270,6 +272,9 @@ uplink_use(struct uplink *uplink, const struct uplink_attempt *attempt, uint64_t
 	uplink_set_cluster(uplink, attempt);
 	set_current(uplink, attempt->connection, attempt->index, attempt->level, now_us);
 	uplink->route.entries[attempt->index].member = attempt->member;
+	uplink->members_version = attempt->members_version;
+	if (attempt->has_leader)
+		uplink->next_ping_us += UPLINK_LISTEN_MS * UINT64_C(1000);
 	logins_choose(&uplink->logins);
 	if (login->size == 0 && !login->failed) {
 		uplink_go_up(uplink, now_us);

@@ -108,6 +108,9 @@ struct uplink_attempt {
 	unsigned level;
 	uint64_t member;
 	uint8_t cluster_id[CLUSTER_ID_SIZE];
+	/* From its PONG. */
+	bool has_leader;
+	uint64_t members_version;
 };
 
 struct uplink {

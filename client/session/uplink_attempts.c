@@ -83,14 +83,14 @@ fail(struct uplink *uplink, struct uplink_attempt *attempt, int error, const cha
 
 /* The member has responded: use it, unless it cannot serve or the current one is back. */
 static void
-finish(struct uplink *uplink, struct uplink_attempt *attempt, uint64_t away_ms, uint64_t now_us)
+finish(struct uplink *uplink, struct uplink_attempt *attempt, struct pong pong, uint64_t now_us)
 {
 	const char *why = NULL;
 	int error = uplink_check_cluster(uplink, attempt, now_us, &why);
 
 	if (error != SYNOD_OK) {
 		fail(uplink, attempt, error, why, now_us);
-	} else if (away_ms >= UPLINK_AWAY_MS) {
+	} else if (pong.away_ms >= UPLINK_AWAY_MS) {
 		uplink_note_away(uplink, attempt->index);
 		fail(uplink, attempt, SYNOD_NO_QUORUM, UPLINK_AWAY_TEXT, now_us);
 	} else if (uplink_is_connected(uplink) && uplink_heard_us(uplink) > attempt->dialled_us) {
@@ -100,7 +100,9 @@ finish(struct uplink *uplink, struct uplink_attempt *attempt, uint64_t away_ms, 
 
 		if (uplink_is_connected(uplink))
 			uplink_fail_timeout(uplink, now_us);
-		if (winner.is_probing && away_ms == 0)
+		winner.members_version = pong.members_version;
+		winner.has_leader = winner.is_probing && pong.away_ms == 0;
+		if (winner.has_leader)
 			uplink_note_leader(uplink);
 		uplink_end_attempts(uplink);
 		uplink_use(uplink, &winner, now_us);
@@ -126,7 +128,7 @@ on_hello(struct uplink *uplink, struct uplink_attempt *attempt, const struct fra
 	if (attempt->has_cluster)
 		memcpy(attempt->cluster_id, hello.cluster_id.bytes, CLUSTER_ID_SIZE);
 	if (!attempt->is_probing)
-		finish(uplink, attempt, 0, now_us);
+		finish(uplink, attempt, (struct pong){0}, now_us);
 }
 
 static int
@@ -148,7 +150,7 @@ on_frame(struct connection *connection, const struct frame *frame)
 	else if (frame->type == FRAME_PONG && handshake_read_pong(frame, &pong) != SYNOD_OK)
 		fail(uplink, attempt, SYNOD_BAD_MESSAGE, NULL, now_us);
 	else if (frame->type == FRAME_PONG)
-		finish(uplink, attempt, pong.away_ms, now_us);
+		finish(uplink, attempt, pong, now_us);
 	return SYNOD_OK;
 }
 

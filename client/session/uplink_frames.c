@@ -111,8 +111,6 @@ uplink_go_up(struct uplink *uplink, uint64_t now_us)
 	uplink->away_ms = 0;
 	uplink->gets_away_notice = false;
 	uplink->hedges_early = false;
-	uplink->members_version = 0;
-	uplink->next_ping_us = now_us; /* find out whether it has a leader */
 	uplink->was_useful = false;
 	uplink_note_address(uplink, now_us);
 	uplink->handler->on_up(uplink->owner);

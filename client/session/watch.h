@@ -2,8 +2,7 @@
  * Watches: kept in the session's actor, resumed on every connection.
  *
  * Each WATCH request has a number of its own, so that events of an earlier one are
- * known by it and dropped.  A number is the watch's slot in a table plus a serial
- * number, so that an event finds its watch without searching.
+ * known by it and dropped.
  *
  * On a new connection the watches are asked for first.  Until all are answered no
  * other request leaves, but for SYNOD_LOCAL reads: the member holds back answers
@@ -25,7 +24,6 @@
 
 struct session;
 
-#define WATCH_SLOTS          16384 /* a power of two above WATCHES_PER_CLIENT_MAX */
 #define WATCH_QUEUE_SIZE_MAX (4u << 20)
 #define DELIVERY_OVERHEAD    4096 /* what one in the queue costs besides what it says */
 
@@ -71,9 +69,9 @@ struct synod_watch {
 	bool may_restart;  /* see watch_open_at() */
 	bool must_confirm; /* its next WATCH is linearizable, even if it allows stale data */
 	bool allows_stale;
-	bool reports_start;        /* see watch_open_confirmed(); cleared once it has */
-	unsigned slot;             /* in the table */
-	struct hash_entry by_path; /* while it is WATCH_SHARED */
+	bool reports_start;          /* see watch_open_confirmed(); cleared once it has */
+	struct hash_entry by_number; /* unless that is 0 */
+	struct hash_entry by_path;   /* while it is WATCH_SHARED */
 	struct position position;
 	struct synod_change *held; /* see delivery_hold_back(); `position` includes it */
 	/* Its queue. */
@@ -93,8 +91,7 @@ TAILQ_HEAD(watch_list, synod_watch);
 /* The watches of a session. */
 struct watches {
 	struct watch_list list;
-	struct synod_watch **slots; /* WATCH_SLOTS of them, once there is a watch */
-	unsigned next_slot;
+	struct hash_map by_number;
 	uint64_t serial;
 	unsigned holding_count;
 	uint64_t limited_us;       /* some that go on are refused with LIMIT since then; 0: none */

@@ -39,33 +39,26 @@ watches_fini(struct session *session)
 	one_shots_fini(session);
 	free(session->watches.locks.recent);
 	delivery_free(session->watches.scratch);
-	free(session->watches.slots);
+	hash_map_fini(&session->watches.by_number);
 }
 
 /* ---- numbers ---- */
 
-static bool
-take_slot(struct watches *watches, struct synod_watch *watch)
+static void
+set_number(struct watches *watches, struct synod_watch *watch, uint64_t number)
 {
-	if (watches->slots == NULL)
-		watches->slots = calloc(WATCH_SLOTS, sizeof(struct synod_watch *));
-	if (watches->slots == NULL)
-		return false;
-	/* More slots than watches: a free one is found after a few steps. */
-	while (watches->slots[watches->next_slot] != NULL)
-		watches->next_slot = (watches->next_slot + 1) % WATCH_SLOTS;
-	watch->slot = watches->next_slot;
-	watches->slots[watch->slot] = watch;
-	return true;
+	if (watch->number != 0)
+		hash_map_remove(&watches->by_number, &watch->by_number);
+	watch->number = number;
+	if (number != 0)
+		hash_map_insert(&watches->by_number, &watch->by_number, hash_integer(number));
 }
 
 static struct synod_watch *
 find(const struct watches *watches, uint64_t number)
 {
-	struct synod_watch *watch =
-		watches->slots != NULL ? watches->slots[number % WATCH_SLOTS] : NULL;
-
-	return watch != NULL && watch->number == number ? watch : NULL;
+	return HASH_ITEM(hash_map_find(&watches->by_number, hash_integer(number)),
+	                 struct synod_watch, by_number);
 }
 
 /* ---- asking ---- */
@@ -80,7 +73,7 @@ send_unwatch(struct session *session, struct synod_watch *watch)
 	if (watch->number == 0)
 		return;
 	request_body_encode(&body, &unwatch);
-	watch->number = 0;
+	set_number(&session->watches, watch, 0);
 	if (session->uplink.state == UPLINK_UP && !body.failed)
 		requests_send_unwatch(session, &watch->call, buffer_slice(&body));
 	buffer_fini(&body);
@@ -138,7 +131,7 @@ prepare(struct session *session, struct call *call)
 		request.flags = WATCH_LOCKS;
 	position_resume(&watch->position);
 	watch->asks_initial = (request.flags & WATCH_INITIAL) != 0;
-	watch->number = ++session->watches.serial * WATCH_SLOTS + watch->slot;
+	set_number(&session->watches, watch, ++session->watches.serial);
 	request.watch = watch->number;
 	call->consistency =
 		watch->allows_stale && !watch->must_confirm ? SYNOD_LOCAL : SYNOD_LINEARIZABLE;
@@ -219,7 +212,7 @@ static void
 end(struct session *session, struct synod_watch *watch, int error, struct slice message)
 {
 	leave_backlog(session, watch);
-	watch->number = 0;
+	set_number(&session->watches, watch, 0);
 	watch->life = WATCH_ENDED;
 	if (watch == session->watches.locks.watch)
 		lock_watch_unshare(session);
@@ -291,7 +284,7 @@ watches_on_refusal(struct session *session, struct call *call)
 	if (call->op == OP_PATH_WATCH)
 		return;
 	watch = watch_of_call(call);
-	watch->number = 0; /* there is none of that number */
+	set_number(&session->watches, watch, 0); /* there is none of that number */
 	set_holding(session, watch, true);
 }
 
@@ -511,7 +504,7 @@ watches_on_down(struct session *session)
 	one_shots_on_down(session);
 	TAILQ_FOREACH(watch, &session->watches.list, link)
 	{
-		watch->number = 0;
+		set_number(&session->watches, watch, 0);
 		if (watch->scope == WATCH_OWNED)
 			leave_backlog(session, watch);
 		if (watch->life == WATCH_OPEN)
@@ -547,8 +540,6 @@ watches_drop(struct session *session, struct synod_watch *watch)
 	if (watch->life == WATCH_SHARED)
 		hash_map_remove(&session->watches.locks.sharers, &watch->by_path);
 	watch->life = WATCH_ENDED;
-	if (session->watches.slots != NULL && session->watches.slots[watch->slot] == watch)
-		session->watches.slots[watch->slot] = NULL;
 	TAILQ_REMOVE(&session->watches.list, watch, link);
 	if (watch != session->watches.locks.watch)
 		atomic_fetch_sub(&session->watches.count, 1);
@@ -566,9 +557,7 @@ watches_take_in(struct session *session, struct synod_watch *watch)
 	}
 	/* What is asked for later could overtake the watch, where the member is behind: it may be
 	 * sent only once the watch has begun.  A state that is told first makes up for that. */
-	if (!take_slot(&session->watches, watch))
-		end(session, watch, SYNOD_NO_MEMORY, (struct slice){NULL, 0});
-	else if (watch->life == WATCH_SHARED)
+	if (watch->life == WATCH_SHARED)
 		hash_map_insert(&session->watches.locks.sharers, &watch->by_path,
 		                hash_bytes(slice_of(watch->path)));
 	else
@@ -644,7 +633,7 @@ watches_close(struct session *session)
 	{
 		leave_backlog(session, watch);
 		watch->life = WATCH_ENDED;
-		watch->number = 0;
+		set_number(&session->watches, watch, 0);
 		watch_shut(watch);
 	}
 }

@@ -8,14 +8,14 @@
 #include "shared/protocol/frame.h"
 
 void
-placement_write_profile(struct buffer *out, uint64_t number,
+placement_write_profile(struct buffer *out, uint64_t number, bool notify,
                         const struct placement_profile *profile)
 {
 	size_t begin = frame_begin(out, FRAME_PING);
 
 	pack_array(out, 3);
 	pack_u64(out, number);
-	pack_bool(out, false);
+	pack_bool(out, notify);
 	pack_array(out, 2);
 	pack_string(out, slice_of(profile->site));
 	pack_bool(out, profile->is_writer);

@@ -31,7 +31,7 @@ struct move_hint {
 };
 
 /* Append a whole PING frame with PROFILE. */
-void placement_write_profile(struct buffer *out, uint64_t number,
+void placement_write_profile(struct buffer *out, uint64_t number, bool notify,
                              const struct placement_profile *profile);
 
 /* Return true if BODY, that of a PING, has a well-formed profile. */

@@ -13,8 +13,8 @@
 
 struct stripe {
 	_Alignas(2 * CACHE_LINE_SIZE) pthread_mutex_t lock;
-	atomic_bool is_awaited; /* by an update, which holds the picker's turnstile */
-	const struct slate *slate;
+	atomic_bool is_awaited;    /* by an update, which holds the picker's turnstile */
+	const struct slate *slate; /* NULL until its first pick, so that updates can skip it */
 	struct chance chance;
 	struct picker *picker;
 	/* Picks that are not done, and one for the picker that is open. */
@@ -27,7 +27,8 @@ struct picker {
 	pthread_mutex_t turnstile;
 	struct balance_options options;
 	struct clock *clock;
-	struct slate *slate; /* what the stripes have */
+	atomic_uint stripes_with_slate; /* a bit for each */
+	_Atomic(struct slate *) slate;  /* what those have */
 	struct slate *spare;
 	bool is_spare_behind; /* an update ran out of memory */
 	unsigned generation;  /* process_generation() of the process that created it */
@@ -96,13 +97,12 @@ stripe_release(struct stripe *stripe)
 }
 
 static void
-stripe_init(struct stripe *stripe, struct picker *picker)
+stripe_init(struct stripe *stripe, struct picker *picker, struct chance *seeds)
 {
 	pthread_mutex_init(&stripe->lock, NULL);
-	stripe->slate = picker->slate;
 	stripe->picker = picker;
-	stripe->chance.random = clock_random(picker->clock) | 1;
-	stripe->chance.turns[0] = stripe->chance.turns[1] = clock_random(picker->clock) >> 32;
+	stripe->chance.random = chance_next(seeds) | 1;
+	stripe->chance.turns[0] = stripe->chance.turns[1] = chance_next(seeds) >> 32;
 	atomic_init(&stripe->picks, 1);
 }
 
@@ -110,6 +110,7 @@ struct picker *
 picker_new(const struct balance_options *options, struct clock *clock)
 {
 	struct picker *picker;
+	struct chance seeds = {.random = clock_random(clock) | 1};
 	void *memory;
 
 	if (posix_memalign(&memory, _Alignof(struct picker), sizeof *picker) != 0)
@@ -129,7 +130,7 @@ picker_new(const struct balance_options *options, struct clock *clock)
 	picker->slate = slate_new(&picker->options);
 	picker->spare = slate_new(&picker->options);
 	for (unsigned i = 0; i < STRIPES; i++)
-		stripe_init(&picker->stripes[i], picker);
+		stripe_init(&picker->stripes[i], picker, &seeds);
 	if (picker->slate == NULL || picker->spare == NULL ||
 	    (options->zone != NULL && picker->zone == NULL)) {
 		picker_free(picker);
@@ -185,14 +186,18 @@ static void
 publish(struct picker *picker)
 {
 	struct slate *slate = picker->spare;
+	unsigned stripes;
 
+	/* A first pick sets its bit before it reads the slate, so one of the two sees the other. */
+	picker->spare = atomic_exchange(&picker->slate, slate);
+	stripes = atomic_load(&picker->stripes_with_slate);
 	for (unsigned i = 0; i < STRIPES; i++) {
+		if ((stripes & 1U << i) == 0)
+			continue;
 		lock_for_update(&picker->stripes[i]);
 		picker->stripes[i].slate = slate;
 		pthread_mutex_unlock(&picker->stripes[i].lock);
 	}
-	picker->spare = picker->slate;
-	picker->slate = slate;
 }
 
 int
@@ -251,6 +256,10 @@ picker_pick(struct picker *picker, const struct synod_pick_options *options,
 	int error;
 
 	lock_for_pick(stripe);
+	if (stripe->slate == NULL) {
+		atomic_fetch_or(&picker->stripes_with_slate, 1U << (stripe - picker->stripes));
+		stripe->slate = atomic_load(&picker->slate);
+	}
 	error = slate_pick(stripe->slate, options, &stripe->chance, now_ms, &target);
 	pthread_mutex_unlock(&stripe->lock);
 	if (error != SYNOD_OK) {

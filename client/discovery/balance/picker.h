@@ -3,7 +3,7 @@
  *
  * Threads are spread over stripes, each with a lock and chance of its own, so that
  * they meet only where the same instance is picked.  There are two copies of the slate.
- * An update changes the spare copy, publishes it by locking every stripe once, and then
+ * An update changes the spare copy, publishes it by locking each used stripe once, and then
  * repeats the change in the other copy, which has no readers left.  So a pick waits
  * only for the exchange of a pointer, and sees all of an update or nothing.  An update
  * waits only for the picks that have begun.

@@ -188,6 +188,8 @@ zones_form_groups(struct slate *slate)
 	uint64_t even_share;
 
 	slate->own = own_group(slate);
+	if (!zones_matter(slate->options)) /* the other groups stay empty */
+		return;
 	slate->remote = remote_group(slate, 0);
 	even_share = (slate->own.weight + slate->remote.weight) / zone_count(slate);
 	slate->spill = remote_group(slate, even_share + 1);

@@ -345,11 +345,11 @@ hears_of_members_that_come_while_it_is_connected(void **state)
 	setting_open(setting, 1, 0);
 	assert_int_equal(get(100, &reply), SYNOD_OK);
 	fake_world_run_for(setting->world, 3 * UPLINK_IDLE_MS);
-	assert_int_equal(fake_member_requests(setting->members[0], OP_MEMBERS), 2);
+	assert_int_equal(fake_member_requests(setting->members[0], OP_MEMBERS), 1);
 	fake_member_set_members(setting->members[0], fake_member_address(setting->members[1]));
 	fake_member_set_members_version(setting->members[0], 2);
 	fake_world_run_for(setting->world, 3 * UPLINK_IDLE_MS);
-	assert_int_equal(fake_member_requests(setting->members[0], OP_MEMBERS), 3);
+	assert_int_equal(fake_member_requests(setting->members[0], OP_MEMBERS), 2);
 	fake_member_stop(setting->members[0]);
 	assert_int_equal(get(1000, &reply), SYNOD_OK);
 }

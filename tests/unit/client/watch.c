@@ -668,8 +668,8 @@ ignores_events_of_watches_that_it_does_not_know(void **state)
 	setting_open(setting, 1, 0);
 	open_watch("/a", (struct synod_watch_options){0});
 	pack_changes(&items, &told, 1);
-	fake_watch_tell(at_member("/a")->connection, at_member("/a")->number + WATCH_SLOTS,
-	                EVENT_CHANGES, 101, false, buffer_slice(&items), false);
+	fake_watch_tell(at_member("/a")->connection, at_member("/a")->number + 1000, EVENT_CHANGES,
+	                101, false, buffer_slice(&items), false);
 	buffer_fini(&items);
 	fake_world_run_for(setting->world, 100);
 	assert_int_equal(connections(), 1);
