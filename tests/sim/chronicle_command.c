@@ -20,16 +20,30 @@
 #include "tests/sim/workload/living.h"
 #include "tests/sim/workload/zookeeper.h"
 
+/* Of a registration's transaction, this is the creation of the service. */
+static bool
+find_creation(const struct command *command, struct operation *operation)
+{
+	struct transaction transaction;
+
+	if (command->op == OP_CREATE || command->op == OP_PUT || command->op == OP_ACQUIRE ||
+	    command->op == OP_REGISTER)
+		return operation_decode(command->op, command->body, operation, NULL) == SYNOD_OK;
+	if (command->op != OP_TXN ||
+	    transaction_decode(command->body, &transaction, NULL) != SYNOD_OK ||
+	    transaction.else_count == 0)
+		return false;
+	operation_next(&transaction.else_operations, operation);
+	return operation->op == OP_CREATE && operation->kind == SYNOD_SERVICE;
+}
+
 /* Of what makes nodes: where, and of which kind. */
 static void
 take_operation(struct commanded *to, const struct command *command)
 {
 	struct operation operation;
 
-	if ((command->op != OP_CREATE && command->op != OP_PUT && command->op != OP_ACQUIRE &&
-	     command->op != OP_REGISTER) ||
-	    operation_decode(command->op, command->body, &operation, NULL) != SYNOD_OK ||
-	    operation.path.size >= sizeof to->path)
+	if (!find_creation(command, &operation) || operation.path.size >= sizeof to->path)
 		return;
 	memcpy(to->path, operation.path.bytes, operation.path.size);
 	to->is_prefix = (operation.flags & OP_SEQUENTIAL) != 0;

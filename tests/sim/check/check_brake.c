@@ -493,6 +493,9 @@ set_kind(struct known *node, const struct commanded *command, uint64_t owner, bo
 		node->kind = SYNOD_TTL;
 	} else if (is_new && owner != 0 && command->op == OP_KV_WRITE) {
 		node->kind = SYNOD_LEASED;
+	} else if (command->op == OP_TXN && command->kind == SYNOD_SERVICE && owner != 0) {
+		node->kind = SYNOD_EPHEMERAL; /* the record of a registration */
+		node->loss_ms = 0;
 	} else if (owner != 0 && node->owner == 0) {
 		node->kind = SYNOD_EPHEMERAL; /* in a transaction */
 	}
