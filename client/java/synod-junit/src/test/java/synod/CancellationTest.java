@@ -110,7 +110,7 @@ class CancellationTest {
                 core.read(() -> core.scopes.size()
                         + core.turns.size()
                         + core.contenders.size()
-                        + core.subscriptions.size()
+                        + (core.subscriptions.size() - 1) // the session keeps its lock watch
                         + core.keepalives.leases.size()));
     }
 
