@@ -93,7 +93,8 @@ def check_files(machine):
     expected = {"service:web:1": "critical", "beat": "critical", "service:web:3": "critical", "lag": "critical",
                 "service:cache": "warning", "disk": "passing", "serfHealth": "passing"}
     path = f"health/node/{machine.name}"
-    until("the files' checks run", lambda: {c["CheckID"]: c["Status"] for c in machine.request("GET", path)} == expected)
+    until("the files' checks run",
+          lambda: {c["CheckID"]: c["Status"] for c in machine.request("GET", path)} == expected)
     assert machine.request("GET", "agent/checks")["service:web:3"]["Notes"] == "one\n  two\n"
     found = machine.request("GET", f"catalog/node/{machine.name}")
     web, database = found["Services"]["web"], found["Services"]["db-1"]

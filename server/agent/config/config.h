@@ -10,7 +10,10 @@
 
 #define AGENT_CONFIG_ERROR_SIZE 1024
 
-enum agent_definition_kind { AGENT_DEFINITION_SERVICE, AGENT_DEFINITION_CHECK };
+enum agent_definition_kind {
+	AGENT_DEFINITION_SERVICE,
+	AGENT_DEFINITION_CHECK
+};
 
 /*
  * BODY is a request for /v1/agent/service/register or /v1/agent/check/register, with the API's
@@ -35,8 +38,8 @@ struct agent_config {
 
 /*
  * Read the *.json and *.hcl files of DIRECTORY, in the order of their names.  If one is bad, return
- * false, leave CONFIG empty, and write "FILE:LINE: cause" into ERROR.  The error, the origins and the
- * names of ignored settings contain no control characters and no tokens.
+ * false, leave CONFIG empty, and write "FILE:LINE: cause" into ERROR.  The error, the origins and
+ * the names of ignored settings contain no control characters and no tokens.
  */
 bool agent_config_read(const char *directory, struct agent_config *config,
                        char error[AGENT_CONFIG_ERROR_SIZE]);

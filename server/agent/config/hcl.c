@@ -191,7 +191,8 @@ word_size(const char *text)
 {
 	size_t size = 0;
 
-	while (isalnum((uint8_t)text[size]) || memchr("_-.+", text[size], 4) != NULL)
+	while (isalnum((uint8_t)text[size]) ||
+	       (text[size] != '\0' && strchr("_-.+", text[size]) != NULL))
 		size++;
 	return size;
 }

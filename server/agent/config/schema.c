@@ -183,7 +183,7 @@ convert_strings(struct config_reader *reader, const struct hcl_value *entry)
 static cJSON *
 convert_plain(struct config_reader *reader, const struct hcl_value *entry, enum field_type type)
 {
-	static const char *const problems[] = {
+	static const char *const problems[IGNORED + 1] = {
 		[STRING] = "must be a string in double quotes",
 		[NUMBER] = "must be a whole number of up to nine digits, without quotes",
 		[BOOL] = "must be true or false, without quotes",
