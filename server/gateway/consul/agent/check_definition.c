@@ -361,7 +361,7 @@ validate(const struct consul_check *check, struct definition_error *error)
 	const char *id = definition.id;
 	char why[INSTANCE_WHY_SIZE];
 
-	if (error->status != 0)
+	if (error->status != 0 || id == NULL)
 		return false;
 	if (strncmp(id, SERVICE_MAINTENANCE_PREFIX, strlen(SERVICE_MAINTENANCE_PREFIX)) == 0 ||
 	    strcmp(id, NODE_MAINTENANCE_ID) == 0)
