@@ -12,7 +12,8 @@ ANN, BOB = add_user("ann", "/services/api"), add_user("bob", "/services/other")
 
 
 def files_are_registered_once_a_member_is_reachable(agent: Agent) -> None:
-    agent.write("web", service={"name": "web", "port": 80, "check": agent.http_check("web")}, node_meta={"rack": "r1"}, ui=True)
+    agent.write("web", service={"name": "web", "port": 80, "check": agent.http_check("web")}, node_meta={"rack": "r1"},
+                ui=True)
     agent.write("disk", check={"name": "disk", "args": ["echo", "it's", "$HOME; *"], "interval": "1s"})
     agent.host.cut()
     agent.start()
@@ -57,11 +58,13 @@ def scripts_end_with_their_children(agent: Agent) -> None:
     scripts = {"warns": "exit 1", "long": "seq 100000; printf '\\033\\0end'; exit 2", "slow": "sleep 600",
                "parent": f"sleep 600 & echo $! >{file}; wait"}
     agent.write("scripts", checks=[
-        {"name": name, "args": ["sh", "-c", text], "interval": "1h", "status": "passing", "timeout": "1s" if name == "slow" else "1h"}
+        {"name": name, "args": ["sh", "-c", text], "interval": "1h", "status": "passing",
+         "timeout": "1s" if name == "slow" else "1h"}
         for name, text in scripts.items()])
     agent.put("reload")
     expect(warns="warning", long="critical", slow="critical")
-    wait_until(lambda: checks()["long"]["Output"].endswith("100000\n??end") and "timed out" in checks()["slow"]["Output"], checks)
+    wait_until(lambda: checks()["long"]["Output"].endswith("100000\n??end")
+               and "timed out" in checks()["slow"]["Output"], checks)
     child = wait_until(lambda: file.exists() and file.read_text().strip())
     assert not has_ended(child)
     (agent.files / "scripts.json").unlink()
@@ -77,14 +80,16 @@ def the_api_registers_probes_but_no_scripts(agent: Agent) -> None:
         port = server.add_insecure_port("127.0.0.1:0")
         server.start()
     odd = "a/b ?%é"
-    agent.put("service/register", {"Name": "api", "Checks": [{"CheckID": "grpc", "GRPC": f"127.0.0.1:{port}", "Interval": "1s"}]}, ANN)
+    agent.put("service/register",
+              {"Name": "api", "Checks": [{"CheckID": "grpc", "GRPC": f"127.0.0.1:{port}", "Interval": "1s"}]}, ANN)
     agent.put("check/register", {"Name": odd, "ServiceID": "api", "TCP": f":{agent.port}", "Interval": "1s"}, ANN)
     expect(grpc="passing", **{odd: "passing"})
     server.stop(0).wait()
     expect(grpc="critical")
     agent.put("check/register", {"Name": "x", "Args": ["true"], "Interval": "1s"}, status=400)
     agent.put("check/register", {"Name": "x", "TCP": "10.77.0.1:1", "Interval": "1s"}, status=400)
-    agent.put(f"service/register?replace-existing-checks&token={ANN}", {"Name": "api", "Check": agent.http_check("api")}, "")
+    agent.put(f"service/register?replace-existing-checks&token={ANN}",
+              {"Name": "api", "Check": agent.http_check("api")}, "")
     expect(api="passing", grpc=None, x=None)
     agent.consul("services", "register", "-name=brief")
     agent.consul("services", "deregister", "-id=brief")

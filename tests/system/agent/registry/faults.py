@@ -30,7 +30,8 @@ def expect_all(status: str) -> None:
 
 def results_are_those_of_consul(agent: Agent) -> None:
     scripts = [["sh", "-c", f"echo out; echo error >&2; exit {code}"] for code in (0, 1, 2, 255)] + [["seq", "1000"]]
-    others = [{"args": ["/missing"]}, {"args": ["sh", "-c", "echo x; kill $$"]}, {"args": ["sleep", "9"], "timeout": "1s"},
+    others = [{"args": ["/missing"]}, {"args": ["sh", "-c", "echo x; kill $$"]},
+              {"args": ["sleep", "9"], "timeout": "1s"},
               *({"tcp": f"localhost:{port}"} for port in agent.targets.ports.values()),
               *({"http": f"http://localhost:{agent.port}/{code}"} for code in (204, 404, 429))]
     agent.targets.statuses.update({f"/{code}": code for code in (204, 404, 429)})
@@ -38,16 +39,20 @@ def results_are_those_of_consul(agent: Agent) -> None:
                    for check in [{"args": script, "output_max_size": 20} for script in scripts] + others]
     agent.write("compared", service={"name": "compared", "checks": definitions})
     agent.start()
-    control = agent.host.start("consul", "agent", "-dev", "-http-port=8501", "-dns-port=-1", "-enable-local-script-checks",
-                               "-hcl=disable_update_check=true", f"-config-file={agent.files}/compared.json", stdout=subprocess.DEVNULL)
+    control = agent.host.start("consul", "agent", "-dev", "-http-port=8501", "-dns-port=-1",
+                               "-enable-local-script-checks",
+                               "-hcl=disable_update_check=true", f"-config-file={agent.files}/compared.json",
+                               stdout=subprocess.DEVNULL)
 
     def results(port: int) -> list[Any]:
         status, text = agent.ask("GET", "/v1/agent/checks", port=port)
-        found = [json.loads(text if status == 200 else "{}").get(f"service:compared:{i + 1}") for i in range(len(definitions))]
+        found = [json.loads(text if status == 200 else "{}").get(f"service:compared:{i + 1}")
+                 for i in range(len(definitions))]
         return [(check["Name"], check["Type"], check["Status"], check["Output"] if i < len(scripts) else "")
                 for i, check in enumerate(found) if check and check["Output"]]
 
-    wait_until(lambda: len(results(8501)) == len(results(8500)) == len(definitions), lambda: f"{results(8500)}\n{results(8501)}")
+    wait_until(lambda: len(results(8501)) == len(results(8500)) == len(definitions),
+               lambda: f"{results(8500)}\n{results(8501)}")
     assert results(8500) == results(8501), f"{results(8500)}\n{results(8501)}"
     control.kill()
     (agent.files / "compared.json").unlink()
@@ -59,12 +64,14 @@ def resolved_names_obey_check_networks(agent: Agent) -> None:
     agent.wait_until_ready()
     with socket.create_server(("10.77.0.1", 0)) as listener:
         agent.put("service/register", {"Name": "doomed", "Check": {
-            "TCP": f"outside.test:{listener.getsockname()[1]}", "Interval": "1s", "DeregisterCriticalServiceAfter": "1m"}})
+            "TCP": f"outside.test:{listener.getsockname()[1]}", "Interval": "1s",
+            "DeregisterCriticalServiceAfter": "1m"}})
         wait_until(lambda: "check_networks" in checks()["service:doomed"]["Output"], checks)
 
 
 def reports_survive_the_failure_of_each_member(agent: Agent) -> None:
-    definitions = [{"name": name, "port": 1000 + i, "check": agent.http_check(name, interval="3s")} for i, name in enumerate(NAMES)]
+    definitions = [{"name": name, "port": 1000 + i, "check": agent.http_check(name, interval="3s")}
+                   for i, name in enumerate(NAMES)]
     agent.write("many", services=definitions[:50])
     agent.put("reload")
     for definition in definitions[50:]:
@@ -127,7 +134,8 @@ def a_restore_loses_and_revives_nothing(agent: Agent) -> None:
 def a_reboot_discards_the_results(agent: Agent) -> None:
     flag = DIRECTORY / "hangs"
     agent.write("hangs", service={"name": "hangs", "check": {
-        "id": "hangs", "status": "passing", "args": ["sh", "-c", f"! test -e {flag} || sleep 600"], "interval": "1h", "timeout": "1h"}})
+        "id": "hangs", "status": "passing", "args": ["sh", "-c", f"! test -e {flag} || sleep 600"], "interval": "1h",
+        "timeout": "1h"}})
     agent.put("reload")
     expect(hangs="passing")
     agent.stop()
@@ -147,5 +155,6 @@ def a_removed_host_returns_only_with_a_reload(agent: Agent) -> None:
 
 
 run(results_are_those_of_consul, resolved_names_obey_check_networks, reports_survive_the_failure_of_each_member,
-    a_delayed_deregistration_has_no_effect, a_critical_service_is_deregistered, a_failure_during_a_partition_is_never_hidden,
+    a_delayed_deregistration_has_no_effect, a_critical_service_is_deregistered,
+    a_failure_during_a_partition_is_never_hidden,
     a_restore_loses_and_revives_nothing, a_reboot_discards_the_results, a_removed_host_returns_only_with_a_reload)

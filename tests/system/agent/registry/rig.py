@@ -20,7 +20,8 @@ MEMBERS = sys.argv[1:]
 
 
 def synod(*arguments: str) -> str:
-    return subprocess.check_output([os.environ["ENSEMBLE_SYNOD"], "--timeout", "60", *arguments], input="passphrase\n", text=True).strip()
+    return subprocess.check_output([os.environ["ENSEMBLE_SYNOD"], "--timeout", "60", *arguments], input="passphrase\n",
+                                   text=True).strip()
 
 
 def add_user(name: str, path: str) -> str:
@@ -40,7 +41,8 @@ def shell(command: str) -> None:
 
 def exchange(connection: http.client.HTTPConnection, method: str, path: str, body: Any, token: str) -> tuple[int, str]:
     try:
-        connection.request(method, path, None if body is None else json.dumps(body), {"X-Consul-Token": token} if token else {})
+        connection.request(method, path, None if body is None else json.dumps(body),
+                           {"X-Consul-Token": token} if token else {})
         response = connection.getresponse()
         return response.status, response.read().decode()
     except OSError as error:
@@ -90,12 +92,14 @@ class Agent:
         (self.files / f"{name}.json").write_text(json.dumps(settings))
 
     def http_check(self, name: str, **options: Any) -> dict[str, Any]:
-        return {"id": name, "name": name, "http": f"http://localhost:{self.port}/{name}", "interval": "1s", "timeout": "60s", **options}
+        return {"id": name, "name": name, "http": f"http://localhost:{self.port}/{name}", "interval": "1s",
+                "timeout": "60s", **options}
 
     def start(self, *prefix: str) -> None:
         with open(DIRECTORY / "agent.log", "a") as log:
             self.process = self.host.start(
-                *prefix, os.environ["SYNOD_BIN"] + "/synod-agent", "--join", ",".join(MEMBERS), "--ca", CA, "--node", "host1",
+                *prefix, os.environ["SYNOD_BIN"] + "/synod-agent", "--join", ",".join(MEMBERS), "--ca", CA, "--node",
+                "host1",
                 "--data", str(self.data), "--config-dir", str(self.files), stdout=log, stderr=log)
 
     def wait_until_ready(self) -> None:
