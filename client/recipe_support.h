@@ -45,6 +45,9 @@ int watch_open_confirmed(struct synod *synod, const char *path,
 void handle_begin_batch(struct synod *synod);
 void handle_end_batch(struct synod *synod);
 
+/* Open the session together with the next read, because a write is going to follow that. */
+void handle_expect_write(struct synod *synod);
+
 /* Call this before synod_contend() for the session, so that watch_open_shared() can succeed. */
 void handle_expect_contender(struct synod *synod);
 

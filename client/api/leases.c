@@ -4,6 +4,12 @@
 #include "client/recipe_support.h"
 #include "shared/base/error.h"
 
+void
+handle_expect_write(struct synod *synod)
+{
+	atomic_store(&synod->session->expects_write, true);
+}
+
 unsigned
 handle_session_timeout_ms(struct synod *synod)
 {

@@ -211,7 +211,11 @@ needs_attaching(const struct session *session)
 		return false;
 	if (session->life != LIFE_NONE)
 		return true;
-	return !session->is_closing && !TAILQ_EMPTY(&session->backlogs[BACKLOG_WRITES].queue);
+	if (session->is_closing)
+		return false;
+	return !TAILQ_EMPTY(&session->backlogs[BACKLOG_WRITES].queue) ||
+	       (!TAILQ_EMPTY(&session->backlogs[BACKLOG_READS].queue) &&
+	        atomic_load(&session->expects_write));
 }
 
 void
@@ -238,6 +242,7 @@ life_pump(struct session *session)
 static void
 forget(struct session *session)
 {
+	atomic_store(&session->expects_write, false);
 	session->life = LIFE_NONE;
 	session->is_attached = false;
 	session->id = 0;

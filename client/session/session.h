@@ -117,6 +117,7 @@ struct session {
 	struct actor_item close_item;
 	atomic_bool is_tick_posted;
 	atomic_bool has_cancelled; /* calls that are to end */
+	atomic_bool expects_write; /* see handle_expect_write() */
 	uint64_t now_us;           /* when the present item was taken up */
 	atomic_uint_least64_t public_now_us;
 	struct meter meter; /* any thread may read it */

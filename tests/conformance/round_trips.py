@@ -89,4 +89,4 @@ class RoundTripRelay(FrameRelay):
             async for kind, body in read_frames(reader):
                 self.sent.append(_name_of(kind, body))
                 self._held.append(_Held(self.sent[-1], frame(kind, body), writer))
-                self._forward()
+                self._loop.call_soon(self._forward)  # after the other frames that have arrived with it

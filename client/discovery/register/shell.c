@@ -138,8 +138,11 @@ open_watch(struct synod_service *service)
 	const struct synod_watch_options options = {
 		.initial = true, .with_data = true, .on_event = on_watch, .context = service};
 
-	if (service->id == service->first_id)
+	if (service->id == service->first_id) {
 		fix_path(service);
+		if (service->options.shared) /* it begins with a read */
+			handle_expect_write(service->synod);
+	}
 	return synod_watch_open(service->synod, service->path, &options, &service->watch);
 }
 
