@@ -63,6 +63,7 @@ connection_pool_init(struct connection_pool *pool)
 {
 	TAILQ_INIT(&pool->idle);
 	TAILQ_INIT(&pool->queued);
+	TAILQ_INIT(&pool->queued_blocking);
 	TAILQ_INIT(&pool->active);
 }
 
@@ -92,13 +93,24 @@ connection_pool_trim(struct agent *agent, struct connection_pool *pool, bool clo
 	}
 }
 
+static struct call_list *
+list_of(const struct call *call)
+{
+	bool is_blocking = call->plan.wait_ms > 0 && !call->plan.monitors_lock;
+
+	if (call->state != CALL_QUEUED)
+		return &call->pool->active;
+	return is_blocking ? &call->pool->queued_blocking : &call->pool->queued;
+}
+
 /* Give connections to the calls that wait for one. */
 static void
 serve_queue(struct agent *agent, struct connection_pool *pool)
 {
 	struct call *call;
 
-	while ((call = TAILQ_FIRST(&pool->queued)) != NULL) {
+	while ((call = TAILQ_FIRST(&pool->queued)) != NULL ||
+	       (call = TAILQ_FIRST(&pool->queued_blocking)) != NULL) {
 		struct channel *channel = TAILQ_FIRST(&pool->idle);
 
 		call->is_reused = channel != NULL;
@@ -116,7 +128,7 @@ serve_queue(struct agent *agent, struct connection_pool *pool)
 		} else {
 			return;
 		}
-		TAILQ_REMOVE(&pool->queued, call, link);
+		TAILQ_REMOVE(list_of(call), call, link);
 		TAILQ_INSERT_TAIL(&pool->active, call, link);
 		pool->connecting++;
 		call->channel = channel;
@@ -147,8 +159,7 @@ end_attempt(struct call *call)
 
 	if (pool == NULL)
 		return;
-	struct call_list *list = call->state == CALL_QUEUED ? &pool->queued : &pool->active;
-	TAILQ_REMOVE(list, call, link);
+	TAILQ_REMOVE(list_of(call), call, link);
 	pool->connecting -= call->state == CALL_CONNECTING;
 	channel_close(call->channel);
 	call->channel = NULL;
@@ -238,9 +249,10 @@ should_leave(const struct call *call)
 void
 calls_review(struct upstream *member, bool is_lost)
 {
-	struct call_list *lists[] = {&member->requests.queued, &member->requests.active};
+	struct call_list *lists[] = {&member->requests.queued, &member->requests.queued_blocking,
+	                             &member->requests.active};
 
-	for (size_t i = 0; i < 2; i++)
+	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
 		for (struct call *call = TAILQ_FIRST(lists[i]), *next; call != NULL; call = next) {
 			next = TAILQ_NEXT(call, link);
 			if (is_lost || should_leave(call))
@@ -274,7 +286,7 @@ choose(struct call *call)
 		call->pool =
 			call->plan.heartbeat_of != NULL ? &member->heartbeats : &member->requests;
 		call->state = CALL_QUEUED;
-		TAILQ_INSERT_TAIL(&call->pool->queued, call, link);
+		TAILQ_INSERT_TAIL(list_of(call), call, link);
 		serve_queue(agent, call->pool);
 	}
 }

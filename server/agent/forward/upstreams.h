@@ -27,7 +27,9 @@ enum upstream_state {
 /* Connections to one member, which belong to call.c. */
 struct connection_pool {
 	TAILQ_HEAD(channel_list, channel) idle; /* the last one used is first */
-	TAILQ_HEAD(call_list, call) queued, active;
+	/* The calls in `queued` get a connection first, so that a burst of blocking queries delays
+	 * no renewal of a session. */
+	TAILQ_HEAD(call_list, call) queued, queued_blocking, active;
 	unsigned connecting;
 };
 

@@ -4,6 +4,7 @@ import http.server
 import json
 import os
 import re
+import signal
 import socket
 import socketserver
 import threading
@@ -24,6 +25,7 @@ class Received(NamedTuple):
     member: "Member"
     target: str
     headers: Any
+    connection: int  # counts in the order in which the member has accepted them
 
 
 RECEIVED: list[Received] = []
@@ -52,7 +54,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         member, action = self.server, self.path.split("?")[0].rsplit("/", 1)[1]
         body = self.rfile.read(int(self.headers["Content-Length"]))
-        RECEIVED.append(Received(member, self.path, self.headers))
+        RECEIVED.append(Received(member, self.path, self.headers, member.accepted.index(self.connection)))
         self.close_connection = action in ("lose", "cut", "cut-late", "huge", "hold")
         if action == "readyz":
             time.sleep(member.delay)
@@ -70,17 +72,22 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Member(socketserver.ThreadingTCPServer):
-    daemon_threads, request_queue_size = True, 100
+    daemon_threads, request_queue_size = True, 500
 
     def __init__(self) -> None:
         super().__init__((ENSEMBLE_HOST, 0), Handler)
         self.address = f"{ENSEMBLE_HOST}:{self.server_address[1]}"
+        self.accepted: list[socket.socket] = []
         self.dns = socket.socket(type=socket.SOCK_DGRAM)
         self.dns.bind((ENSEMBLE_HOST, 0))
         self.fields = f"X-Synod-Agent-Protocol: 1\r\nX-Synod-DNS: 0.0.0.0:{self.dns.getsockname()[1]}\r\n"
         self.status, self.advertised, self.delay, self.rcode = 200, "", 0.0, 0
         for serve in self.serve_forever, self.serve_dns:
             threading.Thread(target=serve, daemon=True).start()
+
+    def verify_request(self, request: Any, client_address: Any) -> bool:
+        self.accepted.append(request)
+        return True
 
     def serve_dns(self) -> None:
         while True:
@@ -166,6 +173,21 @@ def slow_clients_delay_only_themselves() -> None:
     assert response_of(reader) == (200, bytes(HUGE))
 
 
+def a_renewal_passes_a_burst_of_blocking_queries() -> None:
+    with Host(13) as host, Agent(host, "web3", [Member().address]) as agent, contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(agent.connect()) for _ in range(200)]
+        agent.ok("GET", "/accepted")
+        agent.process.send_signal(signal.SIGSTOP)
+        os.waitpid(agent.process.pid, os.WUNTRACED)
+        for client in clients[:-10]:
+            client.sendall(b"GET /burst/hold?index=1 HTTP/1.0\r\n\r\n")
+        for client in clients[-10:]:
+            client.sendall(b"PUT /burst/renew/hold HTTP/1.0\r\n\r\n")
+        agent.process.send_signal(signal.SIGCONT)
+        wait_until(lambda: len(received("/burst")) >= len(clients), "all requests have arrived")
+        assert max(request.connection for request in received("/burst/renew")) < 100
+
+
 def a_disconnect_ends_a_blocking_query() -> None:
     with contextlib.closing(AGENT.send("GET", "/gone/hold?index=1")):
         wait_until(lambda: received("/gone/hold"), "the query has arrived")
@@ -234,6 +256,6 @@ with Host(11) as HOST, Agent(HOST, "web1", [A.address, B.address], "--token-file
                  requests_are_normalized_or_refused, slow_clients_delay_only_themselves,
                  a_disconnect_ends_a_blocking_query, dns_queries_move_to_a_member_that_answers,
                  without_a_quorum_lock_monitors_fail_and_stale_reads_work, near_and_advertised_members_are_preferred,
-                 too_many_clients_are_refused):
+                 a_renewal_passes_a_burst_of_blocking_queries, too_many_clients_are_refused):
         print(time.strftime("%T"), step.__name__, flush=True)
         step()
