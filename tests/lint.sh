@@ -69,7 +69,7 @@ declare -A may_include=(
 	[server/daemon]="server/gateway/http server/gateway/rest server/gateway/consul server/gateway/dns server/gateway
 		server/gateway/catalog server/gateway/health server/config server/member server/auth server/zookeeper server/base $shared"
 	[server/agent/config]="server/gateway/consul_format server/base $shared"
-	[server/agent/forward]="server/gateway/http server/gateway/consul_format $gateway"
+	[server/agent/forward]="server/gateway/http server/gateway/dns server/gateway/consul_format $gateway"
 	[server/agent/registry]="server/agent/forward server/agent/config server/gateway/consul server/gateway/health server/gateway/http $catalog"
 	[server/agent]="server/agent/registry server/agent/forward server/agent/config server/daemon server/gateway/consul_format $gateway"
 )

@@ -9,6 +9,7 @@ CONFORMANCE := tests/system/conformance/%
 
 TESTS_ABOUT_access     := unit/auth/% unit/client/login% unit/member/logins fuzz/acl fuzz/credentials %access.sh %permissions.sh \
                           $(addprefix unit/namespace/,access acl% ancestors denial permission)
+TESTS_ABOUT_agent      := unit/agent/% unit/base/advertised
 TESTS_ABOUT_backup     := unit/storage/backup unit/executor/backups unit/member/recovery unit/member/restore_vote %_backup.sh %_recover.sh
 TESTS_ABOUT_cli        := $(call unit_layers,cli json) %/cli_discovery.sh
 TESTS_ABOUT_consul     := unit/gateway/% unit/namespace/kv% fuzz/consul% fuzz/kv fuzz/pattern
