@@ -241,6 +241,7 @@ int synod_fd(UNUSED struct synod *synod) { return HANDLE_FD_LOCAL; }
 int synod_dispatch(UNUSED struct synod *synod) { return SYNOD_OK; }
 uint64_t handle_turns(UNUSED struct synod *synod) { return 0; }
 void handle_await_work(UNUSED struct synod *synod, UNUSED uint64_t turns) { on_model_wait(); }
+void handle_expect_write(UNUSED struct synod *synod) {}
 void handle_interrupt(UNUSED struct synod *synod) {}
 /* clang-format on */
 

@@ -19,6 +19,12 @@ void fake_hook_after(struct synod_hook *hook, unsigned delay_ms);
 #include "tests/unit/client/fake_synod.h"
 #undef synod_hook_after
 
+void
+handle_expect_write(struct synod *synod)
+{
+	(void)synod;
+}
+
 bool
 own_address_now(struct synod *synod, bool accepts_ipv6, char own[OWN_ADDRESS_SIZE])
 {

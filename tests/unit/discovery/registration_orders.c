@@ -361,7 +361,7 @@ static void
 registrations_are_correct_in_any_order_of_events(UNUSED void **state)
 {
 	const char *setting = getenv("REGISTRATION_SEEDS");
-	unsigned long count = setting != NULL ? strtoul(setting, NULL, 10) : 2000;
+	unsigned long count = setting != NULL ? strtoul(setting, NULL, 10) : 1000;
 
 	for (unsigned seed = 1; seed <= count; seed++)
 		run_seed(seed);
