@@ -90,8 +90,8 @@ func (c *Client) adopt(conn *conn) {
 	conn.age.start()
 	c.conn, c.refusal, c.route.cluster, c.route.level = conn, nil, conn.cluster, conn.level
 	c.announce(Connected, nil)
-	c.ping()
 	c.requestMembers()
+	c.ping(true)
 	for s := range c.streams {
 		s.request()
 	}
@@ -236,12 +236,17 @@ func decodeRefusal(f *wire.Fields) error {
 	return &Error{Code: orDefault(Code(f.Uint()), ErrBadMessage), Message: f.Str()}
 }
 
-func (c *Client) ping() {
+// ping may add the profile, which asks the member to suggest better ones, if the client can follow.
+func (c *Client) ping(withProfile bool) {
 	conn := c.conn
 	conn.lastPing++
 	conn.pinged = c.uptime()
 	conn.silent.start()
-	conn.send(wire.Ping, wire.Array(2).Uint(conn.lastPing).Bool(true))
+	if s := c.settings; withProfile && (s.Moves == "any" || s.Moves == "named" && len(s.Endpoints) > 1) {
+		conn.send(wire.Ping, wire.Array(3).Uint(conn.lastPing).Bool(true).Array(2).Str(s.Site).Bool(c.profile.isWriter))
+	} else {
+		conn.send(wire.Ping, wire.Array(2).Uint(conn.lastPing).Bool(true))
+	}
 }
 
 func (c *Client) onPong(f *wire.Fields) {
@@ -263,7 +268,6 @@ func (c *Client) requestMembers() {
 		if err == nil {
 			c.route.learn(decodeMembers(&r.result))
 			c.refreshNames()
-			c.reportProfile()
 		}
 	}})
 }
@@ -287,7 +291,7 @@ func (c *Client) checkConnection(now time.Duration) {
 	case conn.away >= awayLimit && conn.age.exceeds(c.route.scale(responseLimit)):
 		c.leave(errNoLeader)
 	case now-conn.pinged >= pingInterval:
-		c.ping()
+		c.ping(false)
 		c.route.speedUp()
 	}
 }

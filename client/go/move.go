@@ -3,8 +3,6 @@ package synod
 import (
 	"context"
 	"time"
-
-	"example.org/synod.git/client/go/internal/wire"
 )
 
 // A profile tells whether the client mostly writes, which is fastest at the leader.
@@ -27,15 +25,7 @@ func (c *Client) updateProfile(now time.Duration) {
 	p.writes, p.others, p.since = 0, 0, now
 	if isWriter := now < p.writerUntil; isWriter != p.isWriter {
 		p.isWriter = isWriter
-		c.reportProfile()
-	}
-}
-
-// reportProfile asks the member to suggest better ones, if the client may follow.
-func (c *Client) reportProfile() {
-	if s := c.settings; s.Moves == "any" || s.Moves == "named" && len(s.Endpoints) > 1 {
-		c.conn.lastPing++
-		c.conn.send(wire.Ping, wire.Array(3).Uint(c.conn.lastPing).Bool(true).Array(2).Str(s.Site).Bool(c.profile.isWriter))
+		c.ping(true)
 	}
 }
 

@@ -38,7 +38,7 @@ func (c *Client) creditTransfer(now time.Duration) {
 		conn.unanswered.discount(time.Since(m.counted))
 		conn.unrenewed.discount(time.Since(m.counted))
 	case hasArrived && now-conn.pinged >= 2*probeDelay && (conn.unanswered.exceeds(probeDelay) || conn.unrenewed.exceeds(probeDelay)):
-		c.ping()
+		c.ping(false)
 	}
 	m.counted = time.Now()
 }
