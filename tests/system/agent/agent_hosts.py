@@ -23,7 +23,8 @@ stack = contextlib.ExitStack()
 
 
 def new_agent(number: int, name: str, *options: str) -> Agent:
-    return Agent(stack.enter_context(Host(number)), name, MEMBERS, "--token-file", str(DIRECTORY / "agents.token"), *options, token=TOKEN)
+    return Agent(stack.enter_context(Host(number)), name, MEMBERS, "--token-file", str(DIRECTORY / "agents.token"),
+                 *options, token=TOKEN)
 
 
 def start(agent: Agent) -> Agent:
@@ -66,7 +67,8 @@ def host_has_its_name_and_survives_a_restart() -> Iterator[None]:
     agent.start()
     yield
     after, = agent.ok("GET", "/v1/health/service/rabbitmq?passing")
-    assert after["Service"]["CreateIndex"] == before["Service"]["CreateIndex"] and agent.ok("GET", "/v1/session/info/" + session)
+    assert after["Service"]["CreateIndex"] == before["Service"]["CreateIndex"]
+    assert agent.ok("GET", "/v1/session/info/" + session)
 
 
 def hosts_that_leave_are_not_kept() -> Iterator[None]:
@@ -91,9 +93,11 @@ def shared_agent_is_one_node() -> Iterator[None]:
         return data
 
     for host in first, second:
-        send(host, "PUT", "/v1/agent/service/register", {"ID": "db-7", "Name": "exporter", "Address": "10.77.0.50", "Port": 9100})
+        send(host, "PUT", "/v1/agent/service/register",
+             {"ID": "db-7", "Name": "exporter", "Address": "10.77.0.50", "Port": 9100})
     yield
-    assert nodes_of("exporter?passing") == ["shared"] and list(json.loads(send(first, "GET", "/v1/agent/services"))) == ["db-7"]
+    assert nodes_of("exporter?passing") == ["shared"]
+    assert list(json.loads(send(first, "GET", "/v1/agent/services"))) == ["db-7"]
     send(first, "PUT", "/v1/agent/service/deregister/db-7")
     assert not nodes_of("exporter")
 
@@ -106,7 +110,8 @@ def agent_replaces_haproxy() -> Iterator[None]:
     text = text.replace("/etc/haproxy/synod-members.crt", os.environ["ENSEMBLE_PKI"] + "/admin/members.crt")
     (DIRECTORY / "haproxy.cfg").write_text("global\n maxconn 100\n" + text)
     boot = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip().replace("-", "")
-    proxy = agent.host.start("haproxy", "-q", "-db", "-f", str(DIRECTORY / "haproxy.cfg"), env=os.environ | {"SYNOD_BOOT_ID": boot})
+    proxy = agent.host.start("haproxy", "-q", "-db", "-f", str(DIRECTORY / "haproxy.cfg"),
+                             env=os.environ | {"SYNOD_BOOT_ID": boot})
     wait_until(lambda: agent.request("GET", "/livez")[0] == 200, "HAProxy serves")
     register(agent, "moved")
     register(agent, "stayed")
@@ -123,7 +128,8 @@ def agent_replaces_haproxy() -> Iterator[None]:
 
 with stack:
     observer = start(new_agent(11, "observer"))
-    scenarios = [replaced_machine_inherits_nothing(), host_has_its_name_and_survives_a_restart(), hosts_that_leave_are_not_kept(),
+    scenarios = [replaced_machine_inherits_nothing(), host_has_its_name_and_survives_a_restart(),
+                 hosts_that_leave_are_not_kept(),
                  shared_agent_is_one_node(), agent_replaces_haproxy()]
     for scenario in reversed(scenarios):
         next(scenario)

@@ -1,6 +1,6 @@
 """Plays agents against a member: agent_protocol.py HTTP_ADDRESS DNS_PORT
 
-Each scenario has its own hosts and services.  It yields once its agents have stopped, so that all share one wait for silence.
+Each scenario has its own hosts and services.  It yields once, so that all share one wait for silence.
 """
 import contextlib
 import functools
@@ -35,9 +35,11 @@ class Host:
         self.headers = {"X-Synod-Machine": f"{name} {self.boot.replace('-', '')}", "X-Synod-Heartbeat": "1"}
         self.secret: dict[str, str] = {}
 
-    def send(self, path: str, body: Any = None, user: str | None = "admin", status: int = 200, as_agent: bool = False) -> Any:
+    def send(self, path: str, body: Any = None, user: str | None = "admin", status: int = 200,
+             as_agent: bool = False) -> Any:
         """Send a GET, or with a body a PUT, and expect the status."""
-        link = http.client.HTTPSConnection(sys.argv[1], timeout=120, context=tls_context(user), source_address=(self.address, 0))
+        link = http.client.HTTPSConnection(sys.argv[1], timeout=120, context=tls_context(user),
+                                           source_address=(self.address, 0))
         with contextlib.closing(link):
             found, fields, data = web.exchange(link, "GET" if body is None else "PUT", path, body,
                                                self.headers | (self.secret if as_agent else {}))
@@ -69,7 +71,8 @@ class Agent(Host):
         return self
 
     def report(self, check: str, result: str, number: int = 0, **options: Any) -> None:
-        self.send("/v1/agent/check/update/" + check, {"Status": result, "Sequence": number or next(sequence)}, as_agent=True, **options)
+        self.send("/v1/agent/check/update/" + check, {"Status": result, "Sequence": number or next(sequence)},
+                  as_agent=True, **options)
 
     def wait_for_silence(self) -> None:
         wait_until(lambda: serf_health(self.name) == ["critical"], f"{self.name} is silent")
@@ -129,13 +132,15 @@ def host_is_a_node_without_services() -> Iterator[None]:
     assert (own["Config"]["NodeName"], own["Config"]["NodeID"], own["Meta"]["rack"]) == (agent.name, agent.id, "r1")
     assert (node["Address"], node["ID"], own["Member"]["Addr"]) == (agent.address, agent.id, agent.address)
     assert get("/v1/catalog/nodes?node-meta=rack:r1") == [node] and agent.send("/v1/agent/checks") == {}
-    assert f"A\t{agent.address}\n" in subprocess.check_output(["drill", "-p", sys.argv[2], "idle.example.node.synod", "@127.0.0.1"], text=True)
+    query = ["drill", "-p", sys.argv[2], "idle.example.node.synod", "@127.0.0.1"]
+    assert f"A\t{agent.address}\n" in subprocess.check_output(query, text=True)
     assert "rack" not in agent.send("/v1/agent/self", user=None)["Meta"]
     yield
     agent.sync()
     agent.join(Meta={"rack": "r1"})
     assert get("/v1/catalog/node/idle.example")["Node"] == node, "heartbeats and syncs write nothing"
-    assert serf_health(agent.name) == ["passing"] and member_statuses(agent.name) == [1] and hosts()[agent.name]["agent"]
+    assert serf_health(agent.name) == ["passing"] and member_statuses(agent.name) == [1]
+    assert hosts()[agent.name]["agent"]
     assert "rack" not in agent.join().send("/v1/agent/self")["Meta"]
     for bad in {"Addresses": ["x"]}, {"Addresses": [1]}, {"Addresses": ["::2"] * 33}, {"Meta": {"a": 1}}, {"Checks": 1}:
         agent.sync(status=400, **bad)
@@ -147,7 +152,8 @@ def host_is_a_node_without_services() -> Iterator[None]:
 
 def agent_runs_the_checks() -> Iterator[None]:
     agent = Agent("runner").join()
-    checks = [{"CheckID": "tcp", **PROBE}, {"CheckID": "script", "Args": ["true"], "Interval": "1s", "Status": "passing"}]
+    checks = [{"CheckID": "tcp", **PROBE},
+              {"CheckID": "script", "Args": ["true"], "Interval": "1s", "Status": "passing"}]
     agent.register("run", Checks=checks)
     assert "check_networks" in agent.register("run", status=400, Check={**PROBE, "HTTP": "http://192.0.2.1/"})
     operator.register("run", status=400, Check=checks[1])
@@ -162,7 +168,8 @@ def agent_runs_the_checks() -> Iterator[None]:
     yield
     entry, = get("/v1/health/service/run?passing")
     assert (entry["Node"]["Node"], entry["Service"]["Address"]) == ("runner", ""), "RabbitMQ names its peers so"
-    assert {(c["CheckID"], c["Type"]) for c in entry["Checks"]} == {("serfHealth", ""), ("tcp", "tcp"), ("script", "script")}
+    assert {(c["CheckID"], c["Type"]) for c in entry["Checks"]} == {("serfHealth", ""), ("tcp", "tcp"),
+                                                                    ("script", "script")}
     assert len(entry["Checks"]) == 3 and get("/v1/services/run")["instances"][0]["address"] == agent.address
     agent.report("script", "critical", user=None, status=403)
     agent.sync(user=None, Checks={"script": "critical"})
@@ -184,8 +191,10 @@ def identity_grants_nothing() -> Iterator[None]:
     agent.register("ann", "ann", 403, ID="guarded")
     agent.register("ann", "ann", 403, Check={**PROBE, "CheckID": "service:guarded"})
     agent.send("/v1/agent/reload", "", "agents")
-    forged = {"address": "::2", "checks": [{"id": "x", "kind": "external", "status": "passing", "source": "report", "since_ms": 1}],
-              "consul": {"format": 2, "host": agent.headers["X-Synod-Agent"], "agent_checks": {"x": {"sequence": 10**15 - 1}}}}
+    forged = {"address": "::2",
+              "checks": [{"id": "x", "kind": "external", "status": "passing", "source": "report", "since_ms": 1}],
+              "consul": {"format": 2, "host": agent.headers["X-Synod-Agent"],
+                         "agent_checks": {"x": {"sequence": 10**15 - 1}}}}
     get("/v1/tree/services/forged/1?parents", forged, status=201)
     assert 10**14 < agent.sync()["Sequence"] < 2 * 10**14
     narrow = Agent("narrow")
@@ -235,9 +244,11 @@ def silence_ends_only_with_current_results() -> Iterator[None]:
     yield
     for agent in agents:
         agent.wait_for_silence()
-    wait_until(lambda: len(passing("kept")) == 3 and not is_alive(session), "a service without a healthy instance is kept")
+    wait_until(lambda: len(passing("kept")) == 3 and not is_alive(session),
+               "a service without a healthy instance is kept")
     assert passing("dropped") == [agents[0].address] and member_statuses("silent-1") == [4]
-    assert hosts()["silent-1"]["state"] == "dead" and "silent-1: agent: the host's agent is silent" in synod("doctor", code=None)
+    assert hosts()["silent-1"]["state"] == "dead"
+    assert "silent-1: agent: the host's agent is silent" in synod("doctor", code=None)
     running.update(agents)
     agents[0].sync(Checks={"service:kept": "passing"})
     agents[1].sync()
@@ -301,7 +312,8 @@ def renamed_machine_keeps_its_drain() -> Iterator[None]:
 
 
 def only_undrained_nodes_expire() -> Iterator[None]:
-    heartbeat = {"id": "_heartbeat", "kind": "ttl", "status": "critical", "source": "expiry", "since_ms": 1, "ttl_ms": 1000,
+    heartbeat = {"id": "_heartbeat", "kind": "ttl", "status": "critical", "source": "expiry", "since_ms": 1,
+                 "ttl_ms": 1000,
                  "deregister_after_ms": 1000}
     for state in "draining", "critical":
         get("/v1/tree/services/@nodes/" + state, {"address": "::3", "state": state, "checks": [heartbeat],

@@ -31,7 +31,7 @@ register() {
 }
 
 is_refused_with() {
-	register | grep "$1"
+	register -i | grep "$1"
 }
 
 until_true is_refused_with 'need Synod 0.6.0'
