@@ -9,7 +9,7 @@ CONFORMANCE := tests/system/conformance/%
 
 TESTS_ABOUT_access     := unit/auth/% unit/client/login% unit/member/logins fuzz/acl fuzz/credentials %access.sh %permissions.sh \
                           $(addprefix unit/namespace/,access acl% ancestors denial permission)
-TESTS_ABOUT_agent      := unit/agent/% unit/base/advertised
+TESTS_ABOUT_agent      := unit/agent/% unit/base/advertised fuzz/agent_config
 TESTS_ABOUT_backup     := unit/storage/backup unit/executor/backups unit/member/recovery unit/member/restore_vote %_backup.sh %_recover.sh
 TESTS_ABOUT_cli        := $(call unit_layers,cli json) %/cli_discovery.sh
 TESTS_ABOUT_consul     := unit/gateway/% unit/namespace/kv% fuzz/consul% fuzz/kv fuzz/pattern
@@ -34,6 +34,7 @@ TESTS_ABOUT_upgrade     = unit/member/level% unit/namespace/level% unit/member/r
                           $(shell grep -lE 'released_build|use_release' $(SYSTEM_SCRIPTS) tests/property/*.sh)
 TESTS_ABOUT_zookeeper  := unit/zookeeper/% unit/auth/sasl_files unit/cli/zookeeper_import fuzz/zookeeper
 
+TARGETS_ABOUT_agent      := check-agent-applications
 TARGETS_ABOUT_consul     := check-consul-clients
 TARGETS_ABOUT_ensemble   := sim-planted
 TARGETS_ABOUT_go         := check-go-newest check-go-platforms
