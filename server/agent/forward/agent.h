@@ -31,7 +31,6 @@ struct agent_hooks {
 
 enum agent_state {
 	AGENT_RUNNING,
-	AGENT_LEAVING,  /* it forwards, but its heartbeats keep nothing alive */
 	AGENT_STOPPING, /* it finishes the writes in flight, and exits */
 };
 

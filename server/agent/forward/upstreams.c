@@ -248,7 +248,7 @@ send_heartbeat(void *context)
 		return;
 	}
 	text_format(&plan.head, "GET /readyz?read HTTP/1.1\r\nHost: localhost\r\n%s",
-	            agent->state == AGENT_LEAVING ? "" : agent->key_field);
+	            agent->key_field);
 	member->heartbeat_ms = agent->loop.now_ms;
 	member->heartbeat = call_start_plan(agent, &plan, on_heartbeat, member);
 }
