@@ -8,6 +8,7 @@ and then checks that all members serve. The caller restarts members meanwhile, a
 The seed decides what each client thread sends and where it stops. Timing decides the rest.
 """
 import base64
+import hashlib
 import http.client
 import json
 import os
@@ -18,6 +19,7 @@ import struct
 import sys
 import threading
 import time
+import uuid
 
 import web
 from waiting import wait_until
@@ -25,6 +27,9 @@ from waiting import wait_until
 THREADS = 4
 STALLED_MAX = 40  # connections per thread that neither read nor write
 LARGE = 520  # more nodes than the server handles on its main thread
+AGENT_ID = uuid.UUID(bytes=hashlib.blake2b(b"key", digest_size=16).digest())
+AGENT = {"X-Synod-Agent": f"{AGENT_ID} web-1 10.0.0.8", "X-Synod-Agent-Key": "key", "X-Synod-Machine": "web-1 boot"}
+AGENT_ROUTES = "consul_agent_leave", "consul_agent_reload", "consul_agent_sync"
 
 
 def kv(verb):
@@ -111,7 +116,7 @@ REQUESTS = {
     "consul_agent_health_by_name": ["/wide", "/other{n}?format=text"],
     "consul_node_maintenance": ["?enable=false"],
     "consul_agent_leave": [""],
-    "consul_agent_force_leave": ["/missing", "/10.0.0.9"],
+    "consul_agent_force_leave": ["/web-1", "/missing"],
     "consul_agent_reload": [""],
     "consul_agent_sync": [("", {"Join": True}), ("", "{")],
     "consul_check_register": [("", {"Name": "service:fixed0", "ServiceID": "fixed0", "TTL": "600s"}),
@@ -253,6 +258,8 @@ class Worker(threading.Thread):
             method = "HEAD"
         if method == "POST" and generator.random() < 0.5:
             headers = headers + [f"Idempotency-Key: {generator.randrange(5)}"]
+        if route[2] in AGENT_ROUTES or generator.random() < 0.1:
+            headers = headers + [f"{name}: {value}" for name, value in AGENT.items()]
         data = web.format_request(method, target, body, headers) * generator.choice([1, 1, 1, 3])
         if generator.random() < 0.1:
             data = data[:generator.randrange(len(data))]
@@ -328,7 +335,9 @@ class Stress:
             if route[2] == "sessions_delete":
                 self.fixture.refresh(client)
                 target = self.fixture.request(route, REQUESTS[route[2]][0], generator)[1]
-            client.ok(method, target, body)
+            if route[2] == "consul_agent_force_leave":
+                client.ok("PUT", "/v1/agent/sync", {"Join": True}, AGENT)
+            client.ok(method, target, body, AGENT if route[2] in AGENT_ROUTES else None)
 
     def resolves(self, address):
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as link:
