@@ -54,6 +54,7 @@ type Client struct {
 	mu         sync.Mutex
 	changed    broadcast // the connection, the session or a deadline
 	isClosed   bool
+	isHolder   bool  // it has had a hold or a lease
 	conn       *conn // nil while disconnected
 	route      route
 	late       time.Duration // the recent lateness of the timers
@@ -219,7 +220,7 @@ func pollInterval(wanted, late, safe time.Duration) time.Duration {
 // idleInterval returns a longer time between polls if nothing is held or overdue, and otherwise 0.
 func (c *Client) idleInterval() time.Duration {
 	conn := c.conn
-	if conn == nil || conn.stall != nil || conn.away > 0 || len(c.holds)+len(c.leases)+len(c.delayed) > 0 ||
+	if conn == nil || conn.stall != nil || conn.away > 0 || c.isHolder || len(c.delayed) > 0 ||
 		conn.silent.exceeds(probeDelay) || conn.unanswered.exceeds(probeDelay) || conn.unrenewed.exceeds(probeDelay) {
 		return 0
 	}

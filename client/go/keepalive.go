@@ -34,11 +34,17 @@ func (o *owner) addDependent(key any, end func(error)) {
 	o.dependents[key] = end
 }
 
+// becomeHolder ends the long pauses of the timers, which would report a suspension late.
+func (c *Client) becomeHolder() {
+	if !c.isHolder {
+		c.isHolder = true
+		c.wake.notify()
+	}
+}
+
 func (c *Client) addLease(o *owner) {
 	c.leases[o], c.leasesByID[o.id] = true, append(c.leasesByID[o.id], o)
-	if len(c.leases) == 1 {
-		c.wake.notify() // the timers may be idle
-	}
+	c.becomeHolder()
 }
 
 func (c *Client) dropLease(o *owner) {
@@ -204,6 +210,7 @@ func (c *Client) newHold(o *owner, cleanup func()) *hold {
 	h := &hold{owner: o, uptime: c.uptime, cleanup: cleanup}
 	h.Context, h.cancel = context.WithCancel(context.Background())
 	c.holds[h] = true
+	c.becomeHolder()
 	o.addDependent(h, h.end)
 	if o.remaining(c.uptime()) < o.timeout/3 {
 		c.wake.notify()
