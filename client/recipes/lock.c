@@ -224,7 +224,6 @@ release(struct synod_lock *lock, unsigned timeout_ms, const struct lock_completi
 	int error;
 
 	monitor_lock(&lock->monitor);
-	lock->references++;
 	if (lock->machine.use == LOCK_IN_USE) {
 		if (completion != NULL)
 			lock->on_released = *completion;
@@ -234,7 +233,6 @@ release(struct synod_lock *lock, unsigned timeout_ms, const struct lock_completi
 		error = lock->machine.use == LOCK_CLOSED ? SYNOD_CLOSED : SYNOD_NOT_HELD;
 	}
 	lock_end_steps(lock);
-	lock_unrefer(lock);
 	return error;
 }
 

@@ -68,7 +68,8 @@ int lock_start(struct synod_lock *lock);
 /* Pass EVENT to the machine, and perform its actions.  Returns the event's `remaining_ms`. */
 unsigned lock_run(struct synod_lock *lock, struct lock_event event);
 
-/* Unlock the monitor, and perform the actions that call the application or other locks. */
+/* Unlock the monitor, and perform the actions that call the application or other locks.  Outside of
+ * the handle's callbacks, a released LOCK may be freed by the time this returns. */
 void lock_end_steps(struct synod_lock *lock);
 
 #endif
