@@ -112,6 +112,18 @@ update_check(struct check_table *table, struct tracked_check *check,
 	assignment_update(table, check);
 }
 
+bool
+tracked_check_awaits_agent(const struct tracked_check *check)
+{
+	if (check->stored.kind != SYNOD_CHECK_EXTERNAL)
+		return false;
+	for (const struct tracked_check *other = LIST_FIRST(&check->instance->checks);
+	     other != NULL; other = LIST_NEXT(other, link))
+		if (strcmp(other->id, HEARTBEAT_CHECK_ID) == 0)
+			return other->stored.status == SYNOD_CRITICAL;
+	return false;
+}
+
 static void
 put_checks(struct check_table *table, struct tracked_instance *instance,
            const struct synod_check_result *results, size_t count)
@@ -119,6 +131,11 @@ put_checks(struct check_table *table, struct tracked_instance *instance,
 	bool is_known[INSTANCE_CHECKS_MAX] = {false};
 
 	CHECK(count <= INSTANCE_CHECKS_MAX);
+	/* An agent that returns gets the whole period to report a recovery. */
+	for (struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
+	     check = LIST_NEXT(check, link))
+		if (tracked_check_awaits_agent(check))
+			check->critical_ms = table->uptime_ms;
 	for (struct tracked_check *check = LIST_FIRST(&instance->checks), *next; check != NULL;
 	     check = next) {
 		size_t i = 0;

@@ -191,6 +191,9 @@ void check_table_put_nodes(struct check_table *table, struct tracked_instance *i
 /* Forget the node of CHECK. */
 void check_table_drop_node(struct check_table *table, struct tracked_check *check);
 
+/* Return true if an agent runs CHECK and is silent, so that the stored result may be outdated. */
+bool tracked_check_awaits_agent(const struct tracked_check *check);
+
 /* Return why CHECK, which has a node, cannot be probed; or NULL. */
 const char *check_table_refusal(struct check_table *table, const struct tracked_check *check);
 

@@ -214,7 +214,8 @@ critical_action(const struct check_table *table, const struct tracked_check *che
 		return is_due(table, table->uptime_ms + dormancy_left_ms(table, check), wake_ms)
 		               ? CHECK_ACTION_DEREGISTER
 		               : CHECK_ACTION_NONE;
-	if (period_ms == 0 || !is_due(table, check->critical_ms + period_ms, wake_ms))
+	if (period_ms == 0 || tracked_check_awaits_agent(check) ||
+	    !is_due(table, check->critical_ms + period_ms, wake_ms))
 		return CHECK_ACTION_NONE;
 	if (table->allows_dormancy && tracked_check_is_silent(check) &&
 	    !PLANTED(SILENT_INSTANCE_DELETED))

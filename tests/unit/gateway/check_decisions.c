@@ -32,7 +32,7 @@ struct instance {
 	enum probe_outcome health;           /* of the target */
 	unsigned probes[MEMBERS];
 	const char *pattern; /* if set, probes cycle through it, and fail at each F */
-	bool is_gone, is_address_taken, is_host_drained;
+	bool is_gone, is_address_taken, is_host_drained, is_agent_silent;
 };
 
 struct write {
@@ -110,12 +110,13 @@ load_nodes(struct check_table *table, struct tracked_instance *tracked)
 static void
 publish(struct instance *instance)
 {
-	const struct synod_check_result checks[] = {instance->check,
-	                                            {.id = HOST_CHECK_ID,
-	                                             .kind = SYNOD_CHECK_EXTERNAL,
-	                                             .status = SYNOD_CRITICAL,
-	                                             .source = SYNOD_SOURCE_PROBE}};
-	size_t count = instance->is_host_drained ? 2 : 1;
+	const struct synod_check_result checks[] = {
+		instance->check,
+		{.id = instance->is_agent_silent ? HEARTBEAT_CHECK_ID : HOST_CHECK_ID,
+	         .kind = SYNOD_CHECK_EXTERNAL,
+	         .status = SYNOD_CRITICAL,
+	         .source = SYNOD_SOURCE_PROBE}};
+	size_t count = instance->is_host_drained || instance->is_agent_silent ? 2 : 1;
 	const struct synod_instance record = {.id = instance->name,
 	                                      .created = instance->created,
 	                                      .modified = instance->modified = ++world.revision,
@@ -1124,6 +1125,26 @@ dormancy_is_limited_in_time_and_number(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void
+the_last_result_of_a_silent_agent_deregisters_nothing(void **state)
+{
+	struct instance *instance =
+		add(1, (struct synod_check_definition){.kind = SYNOD_CHECK_EXTERNAL,
+	                                               .deregister_after_ms = 60000});
+
+	(void)state;
+	instance->is_agent_silent = true;
+	publish(instance);
+	run(120000);
+	assert_false(instance->is_gone);
+	instance->is_agent_silent = false;
+	publish(instance);
+	run(50000);
+	assert_false(instance->is_gone);
+	run(20000);
+	assert_true(instance->is_gone);
+}
+
 int
 main(void)
 {
@@ -1166,6 +1187,7 @@ main(void)
 		TEST(successes_count_in_a_row_whichever_member_probes),
 		TEST(the_first_answer_decides_about_a_dormant_instance),
 		TEST(dormancy_is_limited_in_time_and_number),
+		TEST(the_last_result_of_a_silent_agent_deregisters_nothing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
