@@ -48,7 +48,7 @@ struct registry {
 	/* Stored in the data directory. */
 	struct entries accepted;
 	char generation[REGISTRY_TEXT_SIZE], boot[REGISTRY_TEXT_SIZE]; /* at the last sync */
-	uint64_t synced_hour;                                          /* likewise, in Unix time */
+	uint64_t synced_ms;                                            /* likewise, in Unix time */
 
 	/* The call in flight. */
 	struct call *call;

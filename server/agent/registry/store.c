@@ -1,7 +1,7 @@
 /*
  * Keeps the accepted entries in the file registrations.json of the data directory:
  *
- *   {"format": 1, "generation": "...", "boot": "...", "hour": 500000, "entries": [
+ *   {"synced_ms": 1700000000000, "format": 1, "generation": "...", "boot": "...", "entries": [
  *    {"kind": "service", "body": "{...}", "credentials": "...", "origin": "...", "lost": false}]}
  *
  * A thread writes a new file and renames it, so a slow disk delays no heartbeat, report or
@@ -66,7 +66,7 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s",
 	         definition_string(json, "generation", error));
 	snprintf(registry->boot, REGISTRY_TEXT_SIZE, "%s", definition_string(json, "boot", error));
-	registry->synced_hour = consul_stored_number(definition_field(json, "hour"));
+	registry->synced_ms = consul_stored_number(definition_field(json, "synced_ms"));
 	cJSON_ArrayForEach(item, entries)
 	{
 		if (error->status == 0)
@@ -110,10 +110,10 @@ encode(const struct registry *registry)
 	cJSON *json = cJSON_CreateObject(), *entries;
 	char *text;
 
+	cJSON_AddNumberToObject(json, "synced_ms", (double)registry->synced_ms);
 	cJSON_AddNumberToObject(json, "format", FORMAT);
 	cJSON_AddStringToObject(json, "generation", registry->generation);
 	cJSON_AddStringToObject(json, "boot", registry->boot);
-	cJSON_AddNumberToObject(json, "hour", (double)registry->synced_hour);
 	entries = cJSON_AddArrayToObject(json, "entries");
 	ENTRIES_EACH (entry, &registry->accepted) {
 		cJSON *item = cJSON_CreateObject();
@@ -184,10 +184,13 @@ store_start(struct registry *registry)
 {
 	unsigned char digest[sizeof registry->store.digest];
 	char *text = encode(registry);
+	/* The first field changes with every sync, and is worth a write only at the end. */
+	const char *compared = registry->agent->state == AGENT_RUNNING ? strchr(text, ',') : text;
 	int error;
 
 	registry->store.due_ms = DEADLINE_NEVER;
-	crypto_generichash(digest, sizeof digest, (const uint8_t *)text, strlen(text), NULL, 0);
+	crypto_generichash(digest, sizeof digest, (const uint8_t *)compared, strlen(compared), NULL,
+	                   0);
 	if (memcmp(digest, registry->store.digest, sizeof digest) == 0) {
 		text_erase(text);
 		return;

@@ -7,13 +7,12 @@
 #include "server/base/interfaces.h"
 #include "server/base/log.h"
 #include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul_format/machine.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 
 #define RETRY_MS          1000
 #define DOUBT_MS          600000
-#define HOUR_MS           3600000
-#define LOSS_HOURS        24 /* after this, the members may have deleted a silent host */
 
 #define LINK_LOCAL_PREFIX "169.254."
 
@@ -22,6 +21,8 @@ struct listing {
 	const cJSON *services, *checks;
 	struct ip_networks networks;
 	uint64_t sequence;
+	/* The members can delete a silent host's records themselves, for example for a quota. */
+	bool follows_silence;
 };
 
 static void
@@ -106,26 +107,27 @@ parse_listing(const cJSON *json, struct listing *listing)
 static void
 follow_node(struct registry *registry, const struct listing *listing)
 {
-	uint64_t hour = clock_wall_ms(clock_real()) / HOUR_MS;
+	bool is_removed = strcmp(listing->node, "removed") == 0;
 
-	if (registry->sync.node == NODE_IN_USE || hour >= registry->synced_hour + LOSS_HOURS ||
+	if (registry->sync.node == NODE_IN_USE ||
+	    (is_removed && listing->follows_silence && registry->sync.node == NODE_JOINED) ||
 	    strcmp(registry->generation, listing->generation) != 0) {
 		if (registry->generation[0] != '\0')
 			log_info("registering everything again: the members may have lost this "
 			         "host");
 		sync_assume_loss(registry);
-		if (strcmp(listing->node, "removed") == 0)
+		if (is_removed)
 			registry->sync.due_ms = 0;
 	}
 	if (strcmp(listing->node, "registered") == 0) {
 		registry->sync.node = NODE_JOINED;
-	} else if (strcmp(listing->node, "removed") == 0 && registry->sync.node == NODE_JOINED) {
+	} else if (is_removed && registry->sync.node == NODE_JOINED) {
 		log_warning("an operator has removed this host: reload or restart the agent to add "
 		            "it again");
 		registry->sync.node = NODE_REMOVED;
 	}
 	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s", listing->generation);
-	registry->synced_hour = hour;
+	registry->synced_ms = clock_wall_ms(clock_real());
 }
 
 /* Return the entry for an ID that the members hold.  If there is none, the next sync removes it. */
@@ -224,6 +226,9 @@ compare(struct registry *registry, const struct listing *listing)
 	settle_doubts(registry, ENTRY_SERVICE);
 	settle_doubts(registry, ENTRY_CHECK);
 	ENTRIES_EACH (entry, &registry->accepted)
+		if (!entry->is_listed && listing->follows_silence)
+			updates_assume_loss(registry, entry);
+	ENTRIES_EACH (entry, &registry->accepted)
 		if (!entry->is_listed)
 			is_incomplete |= handle_unlisted(registry, entry);
 	/* Without its outdated checks too, such a service would pass. */
@@ -295,7 +300,10 @@ on_synced(void *context, const struct call_response *response)
 {
 	struct registry *registry = registry_end_call(context, response);
 	cJSON *json = cJSON_Parse((const char *)response->body.bytes);
-	struct listing listing;
+	struct listing listing = {
+		.follows_silence =
+			clock_wall_ms(clock_real()) >= registry->synced_ms + HOST_TIMEOUT_MS,
+	};
 
 	if (response->status == 200 && parse_listing(json, &listing))
 		on_listing(registry, &listing);

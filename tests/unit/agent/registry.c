@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "server/agent/registry/state.h"
+#include "server/gateway/consul_format/machine.h"
 #include "shared/base/check.h"
 #include "tests/support/scratch.h"
 
@@ -45,7 +46,7 @@ static struct {
 static struct agent agent;
 static struct registry *registry;
 static char directory[256], state_path[300], why[AGENT_WHY_SIZE];
-static const char *generation;
+static const char *generation, *node;
 
 static char *
 replace(char *text, char from, char to)
@@ -174,9 +175,8 @@ list(const char *held)
 
 	if (sent.done == NULL)
 		advance(REGISTRY_SYNC_MS);
-	snprintf(body, sizeof body,
-	         "{'Generation':'%s','Node':'registered','CheckNetworks':'any',%s}", generation,
-	         held);
+	snprintf(body, sizeof body, "{'Generation':'%s','Node':'%s','CheckNetworks':'any',%s}",
+	         generation, node, held);
 	respond(SYNC, 200, replace(body, '\'', '"'));
 }
 
@@ -233,6 +233,7 @@ restart(const char *file)
 	struct agent_config config;
 	char text[TEXT_SIZE];
 
+	agent.state = AGENT_STOPPING;
 	registry_close(registry);
 	agent.state = AGENT_RUNNING;
 	snprintf(text, sizeof text, "%s", file);
@@ -255,6 +256,7 @@ set_up(void **state)
 	snprintf(state_path, sizeof state_path, "%s/registrations.json", directory);
 	event_loop_init(&agent.loop, false);
 	generation = "first";
+	node = "registered";
 	restart("{}");
 	list(HAS_NOTHING);
 	return 0;
@@ -407,7 +409,10 @@ each_kind_of_loss_is_repaired(void **state)
 	add(WEB);
 	generation = "second";
 	assert_registers_again();
-	registry->synced_hour -= 25;
+	registry->synced_ms -= HOST_TIMEOUT_MS;
+	assert_registers_again();
+	registry->synced_ms -= HOST_TIMEOUT_MS;
+	restart("{}");
 	assert_registers_again();
 	advance(REGISTRY_SYNC_MS);
 	respond(SYNC, 409, "in use");
@@ -420,6 +425,21 @@ each_kind_of_loss_is_repaired(void **state)
 	assert_null(sent.done);
 	restart("{}");
 	assert_registers_again();
+}
+
+static void
+after_silence_only_what_is_missing_is_registered(void **state)
+{
+	(void)state;
+	add_passing(WEB);
+	registry->synced_ms -= HOST_TIMEOUT_MS;
+	list(HAS_WEB("passing"));
+	assert_null(sent.done);
+	registry->synced_ms -= HOST_TIMEOUT_MS;
+	node = "removed";
+	list(HAS_NOTHING);
+	assert_non_null(sent.done);
+	assert_has(sent.body, "'Join':true");
 }
 
 static void
@@ -524,6 +544,9 @@ disk_errors_are_not_hidden(void **state)
 	assert_has(why, "cannot write");
 	rmdir(state_path);
 	advance(REGISTRY_SYNC_MS);
+	assert_int_equal(access(state_path, R_OK), 0);
+	registry_close(registry);
+	registry = NULL;
 	assert_int_equal(truncate(state_path, 100), 0);
 	assert_false(restart("{}"));
 	assert_has(why, "damaged");
@@ -567,6 +590,7 @@ main(void)
 		TEST(a_restart_keeps_the_status_and_a_reboot_does_not),
 		TEST(a_removal_is_final),
 		TEST(each_kind_of_loss_is_repaired),
+		TEST(after_silence_only_what_is_missing_is_registered),
 		TEST(a_registration_without_a_response_is_rolled_back),
 		TEST(a_service_is_never_left_without_its_check),
 		TEST(another_users_deregistration_counts_only_if_it_had_an_effect),

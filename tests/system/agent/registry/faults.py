@@ -106,11 +106,23 @@ def a_critical_service_is_deregistered(agent: Agent) -> None:
     assert "doomed" not in services()
 
 
+def displace_by_quota(service: str) -> None:
+    """Make the members delete the silent instance of SERVICE."""
+    path = f"/services/{service}"
+    wait_until(lambda: "silent_since_ms" in synod("get", f"{path}/{synod('ls', path)}"))
+    synod("quota", "set", path, "--nodes", "1")
+    synod("put", f"{path}/newcomer", '{"address": "10.77.0.99", "port": 80}')
+    assert synod("ls", path).split() == ["newcomer"]
+    synod("quota", "remove", path)
+    synod("rm", f"{path}/newcomer")
+
+
 def a_failure_during_a_partition_is_never_hidden(agent: Agent) -> None:
     agent.host.cut()
     agent.targets.statuses["/s99"] = 500
     wait_until(lambda: checks()["serfHealth"]["Status"] == "critical" or time.sleep(1))
     agent.put("service/deregister/restarted")
+    displace_by_quota("s98")
     agent.host.restore()
     found = wait_until(lambda: (now := checks())["serfHealth"]["Status"] == "passing" and now)
     assert found["s99"]["Status"] == "critical"
