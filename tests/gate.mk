@@ -8,7 +8,7 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	agent_failover.sh tokens.sh backup/backup.sh bench_pause.sh cli_words.sh \
 	$(addprefix conformance/,endpoints.sh mixed.sh outages.sh services.sh sessions.sh watches.sh) \
 	$(addprefix conformance/,lock_watch.sh mixed_members.sh released_members.sh) \
-	agent_registry_faults.sh \
+	agent_registry_faults.sh upgrade_under_load.sh \
 	agent_hosts.sh catalog_index.sh consul.sh consul_concurrent.sh consul_machines.sh consul_records_upgrade.sh \
 	daemon/memory.sh transfers_full_link.sh storm fleet.sh histories.sh \
 	crowd partial_faults.sh replace_all.sh demo.sh gateway_stress.sh typescript/toolchains.sh \

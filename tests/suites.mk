@@ -47,6 +47,7 @@ prerequisites = deps-test $(addprefix $(B)/,$(filter-out %.sh,$(1))) \
                 $(if $(filter %/spring.sh %/spring_restarts.sh,$(1)),spring-newest) \
                 $(if $(filter %/spring_page.sh %/spring_versions.sh,$(1)),spring-versions) \
                 $(if $(filter $(LIFECYCLE_TESTS),$(1)),releases) \
+                $(if $(filter %/upgrade_under_load.sh,$(1)),released-clients) \
                 $(if $(filter %/abi.sh,$(1)),$(B)/abi/interface.so) \
                 $(if $(findstring crash_loop,$(filter %.sh,$(1)))$(filter %/divergence.sh,$(1)),$(B)/synodd-crashing) \
                 $(if $(filter tests/property/%,$(1)),$(B)/synod-property) \
@@ -117,3 +118,8 @@ check-newest: deps-all $(NEWEST)/prefix/complete ## run the storage, TLS and hea
 .PHONY: releases
 releases: deps-build
 	$(Q)B=$(B) bash -c '. tests/support/released.sh; for version in $$(tested_releases "$${RELEASED_VERSIONS[@]}"); do released_build $$version || true; done'
+
+# The Java and TypeScript libraries of the latest release, which need the network.
+.PHONY: released-clients
+released-clients: releases deps-java
+	$(Q)B=$(B) bash -c '. tests/support/released.sh; ! released_build $$LATEST_RELEASE || released_make $$LATEST_RELEASE java-client typescript-client'

@@ -25,11 +25,11 @@ class _HostSandbox:
     """Starts a member's processes on its host, with the program SYNODD."""
 
     def __init__(self, sandbox: Any, host: Host, synodd: str) -> None:
-        self._sandbox, self._host, self._synodd = sandbox, host, synodd
+        self._sandbox, self._host, self.synodd = sandbox, host, synodd
 
     def spawn(self, command: list[str], log_file: str) -> subprocess.Popen[bytes]:
         with self._host.entered():
-            return self._sandbox.spawn([self._synodd, *command[1:]], log_file)
+            return self._sandbox.spawn([self.synodd, *command[1:]], log_file)
 
 
 class Cluster(Ensemble):
@@ -38,9 +38,9 @@ class Cluster(Ensemble):
     With IS_HIDDEN, the members advertise a closed port, so clients can use only the endpoints that they are given."""
 
     def __init__(self, hosts: list[Host], is_hidden: bool = False, **options: Any) -> None:
-        super().__init__(len(hosts), secure=True, timeout=120, **options)
+        super().__init__(len(hosts) - options.get("learners", 0), secure=True, timeout=120, **options)
         self.synod = os.environ.get("SYNOD_SETUP_CLI") or self.synod
-        self.hosts = dict(zip("abc", hosts))
+        self.hosts = dict(zip("abcd", hosts))
         self._is_hidden = is_hidden
         self._certificates_lock = threading.Lock()
 
@@ -109,6 +109,11 @@ class Cluster(Ensemble):
             yield
         self.wait_ready()
 
+    def restart_with(self, member: Member, synodd: str) -> None:
+        member.stop()
+        member._sandbox.synodd = synodd
+        member.start()
+
     def backup(self) -> None:
         self.run("backup", os.path.join(self.directory, "backup"))
 
@@ -131,6 +136,8 @@ class Cluster(Ensemble):
         host = self.hosts[member.name]
         member.endpoint = member.settings["clients"] = f"{host.address}:{PORT}"
         member._peer_address = f"{host.address}:{PORT + 1}"
+        for port, gateway in enumerate(member.gateways, PORT + 2):
+            member.gateways[gateway] = member.settings[gateway] = f"{host.address}:{port}"
         synodd = RELEASED_SYNODD if member.name in RELEASED_MEMBERS else self.synodd
         member._sandbox = _HostSandbox(member._sandbox, host, synodd)
         if self._is_hidden:

@@ -31,13 +31,14 @@ for variable in [name for name in os.environ if name.startswith(("SYNOD_", "LD_P
 def hosts() -> Iterator[dict[str, Host]]:
     """The hosts of the members and of the adapters, by name."""
     with contextlib.ExitStack() as stack:
-        yield {name: stack.enter_context(Host(number)) for number, name in enumerate([*"123", *COMMANDS], 11)}
+        yield {name: stack.enter_context(Host(number)) for number, name in enumerate([*"123", *COMMANDS, "4"], 11)}
 
 
 @pytest.fixture(scope="module")
 def ensemble(request: pytest.FixtureRequest, hosts: dict[str, Host]) -> Iterator[Cluster]:
     """The module's ensemble.  A dict ENSEMBLE in the module has further arguments for it."""
-    with Cluster([hosts[name] for name in "123"], **getattr(request.module, "ENSEMBLE", {})) as cluster:
+    options = getattr(request.module, "ENSEMBLE", {})
+    with Cluster([hosts[name] for name in "1234"[:3 + options.get("learners", 0)]], **options) as cluster:
         yield cluster
     check_member_logs(cluster)
 

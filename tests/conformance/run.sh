@@ -10,7 +10,7 @@ need_namespaces --net --mount
 # shellcheck source=tests/support/hosts.sh
 . tests/support/hosts.sh
 
-if [ -n "${RELEASED_MEMBERS:-}" ]; then
+if [ -n "${RELEASED_MEMBERS:-}${RELEASED_ADAPTERS:-}" ]; then
 	B=$SYNOD_BIN
 	# shellcheck source=tests/support/released.sh
 	. tests/support/released.sh
@@ -29,6 +29,10 @@ build_adapter() {
 	report_failures
 	ADAPTER_DIR=$CONFORMANCE_DIR/$1 ADAPTER_COMMAND=()
 	mkdir "$ADAPTER_DIR"
+	if [ -n "${RELEASED_ADAPTERS:-}" ]; then
+		cd "$RELEASES/$LATEST_RELEASE"
+		SYNOD_BIN=${RELEASED_BIN[$LATEST_RELEASE]}
+	fi
 	# shellcheck source=/dev/null
 	. "tests/conformance/adapters/$1/adapter.sh"
 	printf '%s\n' "${ADAPTER_COMMAND[@]}" >"$ADAPTER_DIR.command"

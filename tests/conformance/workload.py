@@ -10,6 +10,7 @@ import time
 from typing import Callable, Iterable, NamedTuple
 
 import synod
+from cluster import Cluster
 from program import SHORT_SESSION, Program, until
 from protocol import Failure, Remote
 from steps import register
@@ -31,6 +32,12 @@ class Change(NamedTuple):
     revision: int
     path: str
     number: int
+
+
+def read_history(ensemble: Cluster, after: int) -> list[Change]:
+    page = ensemble.admin.history(DATA, start=after + 1, recursive=True)
+    changes = [Change(change.revision, change.path, int(change.data)) for change in page]
+    return changes + read_history(ensemble, changes[-1].revision) if page.more else changes
 
 
 class Workload:

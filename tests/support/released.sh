@@ -37,6 +37,12 @@ tested_releases() {
 	if [ "${OLD_RELEASES:-}" = no ]; then echo "$LATEST_RELEASE"; else echo "$@"; fi
 }
 
+# released_make VERSION TARGET...
+released_make() {
+	env -u B -u BUILD -u FLAVOUR -u MAKEFLAGS -u MAKELEVEL -u CFLAGS -u LDFLAGS -u VERSION -u WERROR \
+		make -C "$RELEASES/$1" -j2 CFLAGS='-O0 -g0' "${@:2}"
+}
+
 # Several tests may need a release at the same time: the first one builds it.
 released_build() {
 	local commit=${RELEASED_COMMITS[$1]} tree=$RELEASES/$1
@@ -52,8 +58,7 @@ released_build() {
 		rm -rf "$tree"
 		mkdir "$tree"
 		git archive "$commit" | tar -x -C "$tree"
-		env -u B -u BUILD -u FLAVOUR -u MAKEFLAGS -u MAKELEVEL -u CFLAGS -u LDFLAGS -u VERSION -u WERROR \
-			make -C "$tree" -j2 CFLAGS='-O0 -g0' all >"$tree.log" 2>&1 && touch "$tree/built"
+		released_make "$1" all >"$tree.log" 2>&1 && touch "$tree/built"
 	) 8>"$tree.lock" || {
 		tail -n 20 "$tree.log"
 		exit 1

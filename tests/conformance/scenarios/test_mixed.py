@@ -10,7 +10,7 @@ from typing import Callable, ContextManager
 
 from cluster import Cluster
 from program import Program
-from workload import DATA, ROLES, Change, Workload
+from workload import DATA, ROLES, Workload, read_history
 
 SEED = int(os.environ.get("MIXED_SEED", 1))
 
@@ -22,12 +22,6 @@ def member_faults(ensemble: Cluster, programs: list[Program]) -> dict[str, Calla
         "partition": ensemble.partitioned,
         "lose the responses of": lambda member: ensemble.dropping([member], [each.host for each in programs]),
     }
-
-
-def read_history(ensemble: Cluster, after: int) -> list[Change]:
-    page = ensemble.admin.history(DATA, start=after + 1, recursive=True)
-    changes = [Change(change.revision, change.path, int(change.data)) for change in page]
-    return changes + read_history(ensemble, changes[-1].revision) if page.more else changes
 
 
 def survive(program: Program, workload: Workload, live: list[str], fault: Callable[[], ContextManager[None]]) -> None:

@@ -1,0 +1,120 @@
+"""The steps of docs/operating/upgrades.md, while the libraries of the latest release and Consul clients work."""
+
+from __future__ import annotations
+
+import json
+from typing import Iterator
+
+import pytest
+
+from cluster import RELEASED_SYNODD, Cluster
+from consul_fleet import Fleet
+from program import Program, until
+from steps import register
+from workload import DATA, Workload, read_history
+
+ENSEMBLE = {"learners": 1, "gateways": ["http"]}
+DEFAULT_SESSION = 10
+
+
+@pytest.fixture(scope="module")
+def fleet(ensemble: Cluster) -> Iterator[Fleet]:
+    with Fleet(ensemble) as started:
+        yield started
+
+
+class Holder:
+    """A client that must keep a lock, a term, a lease and two instances, of which one is on a drained host."""
+
+    def __init__(self, program: Program, ensemble: Cluster, endpoints: str, name: str, fleet: Fleet) -> None:
+        client = program.connect(DEFAULT_SESSION, endpoints=endpoints)
+        path, service = f"{program.path}/{name}", f"{program.name}-{name}"
+        self._lock, self._candidate = client.lock(path=f"{path}/lock"), client.campaign(path=f"{path}/election")
+        self._candidate.until(active=True)
+        client.put(path=f"{path}/leased", lease=client.lease(ttl_ms=DEFAULT_SESSION * 1000)["lease"])
+        register(client, program, service=service)
+        register(client, program, service=service, instance="drained", address=fleet.drained.host.address)
+        self._resolver = client.resolve(service=service)
+        self._resolver.until(instances=["one"])
+        self._admin = ensemble.admin
+        self._paths = [f"{path}/leased", f"/services/{service}/one", f"/services/{service}/drained"]
+        self._created = self._read_creations()
+
+    def check(self) -> None:
+        self._lock.has(active=True)
+        self._candidate.has(active=True, terms=1)
+        self._resolver.has(instances=["one"])
+        assert self._read_creations() == self._created
+
+    def await_undrained(self) -> None:
+        self._resolver.until(instances=["drained", "one"])
+
+    def _read_creations(self) -> list[int]:
+        return [self._admin.stat(path).stat.created for path in self._paths]
+
+
+def reports(ensemble: Cluster, field: str) -> dict[str, int]:
+    return {row["name"]: row[field] for row in json.loads(ensemble.run("--json", "status"))["members"]}
+
+
+def roll(ensemble: Cluster, synodd: str, level: int, names: str) -> Iterator[str]:
+    for name in names:
+        ensemble.restart_with(ensemble[name], synodd)
+        assert reports(ensemble, "level_supported")[name] == level
+        yield f"{name} supports level {level}"
+
+
+def operate(ensemble: Cluster, fleet: Fleet) -> Iterator[str]:
+    """Yields after each step.  The learner is d."""
+    def levels() -> set[int]:
+        return set(reports(ensemble, "level").values())
+
+    old_level, = levels()
+    ensemble.backup()
+    ensemble.run("upgrade", "hold")
+    yield "held"
+    yield from roll(ensemble, ensemble.synodd, old_level + 1, "abcd")
+    ensemble.leader().restart()
+    yield "the leader has crashed"
+    assert levels() == {old_level}
+    yield from roll(ensemble, RELEASED_SYNODD, old_level, "dcba")
+    yield from roll(ensemble, ensemble.synodd, old_level + 1, "dbca")
+    assert levels() == {old_level}
+    ensemble.run("upgrade", "finalize")
+    until(lambda: levels() == {old_level + 1}, "all members have the new level")
+    yield "finalized"
+    for client in fleet.clients:
+        client.change_to_agent()
+        yield f"{client.name} has an agent"
+    ensemble.leader().restart()
+    yield "the leader has crashed"
+    fleet.await_host_timeout()
+    yield "the proxies' heartbeats have expired"
+    for client in fleet.clients:
+        client.register()
+    yield "the instances have moved to the agents' nodes"
+
+
+def test_an_upgrade_with_a_rollback_loses_nothing(program: Program, ensemble: Cluster, fleet: Fleet) -> None:
+    after, workloads = program.together(lambda: (ensemble.admin.put(DATA, parents=True), {}))
+    workload = workloads[program.library] = Workload(program, after)
+    holders = [Holder(program, ensemble, ensemble.endpoints, "anywhere", fleet),
+               Holder(program, ensemble, ensemble["d"].endpoint, "at-learner", fleet)]
+
+    steps = program.together(lambda: operate(ensemble, fleet))
+    while step := program.together(lambda: next(steps, None)):
+        program.together(lambda: print(step))
+        workload.await_progress(workloads)
+        program.together(fleet.check)
+        for holder in holders:
+            holder.check()
+
+    workload.stop_writing()
+    history = program.together(lambda: read_history(ensemble, after))
+    workload.check_holdings(workloads.values(), history)
+    workload.check_writes(history)
+    workload.check_watch(history)
+    program.together(fleet.finish)
+    for holder in holders:
+        holder.await_undrained()
+    print(f"{program.library}: {sum(workload.written.values())} of {len(workload.written)} writes applied")
