@@ -3,6 +3,7 @@
 #     etc/dependencies.mk   finding and installing libraries and tools
 #     client/rules.mk       the library and the examples
 #     etc/install.mk        installation and packages
+#     etc/release/rules.mk  the files of a release
 #     tests/rules.mk        tests, linters and benchmarks
 
 comma     := ,
@@ -156,5 +157,5 @@ help: ## list the targets
 
 include client/rules.mk
 # The Python sdist and the container build have only a part of the tree.
--include etc/install.mk tests/rules.mk
+-include etc/install.mk tests/rules.mk etc/release/rules.mk
 -include $(shell find $(B)/obj -name '*.d' 2>/dev/null)

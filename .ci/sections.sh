@@ -25,6 +25,7 @@ gate    tsan            alone     90
 
 nightly clients         waits     250
 nightly more-containers waits     300
+nightly more-install    waits     200
 nightly more-lint       computes  800
 nightly more-simulation computes  700
 nightly more-planted    alone     200
@@ -54,6 +55,7 @@ run_containers() { PYTEST_ADDOPTS="-k 'test_image or test_manifests or test_unin
 run_more-containers() { make check-containers; }
 
 run_install() { make installcheck; }
+run_more-install() { make lintian && make check-artifacts; }
 
 build_release() { OLD_RELEASES=no make releases java-client spring-newest typescript-client; }
 run_release() { make check-gate; }

@@ -195,7 +195,7 @@ check_version() {
 	newest=$(sed -n 's/.* releases\[\] = .*"\([0-9.]*\)"};/\1/p' server/namespace/level.c)
 	[ "$(printf '%s\n' "$newest" "$VERSION" | sort -V | tail -n 1)" = "$VERSION" ] ||
 		complain "server/namespace/level.c names release $newest, but this is $VERSION"
-	! grep -rE '(synod:|newTag: |image.version=")[0-9]+\.' etc/container etc/kubernetes docs/operating/containers.md | grep -vF "$VERSION" ||
+	! grep -rE '(synod:|newTag: |image.version=")[0-9]+\.' etc/container etc/kubernetes docs/operating/containers.md docs/using/downloads.md | grep -vF "$VERSION" ||
 		complain "these lines name an image that is not of version $VERSION"
 	for file in client/java/pom.xml client/java/*/pom.xml client/typescript/package{,-lock}.json; do
 		grep -m 1 -E '<version>|"version"' "$file" | grep -qF "$VERSION" || complain "$file is not of version $VERSION"

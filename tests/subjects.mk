@@ -24,13 +24,13 @@ TESTS_ABOUT_java       := $(CONFORMANCE)
 TESTS_ABOUT_library    := $(call unit_layers,client discovery record shared) $(CONFORMANCE) %/upgrade/released.sh
 TESTS_ABOUT_namespace  := $(call unit_layers,executor namespace watch) tests/property/% tests/sim/% %/released_state.sh \
                           fuzz/command fuzz/path fuzz/property
-TESTS_ABOUT_packaging  := %/dependencies.sh %/service_setup.sh %/systemd_hosts.sh
+TESTS_ABOUT_packaging  := %/dependencies.sh %/set_names.sh %/service_setup.sh %/systemd_hosts.sh
 TESTS_ABOUT_python     := unit/binding/% $(CONFORMANCE) %/queue_released.sh
 TESTS_ABOUT_storage    := $(call unit_layers,storage worker) tests/sim/% fuzz/identity fuzz/journal fuzz/pledge \
                           %/released_data.sh %/lifecycle_full_disk.sh %/lifecycle_shrink.sh
 TESTS_ABOUT_tls        := unit/shared/tls% unit/shared/transport_tls unit/auth/revocations %/http_tls.sh
 TESTS_ABOUT_typescript := $(CONFORMANCE)
-TESTS_ABOUT_upgrade     = unit/member/level% unit/namespace/level% unit/member/released_levels %/released \
+TESTS_ABOUT_upgrade     = unit/member/level% unit/namespace/level% unit/member/released_levels %/released %/upgrade_under_load.sh \
                           $(shell grep -lE 'released_build|use_release' $(SYSTEM_SCRIPTS) tests/property/*.sh)
 TESTS_ABOUT_zookeeper  := unit/zookeeper/% unit/auth/sasl_files unit/cli/zookeeper_import fuzz/zookeeper
 
@@ -39,7 +39,7 @@ TARGETS_ABOUT_consul     := check-consul-clients
 TARGETS_ABOUT_ensemble   := sim-planted
 TARGETS_ABOUT_go         := check-go-newest check-go-platforms
 TARGETS_ABOUT_namespace  := sim-planted
-TARGETS_ABOUT_packaging  := installcheck check-containers check-minimal
+TARGETS_ABOUT_packaging  := installcheck check-artifacts check-containers check-minimal
 TARGETS_ABOUT_storage    := sim-planted check-newest
 TARGETS_ABOUT_tls        := check-newest
 TARGETS_ABOUT_typescript := check-typescript-newest

@@ -12,7 +12,8 @@ project=$TYPESCRIPT_BUILD/bench
 mkdir -p "$project"
 cp tests/bench/clients/{load.mjs,package.json,package-lock.json} "$project"
 npm ci --prefix "$project" --cache "$TYPESCRIPT_BUILD/cache" --prefer-offline --ignore-scripts --no-audit --no-fund >/dev/null
-ln -s "$TYPESCRIPT_PACKAGE" "$project/node_modules/synod-client"
+mkdir -p "$(dirname "$project/node_modules/$NPM_NAME")"
+ln -s "$TYPESCRIPT_PACKAGE" "$project/node_modules/$NPM_NAME"
 
 start_systems etcd node "$project/load.mjs"
 echo "Node $(node --version), $(etcd --version | sed -n 1p)"

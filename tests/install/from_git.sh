@@ -22,7 +22,7 @@ git rev-parse HEAD >/dev/null 2>&1 || {
 # documented LANGUAGE: the example in docs/using/libraries.md.
 documented() {
 	sed -n '/^## Building the library with your project/,/^## /p' docs/using/libraries.md |
-		sed -n "/^\`\`\`$1/,/^\`\`\`/p" | sed -e '/^```/d' -e "s|https://[^ ]*synod.git|$url|"
+		sed -n "/^\`\`\`$1/,/^\`\`\`/p" | sed -e '/^```/d' -e "s|https://[^ ]*\.git|$url|"
 }
 
 quietly() {

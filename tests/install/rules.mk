@@ -8,6 +8,13 @@ $(eval $(call dependency_rule,install,deps-all))
 installcheck: deps-install all ## install into a temporary directory, then build and run an example
 	+$(Q)MAKE_PROGRAM="$(MAKE)" CC="$(CC)" BUILD="$(abspath $(BUILD))" bash tests/install/run.sh
 
+NEEDS_downloads := crun=crun iproute2=ip podman=podman
+$(eval $(call dependency_rule,downloads,))
+
+.PHONY: check-artifacts
+check-artifacts: deps-downloads artifacts ## install and use each file of a release, as the manual says (as root)
+	+$(Q)BUILD="$(abspath $(BUILD))" bash tests/install/artifacts.sh
+
 NEEDS_minimal := debootstrap=debootstrap git=git iproute2=ip
 $(eval $(call dependency_rule,minimal,))
 

@@ -4,6 +4,7 @@
 # All build flavours share what tests/typescript/rules.mk builds.
 TYPESCRIPT_BUILD=$(realpath -m "${TYPESCRIPT_BUILD:-$SYNOD_BIN/../typescript}")
 TYPESCRIPT_PACKAGE=$TYPESCRIPT_BUILD/package
-export PATH=${TYPESCRIPT_NODE:-$TYPESCRIPT_BUILD/node}/bin:$PATH
+NPM_NAME=$(sed -n 's/^npm-name = //p' etc/release/names.conf)
+export NPM_NAME PATH=${TYPESCRIPT_NODE:-$TYPESCRIPT_BUILD/node}/bin:$PATH
 [ -e "$TYPESCRIPT_PACKAGE/built" ] || skip_without "the TypeScript client" "make typescript-client builds it"
 need_tool node nodejs

@@ -30,7 +30,7 @@ $(TS_PACKAGE)/installed: $(TS_PINS) tests/typescript/rules.mk
 
 $(TS_PACKAGE)/built: $(TS_PACKAGE)/installed $(TS_SOURCES) $(wildcard client/typescript/src/* client/typescript/test/*) $(TS_ADAPTER)
 	@echo "  TSC  client/typescript"
-	$(Q)cd $(@D) && rm -rf built src test dist dist-test
+	$(Q)cd $(@D) && rm -rf built src test dist dist-test ../*.tgz
 	$(Q)cp -r $(TS_SOURCES) LICENSE $(@D) && cp $(TS_ADAPTER) $(@D)/test
 	$(Q)$(TS_ENV) cd $(@D) && tsc && tsc -p test && npm pack --ignore-scripts --pack-destination .. >/dev/null
 	$(Q)touch $@
@@ -49,7 +49,7 @@ typescript-toolchains: $(TS_BUILD)/toolchains/installed
 typescript-client: $(TS_PACKAGE)/built
 
 typescript-package: typescript-client ## build the npm package of the TypeScript client
-	@echo $(TS_BUILD)/synod-client-$(VERSION).tgz
+	@echo $(TS_BUILD)/*.tgz
 
 lint-typescript: typescript-client ## check the TypeScript client with Prettier and ESLint; building it checks the types
 	$(Q)$(call TS_FORMAT,--check)

@@ -1,6 +1,6 @@
 /// <reference types="node" preserve="true" />
 /// <reference lib="esnext.disposable" preserve="true" />
-// The public API of synod-client.
+// The public API of the package.
 
 import './bundling';
 

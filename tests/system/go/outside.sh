@@ -23,9 +23,10 @@ git -C "$repository" symbolic-ref HEAD refs/heads/main
 cp -r --parents LICENSE client/go "$repository"
 git -C "$repository" add .
 git -C "$repository" -c user.name=test -c user.email=test@example.org commit -qm test
+git -C "$repository" tag -f "client/go/v$(sed -n 's/^VERSION *:= *//p' Makefile)" # which it names after a change of the path
 
 # The cache keeps gRPC and its compiled packages, but nothing of an earlier run's repository.
-rm -rf "$GOPATH"/pkg/mod/{example.org,cache/vcs,cache/download/example.org}
+rm -rf "$GOPATH"/pkg/mod/{"${GO_MODULE%/*}",cache/vcs,cache/download/"${GO_MODULE%/*}"}
 mkdir "$ENSEMBLE_DIR/project"
 SYNODD=$SYNOD_BIN/synodd TMPDIR=$ENSEMBLE_DIR \
 	python3 -B tests/system/go/outside.py "$ENSEMBLE_SYNOD" "$GO_MODULE" "$ENSEMBLE_DIR/project"

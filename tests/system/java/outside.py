@@ -66,7 +66,7 @@ def build_from_clone() -> str:
 
 
 def check_artifacts() -> None:
-    installed = Path(PROJECTS, "../maven/org/example/synod/synod-client")
+    installed, = Path(PROJECTS, "../maven").rglob("synod-client")
     for pattern, name in [("*[0-9].jar", "META-INF/LICENSE"), ("*[0-9].jar", "META-INF/README.md"),
                           ("*-sources.jar", "synod/SynodClient.java"), ("*-javadoc.jar", "synod/SynodClient.html")]:
         assert name in zipfile.ZipFile(next(installed.glob("*/" + pattern))).namelist(), name

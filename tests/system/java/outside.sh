@@ -23,7 +23,7 @@ git -C "$repository" -c user.name=test -c user.email=test@example.org commit -qm
 # Maven gets a local repository of its own, with the downloaded artifacts but none of Synod's.
 maven=$ENSEMBLE_DIR/maven
 cp -rs "$JAVA_BUILD/repository" "$maven"
-rm -r "$maven/org/example"
+find "$maven" -mindepth 1 -name 'synod-*' -prune -exec rm -r {} +
 mkdir "$ENSEMBLE_DIR/bin" "$ENSEMBLE_DIR/projects"
 printf '#!/bin/sh\nexec %q -B --offline -Dmaven.repo.local=%q "$@"\n' "$(command -v mvn)" "$maven" >"$ENSEMBLE_DIR/bin/mvn"
 chmod +x "$ENSEMBLE_DIR/bin/mvn"

@@ -1,4 +1,4 @@
-"""Installs synod-client in both ways of docs/using/typescript.md, and runs its blocks.  Started by outside.sh."""
+"""Installs the package in both ways of docs/using/typescript.md, and runs its blocks.  Started by outside.sh."""
 import os
 import subprocess
 import sys
@@ -22,7 +22,7 @@ def build(programs: dict[str, str], commands: str, checks_types: bool) -> None:
     subprocess.run(["bash", "-ec", commands], check=True)
     assert not list(Path("node_modules").rglob("*.node")), "a dependency has native code"
     assert "hasInstallScript" not in Path("package-lock.json").read_text()
-    assert all(Path("node_modules/synod-client", name).is_file() for name in ("README.md", "LICENSE"))
+    assert all(Path("node_modules", os.environ["NPM_NAME"], name).is_file() for name in ("README.md", "LICENSE"))
     for name, text in programs.items():
         Path(name).write_text(text)
     options = f"--strict --target es2022 --lib es2022 --module node16 --typeRoots {TOOLS}/@types".split()

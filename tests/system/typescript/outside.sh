@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Projects outside the checkout install synod-client from a package and from a git URL, and run docs/using/typescript.md.
+# Projects outside the checkout install the npm package from a file and from a git URL, and run docs/using/typescript.md.
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -22,5 +22,5 @@ git -C "$repository" -c user.name=test -c user.email=test@example.org commit -qm
 # npm writes to its cache even when it is offline.
 cp -r "$TYPESCRIPT_BUILD/cache" "$ENSEMBLE_DIR/cache"
 export npm_config_cache=$ENSEMBLE_DIR/cache npm_config_offline=true npm_config_audit=false npm_config_fund=false npm_config_loglevel=error
-PACKAGE=$TYPESCRIPT_BUILD/synod-client-$(sed -n 's/^VERSION *:= *//p' Makefile).tgz SYNODD=$SYNOD_BIN/synodd TMPDIR=$ENSEMBLE_DIR \
+PACKAGE=$(echo "$TYPESCRIPT_BUILD"/*.tgz) SYNODD=$SYNOD_BIN/synodd TMPDIR=$ENSEMBLE_DIR \
 	python3 -B tests/system/typescript/outside.py "$ENSEMBLE_SYNOD" "$TYPESCRIPT_PACKAGE/node_modules" "$ENSEMBLE_DIR"

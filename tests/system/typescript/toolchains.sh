@@ -12,8 +12,8 @@ set -eu
 ensemble_prepare
 export PATH=$TYPESCRIPT_BUILD/toolchains/node_modules/.bin:$PATH SYNODD=$SYNOD_BIN/synodd TMPDIR=$ENSEMBLE_DIR
 project=$ENSEMBLE_DIR/project
-mkdir -p "$project/node_modules/synod-client"
-tar -xzf "$TYPESCRIPT_BUILD/synod-client-$(sed -n 's/^VERSION *:= *//p' Makefile).tgz" --strip-components 1 -C "$project/node_modules/synod-client"
+mkdir -p "$project/node_modules/$NPM_NAME"
+tar -xzf "$TYPESCRIPT_BUILD"/*.tgz --strip-components 1 -C "$project/node_modules/$NPM_NAME"
 cp -r "$TYPESCRIPT_PACKAGE"/node_modules/{undici,@msgpack} "$project/node_modules"
 cp tests/typescript/toolchains/{package.json,*js} "$project"
 cd "$project"

@@ -1,4 +1,4 @@
-# The adapter of synod-client, which `make typescript-client` has compiled.
+# The adapter of the npm package, which `make typescript-client` has compiled.
 # shellcheck shell=bash disable=SC2034 # run.sh reads ADAPTER_COMMAND
 
 # shellcheck source=tests/support/typescript.sh

@@ -1,4 +1,4 @@
-// The conformance suite's adapter for synod-client. tests/conformance/README.md describes its protocol.
+// The conformance suite's adapter for Node. tests/conformance/README.md describes its protocol.
 
 import { EventEmitter, once } from 'node:events';
 import fs from 'node:fs';
