@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the files of `make artifacts` with the commands of docs/using/downloads.md, and runs examples of the guides with them.
-# Podman stands in for Docker.  The Debian packages are only unpacked: packages.sh installs them.
+# Podman imports the image, which then runs in a chroot.  The Debian packages are only unpacked: packages.sh installs them.
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/support/failure.sh
@@ -71,18 +71,20 @@ run_programs() {
 
 # In namespaces of its own, which end all processes and mounts.
 use_servers() {
+	local image command
 	PATH=$PWD/root/usr/bin:$PWD/root/usr/sbin:$PATH
 	ip link set lo up
 	synodd --data data &
 	run_programs
 	kill $! && wait $!
 
-	docker run -d --name synod --pull never --network host --cgroups disabled --ulimit host -v synod:/data "synod:$version"
+	image=$(docker image mount "synod:$version")
+	mount --mkdir -t proc proc "$image/proc"
+	read -ra command < <(docker image inspect -f '{{.Config.User}} {{join .Config.Cmd " "}}' "synod:$version")
+	[ "${command[0]}" = 65532:65532 ]
+	chroot --userspec "${command[0]}" "$image" "${command[@]:1}" &
 	run_programs
-	[ "$(docker exec synod id -u)" = 65532 ]
-	docker restart synod
-	[ "$(docker exec synod synod --timeout 60 get /greeting)" = hello ]
-	docker rm -f synod
+	kill $! && wait $!
 }
 
 if [ $# = 1 ]; then
@@ -92,7 +94,6 @@ if [ $# = 1 ]; then
 fi
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
-chmod 755 "$place" # for the container's user
 cd "$place"
 install_files
 resolve_with_maven

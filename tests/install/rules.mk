@@ -8,7 +8,7 @@ $(eval $(call dependency_rule,install,deps-all))
 installcheck: deps-install all ## install into a temporary directory, then build and run an example
 	+$(Q)MAKE_PROGRAM="$(MAKE)" CC="$(CC)" BUILD="$(abspath $(BUILD))" bash tests/install/run.sh
 
-NEEDS_downloads := crun=crun iproute2=ip podman=podman
+NEEDS_downloads := iproute2=ip podman=podman
 $(eval $(call dependency_rule,downloads,))
 
 .PHONY: check-artifacts
