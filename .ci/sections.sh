@@ -25,7 +25,7 @@ gate    tsan            alone     90
 
 nightly clients         waits     250
 nightly more-containers waits     300
-nightly more-install    waits     200
+nightly more-install    waits     400
 nightly more-lint       computes  800
 nightly more-simulation computes  700
 nightly more-planted    alone     200
@@ -54,8 +54,8 @@ run_clients() { make programs && make -j1 -k check-zookeeper-clients check-consu
 run_containers() { PYTEST_ADDOPTS="-k 'test_image or test_manifests or test_uninstalling'" make check-containers CLUSTERS=4; }
 run_more-containers() { make check-containers; }
 
-run_install() { make installcheck; }
-run_more-install() { make lintian && make check-artifacts; }
+run_install() { make installcheck INSTALL_TESTS=packages; }
+run_more-install() { make installcheck INSTALL_TESTS=sources && make lintian && make check-artifacts; }
 
 build_release() { OLD_RELEASES=no make releases java-client spring-newest typescript-client; }
 run_release() { make check-gate; }
@@ -86,11 +86,8 @@ run_more-planted() { make sim-planted; }
 build_fuzz() { make deps-fuzz && make FLAVOUR=fuzz CC=clang fuzz-build; }
 run_fuzz() { make FUZZ_SECONDS="${FUZZ_SECONDS:-30}" FUZZ_SEED=1 fuzz; }
 
-run_lint() {
-	# shellcheck source=tests/support/released.sh
-	B=build/release . tests/support/released.sh
-	build/ci/actionlint/bin/actionlint && make lint ANALYZED="${RELEASED_COMMITS[$LATEST_RELEASE]}"
-}
+# The nightly run has analyzed the earlier commits.
+run_lint() { build/ci/actionlint/bin/actionlint && make lint ANALYZED=HEAD~20; }
 run_more-lint() { make analyze; }
 
 # simulate FIRST COUNT: `make check` has run the saved cases and the first 100 seeds.

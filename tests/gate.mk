@@ -8,7 +8,8 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	agent_failover.sh tokens.sh backup/backup.sh bench_pause.sh cli_words.sh \
 	$(addprefix conformance/,endpoints.sh mixed.sh outages.sh services.sh sessions.sh watches.sh) \
 	$(addprefix conformance/,lock_watch.sh mixed_members.sh released_members.sh) \
-	agent_registry_faults.sh upgrade_under_load.sh \
+	agent_registry_faults.sh upgrade_under_load.sh conformance/shutdown.sh host_drain.sh lifecycle_rollback_0_5.sh \
+	lifecycle_checker.sh write_buffer.sh ensemble/rejoin.sh name_server.sh large_history_and_paths.sh crash_loop_retry.sh \
 	agent_hosts.sh catalog_index.sh consul.sh consul_concurrent.sh consul_machines.sh consul_records_upgrade.sh \
 	daemon/memory.sh transfers_full_link.sh storm fleet.sh histories.sh \
 	crowd partial_faults.sh replace_all.sh demo.sh gateway_stress.sh typescript/toolchains.sh \
@@ -31,9 +32,8 @@ LATEST_RELEASE  = $(shell sed -n 's/^declare_release \([0-9.]*\) .*/\1/p' tests/
 OF_OLD_RELEASES = $(shell grep -lP '(released_build|use_release) (?!$(LATEST_RELEASE))\d' $(SYSTEM_SCRIPTS))
 OF_ANY_RELEASE  = $(shell grep -l tested_releases $(SYSTEM_SCRIPTS) tests/property/*.sh)
 
-# `make check` runs these, and shorter tests run the same code under ASan.
-SLOW_UNIT_TESTS = $(addprefix unit/,discovery/picker paxos/ensemble watch/large_state $(addprefix member/,member snapshots trimming) \
-	$(addprefix namespace/,brake determinism kv_model meter model quotas) $(addprefix storage/,backup database journal_crash))
+# `make check` runs these.  Under ASan, the property test, the scenarios and the system tests run the same layers.
+SLOW_UNIT_TESTS = $(addprefix unit/,discovery/picker paxos/ensemble watch/large_state member/% namespace/% storage/%)
 
 GATE_OF_release = $(filter-out $(SHORT_TESTS) $(NIGHTLY_TESTS) $(SANITIZED_TESTS),$(TESTS_OF_release))
 GATE_OF_asan    = $(filter-out $(SLOW_UNIT_TESTS),$(IN_PROCESS)) $(SANITIZED_TESTS)

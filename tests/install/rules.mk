@@ -4,6 +4,7 @@ NEEDS_install := git=git mypy=mypy python3-pip=python:pip systemd=systemd-analyz
                  ca-certificates=file:/usr/sbin/update-ca-certificates
 $(eval $(call dependency_rule,install,deps-all))
 
+# INSTALL_TESTS=packages omits pip and the builds from git, and INSTALL_TESTS=sources omits the Debian packages.
 .PHONY: installcheck
 installcheck: deps-install all ## install into a temporary directory, then build and run an example
 	+$(Q)MAKE_PROGRAM="$(MAKE)" CC="$(CC)" BUILD="$(abspath $(BUILD))" bash tests/install/run.sh

@@ -140,7 +140,9 @@ PYTHONPATH=$(dirname "$(find "$place/home" -path '*-packages/synod')") python3 -
 with synod.testing.Ensemble() as ensemble:
     ensemble.client().put("/a")' || { echo "Python does not find the library or the server"; exit 1; }
 
-bash tests/install/packages.sh
-bash tests/install/from_git.sh
-bash tests/pip/run.sh
+[ "${INSTALL_TESTS:-}" = sources ] || bash tests/install/packages.sh
+if [ "${INSTALL_TESTS:-}" != packages ]; then
+	bash tests/install/from_git.sh
+	bash tests/pip/run.sh
+fi
 echo "installcheck: passed"
