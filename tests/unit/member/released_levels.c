@@ -33,6 +33,7 @@ static const char *const added[][2] = {
          " GET_ACL SET_ACL "},
 	{"", " SET_STAT "},
 	{"", ""},
+	{"", ""},
 };
 
 #define RELEASED_LEVELS (sizeof added / sizeof added[0])
