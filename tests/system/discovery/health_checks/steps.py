@@ -265,8 +265,8 @@ def agent_outage() -> None:
         check = {"TTL": "1s", "Status": "passing", "DeregisterCriticalServiceAfter": "1m"}
         body = {"Name": "beats", "ID": name, "Port": 90, "Check": check}
         assert request("PUT", "/v1/agent/service/register", body)[0] == 200
+    until(lambda: len(stored()) == 2, "the member has applied both")
     names = sorted(stored())
-    assert len(names) == 2, names
     for name in names:  # this API accepts no period below a minute
         expect("beats", "critical", name=name, source="expiry")
         shortened = record("beats", name)
