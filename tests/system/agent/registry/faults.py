@@ -114,7 +114,7 @@ def displace_by_quota(service: str) -> None:
     synod("put", f"{path}/newcomer", '{"address": "10.77.0.99", "port": 80}')
     assert synod("ls", path).split() == ["newcomer"]
     synod("quota", "remove", path)
-    synod("rm", f"{path}/newcomer")
+    synod("delete", f"{path}/newcomer")
 
 
 def a_failure_during_a_partition_is_never_hidden(agent: Agent) -> None:
