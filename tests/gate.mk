@@ -11,7 +11,7 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	agent_registry_faults.sh upgrade_under_load.sh conformance/shutdown.sh host_drain.sh lifecycle_rollback_0_5.sh \
 	lifecycle_checker.sh write_buffer.sh ensemble/rejoin.sh name_server.sh large_history_and_paths.sh crash_loop_retry.sh \
 	agent_hosts.sh catalog_index.sh consul.sh consul_concurrent.sh consul_machines.sh consul_records_upgrade.sh \
-	daemon/memory.sh transfers_full_link.sh storm fleet.sh histories.sh \
+	daemon/memory.sh memory_filters.sh transfers_full_link.sh storm fleet.sh histories.sh \
 	crowd partial_faults.sh replace_all.sh demo.sh gateway_stress.sh typescript/toolchains.sh \
 	$(foreach name,go java typescript,$(name)/outside.sh) java/versions.sh python_learners.sh python_recipes.sh python_stress.sh \
 	$(patsubst %,lifecycle_%.sh,backup full_disk members recover restart shrink) \

@@ -15,8 +15,8 @@ SHORT_TESTS = $(IN_PROCESS) tests/sim/check.sh $(call system_tests,cli_files.sh 
 
 LIFECYCLE_TESTS = $(filter tests/system/lifecycle/%,$(SYSTEM_SCRIPTS))
 
-# Each of these keeps two processors busy and has deadlines, so it runs alone.
-HEAVY_TESTS = $(call system_tests,partial_faults.sh histories.sh storm crowd transfers_full_link.sh)
+# Each of these keeps the processors busy and has deadlines, so it runs alone.
+HEAVY_TESTS = $(call system_tests,partial_faults.sh histories.sh storm crowd transfers_full_link.sh memory_filters.sh)
 
 # These start first, so that no processor is idle at the end.
 SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECYCLE_TESTS) $(call system_tests,manual.sh \

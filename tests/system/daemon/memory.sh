@@ -21,7 +21,6 @@ load 40 {native,zookeeper,http,events,state,resolve,catalog}-reading http-upload
 	http-{unread,events} probes
 load 120 large-hello held-answers dns-unread tls-handshake
 load 40 tree-reading+subtree-reading+kv-reading
-load 200 filters
 grep -q 'applying backpressure' "$ENSEMBLE_DIR/a.log"
 grep -q 'closed stalled connections.* largest=127.0.0.1:' "$ENSEMBLE_DIR/a.log"
 kill "${MEMBER_PID[a]}"
