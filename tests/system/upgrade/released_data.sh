@@ -13,6 +13,10 @@ for version in "${RELEASED_VERSIONS[@]}"; do
 	done
 done
 
+# The data has a host behind the proxy, whose instance would fall silent after 30 s.
+curl -s --noproxy '*' --interface 127.0.0.2 -H 'X-Synod-Machine: web-1 first-boot' --rate 1/s "http://$HTTP/readyz?read#[1-3600]" >/dev/null &
+MEMBER_PID[heartbeats]=$!
+
 for version in "${RELEASED_VERSIONS[@]}"; do
 	for name in "tests/data/$version"/{stopped,killed,backup}; do
 		echo "$name"
