@@ -90,7 +90,7 @@ use_servers() {
 if [ $# = 1 ]; then
 	cd "$1"
 	use_servers
-	exit
+	exit 0
 fi
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT

@@ -34,8 +34,8 @@ class Client(Agent):
 
     def start_behind_proxy(self, configuration: Path) -> None:
         boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip().replace("-", "")
-        self.process = self.host.start("unshare", "--uts", "sh", "-ec", ON_MACHINE, "sh", self.name, "", "haproxy", "-q",
-                                       "-db", "-f", str(configuration), env=os.environ | {"SYNOD_BOOT_ID": boot})
+        self.process = self.host.start("unshare", "--uts", "sh", "-ec", ON_MACHINE, "sh", self.name, "", "haproxy",
+                                       "-q", "-db", "-f", str(configuration), env=os.environ | {"SYNOD_BOOT_ID": boot})
         wait_until(lambda: self.request("GET", "/livez")[0] == 200, "HAProxy serves")
         self.session = self.ok("PUT", "/v1/session/create")["ID"]
         assert self.ok("PUT", f"/v1/kv/locks/{self.name}?acquire={self.session}")
