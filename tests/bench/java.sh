@@ -8,11 +8,10 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/support/java.sh
 . tests/support/java.sh
 
-use_current_zookeeper
 class_path="$JAVA_BUILD/bench:$JAVA_BUILD/jars/*:$ZOOKEEPER_JARS"
 javac -cp "$class_path" -d "$JAVA_BUILD/bench" tests/bench/clients/Load.java
 
 start_systems zookeeper java -cp "$class_path" Load
-echo "$(java --version | sed -n 1p), $(grep -oE '(curator-recipes|zookeeper)-[0-9.]*[0-9]' <<<"$ZOOKEEPER_JARS" | xargs)"
+echo "$(java --version | sed -n 1p), $(compgen -G "$ZOOKEEPER_JARS" | grep -oE '(curator-recipes|zookeeper)-[0-9.]*[0-9]' | xargs)"
 compare writes curator
 compare locks curator

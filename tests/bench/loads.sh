@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Storms, deploys, pushes, listings and locks on Synod, ZooKeeper 3.9, etcd and Consul: `make bench-peers BENCH_PARTS=loads`.
 # Reports each turn on standard error, and prints the table for docs/internals/benchmarks.md.
-# Needs Go, Maven, Debian's etcd-server and golang-etcd-server-dev, and for Consul's column the consul that .ci/tools.sh installs.
+# ZooKeeper and etcd run twice: with the clients spread over the members, and with all at the leader.
+# Consul's column needs the consul that .ci/tools.sh installs.
 #
 #   BENCH_ROWS     any of the rows below (all)
 #   BENCH_CLIENTS  Synod's clients: any of go, c, zookeeper, consul and stream (all)
@@ -10,20 +11,16 @@
 #   BENCH_SECONDS  of a turn that measures a rate (3)
 #   BENCH_PERCENT  of the clients and nodes of each row (100)
 #   BENCH_WARMUP   seconds of load before ZooKeeper is measured (60)
-#   ETCD_GOPATH    the sources of etcd's client (/usr/share/gocode)
 #   TMPDIR         where the members write: use a real disk
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
 : "${BENCH_ROWS:=storm deploy push locks handoffs children load writes storm-tls}" "${BENCH_CLIENTS:=go c zookeeper consul stream}"
 : "${BENCH_PEERS=zookeeper etcd consul}" "${BENCH_RUNS:=3}" "${BENCH_SECONDS:=3}" "${BENCH_PERCENT:=100}" "${BENCH_WARMUP:=60}"
-: "${ETCD_GOPATH:=/usr/share/gocode}"
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-# shellcheck source=tests/support/go.sh
-. tests/support/go.sh
 # shellcheck source=tests/bench/reference.sh
 . tests/bench/reference.sh
 
@@ -41,7 +38,7 @@ declare -A ROWS=(
 )
 declare -A MEMBERS=([synod]='a b c' [zookeeper]=$(echo zookeeper-{0..2}) [etcd]=$(echo etcd-{0..2}) [consul]=$(echo consul-{0..2}))
 declare -A ADDRESSES=() # by SYSTEM/CLIENT
-WORK=$SYNOD_BIN/bench-loads
+WORK=$SYNOD_BIN/../bench
 TLS_FILES=
 ADMIN=() # the environment of the command-line client
 PATH=$PWD/build/ci/consul/bin:$PATH
@@ -50,24 +47,16 @@ is_in() {
 	[[ " ${2//,/ } " == *" $1 "* ]]
 }
 
-build() {
-	mkdir -p "$WORK" "$GOPATH/src/${GO_MODULE%/*}"
-	ln -sfn "$PWD/client/go" "$GOPATH/src/$GO_MODULE"
-	# Debian ships etcd's client for GOPATH mode.  Go's cache does not notice changes of the C headers, so their hash is a flag.
-	CGO_ENABLED=1 CGO_CFLAGS="-O2 -I$PWD -DHEADERS=$(cat client/{synod,discovery}.h | cksum | tr -d ' ')" \
-		CGO_LDFLAGS="-L$SYNOD_BIN -Wl,-rpath,$SYNOD_BIN" GO111MODULE=off GOFLAGS='' GOPATH=$GOPATH:$ETCD_GOPATH \
-		go build -o "$WORK/load" tests/bench/loads/*.go
-	! is_in zookeeper "$BENCH_PEERS" || use_current_zookeeper
-}
-
-# run SYSTEM/CLIENT WORKLOAD SIZE [OPTION...]
+# run SYSTEM/CLIENT[@leader] WORKLOAD SIZE [OPTION...]
 run() {
-	local name pids='' holder=()
+	local name pids='' holder=() target=${1%@leader}
+	local endpoints=${ADDRESSES[$target]}
+	[ "$1" = "$target" ] || endpoints=127.0.0.1:$(leader_port "${1%/*}" "${endpoints//127.0.0.1:/}")
 	for name in ${MEMBERS[${1%/*}]}; do pids+=" ${MEMBER_PID[$name]}"; done
 	# An existing session with default settings must survive a storm.
 	[ "${1%/*} $2" != 'synod storm' ] ||
 		holder=(env "${ADMIN[@]}" "$SYNOD_BIN/synod" -e "$ENDPOINTS" lock /bystander --)
-	"${holder[@]}" "$WORK/load" -client "${1#*/}" -endpoints "${ADDRESSES[$1]}" -members "$pids" -tls "$TLS_FILES" -size "$3" \
+	"${holder[@]}" "$WORK/loads" -client "${target#*/}" -endpoints "$endpoints" -members "$pids" -tls "$TLS_FILES" -size "$3" \
 		-duration "${BENCH_SECONDS}s" "${@:4}" "$2"
 }
 
@@ -125,7 +114,7 @@ prepare() {
 warm_up_writes() {
 	local name
 	for name in "${@:2}"; do
-		[[ $name == synod/* ]] || run "$name" writes "$1" -duration "$((BENCH_PERCENT * 100))ms" >/dev/null
+		[[ $name == synod/* || $name == *@leader ]] || run "$name" writes "$1" -duration "$((BENCH_PERCENT * 100))ms" >/dev/null
 	done
 	run synod/go writes "$1" -duration "$((BENCH_PERCENT * 600))ms" >/dev/null
 }
@@ -146,6 +135,7 @@ measure() {
 		[ -n "${ADDRESSES[$name/$name]:-}" ] || start_peer "$name"
 		prepare "$name/$name" "$workload" "$size"
 		runs+=("$name/$name")
+		[ "$name" = consul ] || runs+=("$name/$name@leader")
 	done
 	[ "$workload" != writes ] || warm_up_writes "$size" "${runs[@]}"
 	for ((round = 0; round < BENCH_RUNS; round++)); do
@@ -172,7 +162,6 @@ for row in $BENCH_ROWS; do
 	[ -n "${ROWS[$row]:-}" ] || fail "BENCH_ROWS: there is no row $row; choose from ${!ROWS[*]}"
 	if [[ $row == *-tls ]]; then secured+=("$row"); else plain+=("$row"); fi
 done
-[ -n "${SCRIPT_IN_NAMESPACES:-}" ] || build # Maven needs the network
 need_namespaces --net
 ip link set lo up
 ulimit -n "$(ulimit -Hn)"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Synod, ZooKeeper and etcd side by side, three members of each on loopback with their data on one disk:
-# `make bench-peers`.  Needs Debian's zookeeper, etcd-server and libnghttp2-dev.
+# `make bench-peers`.
 #
 #   BENCH_PARTS    any of small (1,000 nodes), create, large, tls and loads (all); loads.sh has the variables of the last
 #   BENCH_SECONDS  of each turn (5)
@@ -28,33 +28,10 @@ suspended=()     # systems that run only during their own turns
 declare -A MEMBERS=([synod]='a b c' [synod-tuned]='x y z' [etcd]='etcd-0 etcd-1 etcd-2'
 	[zookeeper]='zookeeper-0 zookeeper-1 zookeeper-2')
 
-# zookeeper_status PORT
-zookeeper_status() {
-	if [ -n "$REFERENCE_PEM" ]; then
-		echo srvr | timeout 10 openssl s_client -quiet -cert "$REFERENCE_PEM" -connect "127.0.0.1:$1" 2>/dev/null
-	else
-		(exec 3<>"/dev/tcp/127.0.0.1/$1" && echo srvr >&3 && cat <&3)
-	fi
-}
-
-# etcd_status PORT
-etcd_status() {
-	curl -s ${REFERENCE_PEM:+--cert "$REFERENCE_PEM" --cacert "$REFERENCE_CA"} "http${REFERENCE_PEM:+s}://127.0.0.1:$1/metrics"
-}
-
-# leader_port SYSTEM
-leader_port() {
-	local port
-	for port in $(tr , ' ' <"$PEERS_DIR/$1.ports"); do
-		[[ $("$1_status" "$port") =~ 'Mode: leader'|'etcd_server_is_leader 1' ]] && echo "$port" && return
-	done
-	return 1
-}
-
 # All ports of a system.  Each round starts at the next one, so a single connection visits every member.
 ports_of() {
 	local ports
-	[[ $1 != *-leader ]] || { leader_port "${1%-leader}"; return; }
+	[[ $1 != *-leader ]] || { leader_port "${1%-leader}" "$(<"$PEERS_DIR/${1%-leader}.ports")"; return; }
 	IFS=, read -ra ports <"$PEERS_DIR/$1.ports"
 	echo "${ports[round % 3]},${ports[(round + 1) % 3]},${ports[(round + 2) % 3]}"
 }

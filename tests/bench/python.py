@@ -1,6 +1,6 @@
 """The Python package on Synod beside kazoo on ZooKeeper, in alternating turns.  tests/bench/python.sh runs it.
 
-    python.py SYNOD_ENDPOINTS ZOOKEEPER_HOSTS SECONDS RUNS WARMUP_SECONDS
+    python.py SYNOD_ENDPOINTS ZOOKEEPER_HOSTS SECONDS RUNS WARMUP_SECONDS ZOOKEEPER_LEADER
 
 Every measurement has new processes, so its CPU time includes all threads of one library and nothing else.
 """
@@ -112,10 +112,11 @@ def in_new_process(function, *arguments):
         return pool.submit(function, *arguments).result()
 
 
-def run_once(endpoints, hosts, seconds):
+def run_once(endpoints, hosts, leader, seconds):
     """Return {(row, column): value}."""
     results = {}
-    systems = {"synod": functools.partial(open_synod, endpoints), "kazoo": functools.partial(open_kazoo, hosts)}
+    systems = {"synod": functools.partial(open_synod, endpoints), "kazoo": functools.partial(open_kazoo, hosts),
+               "at leader": functools.partial(open_kazoo, leader)}
     for name in ("get", "put"):
         for system, connect in systems.items():
             results[name, system] = in_new_process(measure_requests, connect, name, seconds)
@@ -128,11 +129,12 @@ def run_once(endpoints, hosts, seconds):
 
 def report(runs):
     medians = {key: statistics.median(run[key] for run in runs) for key in runs[0]}
-    columns = ("synod", "synod.aio", "kazoo")
+    columns = ("synod", "synod.aio", "kazoo", "at leader")
     print(" " * 28 + "".join(f"{column:>11}" for column in columns) + "  synod/kazoo")
     for row in dict.fromkeys(row for row, _ in medians):
         cells = "".join(f"{medians[row, column]:11.0f}" if (row, column) in medians else " " * 11 for column in columns)
-        print(f"{row:28}{cells}{medians[row, 'synod'] / medians[row, 'kazoo']:13.2f}")
+        better = (max if row.endswith("per second") else min)(medians[row, "kazoo"], medians[row, "at leader"])
+        print(f"{row:28}{cells}{medians[row, 'synod'] / better:13.2f}")
         results = [sorted(run[row, column] for run in runs) for column in columns if (row, column) in medians]
         print("  ranges:", *(f"{values[0]:.0f}-{values[-1]:.0f}" for values in results))
 
@@ -145,7 +147,7 @@ def main():
     for name in ("get", "put"):
         in_new_process(measure_requests, zookeeper, name, warmup)
     measure_lock(zookeeper, warmup)
-    runs = [run_once(endpoints, hosts, seconds) for _ in range(count)]
+    runs = [run_once(endpoints, hosts, sys.argv[6], seconds) for _ in range(count)]
     print(f"one request in flight; {CONTENDERS} processes contend for the lock; "
           f"medians of {count} runs of {seconds:g} s")
     report(runs)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The Python package on Synod beside kazoo on ZooKeeper, three members of each on loopback: `make bench-python`.
-# Needs Debian's zookeeper and python3-kazoo.  With the defaults it takes about five minutes.
+# Needs Debian's python3-kazoo.  With the defaults it takes about five minutes.
 #
 #   BENCH_SECONDS  of each run (5)     BENCH_RUNS  in turns, of which the medians are printed (5)
 #   BENCH_WARMUP   seconds of each workload that ZooKeeper runs first, for its JIT compiler (12)
@@ -18,7 +18,8 @@ ENSEMBLE_SECURE=no # ZooKeeper runs without TLS too
 ensemble_start a b c
 client_ports=$(three_ports)
 start_zookeeper "$ENSEMBLE_DIR" "$client_ports"
+leader=$(leader_port zookeeper "$client_ports")
 
 # Only Debian's Python has kazoo.
 SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=client/python /usr/bin/python3 -B tests/bench/python.py \
-	"$ENDPOINTS" "127.0.0.1:${client_ports//,/,127.0.0.1:}" "$BENCH_SECONDS" "$BENCH_RUNS" "$BENCH_WARMUP"
+	"$ENDPOINTS" "127.0.0.1:${client_ports//,/,127.0.0.1:}" "$BENCH_SECONDS" "$BENCH_RUNS" "$BENCH_WARMUP" "127.0.0.1:$leader"

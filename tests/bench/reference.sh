@@ -8,9 +8,6 @@ REFERENCE_CA=
 references_use_tls() {
 	REFERENCE_PEM=$ENSEMBLE_DIR/reference.pem REFERENCE_CA=$ENSEMBLE_PKI/a/members.crt
 	cat "$ENSEMBLE_PKI"/a/a.{key,crt} >"$REFERENCE_PEM"
-	# The manifest of Debian's zookeeper.jar lacks these parts of Netty.
-	JVMFLAGS="-cp $(printf '/usr/share/java/%s.jar:' zookeeper netty-{codec,resolver,transport-native-unix-common})"
-	export JVMFLAGS=${JVMFLAGS%:}
 }
 
 # zookeeper_port_settings CLIENT_PORT
@@ -31,20 +28,19 @@ three_ports() {
 	echo "${list#,}"
 }
 
-# Sets ZOOKEEPER_JARS to the class path of the ZooKeeper and Curator that loads/pom.xml pins.
-use_current_zookeeper() {
-	local list=$SYNOD_BIN/zookeeper-class-path
-	[ "$list" -nt tests/bench/loads/pom.xml ] ||
-		mvn -q -B -f tests/bench/loads/pom.xml org.apache.maven.plugins:maven-dependency-plugin:3.6.1:build-classpath \
-			-Dmdep.outputFile="$list" -Dmdep.regenerateFile >&2
-	ZOOKEEPER_JARS=$(<"$list")
+# launch_zookeeper DIRECTORY NAME
+launch_zookeeper() {
+	local launcher=(/usr/share/zookeeper/bin/zkServer.sh start-foreground)
+	[ -z "${ZOOKEEPER_JARS:-}" ] || launcher=(java -cp "$ZOOKEEPER_JARS" org.apache.zookeeper.server.quorum.QuorumPeerMain)
+	ZOO_LOG_DIR=$1/$2 ZOOCFGDIR=$1/$2 "${launcher[@]}" "$1/$2/zoo.cfg" </dev/null >>"$1/$2/log" 2>&1 &
+	# shellcheck disable=SC2034 # ensemble_cleanup stops it
+	MEMBER_PID[$2]=$!
 }
 
 # start_zookeeper DIRECTORY CLIENT_PORTS [SETTING...]: the processes are MEMBER_PID[zookeeper-0] to [zookeeper-2].
 # They are Debian's ZooKeeper, unless ZOOKEEPER_JARS is the class path of another.
 start_zookeeper() {
-	local clients members elections name i j launcher=(/usr/share/zookeeper/bin/zkServer.sh start-foreground)
-	[ -z "${ZOOKEEPER_JARS:-}" ] || launcher=(java -cp "$ZOOKEEPER_JARS" org.apache.zookeeper.server.quorum.QuorumPeerMain)
+	local clients members elections name i j
 	IFS=, read -ra clients <<<"$2"
 	IFS=, read -ra members <<<"$(three_ports)"
 	IFS=, read -ra elections <<<"$(three_ports)"
@@ -55,9 +51,7 @@ start_zookeeper() {
 		printf '%s\n' tickTime=2000 initLimit=10 syncLimit=5 "dataDir=$name/data" \
 			"$(zookeeper_port_settings "${clients[i]}")" admin.enableServer=false "${@:3}" >"$name/zoo.cfg"
 		for j in 0 1 2; do echo "server.$((j + 1))=127.0.0.1:${members[j]}:${elections[j]}" >>"$name/zoo.cfg"; done
-		ZOO_LOG_DIR=$name ZOOCFGDIR=$name "${launcher[@]}" "$name/zoo.cfg" </dev/null >"$name/log" 2>&1 &
-		# shellcheck disable=SC2034 # ensemble_cleanup stops them
-		MEMBER_PID["zookeeper-$i"]=$!
+		launch_zookeeper "$1" "zookeeper-$i"
 	done
 }
 
@@ -97,6 +91,32 @@ start_consul() {
 		# shellcheck disable=SC2034 # ensemble_cleanup stops them
 		MEMBER_PID["consul-$i"]=$!
 	done
+}
+
+# zookeeper_status PORT
+zookeeper_status() {
+	if [ -n "$REFERENCE_PEM" ]; then
+		echo srvr | timeout 10 openssl s_client -quiet -cert "$REFERENCE_PEM" -connect "127.0.0.1:$1" 2>/dev/null
+	else
+		(exec 3<>"/dev/tcp/127.0.0.1/$1" && echo srvr >&3 && cat <&3)
+	fi
+}
+
+# etcd_status PORT
+etcd_status() {
+	curl -s ${REFERENCE_PEM:+--cert "$REFERENCE_PEM" --cacert "$REFERENCE_CA"} "http${REFERENCE_PEM:+s}://127.0.0.1:$1/metrics"
+}
+
+# leader_port zookeeper|etcd CLIENT_PORTS: prints that of the leader, once there is one.
+leader_port() {
+	local port deadline=$((SECONDS + 60))
+	while ((SECONDS < deadline)); do
+		for port in ${2//,/ }; do
+			[[ $("$1_status" "$port" 2>/dev/null) =~ 'Mode: leader'|'etcd_server_is_leader 1' ]] && echo "$port" && return
+		done
+		sleep 0.2
+	done
+	fail "$1 has no leader"
 }
 
 # Wait up to 20 s for the background work of the previous turn, which must not slow down the next system.

@@ -1,7 +1,12 @@
 # Benchmarks.  `make bench-NAME` runs tests/bench/NAME.sh.
 
+# The other systems, and the programs that put them under load.  go.mod and loads/pom.xml pin their versions.
+BENCH_TOOLS := $(abspath $(BUILD))/bench
+BENCH_ENV    = PATH="$(BENCH_TOOLS):$$PATH" ZOOKEEPER_JARS='$(BENCH_TOOLS)/zookeeper/*'
+BENCH_GO     = cd tests/bench && PATH="$(GO_PREFIX)/bin:$$PATH" CC=cc CGO_ENABLED=1 $(BENCH_CGO) go build -buildvcs=false -o $@
+
 bench-%: programs
-	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/$(subst -,_,$*).sh $(if $(filter compare discovery,$*),"$(BASELINE)")
+	+$(Q)$(BENCH_ENV) SYNOD_BIN=$(abspath $(B)) bash tests/bench/$(subst -,_,$*).sh $(if $(filter compare discovery,$*),"$(BASELINE)")
 
 .PHONY: bench
 bench: bench-run ## measure three members on loopback (BENCH_SECONDS, BENCH_RUNS)
@@ -11,13 +16,14 @@ bench-catalog: ## measure catalog and DNS requests with 100,000 instances (BENCH
 bench-discovery: ## compare DNS queries and the catalog's load with BASELINE=DIR (BENCH_PARTS, BENCH_RUNS)
 bench-checks: ## measure the cost of 10,000 health checks (BENCH_CHECKS, BENCH_SECONDS, BENCH_RUNS)
 bench-security: ## measure the cost of TLS, access rules and quotas (BENCH_SECONDS, BENCH_RUNS)
-bench-peers: shared-library ## compare Synod with ZooKeeper and etcd (BENCH_PARTS, BENCH_ROWS, BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP, BENCH_NODES)
-bench-zookeeper: ## compare the ZooKeeper port with ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
-bench-zookeeper-failover: ## count disconnections and lost latches over leader kills, beside ZooKeeper (BENCH_KILLS)
-bench-python: deps-all shared-library ## compare the Python package with kazoo (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
-bench-java: java-client ## compare the Java client with Curator on ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
-bench-typescript: deps-etcd typescript-client ## compare the TypeScript client with etcd3 on etcd (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
-bench-slow-disk: ## compare failover on slow disks with etcd (BENCH_CASES, BENCH_RUNS, BENCH_SECONDS)
+bench-peers: peer-etcd peer-zookeeper $(BENCH_TOOLS)/loads ## compare Synod with ZooKeeper and etcd (BENCH_PARTS, BENCH_ROWS, BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP, BENCH_NODES)
+bench-zookeeper: peer-zookeeper ## compare the ZooKeeper port with ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
+bench-zookeeper-failover: peer-zookeeper ## count disconnections and lost latches over leader kills, beside ZooKeeper (BENCH_KILLS)
+bench-python: peer-zookeeper deps-all shared-library ## compare the Python package with kazoo (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
+bench-java: peer-zookeeper java-client ## compare the Java client with Curator on ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
+bench-go: peer-etcd $(BENCH_TOOLS)/clients ## compare the Go client with etcd's on etcd (BENCH_SECONDS, BENCH_RUNS)
+bench-typescript: peer-etcd typescript-client ## compare the TypeScript client with etcd3 on etcd (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
+bench-slow-disk: peer-etcd ## compare failover on slow disks with etcd (BENCH_CASES, BENCH_RUNS, BENCH_SECONDS)
 bench-partial-faults: deps-all shared-library ## measure the longest wait of other clients beside a slow client or a faulty member (FAULTS)
 bench-wide-area: ## measure writes between distant members (BENCH_ROUND_TRIP_MS, BENCH_SECONDS)
 bench-sessions: shared-library ## measure idle sessions, and their survival of a failover (BENCH_SESSIONS)
@@ -27,8 +33,26 @@ bench-compare: ## compare this build with the programs in BASELINE=DIR (BENCH_SE
 bench-operations: ## measure pauses under heavy loads, restart, backup and a new member (BENCH_PARTS, BENCH_NODES)
 bench-replay: ## measure small requests while a member catches up on large values (REPLAY_MB)
 
-NEEDS_etcd := etcd-server=etcd curl=curl
-$(eval $(call dependency_rule,etcd,deps-build))
+NEEDS_peers := curl=curl libnghttp2-dev=file:/usr/include/nghttp2/nghttp2.h
+$(eval $(call dependency_rule,peers,deps-build))
+
+.PHONY: peer-etcd peer-zookeeper
+peer-etcd: deps-peers $(BENCH_TOOLS)/etcd
+peer-zookeeper: $(BENCH_TOOLS)/zookeeper/complete
+
+$(BENCH_TOOLS)/zookeeper/complete: tests/bench/loads/pom.xml | deps-java
+	$(Q)rm -rf $(@D)
+	$(Q)mvn -B -q -f $< org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=$(@D)
+	$(Q)touch $@
+
+$(BENCH_TOOLS)/etcd: tests/bench/go.mod $(GO_PREFIX)/complete | deps-build
+	$(Q)$(BENCH_GO) go.etcd.io/etcd/server/v3
+
+# Go's cache does not notice changes of the C headers, so their hash is a flag.
+BENCH_CGO = CGO_CFLAGS="-O2 -I$(CURDIR) -DHEADERS=$(firstword $(shell cat client/synod.h client/discovery.h | cksum))" \
+            CGO_LDFLAGS="-L$(abspath $(B)) -Wl,-rpath,$(abspath $(B))"
+$(BENCH_TOOLS)/loads $(BENCH_TOOLS)/clients: shared-library $(BENCH_TOOLS)/etcd
+	$(Q)$(BENCH_GO) ./$(@F)
 
 # The benchmark of single commands, which needs no server.
 $(B)/bench-commands: $(B)/obj/tests/bench/commands.o $(call archives,$(ARCHIVES_FOR_storage))

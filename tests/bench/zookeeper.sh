@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Synod's ZooKeeper port beside ZooKeeper, three members of each on loopback, under the same load generator:
-# `make bench-zookeeper`.  Needs Debian's zookeeper.  With the defaults it takes about four minutes.
+# `make bench-zookeeper`.  With the defaults it takes about four minutes.
 #
 #   BENCH_SECONDS  of each run (5)     BENCH_RUNS  in turns, of which the medians are printed (5)
 #   BENCH_WARMUP   seconds of each workload that ZooKeeper runs first, for its JIT compiler (12)
@@ -46,10 +46,13 @@ measure() {
 # median FILE COLUMN
 median() { cut -d ' ' -f "$2" "$1" | median_and_range; }
 
-# row LABEL WORKLOAD COLUMN
+# row LABEL WORKLOAD COLUMN: the ratio is to ZooKeeper's better placement.
 row() {
-	awk -v label="$1" -v ours="$(median "$out/synod.$2" "$3")" -v theirs="$(median "$out/zookeeper.$2" "$3")" \
-		'BEGIN { printf "%-36s %24s %24s %7.2f\n", label, ours, theirs, theirs + 0 ? ours / theirs : 0 }'
+	awk -v label="$1" -v ours="$(median "$out/synod.$2" "$3")" -v spread="$(median "$out/zookeeper.$2" "$3")" \
+		-v leader="$(median "$out/leader.$2" "$3")" 'BEGIN {
+			better = (spread + 0 > leader + 0) == (label ~ /per second/) ? spread : leader
+			printf "%-36s %24s %24s %24s %7.2f\n", label, ours, spread, leader, better + 0 ? ours / better : 0
+		}'
 }
 
 ulimit -n "$(ulimit -Hn)"
@@ -67,6 +70,7 @@ until "$out/load" "${ports[zookeeper]}" sessions 3 >/dev/null 2>&1; do
 	[ "$SECONDS" -lt 120 ] || { echo "ZooKeeper did not start" >&2; tail -n 5 "$out"/zookeeper-*/log >&2; exit 1; }
 	sleep 0.5
 done
+ports[leader]=$(leader_port zookeeper "${ports[zookeeper]}") processes[leader]=${processes[zookeeper]}
 
 for workload in write read mixed; do
 	load zookeeper "$workload" "$BENCH_WARMUP"
@@ -77,16 +81,16 @@ done >/dev/null
 
 for ((run = 0; run < BENCH_RUNS; run++)); do
 	for workload in write read mixed; do
-		for system in synod zookeeper; do measure "$system" "$workload"; done
+		for system in synod zookeeper leader; do measure "$system" "$workload"; done
 	done
-	for system in synod zookeeper; do
+	for system in synod zookeeper leader; do
 		open_sessions "$system" >>"$out/$system.sessions"
 		echo $(($(resident_kib "$system") / 1024)) >>"$out/$system.memory"
 	done
 done
 
 echo "$OUTSTANDING outstanding on $CONNECTIONS connections; medians and ranges of $BENCH_RUNS runs of $BENCH_SECONDS s"
-printf '%-36s %24s %24s %7s\n' '' Synod ZooKeeper ratio
+printf '%-36s %24s %24s %24s %7s\n' '' Synod 'ZooKeeper, spread' 'at the leader' ratio
 for workload in write read mixed; do
 	row "$workload: requests per second" "$workload" 1
 	row "$workload: p50 (us)" "$workload" 2

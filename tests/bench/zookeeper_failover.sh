@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What Curator's clients notice when the leader is killed, for three members of Synod and of ZooKeeper:
-# `make bench-zookeeper-failover`.  Needs Debian's zookeeper and libcurator-recipes-java, and a JDK.
+# `make bench-zookeeper-failover`.  Needs Debian's libcurator-recipes-java, and a JDK.
 #
 #   BENCH_KILLS  of each system's leader (20)
 set -eu -o pipefail
@@ -15,10 +15,7 @@ ENSEMBLE_SECURE=no # ZooKeeper runs without TLS too
 ENSEMBLE_ZOOKEEPER=yes
 
 restart_zookeeper() {
-	local home=$ENSEMBLE_DIR/$1
-	ZOO_LOG_DIR=$home ZOOCFGDIR=$home /usr/share/zookeeper/bin/zkServer.sh start-foreground "$home/zoo.cfg" \
-		</dev/null >>"$home/log" 2>&1 &
-	MEMBER_PID[$1]=$!
+	launch_zookeeper "$ENSEMBLE_DIR" "$1"
 }
 
 # measure LABEL PORTS RESTART_FUNCTION MEMBER...: runs the clients, executes their commands, and ends the members.

@@ -21,8 +21,3 @@ check-go-newest: $(NEWEST_GO)/complete ## run the Go tests with the newest Go fr
 fuzz-go: deps-all ## fuzz the Go module's decoders for FUZZ_SECONDS each
 	$(Q)cd client/go && for target in FuzzDecoder FuzzRecord; do \
 		go test -run '^$$' -fuzz $$target -fuzztime $(FUZZ_SECONDS)s || exit 1; done
-
-NEEDS_etcd-go := golang-go=go golang-etcd-server-dev=file:/usr/share/gocode/src/go.etcd.io/etcd/clientv3/client.go
-$(eval $(call dependency_rule,etcd-go,deps-etcd))
-
-bench-go: deps-etcd-go ## compare the Go client with etcd's on etcd (BENCH_SECONDS, BENCH_RUNS)

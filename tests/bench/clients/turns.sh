@@ -23,27 +23,12 @@ ENSEMBLE_STEADY=no
 . tests/bench/statistics.sh
 ENSEMBLE_SECURE=no # like the peers
 
-zookeeper_leads() { (exec 3<>"/dev/tcp/127.0.0.1/$1" && echo srvr >&3 && grep -q 'Mode: leader' <&3) 2>/dev/null; }
-etcd_leads() { curl -s "http://127.0.0.1:$1/metrics" | grep -x 'etcd_server_is_leader 1' >/dev/null; }
-
-# Prints the endpoint of the peer's leader, once it has one.
-peer_leader() {
-	local port deadline=$((SECONDS + 60))
-	while ((SECONDS < deadline)); do
-		for port in ${PEER_PORTS//,/ }; do
-			! "${PEER}_leads" "$port" || { echo "127.0.0.1:$port" && return; }
-		done
-		sleep 0.2
-	done
-	fail "$PEER has no leader"
-}
-
 # start_systems zookeeper|etcd LOAD_COMMAND...
 start_systems() {
 	ensemble_start a b c
 	PEER=$1 PEER_PORTS=$(three_ports)
 	"start_$PEER" "$ENSEMBLE_DIR" "$PEER_PORTS"
-	peer_leader >/dev/null
+	leader_port "$PEER" "$PEER_PORTS" >/dev/null
 	coproc LOAD { exec "${@:2}"; }
 	# shellcheck disable=SC2034 # ensemble_cleanup stops it
 	MEMBER_PID[load]=$!
@@ -54,7 +39,7 @@ turn() {
 	local endpoints result
 	case $1 in
 	synod) endpoints=$ENDPOINTS ;;
-	*@leader) endpoints=$(peer_leader) ;;
+	*@leader) endpoints=127.0.0.1:$(leader_port "$PEER" "$PEER_PORTS") ;;
 	*) endpoints=127.0.0.1:${PEER_PORTS//,/,127.0.0.1:} ;;
 	esac
 	settle

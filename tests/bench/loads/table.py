@@ -59,6 +59,11 @@ def compare(own: Turn, peers: list[Turn], is_rate: bool) -> list[str]:
             f"{show(own.client_cpu)} / {show(best.client_cpu)}"]
 
 
+def better_placement(runs: dict[tuple[str, str], list[Turn]], peer: str, is_rate: bool) -> list[Turn]:
+    placements = [turns for (system, _), turns in runs.items() if system == peer]
+    return max(placements, key=median) if is_rate else min(placements, key=median)
+
+
 def print_row(cells: list[str]) -> None:
     print("| " + " | ".join(cells) + " |")
 
@@ -74,7 +79,8 @@ def main() -> None:
     for (title, is_rate), runs in rows.items():
         label = title + (", per second" if is_rate else ", ms")
         for client in [client for system, client in runs if system == "synod"]:
-            peers = {peer: runs[peer, peer] for peer in PEERS.get(client, NATIVE_PEERS) if (peer, peer) in runs}
+            peers = {peer: better_placement(runs, peer, is_rate)
+                     for peer in PEERS.get(client, NATIVE_PEERS) if (peer, peer) in runs}
             own = runs["synod", client]
             print_row([label, CLIENTS[client], summarize(own), *(summarize(peers.get(peer, [])) for peer in SYSTEMS),
                        *compare(median(own), [median(turns) for turns in peers.values()], is_rate)])

@@ -38,4 +38,4 @@ grep 'git clone https://hub.test/owner/synod.git' docs/using/libraries.md
 # Even a name that occurs everywhere can be changed again.
 set_names --npm-name synod
 for key in "${!old[@]}"; do set_names "--$key" "${old[$key]}"; done
-git diff --exit-code -- ':!client/go/synodgrpc/go.mod'
+git diff --exit-code -- ':!*/go.mod'
