@@ -66,7 +66,7 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s",
 	         definition_string(json, "generation", error));
 	snprintf(registry->boot, REGISTRY_TEXT_SIZE, "%s", definition_string(json, "boot", error));
-	registry->synced_ms = consul_stored_number(definition_field(json, "synced_ms"));
+	registry->synced_ms = consul_stored_number(cJSON_GetObjectItem(json, "synced_ms"));
 	cJSON_ArrayForEach(item, entries)
 	{
 		if (error->status == 0)

@@ -384,6 +384,10 @@ a_removal_is_final(void **state)
 	(void)state;
 	add(WEB);
 	list(HAS_NOTHING);
+	add(WEB);
+	restart("{}");
+	list(HAS_NOTHING);
+	assert_null(check());
 	generation = "second";
 	list(HAS_NOTHING);
 	assert_null(sent.done);
