@@ -76,7 +76,8 @@ use_servers() {
 	ip link set lo up
 	synodd --data data &
 	run_programs
-	kill $! && wait $!
+	kill $!
+	wait $!
 
 	image=$(docker image mount "synod:$version")
 	mount --mkdir -t proc proc "$image/proc"
@@ -84,7 +85,8 @@ use_servers() {
 	[ "${command[0]}" = 65532:65532 ]
 	chroot --userspec "${command[0]}" "$image" "${command[@]:1}" &
 	run_programs
-	kill $! && wait $!
+	kill $!
+	wait $!
 }
 
 if [ $# = 1 ]; then
