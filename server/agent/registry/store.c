@@ -23,6 +23,7 @@
 #include "shared/base/text.h"
 
 #define FILE_NAME "registrations.json"
+#define HOUR_MS   3600000
 #define FORMAT    1
 #define DELAY_MS  1000
 
@@ -108,9 +109,13 @@ static char *
 encode(const struct registry *registry)
 {
 	cJSON *json = cJSON_CreateObject(), *entries;
+	uint64_t synced_ms = registry->synced_ms;
 	char *text;
 
-	cJSON_AddNumberToObject(json, "synced_ms", (double)registry->synced_ms);
+	/* The exact time would cause a write with every sync. */
+	if (registry->agent->state == AGENT_RUNNING)
+		synced_ms -= synced_ms % HOUR_MS;
+	cJSON_AddNumberToObject(json, "synced_ms", (double)synced_ms);
 	cJSON_AddNumberToObject(json, "format", FORMAT);
 	cJSON_AddStringToObject(json, "generation", registry->generation);
 	cJSON_AddStringToObject(json, "boot", registry->boot);
@@ -184,13 +189,10 @@ store_start(struct registry *registry)
 {
 	unsigned char digest[sizeof registry->store.digest];
 	char *text = encode(registry);
-	/* The first field changes with every sync, and is worth a write only at the end. */
-	const char *compared = registry->agent->state == AGENT_RUNNING ? strchr(text, ',') : text;
 	int error;
 
 	registry->store.due_ms = DEADLINE_NEVER;
-	crypto_generichash(digest, sizeof digest, (const uint8_t *)compared, strlen(compared), NULL,
-	                   0);
+	crypto_generichash(digest, sizeof digest, (const uint8_t *)text, strlen(text), NULL, 0);
 	if (memcmp(digest, registry->store.digest, sizeof digest) == 0) {
 		text_erase(text);
 		return;

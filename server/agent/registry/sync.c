@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/agent/registry/state.h"
 #include "server/base/interfaces.h"
@@ -13,6 +14,7 @@
 
 #define RETRY_MS          1000
 #define DOUBT_MS          600000
+#define HOST_LOSS_MS      86400000 /* after this, the members may have deleted a silent host */
 
 #define LINK_LOCAL_PREFIX "169.254."
 
@@ -21,8 +23,7 @@ struct listing {
 	const cJSON *services, *checks;
 	struct ip_networks networks;
 	uint64_t sequence;
-	/* The members can delete a silent host's records themselves, for example for a quota. */
-	bool follows_silence;
+	uint64_t gap_ms; /* since the previous listing */
 };
 
 static void
@@ -104,13 +105,22 @@ parse_listing(const cJSON *json, struct listing *listing)
 	       strlen(listing->generation) < REGISTRY_TEXT_SIZE;
 }
 
+/* A quota deletes single records of a silent host, but an operator's removal leaves none. */
+static bool
+may_be_evicted(const struct listing *listing)
+{
+	return listing->gap_ms >= HOST_TIMEOUT_MS &&
+	       (strcmp(listing->node, "removed") != 0 || listing->services->child != NULL);
+}
+
 static void
 follow_node(struct registry *registry, const struct listing *listing)
 {
 	bool is_removed = strcmp(listing->node, "removed") == 0;
 
 	if (registry->sync.node == NODE_IN_USE ||
-	    (is_removed && listing->follows_silence && registry->sync.node == NODE_JOINED) ||
+	    (listing->gap_ms >= HOST_LOSS_MS && registry->sync.node != NODE_REMOVED) ||
+	    (is_removed && may_be_evicted(listing) && registry->sync.node == NODE_JOINED) ||
 	    strcmp(registry->generation, listing->generation) != 0) {
 		if (registry->generation[0] != '\0')
 			log_info("registering everything again: the members may have lost this "
@@ -203,6 +213,19 @@ settle_doubts(struct registry *registry, enum agent_definition_kind kind)
 	}
 }
 
+/* Without a check, nothing would keep a dead instance that an operator removed out of lookups. */
+static void
+restore_checked_services(struct registry *registry)
+{
+	ENTRIES_EACH (entry, &registry->accepted) {
+		struct entry *service =
+			entries_find(&registry->accepted, ENTRY_SERVICE, entry->service_id);
+
+		if (entry->kind == ENTRY_CHECK && service != NULL && !service->is_listed)
+			updates_assume_loss(registry, service);
+	}
+}
+
 static void
 compare(struct registry *registry, const struct listing *listing)
 {
@@ -225,9 +248,8 @@ compare(struct registry *registry, const struct listing *listing)
 	}
 	settle_doubts(registry, ENTRY_SERVICE);
 	settle_doubts(registry, ENTRY_CHECK);
-	ENTRIES_EACH (entry, &registry->accepted)
-		if (!entry->is_listed && listing->follows_silence)
-			updates_assume_loss(registry, entry);
+	if (may_be_evicted(listing))
+		restore_checked_services(registry);
 	ENTRIES_EACH (entry, &registry->accepted)
 		if (!entry->is_listed)
 			is_incomplete |= handle_unlisted(registry, entry);
@@ -300,10 +322,8 @@ on_synced(void *context, const struct call_response *response)
 {
 	struct registry *registry = registry_end_call(context, response);
 	cJSON *json = cJSON_Parse((const char *)response->body.bytes);
-	struct listing listing = {
-		.follows_silence =
-			clock_wall_ms(clock_real()) >= registry->synced_ms + HOST_TIMEOUT_MS,
-	};
+	uint64_t now_ms = clock_wall_ms(clock_real());
+	struct listing listing = {.gap_ms = now_ms - MIN(now_ms, registry->synced_ms)};
 
 	if (response->status == 200 && parse_listing(json, &listing))
 		on_listing(registry, &listing);

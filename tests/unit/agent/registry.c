@@ -28,6 +28,7 @@
 #define HAS_NOTHING     "'Services':[],'Checks':{}"
 #define NO_REMOVALS     "'RemoveServices':[],'RemoveChecks':[]"
 #define LOST            0 /* in place of a status */
+#define DAY_MS          86400000
 #define TEXT_SIZE       2048
 
 static struct call {
@@ -441,9 +442,49 @@ after_silence_only_what_is_missing_is_registered(void **state)
 	assert_null(sent.done);
 	registry->synced_ms -= HOST_TIMEOUT_MS;
 	node = "removed";
+	list(HAS_WEB("passing"));
+	assert_non_null(sent.done);
+	assert_has(sent.body, "'Join':true");
+}
+
+static void
+a_host_that_was_removed_while_silent_stays_removed(void **state)
+{
+	(void)state;
+	add_passing(WEB);
+	registry->synced_ms -= HOST_TIMEOUT_MS;
+	node = "removed";
+	list(HAS_NOTHING);
+	assert_null(sent.done);
+	registry->synced_ms -= DAY_MS;
+	list(HAS_NOTHING);
+	assert_null(sent.done);
+	assert_null(entries_find(&registry->accepted, ENTRY_SERVICE, "web"));
+}
+
+static void
+after_a_day_a_missing_host_joins_again(void **state)
+{
+	(void)state;
+	registry->synced_ms -= DAY_MS;
+	node = "removed";
 	list(HAS_NOTHING);
 	assert_non_null(sent.done);
 	assert_has(sent.body, "'Join':true");
+}
+
+static void
+silence_restores_no_single_check_and_no_unchecked_service(void **state)
+{
+	(void)state;
+	add_passing(WEB);
+	registry->synced_ms -= HOST_TIMEOUT_MS;
+	list("'Services':['web'],'Checks':{}");
+	assert_null(sent.done);
+	registry->synced_ms -= HOST_TIMEOUT_MS;
+	list(HAS_NOTHING);
+	assert_null(sent.done);
+	assert_null(entries_find(&registry->accepted, ENTRY_SERVICE, "web"));
 }
 
 static void
@@ -595,6 +636,9 @@ main(void)
 		TEST(a_removal_is_final),
 		TEST(each_kind_of_loss_is_repaired),
 		TEST(after_silence_only_what_is_missing_is_registered),
+		TEST(a_host_that_was_removed_while_silent_stays_removed),
+		TEST(after_a_day_a_missing_host_joins_again),
+		TEST(silence_restores_no_single_check_and_no_unchecked_service),
 		TEST(a_registration_without_a_response_is_rolled_back),
 		TEST(a_service_is_never_left_without_its_check),
 		TEST(another_users_deregistration_counts_only_if_it_had_an_effect),

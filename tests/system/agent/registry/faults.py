@@ -159,7 +159,11 @@ def a_reboot_discards_the_results(agent: Agent) -> None:
 
 
 def a_removed_host_returns_only_with_a_reload(agent: Agent) -> None:
+    agent.host.cut()
+    cut = time.monotonic()
+    wait_until(lambda: time.monotonic() > cut + 30 and checks()["serfHealth"]["Status"] == "critical")
     ask_members("/v1/catalog/deregister", {"Node": "host1"})
+    agent.host.restore()
     wait_until(lambda: "an operator has removed this host" in agent.log())
     assert ask_members("/v1/catalog/node/host1") is None
     agent.put("reload")
