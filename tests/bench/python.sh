@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The Python package on Synod beside kazoo on ZooKeeper, three members of each on loopback: `make bench-python`.
-# Needs Debian's python3-kazoo.  With the defaults it takes about five minutes.
+# Needs Debian's python3-kazoo.
 #
 #   BENCH_SECONDS  of each run (5)     BENCH_RUNS  in turns, of which the medians are printed (5)
 #   BENCH_WARMUP   seconds of each workload that ZooKeeper runs first, for its JIT compiler (12)

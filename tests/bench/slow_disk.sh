@@ -25,17 +25,15 @@ synod_begin() {
 }
 
 etcd_begin() {
-	local ports i
+	local list ports port i
 	ensemble_prepare
-	IFS=, read -ra ports <<<"$(three_ports)"
-	start_etcd "$ENSEMBLE_DIR" "${ports[0]},${ports[1]},${ports[2]}"
-	for ((i = 0; i < 100; i++)); do
-		sleep 0.3
-		[[ $(curl -s --noproxy '*' "http://127.0.0.1:${ports[i % 3]}/metrics") == *'etcd_server_is_leader 1'* ]] || continue
-		leader=etcd-$((i % 3)) survivor=127.0.0.1:${ports[(i + 1) % 3]}
-		return
+	list=$(three_ports)
+	start_etcd "$ENSEMBLE_DIR" "$list"
+	port=$(leader_port etcd "$list") || return
+	IFS=, read -ra ports <<<"$list"
+	for i in 0 1 2; do
+		[ "${ports[i]}" != "$port" ] || leader=etcd-$i survivor=127.0.0.1:${ports[(i + 1) % 3]}
 	done
-	return 1
 }
 
 synod_write() {

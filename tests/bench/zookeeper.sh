@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Synod's ZooKeeper port beside ZooKeeper, three members of each on loopback, under the same load generator:
-# `make bench-zookeeper`.  With the defaults it takes about four minutes.
+# `make bench-zookeeper`.
 #
 #   BENCH_SECONDS  of each run (5)     BENCH_RUNS  in turns, of which the medians are printed (5)
 #   BENCH_WARMUP   seconds of each workload that ZooKeeper runs first, for its JIT compiler (12)
