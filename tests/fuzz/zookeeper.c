@@ -108,6 +108,9 @@ check_responses(struct rig *rig, struct slice input)
 			return;
 		}
 		CHECK(response.xid == (opcode == ZK_OP_PING ? ZK_XID_PING : xid));
+		/* Like ZooKeeper's, a refused SASL login has a null token. */
+		if (opcode == ZK_OP_SASL && response.error != ZK_OK)
+			CHECK(jute_read_int(&response.record) == -1);
 		CHECK(response.error == ZK_OK || jute_rest(&response.record).size == 0);
 		if (opcode != ZK_OP_AUTH) {
 			CHECK(response.zxid >= zxid);
