@@ -28,7 +28,7 @@ MAKEFLAGS += --no-print-directory --no-builtin-rules
 
 # ---- compiler ----
 
-# Without PATH, gcc does not find its own programs.
+# Without PATH, gcc does not find its own programs.  $(shell) does not get this value, so `command` makes it use the shell's default.
 export PATH ?= /usr/local/bin:/usr/bin:/bin
 
 CC ?= cc

@@ -28,7 +28,7 @@ SANITIZED_TESTS = $(call system_tests, \
 	zookeeper_sasl.sh agent_forwarding.sh agent_retries.sh)
 
 # The gate builds only the latest release.  It omits the scripts that name another, and runs a part of those that choose.
-LATEST_RELEASE  = $(shell sed -n 's/^declare_release \([0-9.]*\) .*/\1/p' tests/support/released.sh | tail -n 1)
+LATEST_RELEASE  = $(shell command sed -n 's/^declare_release \([0-9.]*\) .*/\1/p' tests/support/released.sh | tail -n 1)
 OF_OLD_RELEASES = $(shell grep -lP '(released_build|use_release) (?!$(LATEST_RELEASE))\d' $(SYSTEM_SCRIPTS))
 OF_ANY_RELEASE  = $(shell grep -l tested_releases $(SYSTEM_SCRIPTS) tests/property/*.sh)
 

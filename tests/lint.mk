@@ -4,7 +4,7 @@ NEEDS_lint := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clan
               checkstyle=checkstyle flake8=flake8 mypy=mypy $(ZOOKEEPER_C)
 $(eval $(call dependency_rule,lint,deps-all))
 
-SOURCES = $(shell find shared server client examples tests -name '*.[ch]')
+SOURCES = $(shell command find shared server client examples tests -name '*.[ch]')
 
 .PHONY: format
 format: deps-lint format-java format-typescript ## format the C sources, and the Java and TypeScript clients

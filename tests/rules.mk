@@ -46,9 +46,11 @@ ARCHIVES_FOR_cli       := cli json $(LIBRARY_LAYERS) jute $(ARCHIVES_FOR_storage
 LIBS_test = $(call flags,test,libs cmocka) $(LIBS_client) $(LIBS_server) $(LIBS_shared)
 
 # gold links the hundreds of test programs several times faster than the default linker.
+# But it prints a warning for each symbol of clang's ASan runtime.
+TEST_LINKER := $(if $(filter fuzz,$(FLAVOUR)),,$(if $(wildcard /usr/bin/ld.gold),-fuse-ld=gold))
 define link_test
 @mkdir -p $(@D)
-$(Q)$(CC) $(REAL_LDFLAGS) $(if $(wildcard /usr/bin/ld.gold),-fuse-ld=gold) -o $@ $(call group,$^) $(LIBS_test)
+$(Q)$(CC) $(REAL_LDFLAGS) $(TEST_LINKER) -o $@ $(call group,$^) $(LIBS_test)
 endef
 
 $(foreach test,$(UNIT_TESTS),$(eval $(B)/unit/$(test): $(call archives,$(ARCHIVES_FOR_$(firstword $(subst /, ,$(test)))) support)))

@@ -25,7 +25,7 @@ $(CONDA_PREFIXES:%=%/complete):
 	$(Q)touch $@
 
 SPRING_JAR := $(abspath $(BUILD))/spring/shop.jar
-$(SPRING_JAR): $(shell find examples/spring -type f) | deps-spring
+$(SPRING_JAR): $(shell command find examples/spring -type f) | deps-spring
 	$(Q)mvn -B -q -f examples/spring -Doutput=$(@D) -Dmaven.test.skip package
 	$(Q)touch $@
 

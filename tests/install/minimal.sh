@@ -90,7 +90,7 @@ run() {
 	"make_as_$account" "$1"
 	[ "$(grep -c '^Installing ' "$root.log")" = 1 ] || fail "make $1 did not install its packages in one step"
 	! grep -E "^Package: ($2)" "$root/var/lib/dpkg/status" || fail "make $1 must not need these packages"
-	! grep 'warning: ' "$root.log" || fail "make $1 printed warnings"
+	! grep -e 'warning: ' -e '^make.*No such file' "$root.log" || fail "make $1 printed warnings"
 	printf '== %s: passed in %s s\n' "$title" $((SECONDS - start))
 }
 

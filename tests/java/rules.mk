@@ -4,7 +4,7 @@ NEEDS_java := default-jdk-headless=javac maven=mvn
 $(eval $(call dependency_rule,java,))
 
 JAVA_BUILD   := $(abspath $(BUILD))/java
-JAVA_SOURCES := $(shell find client/java ! -path '*-starter/*' \( -name '*.java' -o -name pom.xml -o -name README.md \))
+JAVA_SOURCES := $(shell command find client/java ! -path '*-starter/*' \( -name '*.java' -o -name pom.xml -o -name README.md \))
 JAVA_ADAPTER := $(wildcard tests/conformance/adapters/java/*.java)
 JAVA_RUNNER  := org.junit.platform:junit-platform-console-standalone:1.14.5
 # Spring Boot 3.2 imposes Jackson 2.15.

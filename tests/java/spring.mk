@@ -3,9 +3,9 @@
 
 SPRING_STARTER  := client/java/synod-spring-boot-starter
 SPRING_PAGE     := docs/using/spring.md
-SPRING_PROJECTS := $(addprefix $(JAVA_BUILD)/spring/,$(shell sed -n 's/^| \([0-9][0-9.]*\) |.*/\1/p' $(SPRING_PAGE)))
+SPRING_PROJECTS := $(addprefix $(JAVA_BUILD)/spring/,$(shell command sed -n 's/^| \([0-9][0-9.]*\) |.*/\1/p' $(SPRING_PAGE)))
 
-$(JAVA_BUILD)/spring/starter: $(shell find $(SPRING_STARTER)/pom.xml $(SPRING_STARTER)/src/main -type f) \
+$(JAVA_BUILD)/spring/starter: $(shell command find $(SPRING_STARTER)/pom.xml $(SPRING_STARTER)/src/main -type f) \
                               $(JAVA_BUILD)/complete | $(JAVA_BUILD)/runner/complete
 	@echo "  MVN  $(SPRING_STARTER)"
 	$(Q)$(MAVEN) -Pspring -pl $(notdir $(SPRING_STARTER)) -DskipTests -Dmaven.compiler.failOnWarning install
@@ -20,7 +20,7 @@ $(SPRING_PROJECTS:%=%/pom.xml): %/pom.xml: tests/java/spring_project.py $(SPRING
 		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=$*/jars
 	$(Q)mv $*/new.xml $@
 
-$(SPRING_PROJECTS:%=%/tests.jar): %/tests.jar: %/pom.xml $(shell find $(SPRING_STARTER)/src/it -type f)
+$(SPRING_PROJECTS:%=%/tests.jar): %/tests.jar: %/pom.xml $(shell command find $(SPRING_STARTER)/src/it -type f)
 	$(Q)rm -rf $*/classes
 	$(Q)javac -J-XX:TieredStopAtLevel=1 -parameters -Xlint:all,-classfile -Werror -d $*/classes \
 		-cp '$*/jars/*:$(JAVA_BUILD)/runner/*:$(JAVA_BUILD)/jars/synod-junit-$(VERSION).jar' $(filter %.java,$^)
