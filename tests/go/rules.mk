@@ -19,5 +19,5 @@ check-go-newest: $(NEWEST_GO)/complete ## run the Go tests with the newest Go fr
 	+$(Q)PATH=$(NEWEST_GO)/bin:$$PATH TEST_JOBS=1 ADAPTERS=go $(MAKE) ONLY="$(or $(ONLY),tests/system/go/% tests/system/conformance/%)" check
 
 fuzz-go: deps-all ## fuzz the Go module's decoders for FUZZ_SECONDS each
-	$(Q)cd client/go && tests=$$(go test -list '^Fuzz') && for target in $$(echo "$$tests" | grep '^Fuzz'); do \
+	$(Q)cd client/go && targets=$$(grep -ohP '^func \KFuzz\w+' *_test.go) && for target in $$targets; do \
 		go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZ_SECONDS)s || exit 1; done
