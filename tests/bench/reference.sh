@@ -104,7 +104,8 @@ zookeeper_status() {
 
 # etcd_status PORT
 etcd_status() {
-	curl -s ${REFERENCE_PEM:+--cert "$REFERENCE_PEM" --cacert "$REFERENCE_CA"} "http${REFERENCE_PEM:+s}://127.0.0.1:$1/metrics"
+	curl -s --noproxy '*' ${REFERENCE_PEM:+--cert "$REFERENCE_PEM" --cacert "$REFERENCE_CA"} \
+		"http${REFERENCE_PEM:+s}://127.0.0.1:$1/metrics"
 }
 
 # leader_port zookeeper|etcd CLIENT_PORTS: prints that of the leader, once there is one.
