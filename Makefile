@@ -7,7 +7,7 @@
 #     tests/rules.mk        tests, linters and benchmarks
 
 comma     := ,
-VERSION   := 0.6.0
+VERSION   := 0.7.0
 SOVERSION := 1
 FLAVOUR   ?= release
 BUILD     ?= build

@@ -8,7 +8,7 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	agent_failover.sh tokens.sh backup/backup.sh bench_pause.sh cli_words.sh \
 	$(addprefix conformance/,endpoints.sh mixed.sh outages.sh services.sh sessions.sh watches.sh) \
 	$(addprefix conformance/,lock_watch.sh mixed_members.sh released_members.sh) \
-	agent_registry_faults.sh upgrade_under_load.sh conformance/shutdown.sh host_drain.sh lifecycle_rollback_0_5.sh \
+	agent_registry_faults.sh upgrade_under_load.sh conformance/shutdown.sh host_drain.sh lifecycle_rollback_0_6.sh \
 	lifecycle_checker.sh write_buffer.sh ensemble/rejoin.sh name_server.sh large_history_and_paths.sh crash_loop_retry.sh \
 	agent_hosts.sh catalog_index.sh consul.sh consul_concurrent.sh consul_machines.sh consul_records_upgrade.sh \
 	daemon/memory.sh memory_filters.sh transfers_full_link.sh storm fleet.sh histories.sh \

@@ -19,6 +19,7 @@
  *                  suspects are kept only in an outage of their whole service
  *     5    0.6.0   the lock delay holds at every path; former addresses are in the membership;
  *                  sasl entries in ACLs; a write runs as the user of its SASL login
+ *     6    0.7.0   the drain of an agent's host does not cover another agent's registrations
  *
  * The leader proposes a higher level (RECORD_LEVEL in command.h) once every voter
  * is linked with it and has said in its HELLO that it knows that level.  Whoever
@@ -43,7 +44,7 @@
 
 #include "server/namespace/command.h"
 
-#define LEVEL_NEWEST       5 /* that this version knows */
+#define LEVEL_NEWEST       6 /* that this version knows */
 #define LEVEL_RELEASE_SIZE 16
 #define RECORD_LATER_LEVEL (RECORD_LEVEL + 24) /* has the fields of RECORD_LEVEL */
 
