@@ -27,6 +27,9 @@ struct agent_hooks {
 	/* A member is ready, for the first time or after none was. */
 	void (*on_connected)(void *context);
 	void (*on_reload)(void *context); /* SIGHUP */
+	/* Append to TEXT a line, with its newline, for each kind of thing that the members refuse.
+	 * It quotes no token and no content of a file but IDs. */
+	void (*describe_problems)(void *context, struct buffer *text);
 };
 
 enum agent_state {
