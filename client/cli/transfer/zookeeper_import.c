@@ -36,8 +36,7 @@ open_source(struct zk_import *import)
 		.host_count = import->hosts.count,
 		.secrets = import->secrets.items,
 		.secret_count = import->secrets.count,
-		.sasl.secret =
-			import->sasl_secrets.count > 0 ? import->sasl_secrets.items[0] : NULL,
+		.sasl.secret = import->sasl_secrets.rows,
 		.sasl.service = import->cli->options.text[OPTION_SOURCE_GSSAPI],
 		.tls = import->tls,
 		.timeout_ms = cli_timeout_ms(import->cli),
@@ -136,7 +135,7 @@ tear_down(struct zk_import *import)
 		tls_release(import->tls);
 	zk_names_fini(&import->hosts);
 	zk_names_fini(&import->secrets);
-	zk_names_fini(&import->sasl_secrets);
+	sasl_table_fini(&import->sasl_secrets);
 	free(import->root);
 }
 

@@ -129,7 +129,7 @@ struct zk_import {
 	const char *source; /* as given */
 	char *root;         /* the same path on both sides */
 	struct zk_names hosts, secrets;
-	struct zk_names sasl_secrets; /* none or one */
+	struct sasl_table sasl_secrets; /* none or one */
 	struct tls *tls;
 	bool compares, overwrites, follows;
 

@@ -69,8 +69,10 @@ read_source(struct zk_import *import)
 
 /* One USER:PASSWORD on each line.  Messages never quote it. */
 static int
-parse_secrets(struct zk_names *secrets, const char *origin, const char *text)
+parse_secrets(struct zk_import *import, const char *origin, const char *text)
 {
+	struct zk_names *secrets = &import->secrets;
+
 	for (size_t size; text[0] != '\0'; text += size + strspn(text + size, "\r\n")) {
 		size = strcspn(text, "\r\n");
 		if (size == 0)
@@ -86,8 +88,26 @@ parse_secrets(struct zk_names *secrets, const char *origin, const char *text)
 	return 0;
 }
 
+/* The format is that of a member's zookeeper_sasl_secrets. */
 static int
-read_secret_file(struct zk_names *secrets, const char *file)
+parse_sasl_secret(struct zk_import *import, const char *file, const char *text)
+{
+	static const char hint[] = "a connection has one SASL login: give one NAME:SECRET";
+	struct sasl_table *table = &import->sasl_secrets;
+	char why[SASL_WHY_SIZE];
+
+	if (!sasl_table_parse(table, SASL_TABLE_SECRETS, slice_of(text), why))
+		return cli_refuse(file, SYNOD_BAD_CONFIG, why, hint);
+	if (table->count == 1)
+		return 0;
+	return cli_refuse(file, SYNOD_BAD_CONFIG,
+	                  table->count > 1 ? "it has more than one line" : "it has no credentials",
+	                  hint);
+}
+
+static int
+read_secret_file(struct zk_import *import, const char *file,
+                 int (*parse)(struct zk_import *import, const char *file, const char *text))
 {
 	FILE *in = fopen(file, "re");
 	struct buffer text = BUFFER_EMPTY;
@@ -107,7 +127,7 @@ read_secret_file(struct zk_names *secrets, const char *file)
 		                  "put USER:PASSWORD on a line of its own");
 	} else {
 		buffer_append(&text, "", 1);
-		code = parse_secrets(secrets, file, must(text.failed ? NULL : text.bytes));
+		code = parse(import, file, must(text.failed ? NULL : text.bytes));
 	}
 	fclose(in);
 	buffer_fini(&text);
@@ -122,10 +142,8 @@ read_secrets(struct zk_import *import)
 	const char *variable = getenv(AUTH_VARIABLE);
 
 	if (file != NULL)
-		return read_secret_file(&import->secrets, file);
-	return variable != NULL && variable[0]
-	               ? parse_secrets(&import->secrets, AUTH_VARIABLE, variable)
-	               : 0;
+		return read_secret_file(import, file, parse_secrets);
+	return variable != NULL && variable[0] ? parse_secrets(import, AUTH_VARIABLE, variable) : 0;
 }
 
 static int
@@ -133,18 +151,13 @@ read_sasl(struct zk_import *import)
 {
 	const char *file = import->cli->options.text[OPTION_SOURCE_SASL];
 	const char *service = import->cli->options.text[OPTION_SOURCE_GSSAPI];
-	int code;
 
 	if (file != NULL && service != NULL)
 		return cli_usage(import->cli, "--source-sasl cannot be used with --source-gssapi");
 	if (service != NULL && (strcspn(service, "/") == 0 || strchr(service, '@') != NULL))
 		return cli_usage(import->cli, "--source-gssapi: expected SERVICE or SERVICE/HOST "
 		                              "without a realm, such as zookeeper");
-	code = file != NULL ? read_secret_file(&import->sasl_secrets, file) : 0;
-	if (!code && import->sasl_secrets.count > 1)
-		return cli_refuse(file, SYNOD_BAD_CONFIG, "it has more than one line",
-		                  "a connection has one SASL login: give one NAME:SECRET");
-	return code;
+	return file != NULL ? read_secret_file(import, file, parse_sasl_secret) : 0;
 }
 
 static int

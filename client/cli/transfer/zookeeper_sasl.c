@@ -66,19 +66,19 @@ discard_log(void *context, int level, const char *message)
 }
 
 static void
-use_secret(struct zk_sasl *sasl, const char *line)
+use_secret(struct zk_sasl *sasl, const struct sasl_row *row)
 {
-	size_t name_size = strcspn(line, ":"), size = strlen(line + name_size + 1);
+	size_t size = row->value.size;
 
 	sasl->mechanism = "DIGEST-MD5";
 	plugin = "/libdigestmd5.";
 	sasl->package = "libsasl2-modules";
 	sasl->service = must_copy(ZK_SASL_SERVICE);
 	sasl->host = must_copy(ZK_SASL_DIGEST_HOST);
-	sasl->name = must_format("%.*s", (int)name_size, line);
+	sasl->name = must_format("%.*s", (int)row->name.size, row->name.bytes);
 	sasl->secret = must_calloc(1, sizeof *sasl->secret + size);
 	sasl->secret->len = size;
-	memcpy(sasl->secret->data, line + name_size + 1, size);
+	memcpy(sasl->secret->data, row->value.bytes, size);
 }
 
 static void

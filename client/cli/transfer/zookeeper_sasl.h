@@ -4,12 +4,12 @@
 
 #include <stdbool.h>
 
-#include "shared/base/buffer.h"
+#include "shared/zookeeper/sasl_table.h"
 
 /* At most one is set. */
 struct zk_sasl_options {
-	const char *secret;  /* "NAME:SECRET", for DIGEST-MD5 */
-	const char *service; /* "SERVICE" or "SERVICE/HOST", for Kerberos */
+	const struct sasl_row *secret; /* for DIGEST-MD5 */
+	const char *service;           /* "SERVICE" or "SERVICE/HOST", for Kerberos */
 };
 
 enum zk_sasl_state {

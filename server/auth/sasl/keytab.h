@@ -6,7 +6,7 @@
 #ifndef SERVER_AUTH_SASL_KEYTAB_H
 #define SERVER_AUTH_SASL_KEYTAB_H
 
-#include "server/auth/sasl/table.h"
+#include "shared/zookeeper/sasl_table.h"
 
 struct keytab;
 

@@ -10,7 +10,7 @@
 #include <stdatomic.h>
 
 #include "server/auth/sasl/keytab.h"
-#include "server/auth/sasl/principal.h"
+#include "shared/zookeeper/principal.h"
 
 enum sasl_file {
 	SASL_FILE_KEYTAB,

@@ -51,6 +51,9 @@ with ZooKeeper(**zookeeper_options(is_kerberos=False, is_required=True)) as serv
     assert "more than one line" in run_import(*arguments, *secret_file("a:b\nc:d\n"), status=1)
     assert "denies reading it" in run_import(*arguments, *secret_file("bob:bob-secret\n"), status=1)
     assert ": verified" in run_import(*arguments, *secret_file("kafka:kafka-secret\r\n"))
+    assert ": verified" in run_import(*arguments, *secret_file('# as on a member\n kafka : "kafka-secret" \n'))
+    assert "line 2: expected NAME:SECRET" in run_import(*arguments, *secret_file("\nkafka\n"), status=1)
+    assert "no credentials" in run_import(*arguments, *secret_file("# kafka:kafka-secret\n"), status=1)
     expect_copy("/apps/kafka", "kafka", digest("kafka"), kerberos("hbase"))
 
 # The GSSAPI plugin of Debian 12 leaks the client's credential at each login.

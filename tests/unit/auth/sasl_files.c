@@ -7,8 +7,8 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "server/auth/sasl/principal.h"
-#include "server/auth/sasl/table.h"
+#include "shared/zookeeper/principal.h"
+#include "shared/zookeeper/sasl_table.h"
 
 static void
 assert_id(const char *name, bool removes_host, bool removes_realm, const char *expected)

@@ -1,5 +1,5 @@
 /* Splits, shortens and generalizes the names of principals. */
-#include "server/auth/sasl/principal.h"
+#include "shared/zookeeper/principal.h"
 
 #include <string.h>
 

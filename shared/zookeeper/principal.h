@@ -1,6 +1,6 @@
 /* The names of Kerberos principals: SERVICE@REALM or SERVICE/HOST@REALM. */
-#ifndef SERVER_AUTH_SASL_PRINCIPAL_H
-#define SERVER_AUTH_SASL_PRINCIPAL_H
+#ifndef SHARED_ZOOKEEPER_PRINCIPAL_H
+#define SHARED_ZOOKEEPER_PRINCIPAL_H
 
 #include <stdbool.h>
 

@@ -1,22 +1,21 @@
 /* Reads and searches a file of NAME:VALUE lines. */
-#include "server/auth/sasl/table.h"
+#include "shared/zookeeper/sasl_table.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "server/auth/sasl/principal.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/text.h"
 #include "shared/base/utf8.h"
 #include "shared/protocol/access.h"
+#include "shared/zookeeper/principal.h"
 
 #define SECRET_SIZE_MAX 1024
 
@@ -183,7 +182,7 @@ read_open_file(struct sasl_table *table, enum sasl_table_kind kind, int fd, char
 	else
 		snprintf(why, SASL_WHY_SIZE, "%s",
 		         size < 0 ? strerror(errno) : "it changed while it was read");
-	sodium_memzero(bytes, (size_t)status.st_size + 1);
+	explicit_bzero(bytes, (size_t)status.st_size + 1);
 	free(bytes);
 	return is_read;
 }
@@ -208,7 +207,7 @@ void
 sasl_table_fini(struct sasl_table *table)
 {
 	if (table->text.size > 0)
-		sodium_memzero(table->text.bytes, table->text.size);
+		explicit_bzero(table->text.bytes, table->text.size);
 	buffer_fini(&table->text);
 	free(table->rows);
 	*table = (struct sasl_table){0};

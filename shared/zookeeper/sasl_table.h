@@ -4,8 +4,8 @@
  * The name ends at the first colon.  Blanks around both parts are dropped, and so are double quotes
  * around the value.  Empty lines and lines that start with # are skipped.
  */
-#ifndef SERVER_AUTH_SASL_TABLE_H
-#define SERVER_AUTH_SASL_TABLE_H
+#ifndef SHARED_ZOOKEEPER_SASL_TABLE_H
+#define SHARED_ZOOKEEPER_SASL_TABLE_H
 
 #include <stdbool.h>
 
