@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <xxhash.h>
 
 #include "shared/base/check.h"
@@ -14,14 +15,16 @@
 
 /* A count that falls by one in each period. */
 struct row {
-	uint64_t key;  /* of a source, a user, or both; 0: unused */
-	uint64_t due;  /* when it is back at 0, ms */
-	uint64_t seen; /* ms */
-	bool is_known; /* this user has logged in from there */
+	uint64_t key;           /* of a source, a user, or both; 0: unused */
+	uint64_t due;           /* when it is back at 0, ms */
+	uint64_t seen;          /* ms */
+	uint64_t counted_until; /* this user's failures do not count against the source, ms */
+	bool is_known;          /* this user has logged in from there */
 };
 
 struct guesses {
 	uint64_t seed;
+	bool is_by_name;
 	struct row rows[SETS][WAYS];
 };
 
@@ -31,6 +34,15 @@ guesses_new(uint64_t seed)
 	struct guesses *guesses = check_calloc(1, sizeof *guesses);
 
 	guesses->seed = seed;
+	return guesses;
+}
+
+struct guesses *
+guesses_new_by_name(uint64_t seed)
+{
+	struct guesses *guesses = guesses_new(seed);
+
+	guesses->is_by_name = true;
 	return guesses;
 }
 
@@ -113,13 +125,26 @@ wait_of(const struct row *row, unsigned most, unsigned period_ms, uint64_t now_m
 	return row != NULL && row->due > free_ms ? row->due - free_ms : 0;
 }
 
-static void
+static struct row *
 count(struct guesses *guesses, uint64_t key, unsigned period_ms, uint64_t now_ms)
 {
 	struct row *row = find_or_make(guesses, key);
 
 	row->due = (row->due > now_ms ? row->due : now_ms) + period_ms;
 	row->seen = now_ms;
+	return row;
+}
+
+/* Return true if the failure counts against the source too. */
+static bool
+count_name(struct guesses *guesses, uint64_t both_key, uint64_t now_ms)
+{
+	struct row *both = count(guesses, both_key, GUESSES_SOURCE_MS, now_ms);
+
+	if (now_ms < both->counted_until)
+		return false;
+	both->counted_until = now_ms + GUESSES_NAME_MS;
+	return true;
 }
 
 /* ---- from outside ---- */
@@ -130,13 +155,16 @@ guesses_wait_ms(struct guesses *guesses, const char *source, struct slice user, 
 	uint64_t source_key = key_of_source(guesses, source);
 	uint64_t user_key = key_of_user(guesses, user);
 	const struct row *both = find(guesses, key_of_both(source_key, user_key));
-	uint64_t by_source, by_user;
+	uint64_t by_both = wait_of(both, GUESSES_SOURCE, GUESSES_SOURCE_MS, now_ms);
+	uint64_t by_source = 0, by_user;
 
 	if (both != NULL && both->is_known)
-		return wait_of(both, GUESSES_SOURCE, GUESSES_SOURCE_MS, now_ms);
-	by_source = wait_of(find(guesses, source_key), GUESSES_SOURCE, GUESSES_SOURCE_MS, now_ms);
+		return by_both;
+	if (both == NULL || now_ms >= both->counted_until)
+		by_source = wait_of(find(guesses, source_key), GUESSES_SOURCE, GUESSES_SOURCE_MS,
+		                    now_ms);
 	by_user = wait_of(find(guesses, user_key), GUESSES_USER, GUESSES_USER_MS, now_ms);
-	return by_source > by_user ? by_source : by_user;
+	return MAX(by_both, MAX(by_source, by_user));
 }
 
 void
@@ -155,7 +183,8 @@ guesses_note(struct guesses *guesses, const char *source, struct slice user, boo
 	} else if (both != NULL && both->is_known) {
 		count(guesses, both_key, GUESSES_SOURCE_MS, now_ms);
 	} else {
-		count(guesses, source_key, GUESSES_SOURCE_MS, now_ms);
+		if (!guesses->is_by_name || count_name(guesses, both_key, now_ms))
+			count(guesses, source_key, GUESSES_SOURCE_MS, now_ms);
 		count(guesses, user_key, GUESSES_USER_MS, now_ms);
 	}
 }

@@ -20,7 +20,7 @@
 
 struct sasl_exchange {
 	struct sasl_files *files;
-	struct guesses *guesses;
+	struct guesses *const *guesses;
 	char source[ADDRESS_SIZE];
 	enum sasl_mechanism mechanism;
 	sasl_conn_t *connection; /* NULL before the first step */
@@ -53,7 +53,7 @@ sasl_mechanism_name(enum sasl_mechanism mechanism)
 static uint64_t
 wait_ms(const struct sasl_exchange *exchange)
 {
-	return guesses_wait_ms(exchange->guesses, exchange->source,
+	return guesses_wait_ms(exchange->guesses[exchange->mechanism], exchange->source,
 	                       slice_of(exchange->claimed_name), exchange->now_ms);
 }
 
@@ -286,8 +286,8 @@ refuse(struct sasl_exchange *exchange, struct sasl_result *result, const char *w
 		         (unsigned)((delay_ms + 999) / 1000));
 		return;
 	}
-	guesses_note(exchange->guesses, exchange->source, slice_of(exchange->claimed_name), false,
-	             exchange->now_ms);
+	guesses_note(exchange->guesses[exchange->mechanism], exchange->source,
+	             slice_of(exchange->claimed_name), false, exchange->now_ms);
 	result->outcome = SASL_REFUSED;
 	memcpy(result->claimed_name, exchange->claimed_name, sizeof result->claimed_name);
 	snprintf(result->why, sizeof result->why, "%s: %s", mechanisms[exchange->mechanism].name,
@@ -353,8 +353,8 @@ conclude(struct sasl_exchange *exchange, int status, struct sasl_result *result)
 		refuse(exchange, result, "the principal must be NAME@REALM or NAME/HOST@REALM");
 	} else {
 		result->outcome = SASL_AUTHENTICATED;
-		guesses_note(exchange->guesses, exchange->source, slice_of(exchange->claimed_name),
-		             true, exchange->now_ms);
+		guesses_note(exchange->guesses[exchange->mechanism], exchange->source,
+		             slice_of(exchange->claimed_name), true, exchange->now_ms);
 	}
 }
 
@@ -393,7 +393,7 @@ sasl_exchange_step(struct sasl_exchange *exchange, struct slice token, uint64_t 
 }
 
 struct sasl_exchange *
-sasl_exchange_new(struct sasl_store *store, struct guesses *guesses, const char *source)
+sasl_exchange_new(struct sasl_store *store, struct guesses *const *guesses, const char *source)
 {
 	struct sasl_exchange *exchange = check_malloc(sizeof *exchange);
 

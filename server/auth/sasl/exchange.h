@@ -20,6 +20,7 @@
 enum sasl_mechanism {
 	SASL_KERBEROS,
 	SASL_DIGEST,
+	SASL_MECHANISM_COUNT,
 };
 
 enum sasl_outcome {
@@ -49,8 +50,8 @@ struct sasl_result {
 
 struct sasl_exchange;
 
-/* SOURCE is the client's address.  GUESSES counts the failures of all exchanges. */
-struct sasl_exchange *sasl_exchange_new(struct sasl_store *store, struct guesses *guesses,
+/* SOURCE is the client's address.  GUESSES count the failures of all exchanges, by mechanism. */
+struct sasl_exchange *sasl_exchange_new(struct sasl_store *store, struct guesses *const *guesses,
                                         const char *source);
 void sasl_exchange_free(struct sasl_exchange *exchange); /* accepts NULL */
 

@@ -47,7 +47,7 @@ struct sasl_logins {
 	struct sasl_store *store;
 	struct clock *clock;
 	struct actor *member, *worker;
-	struct guesses *guesses; /* used only by the worker */
+	struct guesses *guesses[SASL_MECHANISM_COUNT]; /* used only by the worker */
 	struct hash_map logins;
 	unsigned step_count;
 	unsigned generation; /* of the store, when the logins were last checked */
@@ -348,7 +348,8 @@ sasl_logins_new(struct member *member)
 	logins->store = member->options.zookeeper.sasl;
 	logins->clock = member->options.clock;
 	logins->member = member->actor;
-	logins->guesses = guesses_new(clock_random(logins->clock));
+	for (unsigned i = 0; i < SASL_MECHANISM_COUNT; i++)
+		logins->guesses[i] = guesses_new_by_name(clock_random(logins->clock));
 	logins->worker = actor_new("sasl", ACTOR_THREAD, &handler, logins);
 	CHECK(logins->worker != NULL);
 	return logins;
@@ -370,6 +371,7 @@ sasl_logins_free(struct sasl_logins *logins)
 	HASH_MAP_EACH (entry, &logins->logins)
 		login_free(HASH_ITEM(entry, struct login, by_connection));
 	hash_map_fini(&logins->logins);
-	guesses_free(logins->guesses);
+	for (unsigned i = 0; i < SASL_MECHANISM_COUNT; i++)
+		guesses_free(logins->guesses[i]);
 	free(logins);
 }

@@ -199,17 +199,26 @@ def an_expired_ticket_is_refused(address):
     assert wire.Client(address).call(wire.sasl(token)).error == wire.AUTH_FAILED
 
 
-@check
-def guessing_is_throttled(address):
+def outcomes_until_closed(address, mechanisms):
     outcomes = []
     while "closed" not in outcomes:
-        outcomes.append(outcome(address, digest("kafka", "wrong")))
+        outcomes.append(outcome(address, mechanisms(len(outcomes))))
         assert len(outcomes) < 200
+    return outcomes
+
+
+@check
+def guessing_is_throttled(address):
+    outcomes = outcomes_until_closed(address, lambda _: digest("kafka", "wrong"))
     assert outcomes[:10] == [wire.AUTH_FAILED] * 10, outcomes
-    while outcome(address, digest("super")) == wire.OK and len(outcomes) < 200:  # a slow machine has freed an attempt
-        outcomes.append(outcome(address, digest("super", "wrong")))
-    assert len(outcomes) < 200
-    assert outcome(address, kerberos("hbase")) == wire.OK
+    kinit("alice")
+    outcomes_until_closed(address, lambda _: kerberos(service="hbase"))
+    assert outcome(address, digest("super")) == outcome(address, kerberos("hbase")) == wire.OK
+    outcomes = outcomes_until_closed(address, lambda number: digest(f"name{number}"))
+    assert outcomes[:9] == [wire.AUTH_FAILED] * 9, outcomes
+    # A throttled client does not learn that a secret is right.  A slow machine may free an attempt in between.
+    while outcome(address, digest("super")) != "closed":
+        outcomes_until_closed(address, lambda _: digest("super", "wrong"))
 
 
 @check

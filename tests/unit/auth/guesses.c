@@ -124,11 +124,73 @@ a_flood_of_names_and_places_does_not_make_known_users_strangers(void **state)
 	assert_int_equal(guesses_wait_ms(guesses, "10.0.0.1:1", slice_of("ann"), 1000), 0);
 }
 
+static int
+set_up_by_name(void **state)
+{
+	*state = guesses_new_by_name(7);
+	return 0;
+}
+
+static void
+by_name_failing_programs_do_not_block_another_name(void **state)
+{
+	struct guesses *guesses = *state;
+	char name[16];
+
+	/* Nine programs, which retry every 1, 4, ... 25 s. */
+	for (uint64_t s = 0; s < 3600; s++) {
+		for (unsigned i = 0; i < 9; i++) {
+			snprintf(name, sizeof name, "app%u", i);
+			if (s % (1 + 3 * i) == 0 &&
+			    guesses_wait_ms(guesses, "10.0.0.9:1", slice_of(name), s * 1000) == 0)
+				guesses_note(guesses, "10.0.0.9:1", slice_of(name), false,
+				             s * 1000);
+		}
+		assert_int_equal(
+			guesses_wait_ms(guesses, "10.0.0.9:2", slice_of("kafka"), s * 1000), 0);
+	}
+}
+
+static void
+by_name_one_name_has_ten_guesses_and_then_one_every_five_seconds(void **state)
+{
+	assert_int_equal(guess_on(*state, "10.0.0.9:1", "ann", 1000, 100), 10);
+	assert_int_equal(guess_on(*state, "10.0.0.9:2", "ann", 1100, 600000), 120);
+}
+
+static void
+by_name_many_names_from_one_address_are_throttled(void **state)
+{
+	unsigned count = 0;
+	char name[16];
+
+	for (unsigned i = 0; i < 100; i++) {
+		snprintf(name, sizeof name, "user%u", i);
+		count += guess_on(*state, "10.0.0.9:1", name, 0, 100) > 0;
+	}
+	assert_int_equal(count, 10);
+	/* The rate must not grow with the names that were tried before. */
+	for (uint64_t ms = 1000; ms <= 3600000; ms += 1000) {
+		if (ms == 3000000)
+			count = 0;
+		for (unsigned i = 0; i < 100; i++) {
+			snprintf(name, sizeof name, "user%u", (unsigned)(i + ms / 1000) % 100);
+			count += guess_on(*state, "10.0.0.9:1", name, ms, 100);
+		}
+	}
+	assert_in_range(count, 600, 4 * 600);
+	assert_int_equal(guesses_wait_ms(*state, "10.0.0.8:1", slice_of("user1"), 3600000), 0);
+}
+
 int
 main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define TEST(name)    cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define BY_NAME(name) cmocka_unit_test_setup_teardown(name, set_up_by_name, tear_down)
 	const struct CMUnitTest tests[] = {
+		BY_NAME(by_name_failing_programs_do_not_block_another_name),
+		BY_NAME(by_name_one_name_has_ten_guesses_and_then_one_every_five_seconds),
+		BY_NAME(by_name_many_names_from_one_address_are_throttled),
 		TEST(a_source_has_ten_guesses_and_then_one_every_five_seconds),
 		TEST(who_guesses_from_one_place_locks_out_nobody_elsewhere),
 		TEST(many_places_together_are_slowed_down_but_not_where_the_user_has_been_before),
