@@ -149,7 +149,7 @@ check_includes() {
 		'<sodium'*) check_library "$file" "$included" 'server/*' 'client/cli/*' 'shared/consul/*' ;;
 		'<ldns/'*) check_library "$file" "$included" 'server/gateway/dns/*' ;;
 		'<sasl/'*) check_library "$file" "$included" server/auth/sasl/exchange.c client/cli/transfer/zookeeper_sasl.c ;;
-		'<gssapi/'*) check_library "$file" "$included" server/auth/sasl/keytab.c ;;
+		'<gssapi/'*) check_library "$file" "$included" 'server/auth/sasl/keytab.[ch]' ;;
 		'<confuse.h>') check_library "$file" "$included" server/config/file.c ;;
 		'<cjson'*) check_library "$file" "$included" 'client/cli/*' 'client/discovery/*' 'client/record/*' 'server/gateway/*' 'server/agent/*' ;;
 		'<synod/'*) check_library "$file" "$included" 'examples/*' ;;

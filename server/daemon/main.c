@@ -155,6 +155,7 @@ sasl_options_of(const struct config *config, struct sasl_store_options *options)
 		.directory = config->data,
 		.shortening.removes_host = config->zookeeper_sasl_remove_host,
 		.shortening.removes_realm = config->zookeeper_sasl_remove_realm,
+		.uses_rules = config->zookeeper_sasl_auth_to_local,
 	};
 	return config->zookeeper[0] &&
 	       (config->zookeeper_sasl_keytab[0] || config->zookeeper_sasl_secrets[0]);

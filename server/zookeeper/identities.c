@@ -58,7 +58,6 @@ zk_auth(struct zk_stream *stream, struct zk_call *call, struct jute_reader *read
 	stream->session.has_digest |= slice_equal(scheme, slice_of(ACL_DIGEST));
 }
 
-/* A throttled client only loses its connection: it would give up for good after a refusal. */
 static void
 on_token(struct zk_stream *stream, struct zk_call *call, const struct response *response)
 {
@@ -66,10 +65,6 @@ on_token(struct zk_stream *stream, struct zk_call *call, const struct response *
 	struct cursor result = zk_native_result(response);
 	struct slice token = {NULL, 0};
 
-	if (response->error == SYNOD_LIMIT) {
-		zk_stream_fail(stream, ZOOKEEPER_CLOSE_LIMIT, "its SASL logins are throttled");
-		return;
-	}
 	if (response->error != SYNOD_OK) {
 		zk_respond_and_close(stream, call, is_required ? ZK_SASL_REQUIRED : ZK_AUTH_FAILED,
 		                     ZOOKEEPER_CLOSE_AUTH_FAILED, "the SASL login failed");

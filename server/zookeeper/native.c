@@ -187,6 +187,7 @@ ends_connection(const struct zk_call *call, int error)
 	case ZK_OP_CREATE_SESSION:
 		return error != SYNOD_SESSION_ENDED && error != SYNOD_WRONG_SECRET;
 	case ZK_OP_CLOSE_SESSION: return error != SYNOD_SESSION_ENDED;
+	case ZK_OP_SASL: return error != SYNOD_DENIED; /* a refused client gives up for good */
 	case ZK_OP_SET_WATCHES:
 	case ZK_OP_SET_WATCHES2: return true;
 	default: return zk_native_error(error) == ZK_CONNECTION_LOSS;

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -13,6 +12,7 @@
 #include <openssl/x509v3.h>
 
 #include "shared/base/error.h"
+#include "shared/base/file_trace.h"
 #include "shared/base/planted.h"
 #include "shared/tls/tls_authorities.h"
 #include "shared/tls/tls_engine.h"
@@ -23,19 +23,11 @@
 
 #define FILE_COUNT 4
 
-/* What a file looked like when it was read. */
-struct trace {
-	dev_t device;
-	ino_t inode;
-	off_t size;
-	struct timespec modified;
-};
-
 struct tls {
 	atomic_uint references;
 	struct tls_options options; /* copies of the texts */
 	pthread_mutex_t mutex;      /* for all below */
-	struct trace traces[FILE_COUNT];
+	struct file_trace traces[FILE_COUNT];
 	SSL_CTX *context;
 	struct tls_authorities *authorities; /* NULL: members are not told from others */
 	int64_t end_s;
@@ -391,28 +383,19 @@ first_end(const struct tls_files *files)
 /* ---- files ---- */
 
 static void
-take_traces(const struct tls_options *options, struct trace traces[FILE_COUNT])
+take_traces(const struct tls_options *options, struct file_trace traces[FILE_COUNT])
 {
 	const char *const files[FILE_COUNT] = {options->certificate, options->key,
 	                                       options->authority, options->members};
 
-	memset(traces, 0, FILE_COUNT * sizeof *traces);
-	for (unsigned i = 0; i < FILE_COUNT; i++) {
-		struct stat status;
-
-		if (files[i] == NULL || stat(files[i], &status) != 0)
-			continue;
-		traces[i].device = status.st_dev;
-		traces[i].inode = status.st_ino;
-		traces[i].size = status.st_size;
-		traces[i].modified = status.st_mtim;
-	}
+	for (unsigned i = 0; i < FILE_COUNT; i++)
+		traces[i] = file_trace_of(files[i]);
 }
 
 bool
 tls_is_outdated(struct tls *tls)
 {
-	struct trace traces[FILE_COUNT];
+	struct file_trace traces[FILE_COUNT];
 	bool is_outdated;
 
 	take_traces(&tls->options, traces);
@@ -445,7 +428,7 @@ check_end(const struct tls *tls, const struct tls_files *files, char *why)
 static int
 load(struct tls *tls, char *why)
 {
-	struct trace traces[FILE_COUNT];
+	struct file_trace traces[FILE_COUNT];
 	struct tls_files files;
 	struct tls_authorities *authorities = NULL;
 	SSL_CTX *context = NULL;

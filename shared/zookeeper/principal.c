@@ -51,14 +51,16 @@ principal_is_acceptable(const char *name)
 }
 
 void
-principal_shorten(const char *name, const char *default_realm,
+principal_shorten(const char *name, const char *local, const char *default_realm,
                   struct principal_shortening shortening, char *id)
 {
 	struct parts parts;
 	bool is_local = split(slice_of(name), &parts) &&
 	                strcmp((const char *)parts.realm.bytes + 1, default_realm) == 0;
 
-	id = append(id, parts.service);
+	if (local != NULL)
+		is_local = local[0] != '\0' && strpbrk(local, "/@") == NULL;
+	id = append(id, local != NULL && is_local ? slice_of(local) : parts.service);
 	if (!is_local || !shortening.removes_host)
 		id = append(id, parts.host);
 	if (!is_local || !shortening.removes_realm)

@@ -15,9 +15,10 @@ struct principal_shortening {
  * more than two components, without a realm, or of an anonymous ticket. */
 bool principal_is_acceptable(const char *name);
 
-/* Write the id that ACLs name.  NAME is acceptable, and ID has room for it.  As with ZooKeeper's
- * default rule, only principals of DEFAULT_REALM are shortened. */
-void principal_shorten(const char *name, const char *default_realm,
+/* Write the id that ACLs name, as ZooKeeper does.  NAME is acceptable, and ID has room for it and
+ * for LOCAL.  LOCAL is the result of an auth_to_local rule, and replaces the service if it is a
+ * simple name.  If it is NULL, only principals of DEFAULT_REALM are shortened. */
+void principal_shorten(const char *name, const char *local, const char *default_realm,
                        struct principal_shortening shortening, char *id);
 
 /* Write NAME with * as its host; PATTERN has room for NAME.  Returns false if NAME has no host. */

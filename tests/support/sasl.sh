@@ -4,6 +4,7 @@
 #     sasl_enter ARGUMENT...     restart the script beside a KDC; call it in new network and process namespaces
 #     sasl_kadmin REALM          run the kadmin commands on standard input
 #     sasl_stop_kdc
+#     sasl_with_rules RULE...    print krb5.conf with these auth_to_local rules
 #
 # SASL_DIR then has `secrets`, the servers' `zookeeper.keytab`, and NAME.keytab for each of SASL_PRINCIPALS.
 # The realm SYNOD.TEST trusts OTHER.TEST.  Kerberos looks nothing up in DNS.
@@ -58,6 +59,10 @@ sasl_start_kdc() {
 		} | sasl_kadmin "$realm" || return
 	done
 	krb5kdc -r SYNOD.TEST -r OTHER.TEST -P "$SASL_DIR/kdc.pid"
+}
+
+sasl_with_rules() {
+	printf 'auth_to_local = %s\n' "$@" | sed '/^SYNOD.TEST = {/r /dev/stdin' "$KRB5_CONFIG"
 }
 
 sasl_stop_kdc() {

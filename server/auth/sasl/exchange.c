@@ -1,4 +1,4 @@
-/* Drives Cyrus SASL, supplies it with secrets, and throttles failures. */
+/* Selects the mechanism, drives Cyrus SASL, supplies it with secrets, and throttles failures. */
 #include "server/auth/sasl/exchange.h"
 
 #include <sasl/sasl.h>
@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/auth/sasl/kerberos.h"
 #include "shared/base/check.h"
 #include "shared/zookeeper/wire.h"
 
@@ -19,26 +20,25 @@
 #define CALLBACK(function) ((int (*)(void))(void (*)(void))(function))
 
 struct sasl_exchange {
-	struct sasl_files *files;
+	struct sasl_files files;
 	struct guesses *const *guesses;
 	char source[ADDRESS_SIZE];
 	enum sasl_mechanism mechanism;
-	sasl_conn_t *connection; /* NULL before the first step */
+	bool has_begun;
+	struct kerberos_exchange kerberos;
+	sasl_conn_t *connection; /* of DIGEST-MD5 */
 	sasl_callback_t callbacks[3];
 	uint64_t now_ms;
-	char failure[SASL_WHY_SIZE / 2]; /* that the library has logged */
 	/* The library reports the name before it has checked anything. */
 	char claimed_name[SASL_NAME_MAX + 1];
 };
 
 static const struct mechanism_row {
-	const char *name, *package, *setting;
+	const char *name, *setting;
 	enum sasl_file file;
 } mechanisms[] = {
-	[SASL_KERBEROS] = {"GSSAPI", "libsasl2-modules-gssapi-mit", "zookeeper_sasl_keytab",
-                           SASL_FILE_KEYTAB},
-	[SASL_DIGEST] = {"DIGEST-MD5", "libsasl2-modules", "zookeeper_sasl_secrets",
-                         SASL_FILE_SECRETS},
+	[SASL_KERBEROS] = {"GSSAPI", "zookeeper_sasl_keytab", SASL_FILE_KEYTAB},
+	[SASL_DIGEST] = {"DIGEST-MD5", "zookeeper_sasl_secrets", SASL_FILE_SECRETS},
 };
 
 /* The exchange whose step this thread takes: the library gives a plugin no context of its own. */
@@ -68,9 +68,10 @@ supply_secret(void *context, sasl_server_params_t *parameters, unsigned flags, c
 	struct slice secret;
 
 	(void)context, (void)name, (void)size;
-	if ((flags & SASL_AUXPROP_AUTHZID) != 0 || stepping->mechanism != SASL_DIGEST)
+	if ((flags & SASL_AUXPROP_AUTHZID) != 0)
 		return SASL_OK;
-	secret = sasl_table_find(&stepping->files->secrets, slice_of(stepping->claimed_name));
+	secret = sasl_table_find(&stepping->files.of[SASL_FILE_SECRETS]->table,
+	                         slice_of(stepping->claimed_name));
 	if (secret.size == 0 || wait_ms(stepping) > 0)
 		return SASL_NOUSER;
 	utils->prop_erase(parameters->propctx, SASL_AUX_PASSWORD);
@@ -121,13 +122,10 @@ ignore_authorization_id(void)
 	return SASL_OK;
 }
 
-/* Only the library's log says why Kerberos has refused a ticket. */
+/* The library would write to syslog. */
 static int
-keep_failure(void *context, int level, const char *message)
+discard_log(void)
 {
-	(void)context;
-	if (stepping != NULL && level <= SASL_LOG_FAIL && message != NULL)
-		snprintf(stepping->failure, sizeof stepping->failure, "%s", message);
 	return SASL_OK;
 }
 
@@ -149,9 +147,7 @@ static int
 select_file(void *context, const char *file, sasl_verify_type_t type)
 {
 	(void)context, (void)type;
-	return strstr(file, "/libgssapiv2.") != NULL || strstr(file, "/libdigestmd5.") != NULL
-	               ? SASL_OK
-	               : SASL_CONTINUE;
+	return strstr(file, "/libdigestmd5.") != NULL ? SASL_OK : SASL_CONTINUE;
 }
 
 /* ---- the library ---- */
@@ -165,7 +161,7 @@ sasl_library_open(void)
 	static const sasl_callback_t callbacks[] = {
 		{SASL_CB_GETOPT, CALLBACK(get_option), NULL},
 		{SASL_CB_VERIFYFILE, CALLBACK(select_file), NULL},
-		{SASL_CB_LOG, CALLBACK(keep_failure), NULL},
+		{SASL_CB_LOG, CALLBACK(discard_log), NULL},
 		{SASL_CB_LIST_END, NULL, NULL},
 	};
 
@@ -181,16 +177,16 @@ sasl_library_close(void)
 }
 
 bool
-sasl_library_offers(enum sasl_mechanism mechanism, char why[SASL_WHY_SIZE])
+sasl_library_offers_digest(char why[SASL_WHY_SIZE])
 {
 	const char **names = is_library_open ? sasl_global_listmech() : NULL;
 
 	for (size_t i = 0; names != NULL && names[i] != NULL; i++)
-		if (strcmp(names[i], mechanisms[mechanism].name) == 0)
+		if (strcmp(names[i], mechanisms[SASL_DIGEST].name) == 0)
 			return true;
 	snprintf(why, SASL_WHY_SIZE,
-	         "Cyrus SASL has no plugin for %s: install it (%s on Debian), and restart",
-	         mechanisms[mechanism].name, mechanisms[mechanism].package);
+	         "Cyrus SASL has no plugin for DIGEST-MD5: install it (libsasl2-modules on "
+	         "Debian), and restart");
 	return false;
 }
 
@@ -199,19 +195,21 @@ sasl_library_offers(enum sasl_mechanism mechanism, char why[SASL_WHY_SIZE])
 static struct slice
 user_of(const struct sasl_login *login, const struct sasl_files *files)
 {
-	struct slice user = sasl_table_find(&files->users, slice_of(login->name));
+	const struct sasl_table *users = &files->of[SASL_FILE_USERS]->table;
+	struct slice user = sasl_table_find(users, slice_of(login->name));
 	char pattern[SASL_NAME_MAX + 1];
 
 	if (user.size == 0 && login->mechanism == SASL_KERBEROS &&
 	    principal_with_any_host(login->name, pattern))
-		user = sasl_table_find(&files->users, slice_of(pattern));
+		user = sasl_table_find(users, slice_of(pattern));
 	return user.size > 0 ? user : slice_of("");
 }
 
 static void
 hash_secret(const struct sasl_login *login, const struct sasl_files *files, uint8_t *hash)
 {
-	struct slice secret = sasl_table_find(&files->secrets, slice_of(login->name));
+	struct slice secret =
+		sasl_table_find(&files->of[SASL_FILE_SECRETS]->table, slice_of(login->name));
 
 	crypto_generichash(hash, SASL_SECRET_HASH_SIZE, secret.bytes, secret.size, NULL, 0);
 }
@@ -221,10 +219,11 @@ sasl_login_revocation(const struct sasl_login *login, const struct sasl_files *f
 {
 	uint8_t hash[SASL_SECRET_HASH_SIZE];
 
-	if (files->states[SASL_FILE_USERS] == SASL_FILE_LOADED &&
+	if (files->of[SASL_FILE_USERS]->state == SASL_FILE_LOADED &&
 	    !slice_equal(user_of(login, files), slice_of(login->user)))
 		return "zookeeper_sasl_users now maps its name differently";
-	if (login->mechanism != SASL_DIGEST || files->states[SASL_FILE_SECRETS] != SASL_FILE_LOADED)
+	if (login->mechanism != SASL_DIGEST ||
+	    files->of[SASL_FILE_SECRETS]->state != SASL_FILE_LOADED)
 		return NULL;
 	hash_secret(login, files, hash);
 	return sodium_memcmp(hash, login->secret_hash, sizeof hash) != 0
@@ -232,164 +231,151 @@ sasl_login_revocation(const struct sasl_login *login, const struct sasl_files *f
 	               : NULL;
 }
 
-/* The plugin omits the realm if that is the default one. */
-static bool
-name_principal(const struct sasl_exchange *exchange, struct sasl_login *login)
-{
-	const char *name = exchange->claimed_name;
-	bool has_realm = strchr(name, '@') != NULL;
-	char realm[SASL_NAME_MAX + 1];
-
-	if (!keytab_default_realm(exchange->files->keytab, realm) ||
-	    snprintf(login->name, sizeof login->name, "%s%s%s", name, has_realm ? "" : "@",
-	             has_realm ? "" : realm) > SASL_NAME_MAX ||
-	    !principal_is_acceptable(login->name))
-		return false;
-	principal_shorten(login->name, realm, exchange->files->shortening, login->id);
-	return true;
-}
-
-/* Call this only after SASL_OK. */
-static bool
+static void
 describe_login(const struct sasl_exchange *exchange, struct sasl_login *login)
 {
+	bool is_digest = exchange->mechanism == SASL_DIGEST;
 	struct slice user;
 
-	if (exchange->claimed_name[0] == '\0')
-		return false;
 	login->mechanism = exchange->mechanism;
-	if (exchange->mechanism == SASL_DIGEST) {
-		memcpy(login->name, exchange->claimed_name, sizeof login->name);
-		memcpy(login->id, exchange->claimed_name, sizeof login->id);
-		hash_secret(login, exchange->files, login->secret_hash);
-	} else if (!name_principal(exchange, login)) {
-		return false;
-	}
-	user = user_of(login, exchange->files);
+	memcpy(login->name, is_digest ? exchange->claimed_name : exchange->kerberos.name,
+	       sizeof login->name);
+	memcpy(login->id, is_digest ? exchange->claimed_name : exchange->kerberos.id,
+	       sizeof login->id);
+	if (is_digest)
+		hash_secret(login, &exchange->files, login->secret_hash);
+	user = user_of(login, &exchange->files);
 	snprintf(login->user, sizeof login->user, "%.*s", (int)user.size, user.bytes);
-	return true;
 }
 
 /* ---- steps ---- */
 
+static enum sasl_outcome
+fail(struct sasl_result *result, enum sasl_outcome outcome, const char *why)
+{
+	snprintf(result->why, sizeof result->why, "%s", why);
+	return outcome;
+}
+
+static int
+start_digest(struct sasl_exchange *exchange, const char **out, unsigned *out_size)
+{
+	const sasl_security_properties_t no_layer = {0};
+	int status = sasl_server_new(ZK_SASL_SERVICE, ZK_SASL_DIGEST_HOST, NULL, NULL, NULL,
+	                             exchange->callbacks, SASL_SUCCESS_DATA, &exchange->connection);
+
+	if (status == SASL_OK)
+		status = sasl_setprop(exchange->connection, SASL_SEC_PROPS, &no_layer);
+	if (status == SASL_OK)
+		status = sasl_server_start(exchange->connection, mechanisms[SASL_DIGEST].name, NULL,
+		                           0, out, out_size);
+	return status;
+}
+
+/* The first step ignores the token, so it cannot be the client's fault if that fails. */
+static enum sasl_outcome
+digest_step(struct sasl_exchange *exchange, struct slice token, struct sasl_result *result)
+{
+	const char *in = token.size > 0 ? (const char *)token.bytes : "", *out = NULL;
+	bool is_first = exchange->connection == NULL, has_name;
+	unsigned out_size = 0;
+	int status;
+
+	stepping = exchange;
+	status = is_first ? start_digest(exchange, &out, &out_size)
+	                  : sasl_server_step(exchange->connection, in, (unsigned)token.size, &out,
+	                                     &out_size);
+	stepping = NULL;
+	has_name = exchange->claimed_name[0] != '\0';
+	if (status == SASL_CONTINUE || (status == SASL_OK && has_name)) {
+		buffer_append(&result->token, out, out_size);
+		return status == SASL_OK ? SASL_AUTHENTICATED : SASL_CONTINUES;
+	}
+	if (is_first || status == SASL_NOMEM)
+		return fail(result, SASL_UNAVAILABLE, sasl_errstring(status, NULL, NULL));
+	return fail(result, SASL_REFUSED,
+	            has_name && (status == SASL_BADAUTH || status == SASL_NOUSER)
+	                    ? "wrong name or secret"
+	                    : sasl_errdetail(exchange->connection));
+}
+
+static enum sasl_outcome
+take_token(struct sasl_exchange *exchange, struct slice token, struct sasl_result *result)
+{
+	const struct mechanism_row *row = &mechanisms[exchange->mechanism];
+	enum sasl_file_state state = exchange->files.of[row->file]->state;
+
+	if (state == SASL_FILE_UNSET) {
+		snprintf(result->why, sizeof result->why, "this mechanism is off: set %s",
+		         row->setting);
+		return SASL_REFUSED;
+	}
+	if (state == SASL_FILE_UNUSABLE ||
+	    exchange->files.of[SASL_FILE_USERS]->state == SASL_FILE_UNUSABLE)
+		return fail(result, SASL_UNAVAILABLE, "a file is unusable: run `synod doctor`");
+	if (token.size > SASL_TOKEN_SIZE_MAX)
+		return fail(result, SASL_REFUSED, "a token has more than 65536 bytes");
+	return exchange->mechanism == SASL_DIGEST
+	               ? digest_step(exchange, token, result)
+	               : kerberos_step(&exchange->kerberos, &exchange->files, token, result);
+}
+
 /* A ticket cannot be guessed, so for Kerberos this throttles only failures. */
 static void
-refuse(struct sasl_exchange *exchange, struct sasl_result *result, const char *why)
+throttle(const struct sasl_exchange *exchange, struct sasl_result *result)
 {
-	uint64_t delay_ms = wait_ms(exchange);
+	uint64_t delay_ms = result->outcome == SASL_REFUSED ? wait_ms(exchange) : 0;
 
-	result->login = (struct sasl_login){0};
-	if (delay_ms > 0) {
-		result->outcome = SASL_THROTTLED;
-		snprintf(result->why, sizeof result->why,
-		         "too many failed SASL logins: try again in %u s",
-		         (unsigned)((delay_ms + 999) / 1000));
+	if (delay_ms == 0) {
+		guesses_note(exchange->guesses[exchange->mechanism], exchange->source,
+		             slice_of(exchange->claimed_name), result->outcome != SASL_REFUSED,
+		             exchange->now_ms);
 		return;
 	}
-	guesses_note(exchange->guesses[exchange->mechanism], exchange->source,
-	             slice_of(exchange->claimed_name), false, exchange->now_ms);
-	result->outcome = SASL_REFUSED;
+	result->outcome = SASL_THROTTLED;
+	snprintf(result->why, sizeof result->why, "too many failed SASL logins: try again in %u s",
+	         (unsigned)((delay_ms + 999) / 1000));
+}
+
+static void
+describe_failure(const struct sasl_exchange *exchange, struct sasl_result *result)
+{
+	char why[SASL_WHY_SIZE];
+
 	memcpy(result->claimed_name, exchange->claimed_name, sizeof result->claimed_name);
-	snprintf(result->why, sizeof result->why, "%s: %s", mechanisms[exchange->mechanism].name,
-	         why);
+	memcpy(why, result->why, sizeof why);
+	snprintf(result->why, sizeof result->why, "%.16s: %.480s",
+	         mechanisms[exchange->mechanism].name, why);
 	for (char *at = result->why; *at != '\0'; at++) /* it may quote the token */
 		if ((uint8_t)*at < ' ' || (uint8_t)*at > '~')
 			*at = '?';
-}
-
-static bool
-open_connection(struct sasl_exchange *exchange)
-{
-	const sasl_security_properties_t no_layer = {0};
-
-	return sasl_server_new(ZK_SASL_SERVICE, ZK_SASL_DIGEST_HOST, NULL, NULL, NULL,
-	                       exchange->callbacks, SASL_SUCCESS_DATA,
-	                       &exchange->connection) == SASL_OK &&
-	       sasl_setprop(exchange->connection, SASL_SEC_PROPS, &no_layer) == SASL_OK &&
-	       (exchange->mechanism != SASL_KERBEROS ||
-	        sasl_setprop(exchange->connection, SASL_GSS_CREDS,
-	                     keytab_credential(exchange->files->keytab)) == SASL_OK);
-}
-
-/* Returns false, with the outcome in RESULT, if the mechanism cannot be used. */
-static bool
-begin(struct sasl_exchange *exchange, struct slice token, struct sasl_result *result)
-{
-	const enum sasl_file_state *states = exchange->files->states;
-	const struct mechanism_row *row;
-
-	exchange->mechanism =
-		token.size > 0 && token.bytes[0] == GSSAPI_TAG ? SASL_KERBEROS : SASL_DIGEST;
-	row = &mechanisms[exchange->mechanism];
-	if (states[row->file] == SASL_FILE_UNSET) {
-		char why[80];
-
-		snprintf(why, sizeof why, "this mechanism is off: set %s", row->setting);
-		refuse(exchange, result, why);
-		return false;
-	}
-	if (states[row->file] == SASL_FILE_LOADED &&
-	    states[SASL_FILE_USERS] != SASL_FILE_UNUSABLE && open_connection(exchange))
-		return true;
-	result->outcome = SASL_UNAVAILABLE;
-	snprintf(result->why, sizeof result->why, "%s is unavailable: run `synod doctor`",
-	         row->name);
-	return false;
-}
-
-static void
-conclude(struct sasl_exchange *exchange, int status, struct sasl_result *result)
-{
-	if (status == SASL_CONTINUE) {
-		result->outcome = SASL_CONTINUES;
-	} else if (exchange->mechanism == SASL_DIGEST && exchange->claimed_name[0] != '\0' &&
-	           (status == SASL_BADAUTH || status == SASL_NOUSER)) {
-		refuse(exchange, result, "wrong name or secret");
-	} else if (status != SASL_OK) {
-		refuse(exchange, result,
-		       exchange->failure[0] != '\0' ? exchange->failure
-		                                    : sasl_errdetail(exchange->connection));
-	} else if (!describe_login(exchange, &result->login)) {
-		refuse(exchange, result, "the principal must be NAME@REALM or NAME/HOST@REALM");
-	} else {
-		result->outcome = SASL_AUTHENTICATED;
-		guesses_note(exchange->guesses[exchange->mechanism], exchange->source,
-		             slice_of(exchange->claimed_name), true, exchange->now_ms);
-	}
 }
 
 void
 sasl_exchange_step(struct sasl_exchange *exchange, struct slice token, uint64_t now_ms,
                    struct sasl_result *result)
 {
-	const char *in = token.size > 0 ? (const char *)token.bytes : "", *out = NULL;
-	bool is_first = exchange->connection == NULL;
-	unsigned out_size = 0;
-	int status;
+	enum sasl_file basis = SASL_FILE_USERS;
 
-	*result = (struct sasl_result){.outcome = SASL_REFUSED};
+	if (!exchange->has_begun)
+		exchange->mechanism = token.size > 0 && token.bytes[0] == GSSAPI_TAG ? SASL_KERBEROS
+		                                                                     : SASL_DIGEST;
+	exchange->has_begun = true;
 	exchange->now_ms = now_ms;
-	if (is_first && !begin(exchange, token, result))
-		return;
-	if (token.size > SASL_TOKEN_SIZE_MAX) {
-		refuse(exchange, result, "a token has more than 65536 bytes");
-		return;
-	}
-	stepping = exchange;
-	if (is_first && exchange->mechanism == SASL_DIGEST)
-		status = sasl_server_start(exchange->connection, mechanisms[SASL_DIGEST].name, NULL,
-		                           0, &out, &out_size);
-	else if (is_first)
-		status = sasl_server_start(exchange->connection, mechanisms[SASL_KERBEROS].name, in,
-		                           (unsigned)token.size, &out, &out_size);
-	else
-		status = sasl_server_step(exchange->connection, in, (unsigned)token.size, &out,
-		                          &out_size);
-	stepping = NULL;
-	if (status == SASL_OK || status == SASL_CONTINUE)
-		buffer_append(&result->token, out, out_size);
+	*result = (struct sasl_result){0};
+	result->outcome = take_token(exchange, token, result);
 	CHECK(!result->token.failed);
-	conclude(exchange, status, result);
+	if (result->outcome == SASL_CONTINUES)
+		return;
+	if (result->outcome == SASL_AUTHENTICATED) {
+		describe_login(exchange, &result->login);
+	} else {
+		describe_failure(exchange, result);
+		basis = mechanisms[exchange->mechanism].file;
+	}
+	result->is_outdated = sasl_files_are_outdated(&exchange->files, basis);
+	if (result->outcome != SASL_UNAVAILABLE)
+		throttle(exchange, result);
 }
 
 struct sasl_exchange *
@@ -415,6 +401,7 @@ sasl_exchange_free(struct sasl_exchange *exchange)
 		return;
 	if (exchange->connection != NULL)
 		sasl_dispose(&exchange->connection);
-	sasl_files_release(exchange->files);
+	kerberos_exchange_fini(&exchange->kerberos);
+	sasl_files_release(&exchange->files);
 	free(exchange);
 }

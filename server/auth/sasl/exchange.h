@@ -1,5 +1,5 @@
 /*
- * The server's side of one SASL exchange, which Cyrus SASL carries out.
+ * The server's side of one SASL exchange.  Cyrus SASL carries out DIGEST-MD5.
  *
  * ZooKeeper's protocol names no mechanism: a first token in the format of GSSAPI selects that, and
  * any other starts DIGEST-MD5, which ignores it as ZooKeeper does.  No security layer is
@@ -28,7 +28,7 @@ enum sasl_outcome {
 	SASL_AUTHENTICATED,
 	SASL_REFUSED,
 	SASL_THROTTLED,   /* after too many failures */
-	SASL_UNAVAILABLE, /* a file is unusable; another member may do better */
+	SASL_UNAVAILABLE, /* the member's own trouble; another member may do better */
 };
 
 /* What a client has proven. */
@@ -46,6 +46,8 @@ struct sasl_result {
 	struct sasl_login login;              /* set only with SASL_AUTHENTICATED */
 	char claimed_name[SASL_NAME_MAX + 1]; /* unproven, for the audit log; may be empty */
 	char why[SASL_WHY_SIZE];              /* of a failure */
+	/* The file on which a refusal would rest has changed since it was loaded. */
+	bool is_outdated;
 };
 
 struct sasl_exchange;
@@ -68,6 +70,6 @@ const char *sasl_mechanism_name(enum sasl_mechanism mechanism);
 /* For the store: the library's state belongs to the process. */
 void sasl_library_open(void);
 void sasl_library_close(void);
-bool sasl_library_offers(enum sasl_mechanism mechanism, char why[SASL_WHY_SIZE]);
+bool sasl_library_offers_digest(char why[SASL_WHY_SIZE]);
 
 #endif

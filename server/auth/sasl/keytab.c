@@ -3,21 +3,12 @@
 
 #include <errno.h>
 #include <gssapi/gssapi_ext.h>
-#include <gssapi/gssapi_krb5.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "shared/base/check.h"
-
-struct keytab {
-	krb5_context context;
-	krb5_keytab memory;
-	gss_cred_id_t credential;
-	char name[48];                 /* of `memory`, unique in this process */
-	char realm[SASL_NAME_MAX + 1]; /* of the first key; empty without one */
-};
 
 /* Return "TYPE:FILE", so that a colon in FILE has no meaning. */
 static char *
@@ -28,6 +19,28 @@ with_type(const char *type, const char *file)
 
 	snprintf(name, size, "%s:%s", type, file);
 	return name;
+}
+
+static void
+note_principal(struct keytab *keytab, krb5_const_principal principal)
+{
+	const krb5_data *realm = &principal->realm;
+	char *configured = NULL;
+
+	if (keytab->realm[0] == '\0') {
+		if (krb5_get_default_realm(keytab->context, &configured) == 0)
+			snprintf(keytab->realm, sizeof keytab->realm, "%s", configured);
+		else
+			snprintf(keytab->realm, sizeof keytab->realm, "%.*s", (int)realm->length,
+			         realm->data);
+		krb5_free_default_realm(keytab->context, configured);
+	}
+	if (keytab->service[0] == '\0' && principal->length > 0)
+		snprintf(keytab->service, sizeof keytab->service, "%.*s/",
+		         (int)principal->data[0].length, principal->data[0].data);
+	keytab->has_key_of_realm |=
+		slice_equal((struct slice){(const uint8_t *)realm->data, realm->length},
+	                    slice_of(keytab->realm));
 }
 
 static krb5_error_code
@@ -43,9 +56,7 @@ copy_entries(struct keytab *keytab, krb5_keytab source)
 		error = krb5_kt_next_entry(keytab->context, source, &entry, &cursor);
 		if (error != 0)
 			break;
-		if (keytab->realm[0] == '\0')
-			snprintf(keytab->realm, sizeof keytab->realm, "%.*s",
-			         (int)entry.principal->realm.length, entry.principal->realm.data);
+		note_principal(keytab, entry.principal);
 		error = krb5_kt_add_entry(keytab->context, keytab->memory, &entry);
 		krb5_free_keytab_entry_contents(keytab->context, &entry);
 	}
@@ -129,26 +140,4 @@ keytab_free(struct keytab *keytab)
 	if (keytab->context != NULL)
 		krb5_free_context(keytab->context);
 	free(keytab);
-}
-
-void *
-keytab_credential(const struct keytab *keytab)
-{
-	return keytab->credential;
-}
-
-bool
-keytab_default_realm(const struct keytab *keytab, char realm[SASL_NAME_MAX + 1])
-{
-	krb5_context context;
-	char *configured = NULL;
-
-	if (krb5_init_context(&context) != 0)
-		return false;
-	if (krb5_get_default_realm(context, &configured) != 0)
-		configured = NULL;
-	snprintf(realm, SASL_NAME_MAX + 1, "%s", configured != NULL ? configured : keytab->realm);
-	krb5_free_default_realm(context, configured);
-	krb5_free_context(context);
-	return true;
 }

@@ -5,45 +5,56 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
+#include <string.h>
 
-#include "server/auth/sasl/exchange.h"
+#include "server/auth/sasl/kerberos.h"
 #include "server/base/log.h"
 #include "shared/base/check.h"
 
 #define REPLAY_CACHE "kerberos.rcache"
 
+#define STABLE_TICKS 2 /* for which a changed file must stay the same */
+
 #define FILE_ROW(setting, logins)                                                                  \
 	{                                                                                          \
 		setting, logins,                                                                   \
 			logins " fail because " setting " is missing, unreadable or invalid; "     \
-			       "correct the file as the member's log says, and reload the member", \
+			       "correct the file as the member's log says",                        \
 			logins " will fail after a reload or restart because " setting             \
-			       " is missing or unreadable; restore the file"                       \
+			       " is missing, empty, unreadable or invalid, and only its earlier "  \
+		               "contents are in effect; correct the file as the member's log says" \
 	}
 
 static const struct file_row {
 	const char *setting, *logins;
-	const char *unusable, *vanished;
+	const char *unusable, *rejected;
 } rows[SASL_FILE_COUNT] = {
 	[SASL_FILE_KEYTAB] = FILE_ROW("zookeeper_sasl_keytab", "SASL logins with Kerberos"),
 	[SASL_FILE_SECRETS] = FILE_ROW("zookeeper_sasl_secrets", "SASL logins with DIGEST-MD5"),
 	[SASL_FILE_USERS] = FILE_ROW("zookeeper_sasl_users", "SASL logins"),
 };
 
+/* What the last tick saw of a file. */
+struct observation {
+	struct file_trace trace;
+	unsigned stable_ticks;
+	char rejection[SASL_WHY_SIZE]; /* why it cannot be used; empty if it can */
+};
+
 struct sasl_store {
 	struct sasl_store_options options;
 	_Atomic(const char *) problem;
 	atomic_uint generation;
-	pthread_mutex_t mutex; /* for replacing and retaining `files` */
-	struct sasl_files *files;
+	pthread_mutex_t mutex; /* for replacing and retaining the contents of `files` */
+	struct sasl_files files;
+	struct observation observations[SASL_FILE_COUNT];
 };
 
 /* ---- loading ---- */
 
 static bool
-load_file(struct sasl_files *files, const struct sasl_store_options *options, enum sasl_file file,
-          char *why)
+read_file(struct sasl_contents *contents, const struct sasl_store_options *options,
+          enum sasl_file file, char *why)
 {
 	const char *path = options->files[file];
 	char cache[PATH_MAX];
@@ -51,58 +62,68 @@ load_file(struct sasl_files *files, const struct sasl_store_options *options, en
 	switch (file) {
 	case SASL_FILE_KEYTAB:
 		snprintf(cache, sizeof cache, "%s/" REPLAY_CACHE, options->directory);
-		files->keytab = keytab_read(path, cache, why);
-		return files->keytab != NULL && sasl_library_offers(SASL_KERBEROS, why);
+		contents->keytab = keytab_read(path, cache, why);
+		return contents->keytab != NULL;
 	case SASL_FILE_SECRETS:
-		return sasl_table_read(&files->secrets, SASL_TABLE_SECRETS, path, why) &&
-		       sasl_library_offers(SASL_DIGEST, why);
-	default: return sasl_table_read(&files->users, SASL_TABLE_USERS, path, why);
+		return sasl_table_read(&contents->table, SASL_TABLE_SECRETS, path, why) &&
+		       sasl_library_offers_digest(why);
+	default: return sasl_table_read(&contents->table, SASL_TABLE_USERS, path, why);
 	}
 }
 
-static struct sasl_files *
-load(const struct sasl_store_options *options, char reasons[SASL_FILE_COUNT][SASL_WHY_SIZE])
+/* WHY stays empty unless the file is unusable. */
+static struct sasl_contents *
+load(const struct sasl_store_options *options, enum sasl_file file, char why[SASL_WHY_SIZE])
 {
-	struct sasl_files *files = check_calloc(1, sizeof *files);
+	struct sasl_contents *contents = check_calloc(1, sizeof *contents);
 
-	files->references = 1;
-	files->shortening = options->shortening;
-	for (enum sasl_file file = 0; file < SASL_FILE_COUNT; file++)
-		if (options->files[file][0] != '\0')
-			files->states[file] = load_file(files, options, file, reasons[file])
-			                              ? SASL_FILE_LOADED
-			                              : SASL_FILE_UNUSABLE;
-	return files;
+	why[0] = '\0';
+	contents->references = 1;
+	contents->trace = file_trace_of(options->files[file]);
+	if (options->files[file][0] != '\0')
+		contents->state = read_file(contents, options, file, why) ? SASL_FILE_LOADED
+		                                                          : SASL_FILE_UNUSABLE;
+	return contents;
+}
+
+static void
+release(struct sasl_contents *contents)
+{
+	if (contents == NULL || atomic_fetch_sub(&contents->references, 1) > 1)
+		return;
+	keytab_free(contents->keytab);
+	sasl_table_fini(&contents->table);
+	free(contents);
 }
 
 void
 sasl_files_release(struct sasl_files *files)
 {
-	if (files == NULL || atomic_fetch_sub(&files->references, 1) > 1)
-		return;
-	keytab_free(files->keytab);
-	sasl_table_fini(&files->secrets);
-	sasl_table_fini(&files->users);
-	free(files);
+	for (enum sasl_file file = 0; file < SASL_FILE_COUNT; file++)
+		release(files->of[file]);
+}
+
+bool
+sasl_files_are_outdated(const struct sasl_files *files, enum sasl_file file)
+{
+	return !file_trace_equal(file_trace_of(files->options->files[file]),
+	                         files->of[file]->trace);
 }
 
 bool
 sasl_store_check(const struct sasl_store_options *options, char *why, size_t size)
 {
-	char reasons[SASL_FILE_COUNT][SASL_WHY_SIZE];
-	struct sasl_files *files;
-	enum sasl_file file = 0;
+	char reason[SASL_WHY_SIZE] = "";
 
 	sasl_library_open();
-	files = load(options, reasons);
-	while (file < SASL_FILE_COUNT && files->states[file] != SASL_FILE_UNUSABLE)
-		file++;
-	if (file < SASL_FILE_COUNT)
-		snprintf(why, size, "%s: cannot use %s: %s", rows[file].setting,
-		         options->files[file], reasons[file]);
-	sasl_files_release(files);
+	for (enum sasl_file file = 0; file < SASL_FILE_COUNT && reason[0] == '\0'; file++) {
+		release(load(options, file, reason));
+		if (reason[0] != '\0')
+			snprintf(why, size, "%s: cannot use %s: %s", rows[file].setting,
+			         options->files[file], reason);
+	}
 	sasl_library_close();
-	return file == SASL_FILE_COUNT;
+	return reason[0] == '\0';
 }
 
 /* ---- the store ---- */
@@ -110,41 +131,101 @@ sasl_store_check(const struct sasl_store_options *options, char *why, size_t siz
 static const char *
 find_problem(const struct sasl_store *store)
 {
+	const struct keytab *keytab = store->files.of[SASL_FILE_KEYTAB]->keytab;
+
 	for (enum sasl_file file = 0; file < SASL_FILE_COUNT; file++)
-		if (store->files->states[file] == SASL_FILE_UNUSABLE)
+		if (store->files.of[file]->state == SASL_FILE_UNUSABLE)
 			return rows[file].unusable;
 	for (enum sasl_file file = 0; file < SASL_FILE_COUNT; file++)
-		if (store->files->states[file] == SASL_FILE_LOADED &&
-		    access(store->options.files[file], R_OK) != 0)
-			return rows[file].vanished;
-	return NULL;
+		if (store->observations[file].rejection[0] != '\0')
+			return rows[file].rejected;
+	return keytab != NULL ? kerberos_problem(keytab) : NULL;
+}
+
+static void
+replace(struct sasl_store *store, enum sasl_file file, struct sasl_contents *contents)
+{
+	struct sasl_contents *earlier = store->files.of[file];
+	const struct keytab *keytab = contents->keytab;
+
+	pthread_mutex_lock(&store->mutex);
+	store->files.of[file] = contents;
+	pthread_mutex_unlock(&store->mutex);
+	release(earlier);
+	store->generation++;
+	if (contents->state == SASL_FILE_LOADED)
+		log_info("%s: loaded %s%s%s", rows[file].setting, store->options.files[file],
+		         keytab != NULL ? " default_realm=" : "",
+		         keytab != NULL ? keytab->realm : "");
+	if (keytab != NULL && !keytab->has_key_of_realm)
+		log_warning(
+			"%s: no key belongs to the default realm %s, whose principals alone are "
+			"shortened: check default_realm in krb5.conf",
+			rows[file].setting, keytab->realm);
+}
+
+static void
+log_rejection(const struct sasl_store *store, enum sasl_file file)
+{
+	bool is_loaded = store->files.of[file]->state == SASL_FILE_LOADED;
+
+	log_error("%s: cannot use %s: %s; %s %s", rows[file].setting, store->options.files[file],
+	          store->observations[file].rejection, rows[file].logins,
+	          is_loaded ? "use its earlier contents" : "fail until it is corrected");
 }
 
 void
 sasl_store_reload(struct sasl_store *store)
 {
-	char reasons[SASL_FILE_COUNT][SASL_WHY_SIZE];
-	struct sasl_files *files, *earlier;
-
 	if (store == NULL)
 		return;
-	files = load(&store->options, reasons);
-	pthread_mutex_lock(&store->mutex);
-	earlier = store->files;
-	store->files = files;
-	pthread_mutex_unlock(&store->mutex);
-	sasl_files_release(earlier);
-	store->generation++;
-	store->problem = find_problem(store);
 	for (enum sasl_file file = 0; file < SASL_FILE_COUNT; file++) {
-		const char *setting = rows[file].setting, *path = store->options.files[file];
+		char *why = store->observations[file].rejection;
 
-		if (files->states[file] == SASL_FILE_UNUSABLE)
-			log_error("%s: cannot use %s: %s; %s fail until a reload succeeds", setting,
-			          path, reasons[file], rows[file].logins);
-		else if (files->states[file] == SASL_FILE_LOADED)
-			log_info("%s: loaded %s", setting, path);
+		replace(store, file, load(&store->options, file, why));
+		if (why[0] != '\0')
+			log_rejection(store, file);
 	}
+	store->problem = find_problem(store);
+}
+
+/* A rejected file is tried at every tick, because the cause may be elsewhere, as in krb5.conf. */
+static bool
+is_due(struct sasl_store *store, enum sasl_file file)
+{
+	struct observation *seen = &store->observations[file];
+	struct file_trace trace = file_trace_of(store->options.files[file]);
+
+	seen->stable_ticks = file_trace_equal(trace, seen->trace) ? seen->stable_ticks + 1 : 0;
+	seen->trace = trace;
+	return seen->stable_ticks >= STABLE_TICKS &&
+	       (seen->rejection[0] != '\0' ||
+	        !file_trace_equal(trace, store->files.of[file]->trace));
+}
+
+static void
+load_changed(struct sasl_store *store, enum sasl_file file)
+{
+	struct observation *seen = &store->observations[file];
+	char why[SASL_WHY_SIZE];
+	struct sasl_contents *contents = load(&store->options, file, why);
+	bool is_new;
+
+	if (!file_trace_equal(file_trace_of(store->options.files[file]), seen->trace)) {
+		release(contents);
+		return;
+	}
+	if (why[0] == '\0' && contents->keytab == NULL && contents->table.count == 0)
+		snprintf(why, sizeof why,
+		         "it has no entries (if that is meant, reload the member)");
+	is_new = strcmp(why, seen->rejection) != 0;
+	memcpy(seen->rejection, why, strlen(why) + 1);
+	if (why[0] == '\0')
+		replace(store, file, contents);
+	else
+		release(contents);
+	if (why[0] != '\0' && is_new)
+		log_rejection(store, file);
 }
 
 void
@@ -154,6 +235,9 @@ sasl_store_tick(struct sasl_store *store)
 
 	if (store == NULL)
 		return;
+	for (enum sasl_file file = 0; file < SASL_FILE_COUNT; file++)
+		if (is_due(store, file))
+			load_changed(store, file);
 	problem = find_problem(store);
 	if (atomic_exchange(&store->problem, problem) != problem && problem != NULL)
 		log_warning("%s", problem);
@@ -165,6 +249,7 @@ sasl_store_open(const struct sasl_store_options *options)
 	struct sasl_store *store = check_calloc(1, sizeof *store);
 
 	store->options = *options;
+	store->files.options = &store->options;
 	pthread_mutex_init(&store->mutex, NULL);
 	sasl_library_open();
 	sasl_store_reload(store);
@@ -176,7 +261,7 @@ sasl_store_close(struct sasl_store *store)
 {
 	if (store == NULL)
 		return;
-	sasl_files_release(store->files);
+	sasl_files_release(&store->files);
 	sasl_library_close();
 	pthread_mutex_destroy(&store->mutex);
 	free(store);
@@ -200,14 +285,15 @@ sasl_store_generation(const struct sasl_store *store)
 	return store->generation;
 }
 
-struct sasl_files *
+struct sasl_files
 sasl_store_files(struct sasl_store *store)
 {
-	struct sasl_files *files;
+	struct sasl_files files;
 
 	pthread_mutex_lock(&store->mutex);
 	files = store->files;
-	files->references++;
+	for (enum sasl_file file = 0; file < SASL_FILE_COUNT; file++)
+		files.of[file]->references++;
 	pthread_mutex_unlock(&store->mutex);
 	return files;
 }

@@ -1,16 +1,20 @@
 /*
- * The files that SASL logins need, as of the last reload.
+ * The files that SASL logins need.
  *
- * A file that cannot be used is not replaced by its earlier contents: the logins that need it fail
- * until a reload succeeds.  One thread opens, reloads, ticks and closes; any thread may read.
+ * A file that has changed, and then stayed the same for a moment, is loaded again; if it is empty
+ * or unusable, its earlier contents stay.  A reload takes every file as it is, so the logins that
+ * need an unusable one then fail.
+ *
+ * One thread opens, reloads, ticks and closes; any thread may read.
  */
 #ifndef SERVER_AUTH_SASL_STORE_H
 #define SERVER_AUTH_SASL_STORE_H
 
 #include <stdatomic.h>
 
-#include "server/auth/sasl/keytab.h"
+#include "shared/base/file_trace.h"
 #include "shared/zookeeper/principal.h"
+#include "shared/zookeeper/sasl_table.h"
 
 enum sasl_file {
 	SASL_FILE_KEYTAB,
@@ -30,15 +34,22 @@ struct sasl_store_options {
 	const char *files[SASL_FILE_COUNT]; /* empty: unset */
 	const char *directory;              /* for the replay cache of Kerberos */
 	struct principal_shortening shortening;
+	bool uses_rules; /* auth_to_local, of krb5.conf */
 };
 
-/* The result of one load.  It never changes. */
-struct sasl_files {
+/* The result of loading one file. */
+struct sasl_contents {
 	atomic_uint references;
-	enum sasl_file_state states[SASL_FILE_COUNT];
+	enum sasl_file_state state;
+	struct file_trace trace; /* from before it was read */
 	struct keytab *keytab;
-	struct sasl_table secrets, users;
-	struct principal_shortening shortening;
+	struct sasl_table table;
+};
+
+/* The contents that were in effect at one time. */
+struct sasl_files {
+	const struct sasl_store_options *options;
+	struct sasl_contents *of[SASL_FILE_COUNT];
 };
 
 struct sasl_store;
@@ -48,7 +59,7 @@ struct sasl_store *sasl_store_open(const struct sasl_store_options *options);
 
 /* These three accept NULL. */
 void sasl_store_reload(struct sasl_store *store);
-/* Notice a file that has become unreadable since it was loaded. */
+/* Load the files that have changed.  Call this once a second. */
 void sasl_store_tick(struct sasl_store *store);
 /* All exchanges must have been freed. */
 void sasl_store_close(struct sasl_store *store);
@@ -61,11 +72,14 @@ const char *sasl_store_problem(const struct sasl_store *store);
 
 bool sasl_store_maps_users(const struct sasl_store *store);
 
-/* Return a number that grows with each reload. */
+/* Return a number that grows whenever a file is loaded. */
 unsigned sasl_store_generation(const struct sasl_store *store);
 
-/* Return the current files, with a reference for the caller. */
-struct sasl_files *sasl_store_files(struct sasl_store *store);
-void sasl_files_release(struct sasl_files *files); /* accepts NULL */
+/* Return the current contents, which the caller releases. */
+struct sasl_files sasl_store_files(struct sasl_store *store);
+void sasl_files_release(struct sasl_files *files);
+
+/* Return true if FILE now differs from its contents in FILES.  This may block. */
+bool sasl_files_are_outdated(const struct sasl_files *files, enum sasl_file file);
 
 #endif

@@ -117,11 +117,14 @@ find_or_add(struct sasl_logins *logins, struct client *client)
 	return login;
 }
 
+/* If the refusal rests on a file that has changed since, the client only loses its connection. */
 static void
-deny(struct member *member, struct pending *pending, const char *name, const char *why)
+deny(struct member *member, struct pending *pending, const struct login *login, const char *name,
+     const char *why)
 {
 	audit_login(member, pending->client, name, NULL, SYNOD_WRONG_LOGIN, why);
-	pending_fail(member, pending, SYNOD_DENIED, why);
+	pending_fail(member, pending, login->result.is_outdated ? SYNOD_UNSUPPORTED : SYNOD_DENIED,
+	             why);
 }
 
 static void
@@ -131,7 +134,7 @@ start_step(struct member *member, struct pending *pending, struct slice token)
 	struct login *login = find_or_add(logins, pending->client);
 
 	if (login->state != LOGIN_AWAITS_TOKEN) {
-		deny(member, pending, "", "a connection can have only one SASL exchange");
+		deny(member, pending, login, "", "a connection can have only one SASL exchange");
 		return;
 	}
 	pending_set_body(member, pending, token.bytes, token.size);
@@ -192,10 +195,10 @@ respond(struct member *member, struct pending *pending, const struct login *logi
 static const char *
 find_revocation(const struct sasl_logins *logins, const struct sasl_login *proven)
 {
-	struct sasl_files *files = sasl_store_files(logins->store);
-	const char *why = sasl_login_revocation(proven, files);
+	struct sasl_files files = sasl_store_files(logins->store);
+	const char *why = sasl_login_revocation(proven, &files);
 
-	sasl_files_release(files);
+	sasl_files_release(&files);
 	return why;
 }
 
@@ -234,7 +237,7 @@ complete(struct member *member, struct pending *pending, struct login *login)
 	snprintf(text, sizeof text, "%s as %s%s%s", sasl_mechanism_name(proven->mechanism),
 	         proven->name, why != NULL ? ": " : "", why != NULL ? why : "");
 	if (why != NULL) {
-		deny(member, pending, proven->name, text);
+		deny(member, pending, login, proven->name, text);
 	} else if (proven->user[0] != '\0' &&
 	           !clients_become(member->clients, client, proven->user, NULL)) {
 		pending_free(member, pending);
@@ -246,10 +249,12 @@ complete(struct member *member, struct pending *pending, struct login *login)
 }
 
 static void
-fail(struct member *member, struct pending *pending, const struct sasl_result *result)
+fail(struct member *member, struct pending *pending, const struct login *login)
 {
+	const struct sasl_result *result = &login->result;
+
 	if (result->outcome == SASL_REFUSED)
-		deny(member, pending, result->claimed_name, result->why);
+		deny(member, pending, login, result->claimed_name, result->why);
 	else
 		pending_fail(member, pending,
 		             result->outcome == SASL_THROTTLED ? SYNOD_LIMIT : SYNOD_UNSUPPORTED,
@@ -272,7 +277,7 @@ sasl_logins_on_stepped(struct member *member, struct actor_item *item)
 		login->state = LOGIN_AWAITS_TOKEN;
 		respond(member, pending, login);
 	} else if (login->result.outcome != SASL_AUTHENTICATED) {
-		fail(member, pending, &login->result);
+		fail(member, pending, login);
 	} else if (client->is_gone) {
 		pending_free(member, pending);
 	} else {

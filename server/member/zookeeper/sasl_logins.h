@@ -2,8 +2,8 @@
  * The SASL logins of ZooKeeper clients.
  *
  * The filter passes each token as an AUTH_ADD of the scheme sasl, and gets [token or nil,
- * is_complete].  DENIED means that the login has failed, and LIMIT that it is throttled.  A worker
- * thread takes the steps.
+ * is_complete].  Only DENIED means that the credentials are wrong.  LIMIT means that the login is
+ * throttled.  A worker thread takes the steps.
  *
  * A login belongs to its connection, and comes after the session has been opened.  So it does not
  * change the session's owner: each write names the mapped user in an identity (ACL_USER).
@@ -33,7 +33,7 @@ struct slice sasl_logins_session_owner(const struct member *member, const struct
 /* The connection of CLIENT has closed. */
 void sasl_logins_forget(struct member *member, const struct client *client);
 
-/* Close the connections whose logins a reload has revoked. */
+/* Close the connections whose logins a changed file has revoked. */
 void sasl_logins_tick(struct member *member);
 
 /* Return why SASL needs the operator's attention, as a static text; or NULL. */

@@ -3,9 +3,7 @@
     sasl_checks.py CHECK ADDRESS [ARGUMENT...]
 """
 
-import os
 import random
-import signal
 import subprocess
 import sys
 import time
@@ -222,22 +220,30 @@ def guessing_is_throttled(address):
 
 
 @check
-def a_reload_ends_only_changed_logins(address, pid):
+def a_login_succeeds_soon(address, kind, name):
+    """Until then it only loses its connection."""
+    deadline = time.monotonic() + 60
+    while (result := outcome(address, mechanism_of(kind, name))) != wire.OK:
+        assert result == "closed" and time.monotonic() < deadline, result
+        time.sleep(0.3)
+
+
+@check
+def a_change_ends_only_changed_logins(address):
     kafka, admin, hbase = (connect(address, login) for login in (digest("kafka"), digest("super"), kerberos("hbase")))
     late = wire.Client(address)
     token = digest("kafka").process(late.ok(wire.sasl(b"")))
     (DIRECTORY / "secrets").write_bytes(b'\xef\xbb\xbf# new\r\nkafka: "new secret"\r\nsuper:super-secret\r\n')
     users = DIRECTORY / "users"
     users.write_text(users.read_text().replace("SYNOD.TEST:hbase", "SYNOD.TEST:reader"))
-    assert outcome(address, digest("kafka", "new secret")) == wire.AUTH_FAILED
-    os.kill(int(pid), signal.SIGHUP)
+    a_login_succeeds_soon(address, "digest", "kafka:new secret")
     deadline = time.monotonic() + 60
     while not (is_closed_by(kafka, wire.ping()) and is_closed_by(hbase, wire.ping())):
         assert time.monotonic() < deadline and not is_closed_by(admin, wire.ping())
         time.sleep(0.1)
     assert is_closed_by(late, wire.sasl(token))
     admin.ok(wire.get_data("/apps"))
-    assert outcome(address, digest("kafka")) == wire.AUTH_FAILED
+    assert outcome(address, digest("kafka")) in (wire.AUTH_FAILED, "closed")  # the attempts above may be throttled
     connect(address, digest("kafka", "new secret")).ok(wire.set_data("/apps", b""))
     assert connect(address, kerberos("hbase")).call(wire.set_data("/apps", b"")).error == wire.NO_AUTH
 

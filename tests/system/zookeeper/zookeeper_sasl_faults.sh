@@ -46,14 +46,80 @@ restart --zookeeper-user apps --zookeeper-sasl-remove-realm off --zookeeper-sasl
 check login kerberos hbase hbase@SYNOD.TEST
 check sasl_is_required
 
-# A new key works after a reload, and not before.
-restart
-echo "ktadd -k $SASL_DIR/new.keytab zookeeper/localhost" | sasl_kadmin SYNOD.TEST
-mv "$SASL_DIR/new.keytab" "$SASL_DIR/zookeeper.keytab"
-check login kerberos hbase -115
+# The rules apply only with the setting.  MIT's DEFAULT has no result for hbase/localhost, but ZooKeeper's has.
+# shellcheck disable=SC2016 # the variables are those of the rules
+sasl_with_rules 'RULE:[2:$1@$0](admin@OTHER.TEST)s/.*/ops/' 'RULE:[1:$1@$0](alice@SYNOD.TEST)s/.*/yarn/' \
+	'RULE:[1:$1](admin)s/n/N//L' DEFAULT >"$SASL_DIR/rules.conf"
+KRB5_CONFIG=$SASL_DIR/rules.conf restart --zookeeper-user apps
+check login kerberos alice alice
+KRB5_CONFIG=$SASL_DIR/rules.conf restart --zookeeper-user apps --zookeeper-sasl-auth-to-local on
+check login kerberos alice yarn
+check login kerberos foreign ops
+check login kerberos admin closed
+until_true doctor_says '^FAIL  a: sasl: .*auth_to_local rule'
+check login kerberos hbase hbase
+until_true is_healthy
+
+# The member's own trouble only closes the connection, and is reported.
+cp "$KRB5_CONFIG" "$SASL_DIR/own.conf"
+KRB5_CONFIG=$SASL_DIR/own.conf restart
+echo '[broken' >>"$SASL_DIR/own.conf"
+until_true doctor_says '^FAIL  a: sasl: .*krb5.conf is invalid'
+check login kerberos hbase closed
+check login digest kafka kafka
+sed 's/^default_realm.*/default_realm = OTHER.TEST/' "$KRB5_CONFIG" >"$SASL_DIR/own.conf"
+until_true is_healthy
+check login kerberos hbase hbase # the realm is that of the last load
+check login kerberos foreign -115
 reload
-until_true check login kerberos hbase hbase
-check a_reload_ends_only_changed_logins "${MEMBER_PID[a]}"
+until_true has "$log" 'no key belongs to the default realm OTHER.TEST'
+restart
+has "$log" 'zookeeper.keytab default_realm=SYNOD.TEST'
+ln -sf /dev/full "$ENSEMBLE_DIR/a/kerberos.rcache"
+check login kerberos hbase closed
+until_true doctor_says '^FAIL  a: sasl: .*kerberos.rcache'
+rm "$ENSEMBLE_DIR/a/kerberos.rcache"
+check login kerberos hbase hbase
+until_true is_healthy
+
+# The KDC has a new key before the member has.
+cp "$SASL_DIR/zookeeper.keytab" "$SASL_DIR/new.keytab"
+echo "ktadd -k $SASL_DIR/new.keytab zookeeper/localhost" | sasl_kadmin SYNOD.TEST
+check login kerberos hbase closed
+until_true doctor_says '^FAIL  a: sasl: .*lacked the key'
+echo "addprinc -randkey zookeeper/elsewhere
+ktadd -k $SASL_DIR/wrong.keytab zookeeper/elsewhere" | sasl_kadmin SYNOD.TEST
+mv "$SASL_DIR/wrong.keytab" "$SASL_DIR/zookeeper.keytab"
+until_true is_healthy
+check login kerberos hbase closed
+cp "$SASL_DIR/new.keytab" "$SASL_DIR/zookeeper.keytab"
+check a_login_succeeds_soon kerberos hbase
+check a_change_ends_only_changed_logins
+
+# An empty or invalid file leaves the earlier one in effect.
+for case in 'keytab zookeeper.keytab kerberos hbase' 'secrets secrets digest super' 'users users digest super'; do
+	read -r setting file mechanism name <<<"$case"
+	cp "$SASL_DIR/$file" "$SASL_DIR/saved"
+	for text in '' 'not valid'; do
+		printf %s "$text" >"$SASL_DIR/$file"
+		until_true doctor_says "^FAIL  a: sasl: .*zookeeper_sasl_$setting is .*earlier contents"
+		check login "$mechanism" "$name" "$name"
+		cp "$SASL_DIR/saved" "$SASL_DIR/$file"
+		until_true is_healthy
+	done
+done
+
+# A reload takes an empty or invalid file as it is.
+cp "$SASL_DIR/secrets" "$SASL_DIR/saved"
+: >"$SASL_DIR/secrets"
+reload
+until_true check login digest super -115
+echo 'not valid' >"$SASL_DIR/secrets"
+reload
+until_true doctor_says '^FAIL  a: sasl: .*fail because zookeeper_sasl_secrets'
+check login digest super closed
+cp "$SASL_DIR/saved" "$SASL_DIR/secrets"
+check a_login_succeeds_soon digest super
 
 # Logins that need an unusable file lose their connection, so that the client tries another member.
 for case in 'keytab zookeeper.keytab kerberos hbase' 'secrets secrets digest super' 'users users digest super'; do

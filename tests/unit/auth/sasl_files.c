@@ -16,9 +16,30 @@ assert_id(const char *name, bool removes_host, bool removes_realm, const char *e
 	char id[SASL_NAME_MAX + 1];
 
 	assert_true(principal_is_acceptable(name));
-	principal_shorten(name, "A.COM", (struct principal_shortening){removes_host, removes_realm},
+	principal_shorten(name, NULL, "A.COM",
+	                  (struct principal_shortening){removes_host, removes_realm}, id);
+	assert_string_equal(id, expected);
+}
+
+static void
+assert_rule_gives(const char *name, const char *local, bool removes_host, const char *expected)
+{
+	char id[SASL_NAME_MAX + 1];
+
+	principal_shorten(name, local, "A.COM", (struct principal_shortening){removes_host, true},
 	                  id);
 	assert_string_equal(id, expected);
+}
+
+static void
+the_simple_result_of_a_rule_replaces_the_service(void **state)
+{
+	(void)state;
+	assert_rule_gives("rm/h@A.COM", "yarn", true, "yarn");
+	assert_rule_gives("rm/h@A.COM", "yarn", false, "yarn/h");
+	assert_rule_gives("ann@B.COM", "ann", true, "ann");
+	assert_rule_gives("rm/h@B.COM", "hdfs@A.COM", true, "rm/h@B.COM");
+	assert_rule_gives("rm/h@A.COM", "", true, "rm/h@A.COM");
 }
 
 static void
@@ -132,6 +153,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_principals_of_the_default_realm_are_shortened),
+		cmocka_unit_test(the_simple_result_of_a_rule_replaces_the_service),
 		cmocka_unit_test(ambiguous_principals_are_refused),
 		cmocka_unit_test(a_wildcard_replaces_only_a_host),
 		cmocka_unit_test(ordinary_variations_of_a_file_are_read),
