@@ -105,6 +105,7 @@ start_for_agent(struct exchange *exchange, agent_plan *plan)
 {
 	struct agent_request *request = agent_request_new(exchange, false, NULL);
 
+	request->is_about_host = true;
 	if (request->client.sender == SENDER_CLIENT)
 		agent_request_refuse(request, 404,
 		                     "this is a member: send the request to the host's "
@@ -130,6 +131,7 @@ consul_agent_force_leave(struct exchange *exchange)
 {
 	struct agent_request *request = agent_request_new(exchange, false, NULL);
 
+	request->is_about_host = true;
 	request->node.name = consul_path_suffix(exchange);
 	if (consul_is_printable(request->node.name))
 		agent_request_start(request, plan_forced_leave);

@@ -158,7 +158,7 @@ on_view(struct exchange *exchange, const struct catalog_access *access, void *co
 	} else if (is_upgrading) {
 		agent_request_refuse(request, 400, "this request %s", LEGACY_UPGRADE_HINT);
 	} else if (request->service.name == NULL && !request->is_read_only && !request->is_sync &&
-	           !may_change_some(request, access->grant)) {
+	           !request->is_about_host && !may_change_some(request, access->grant)) {
 		catalog_explain_denial(access->grant, ACCESS_WRITE, NULL, why, sizeof why);
 		agent_request_fail(request, SYNOD_DENIED, why);
 	} else if (request->node.name == NULL &&

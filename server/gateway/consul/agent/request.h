@@ -48,7 +48,8 @@ struct agent_request {
 	enum synod_health status;
 	const char *text; /* the output of a check, or the reason for maintenance */
 	bool is_report;
-	bool is_read_only; /* a transaction of "get" operations */
+	bool is_about_host; /* its plan checks the permissions on the node */
+	bool is_read_only;  /* a transaction of "get" operations */
 	/* It needs no permission, and goes on after a step has failed.  `warning` has the first
 	 * error. */
 	bool is_sync;
