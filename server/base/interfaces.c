@@ -105,21 +105,29 @@ has_address(const struct ifaddrs *interface, const struct ip_address *wanted)
 	return ip_network_contains(&own, wanted);
 }
 
+unsigned
+interfaces_index_of(const struct ip_address *address)
+{
+	struct ifaddrs *all = NULL;
+	unsigned index = 0;
+
+	if (getifaddrs(&all) != 0)
+		return 0;
+	for (const struct ifaddrs *one = all; one != NULL && index == 0; one = one->ifa_next)
+		if (has_address(one, address))
+			index = if_nametoindex(one->ifa_name);
+	freeifaddrs(all);
+	return index;
+}
+
 bool
 interfaces_have_endpoint(const char *endpoint)
 {
-	struct ifaddrs *all = NULL;
 	struct ip_address wanted;
 	struct address parsed;
-	bool is_found = false;
 
-	if (address_parse(endpoint, &parsed) != SYNOD_OK ||
-	    !ip_address_parse(parsed.host, &wanted) || getifaddrs(&all) != 0)
-		return false;
-	for (const struct ifaddrs *one = all; one != NULL && !is_found; one = one->ifa_next)
-		is_found = has_address(one, &wanted);
-	freeifaddrs(all);
-	return is_found;
+	return address_parse(endpoint, &parsed) == SYNOD_OK &&
+	       ip_address_parse(parsed.host, &wanted) && interfaces_index_of(&wanted) != 0;
 }
 
 bool

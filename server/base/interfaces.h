@@ -22,6 +22,9 @@ void interfaces_first_address(char own[IP_ADDRESS_TEXT_SIZE]);
  * bind(), this does not depend on the sysctl ip_nonlocal_bind. */
 bool interfaces_have_endpoint(const char *endpoint);
 
+/* Return the index of the interface that has ADDRESS, or 0. */
+unsigned interfaces_index_of(const struct ip_address *address);
+
 /* Return true if OWN, an address of this machine, is on a container bridge. */
 bool interfaces_is_container_bridge(const char *own);
 

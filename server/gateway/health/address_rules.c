@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/base/interfaces.h"
+
 #define V4(a, b, c, d, bits)                                                                       \
 	{                                                                                          \
 		{{[10] = 0xff, 0xff, a, b, c, d}}, 96 + (bits)                                     \
@@ -100,6 +102,25 @@ is_localhost(const char *host)
 	       (length == size || host[length - size - 1] == '.');
 }
 
+/* Some hosts have a proxy for the metadata or credentials of their cloud in these networks. */
+bool
+address_rules_is_link_local(const struct ip_address *address)
+{
+	static const struct ip_network clouds[] = {V4(169, 254, 169, 0, 24),
+	                                           V4(169, 254, 170, 0, 24)};
+	const char *why = refuse_listed(address);
+
+	return why != NULL && strcmp(why, LINK_LOCAL) == 0 &&
+	       !ip_network_contains(&clouds[0], address) &&
+	       !ip_network_contains(&clouds[1], address);
+}
+
+bool
+address_rules_is_own(const struct ip_address *address)
+{
+	return is_local(address) || interfaces_index_of(address) != 0;
+}
+
 bool
 address_rules_means_origin(const char *host)
 {
@@ -129,6 +150,9 @@ address_rules_apply(const struct address_rules *rules, struct ip_address *addres
 	if (is_local(address) && rules->is_for_agent)
 		return NULL;
 	why = is_local(address) ? NULL : refuse(address);
+	if (rules->is_for_agent && address_rules_is_link_local(address) &&
+	    address_rules_is_own(address))
+		why = NULL;
 	if (why == NULL && rules->allowed != NULL && !ip_networks_contain(rules->allowed, address))
 		return NOT_ALLOWED;
 	return why;

@@ -1,5 +1,6 @@
 /*
- * The addresses that a health check may connect to.  These functions do no I/O.
+ * The addresses that a health check may connect to.  Only those for an agent do I/O: they read
+ * the addresses of its host.
  *
  * A check's origin is the host that registered it.  A loopback or unspecified target means that
  * host, so only a check that was registered on a member's own host reaches that member's loopback
@@ -15,11 +16,18 @@ struct address_rules {
 	/* The host that registered the check: an address without brackets, or a name. */
 	const char *origin;
 	bool is_origin_local; /* it was registered through the loopback interface of this host */
-	bool is_for_agent;    /* `allowed` does not restrict loopback */
+	bool is_for_agent;    /* `allowed` does not restrict loopback, and the host's own link-local
+	                         addresses pass */
 };
 
 /* Return whether HOST is a loopback or unspecified address, "localhost" or a name below it. */
 bool address_rules_means_origin(const char *host);
+
+/* Return whether ADDRESS is link-local and not a cloud's, so that it may be an agent's own. */
+bool address_rules_is_link_local(const struct ip_address *address);
+
+/* Return whether a connection to ADDRESS stays on this host. */
+bool address_rules_is_own(const struct ip_address *address);
 
 /* Return the host to resolve for the target HOST: HOST itself, or the origin. */
 const char *address_rules_host(const struct address_rules *rules, const char *host);

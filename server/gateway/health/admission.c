@@ -47,10 +47,14 @@ admission_check_target(const struct synod_check_definition *definition, const ch
 int
 admission_check_agent_target(const struct synod_check_definition *definition, char *why)
 {
+	struct ip_address ip;
 	struct http_url url;
 
+	/* Only the agent knows whether a link-local address is its own. */
 	if (definition->target != NULL && target_parse(definition, &url) == NULL &&
-	    address_rules_means_origin(url.address.host))
+	    (address_rules_means_origin(url.address.host) ||
+	     (ip_address_parse(url.address.host, &ip) && address_rules_is_link_local(&ip) &&
+	      (limits.networks == NULL || ip_networks_contain(limits.networks, &ip)))))
 		return SYNOD_OK;
 	return admission_check_target(definition, NULL, why);
 }

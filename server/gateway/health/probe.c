@@ -8,6 +8,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "server/base/interfaces.h"
 #include "server/base/log.h"
 #include "server/gateway/event_loop.h"
 #include "server/gateway/health/probe_state.h"
@@ -188,6 +189,8 @@ socket_address_of(const struct ip_address *ip, const char *port)
 		address.size = sizeof address.to.v6;
 		address.to.v6 = (struct sockaddr_in6){.sin6_family = AF_INET6, .sin6_port = number};
 		memcpy(&address.to.v6.sin6_addr, ip->bytes, sizeof ip->bytes);
+		if (address_rules_is_link_local(ip))
+			address.to.v6.sin6_scope_id = interfaces_index_of(ip);
 	}
 	return address;
 }
@@ -279,11 +282,17 @@ on_resolved(struct name_request *request, const struct resolved_name *result)
 		struct ip_address address = result->addresses[i];
 
 		why = address_rules_apply(&probe->rules, &address);
+		if (why == NULL && probe->is_confined && !address_rules_is_own(&address))
+			why = "the redirect is not followed: it leads to another host";
 		if (why == NULL)
 			probe->target.addresses[probe->target.count++] = address;
 	}
 	if (probe->target.count == 0)
-		probe_finish(probe, result->count == 0 ? PROBE_SILENT : PROBE_NOT_RUN, "%s", why);
+		probe_finish(probe,
+		             result->count == 0   ? PROBE_SILENT
+		             : probe->is_confined ? PROBE_BAD_RESPONSE
+		                                  : PROBE_NOT_RUN,
+		             "%s", why);
 	else
 		connect_next(probe, 0);
 }

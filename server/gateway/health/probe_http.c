@@ -243,7 +243,8 @@ is_same_host(const struct probe *probe, const char *host)
 	       strcasecmp(host, probe_request_host(probe)) == 0;
 }
 
-/* Only the scheme, the port and the path can change.  Returns NULL, or why it is not followed. */
+/* Only the scheme, the port and the path can change.  But within its own host, an agent follows any
+ * redirect, without the check's headers.  Returns NULL, or why it is not followed. */
 static const char *
 follow_redirect(struct probe *probe, const struct http_answer *answer)
 {
@@ -252,13 +253,19 @@ follow_redirect(struct probe *probe, const struct http_answer *answer)
 
 	if (http_url_parse(answer->location, &url, &why) != SYNOD_OK)
 		return why;
-	if (!is_same_host(probe, url.address.host))
-		return "it leads to another host";
-	if (probe->url.is_secure && !url.is_secure)
-		return "it would send the request's headers without TLS";
+	bool is_same = is_same_host(probe, url.address.host);
+
+	if (!is_same || (probe->url.is_secure && !url.is_secure)) {
+		if (!probe->rules.is_for_agent ||
+		    !address_rules_is_own(&probe->target.addresses[probe->tried - 1]))
+			return is_same ? "it would send the request's headers without TLS"
+			               : "it leads to another host";
+		probe->is_confined = true;
+	}
 	if (++probe->redirects > REDIRECTS_MAX)
 		return "there are more than 10";
-	memcpy(url.address.host, probe->url.address.host, sizeof url.address.host);
+	if (is_same)
+		memcpy(url.address.host, probe->url.address.host, sizeof url.address.host);
 	probe->url = url;
 	probe->is_get |= answer->status <= 303 && strcmp(probe->definition->method, "HEAD") != 0;
 	probe_connect(probe);

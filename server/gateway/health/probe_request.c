@@ -49,10 +49,10 @@ add_header(struct probe *probe, const char *name, const char *value)
 }
 
 static bool
-has_header(const struct synod_check_definition *definition, const char *name)
+has_header(const struct probe *probe, const char *name)
 {
-	for (size_t i = 0; i < definition->header_count; i++)
-		if (strcasecmp(definition->headers[i].name, name) == 0)
+	for (size_t i = 0; i < probe->definition->header_count && !probe->is_confined; i++)
+		if (strcasecmp(probe->definition->headers[i].name, name) == 0)
 			return true;
 	return false;
 }
@@ -88,20 +88,20 @@ prepare_http(struct probe *probe)
 	bool needs_body = strcmp(method, "POST") == 0 || strcmp(method, "PUT") == 0 ||
 	                  strcmp(method, "PATCH") == 0;
 
-	for (size_t i = 0; i < definition->header_count; i++)
+	for (size_t i = 0; i < definition->header_count && !probe->is_confined; i++)
 		if (!is_framing_header(definition->headers[i].name))
 			add_header(probe, definition->headers[i].name,
 			           definition->headers[i].value);
 	add_line(probe, "Connection: close");
-	if (has_server_name(probe) && !has_header(definition, "Host"))
+	if (has_server_name(probe) && !has_header(probe, "Host"))
 		add_header(probe, "Host", probe->url.host);
-	if (!has_header(definition, "Accept"))
+	if (!has_header(probe, "Accept"))
 		add_line(probe, "Accept: text/plain, text/*, */*");
 	if (strcmp(method, "HEAD") == 0)
 		return set(CURLOPT_NOBODY, 1L);
 	if (body[0] == '\0' && !needs_body)
 		return strcmp(method, "GET") == 0 || set(CURLOPT_CUSTOMREQUEST, method);
-	if (!has_header(definition, "Content-Type"))
+	if (!has_header(probe, "Content-Type"))
 		add_line(probe, "Content-Type:");
 	return set_body(probe, slice_of(body)) && set(CURLOPT_CUSTOMREQUEST, method);
 }

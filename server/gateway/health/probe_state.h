@@ -38,7 +38,8 @@ struct probe {
 	struct curl_slist *headers;
 	struct buffer body; /* the start of the response body */
 	unsigned redirects;
-	bool is_get; /* a redirect has replaced the method and dropped the body */
+	bool is_get;      /* a redirect has replaced the method and dropped the body */
+	bool is_confined; /* to this host, and without the headers: see follow_redirect() */
 	int grpc_code;
 
 	char *output; /* set when the probe has its outcome */

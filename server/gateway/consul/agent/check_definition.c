@@ -1,4 +1,6 @@
 /* Parses definitions of checks. */
+#include <ctype.h>
+#include <netdb.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -159,9 +161,23 @@ move_credentials(struct consul_check *check, struct definition_error *error)
 	memmove(authority, at + 1, strlen(at + 1) + 1);
 }
 
+/* Replace the name of a service after COLON, which may be NULL, by its port. */
+static void
+resolve_port(char *colon)
+{
+	struct servent entry, *found = NULL;
+	char scratch[1024];
+
+	if (colon != NULL && isalpha((unsigned char)colon[1]) &&
+	    getservbyname_r(colon + 1, "tcp", &entry, scratch, sizeof scratch, &found) == 0 &&
+	    found != NULL)
+		snprintf(colon, sizeof ":65535", ":%hu", ntohs((uint16_t)found->s_port));
+}
+
 /*
- * Return a copy of the target without two forms that only Go's libraries accept: an empty host
- * becomes localhost, and spaces and non-ASCII bytes after a URL's host are percent-encoded.
+ * Return a copy of the target without the forms that only Go's libraries accept: an empty host
+ * becomes localhost, a named port a number, and spaces and non-ASCII bytes after a URL's host are
+ * percent-encoded.
  */
 static char *
 normalize_target(const struct synod_check_definition *definition)
@@ -186,6 +202,8 @@ normalize_target(const struct synod_check_definition *definition)
 			*end++ = *text;
 	}
 	*end = '\0';
+	if (definition->kind == SYNOD_CHECK_TCP)
+		resolve_port(strrchr(target, ':'));
 	return target;
 }
 
