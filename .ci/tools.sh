@@ -8,6 +8,7 @@ mkdir -p "$place"
 tests/install-packages.sh chromium-headless-shell fonts-dejavu-core fish haproxy nginx-light dnsmasq-base \
 	node-typescript musl-tools bsdutils curl git cmake man-db clang golang-go
 command -v systemd-analyze >/dev/null || tests/install-packages.sh systemd
+command -v ping >/dev/null || tests/install-packages.sh iputils-ping
 
 # unpack PACKAGE PROGRAM: only this program of a package that would also start a server.
 unpack() {

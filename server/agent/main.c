@@ -13,8 +13,9 @@
 #include "server/agent/forward/dns_relay.h"
 #include "server/agent/forward/http_port.h"
 #include "server/agent/forward/identity.h"
-#include "server/agent/options.h"
 #include "server/agent/registry/registry.h"
+#include "server/agent/settings.h"
+#include "server/agent/shutdown.h"
 #include "server/daemon/notify.h"
 #include "server/daemon/process.h"
 #include "shared/base/error.h"
@@ -23,6 +24,7 @@
 
 #define TICK_MS         1000
 #define DRAIN_MS        2000
+#define NOTICE_MS       3000
 #define CLIENTS_MAX     10000
 #define DNS_QUERIES_MAX 2000
 #define TOKEN_FILE_MAX  4096
@@ -32,12 +34,18 @@
 #define FILE_SHARES 5
 
 static struct agent_options options;
+static struct agent_settings settings = {.options = &options};
 static struct upstreams upstreams;
 static struct agent agent = {.upstreams = &upstreams};
 static struct http_port http = {.agent = &agent};
-static struct dns_relay dns = {.agent = &agent};
+static struct dns_relay dns = {.agent = &agent, .settings = &settings.relay};
+static struct shutdown_notice notice = {.agent = &agent};
 static struct tls *tls;
 static struct watched signals;
+static bool is_shutting_down; /* the host, and not only the agent */
+/* What the last reload could not use. */
+static char bad_file[AGENT_WHY_SIZE];
+static bool has_bad_token, has_bad_ca;
 static struct readiness readiness = {.state = READINESS_EMPTY, .role = "agent"};
 
 static _Noreturn void
@@ -82,17 +90,45 @@ read_token_file(char why[AGENT_WHY_SIZE])
 	return true;
 }
 
+/* An error can quote a file after its FILE:LINE, so the status gets only that. */
 static void
-reload_token(const char *token)
+on_files_read(const struct agent_config *config, const char *error)
 {
 	char why[AGENT_WHY_SIZE];
 
-	if (options.token_file == NULL) {
-		text_erase(agent.credentials);
-		agent.credentials = token != NULL ? call_credentials(token) : NULL;
-	} else if (!read_token_file(why)) {
-		log_error("%s", why);
+	if (config == NULL) {
+		const char *end = strstr(error, ": ");
+
+		snprintf(bad_file, sizeof bad_file, "%.*s", end != NULL ? (int)(end - error) : 0,
+		         error);
+		return;
 	}
+	bad_file[0] = '\0';
+	settings_read(&settings, config);
+	upstreams.avoids_old[UPSTREAM_FOR_DNS] = settings.relay.only_passing;
+	has_bad_token = options.token_file != NULL && !read_token_file(why);
+	if (has_bad_token) {
+		log_error("%s", why);
+	} else if (options.token_file == NULL) {
+		text_erase(agent.credentials);
+		agent.credentials =
+			config->agent_token != NULL ? call_credentials(config->agent_token) : NULL;
+	}
+}
+
+static void
+describe_warnings(struct buffer *text)
+{
+	if (bad_file[0] != '\0')
+		text_format(text,
+		            "the last reload failed at %s, and so would a restart: see the log\n",
+		            bad_file);
+	if (has_bad_token || has_bad_ca)
+		text_format(text, "the last reload could not use the file of %s: see the log\n",
+		            has_bad_ca ? "--ca" : "--token-file");
+	if (agent.hooks.describe_problems != NULL)
+		agent.hooks.describe_problems(agent.hooks.context, text);
+	settings_describe(&settings, &upstreams, text);
 }
 
 static bool
@@ -113,10 +149,12 @@ configure(const struct agent_config *config, char why[AGENT_WHY_SIZE])
 	snprintf(agent.identity.node, sizeof agent.identity.node, "%.128s", node);
 	agent.data = options.data;
 	agent.config_dir = options.config_dir;
-	agent.has_fixed_address = options.advertise != NULL;
-	if (agent.has_fixed_address)
-		host_format_ip(options.advertise, agent.identity.address);
-	agent.reload_token = reload_token;
+	settings_read(&settings, config);
+	upstreams.avoids_old[UPSTREAM_FOR_DNS] = settings.relay.only_passing;
+	agent.has_fixed_address = settings.advertise[0] != '\0';
+	memcpy(agent.identity.address, settings.advertise, HOST_IP_SIZE);
+	agent.on_files_read = on_files_read;
+	agent.describe_warnings = describe_warnings;
 	if (config->agent_token != NULL)
 		agent.credentials = call_credentials(config->agent_token);
 	if (options.token_file != NULL && !read_token_file(why))
@@ -134,7 +172,8 @@ reload(void *unused)
 	char why[AGENT_WHY_SIZE];
 
 	(void)unused;
-	if (tls != NULL && tls_reload(tls, why) != SYNOD_OK)
+	has_bad_ca = tls != NULL && tls_reload(tls, why) != SYNOD_OK;
+	if (has_bad_ca)
 		log_error("%s", why);
 	if (agent.hooks.on_reload != NULL)
 		agent.hooks.on_reload(agent.hooks.context);
@@ -147,19 +186,29 @@ on_signals(struct watched *watched, uint32_t events)
 	struct signalfd_siginfo info;
 
 	(void)events;
-	while (read(watched->descriptor.fd, &info, sizeof info) == sizeof info)
-		if (info.ssi_signo == SIGHUP)
+	while (read(watched->descriptor.fd, &info, sizeof info) == sizeof info) {
+		if (info.ssi_signo == SIGHUP) {
 			wakeup_now(&reloading);
-		else
-			agent.state = AGENT_STOPPING;
+			continue;
+		}
+		agent.state = AGENT_STOPPING;
+		is_shutting_down |= info.ssi_signo == SIGUSR1 || settings.leaves_on_terminate;
+	}
 }
 
 /* Give the service manager the status, and a sign of life. */
 static void
 tick(void *context)
 {
+	struct buffer lines = BUFFER_EMPTY, remark = BUFFER_EMPTY;
 	char why[AGENT_WHY_SIZE];
 
+	describe_warnings(&lines);
+	for (char *rest = (char *)lines.bytes; rest != NULL && rest[0] != '\0';)
+		text_format(&remark, "%s%s", remark.size > 0 ? "; " : "", strsep(&rest, "\n"));
+	notify_remark(remark.size > 0 ? (const char *)remark.bytes : "");
+	buffer_fini(&lines);
+	buffer_fini(&remark);
 	readiness.ticks++;
 	bool is_ready = agent_is_ready(&agent, why);
 	if (!is_ready && agent.state != AGENT_STOPPING)
@@ -174,7 +223,7 @@ work(void)
 {
 	uint64_t now_ms = agent.loop.now_ms, due_ms = now_ms + TICK_MS;
 
-	if (options.dns != NULL && dns_port_turn(&dns.port) == 0)
+	if (settings.dns.address != NULL && dns_port_turn(&dns.port) == 0)
 		due_ms = now_ms;
 	wakeups_run(&agent);
 	if (agent.hooks.turn != NULL) {
@@ -195,11 +244,26 @@ run(void)
 	for (int timeout_ms = 0; agent.state != AGENT_STOPPING; timeout_ms = work())
 		event_loop_turn(&agent.loop, timeout_ms);
 	notify_stopping();
+	if (is_shutting_down)
+		shutdown_notice_send(&notice);
 	http_port_drain(&http);
 	uint64_t deadline_ms = agent.loop.now_ms + DRAIN_MS;
 	for (int timeout_ms = 0; http.client_count > 0 && agent.loop.now_ms < deadline_ms;
 	     timeout_ms = work())
 		event_loop_turn(&agent.loop, timeout_ms);
+}
+
+/* A registration that was in flight may have undone the first notice. */
+static void
+repeat_notice(void)
+{
+	uint64_t deadline_ms = agent.loop.now_ms + NOTICE_MS;
+
+	shutdown_notice_send(&notice);
+	for (int timeout_ms = 0; !notice.is_done && agent.loop.now_ms < deadline_ms;
+	     timeout_ms = work())
+		event_loop_turn(&agent.loop, timeout_ms);
+	shutdown_notice_end(&notice);
 }
 
 /* ---- starting and stopping ---- */
@@ -236,13 +300,18 @@ start(char why[AGENT_WHY_SIZE])
 
 	http.clients_max = upstreams.idle_left = share;
 	dns.queries_max = MIN(share, DNS_QUERIES_MAX);
-	if (!agent_identity_load(&agent, why) || !http_port_open(&http, options.http, why) ||
-	    (options.dns != NULL && !dns_relay_open(&dns, options.dns, why)))
+	if (!agent_identity_load(&agent, why))
 		return false;
+	while (!http_port_open(&http, settings.http.address, why))
+		if (!settings_use_default_port(&settings.http, why))
+			return false;
+	while (settings.dns.address != NULL && !dns_relay_open(&dns, settings.dns.address, why))
+		if (!settings_use_default_port(&settings.dns, why))
+			return false;
 	log_info("started: node=%s id=%s open_files=%lu connections_max=%u", agent.identity.node,
 	         agent.identity.id, files, share);
 	upstreams.join = options.join;
-	upstreams.own_dns = options.dns;
+	upstreams.own_dns = settings.dns.address;
 	upstreams_start(&agent);
 	return true;
 }
@@ -253,11 +322,28 @@ stop(void)
 	atomic_store(&agent.loop.is_closing, true);
 	http_port_close(&http);
 	upstreams_stop(&agent);
-	if (options.dns != NULL)
+	if (settings.dns.address != NULL)
 		dns_relay_close(&dns);
 	log_info("stopped");
 	notify_close();
 	log_close();
+}
+
+static int
+validate(void)
+{
+	struct agent_config config;
+	char why[AGENT_WHY_SIZE];
+
+	log_open(NULL, "agent", options.level);
+	bool is_valid = agent_config_read(options.config_dir, &config, why) &&
+	                configure(&config, why) && registry_validate(&agent, &config, why);
+	if (is_valid)
+		printf("the files are valid: definitions=%zu\n", config.count);
+	else
+		fprintf(stderr, "synod-agent: %s\n", why);
+	agent_config_fini(&config);
+	return is_valid ? EXIT_SUCCESS : EXIT_USAGE;
 }
 
 int
@@ -268,7 +354,11 @@ main(int argc, char **argv)
 	sigset_t handled;
 
 	agent_options_read(&options, argc, argv);
+	if (options.only_validates)
+		return validate();
 	process_prepare(&handled);
+	sigaddset(&handled, SIGUSR1);
+	pthread_sigmask(SIG_BLOCK, &handled, NULL);
 	signal(SIGCHLD, SIG_DFL); /* script checks need their exit status */
 	log_open(NULL, "agent", options.level);
 	if (!notify_open(&readiness, why, sizeof why))
@@ -287,6 +377,8 @@ main(int argc, char **argv)
 	agent_config_fini(&config);
 	run();
 	registry_close(registry);
+	if (is_shutting_down)
+		repeat_notice();
 	stop();
 	return EXIT_SUCCESS;
 }

@@ -38,13 +38,15 @@ enum {
 static void
 print_help(void)
 {
-	puts("usage: synod-agent --join HOST:PORT,... --data DIR [OPTION]...\n\n"
+	puts("usage: synod-agent --join HOST:PORT,... --data DIR [OPTION]...\n"
+	     "       synod-agent --validate --config-dir DIR\n\n"
 	     "Forward this host's HTTP and DNS requests to a Synod ensemble, register its\n"
 	     "services, and run their health checks.  See synod-agent(8).\n");
 	for (size_t i = 0; i < ROW_COUNT; i++)
 		printf("  --%s %-*s %s\n", rows[i].name, 18 - (int)strlen(rows[i].name),
 		       rows[i].argument, rows[i].help);
-	puts("  -h, --help            print this help\n"
+	puts("  --validate            check the files of --config-dir, and exit\n"
+	     "  -h, --help            print this help\n"
 	     "  -V, --version         print the version");
 }
 
@@ -78,12 +80,14 @@ validate(struct agent_options *options)
 {
 	char ip[HOST_IP_SIZE];
 
-	check("--join", join_problem(options->join));
-	check("--data", options->data == NULL ? "this option is required" : NULL);
-	check("--http", naming_check_address(options->http));
-	if (strcmp(options->dns, "off") == 0)
-		options->dns = NULL;
-	else
+	if (!options->only_validates || options->join != NULL)
+		check("--join", join_problem(options->join));
+	if (options->only_validates ? options->config_dir == NULL : options->data == NULL)
+		check(options->only_validates ? "--config-dir" : "--data",
+		      "this option is required");
+	if (options->http != NULL)
+		check("--http", naming_check_address(options->http));
+	if (options->dns != NULL && strcmp(options->dns, "off") != 0)
 		check("--dns", naming_check_address(options->dns));
 	if (options->advertise != NULL &&
 	    (host_format_ip(options->advertise, ip) == NULL || address_is_wildcard(ip)))
@@ -95,16 +99,19 @@ validate(struct agent_options *options)
 void
 agent_options_read(struct agent_options *options, int argc, char **argv)
 {
-	struct option table[ROW_COUNT + 3] = {[ROW_COUNT] = {"help", no_argument, NULL, 'h'},
+	struct option table[ROW_COUNT + 4] = {[ROW_COUNT] = {"help", no_argument, NULL, 'h'},
+	                                      {"validate", no_argument, NULL, 'v'},
 	                                      {"version", no_argument, NULL, 'V'}};
 	unsigned given = 0;
 
-	*options = (struct agent_options){
-		.http = "127.0.0.1:8500", .dns = "127.0.0.1:8600", .log_level = "info"};
+	*options = (struct agent_options){.log_level = "info"};
 	for (int i = 0; i < ROW_COUNT; i++)
 		table[i] = (struct option){rows[i].name, required_argument, NULL, i};
 	for (int row, at = optind; (row = getopt_long_only(argc, argv, "+:hV", table, NULL)) != -1;
 	     at = optind) {
+		options->only_validates |= row == 'v';
+		if (row == 'v')
+			continue;
 		if (row == 'h')
 			print_help();
 		else if (row == 'V')

@@ -7,11 +7,12 @@
 
 #define EXIT_USAGE 2
 
-/* Options without a default are NULL if they are not given. */
+/* The options that are not given are NULL, except for the log level. */
 struct agent_options {
 	const char *join, *data, *config_dir, *node, *advertise, *http, *dns, *ca, *token_file,
 		*log_level;
 	enum log_level level;
+	bool only_validates;
 };
 
 /* Read and validate the command line.  Exits after an error, --help or --version. */

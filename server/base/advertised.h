@@ -8,14 +8,17 @@
 #include "server/base/member_hosts.h"
 #include "shared/net/naming.h"
 
-#define ADVERTISED_MEMBERS_HEADER "X-Synod-Members"
-#define ADVERTISED_DNS_HEADER     "X-Synod-DNS"
-#define ADVERTISED_SIZE           ((size_t)MEMBER_HOSTS_MAX * (MEMBER_ADDRESS_MAX + 1))
+#define ADVERTISED_MEMBERS_HEADER    "X-Synod-Members"
+#define ADVERTISED_DNS_HEADER        "X-Synod-DNS"
+#define ADVERTISED_DOMAIN_HEADER     "X-Synod-DNS-Domain"
+#define ADVERTISED_DATACENTER_HEADER "X-Synod-Datacenter"
+#define ADVERTISED_SIZE              ((size_t)MEMBER_HOSTS_MAX * (MEMBER_ADDRESS_MAX + 1))
 
 enum advertised {
 	ADVERTISED_HTTP,    /* where this member listens; the host may be a wildcard */
 	ADVERTISED_DNS,     /* likewise */
 	ADVERTISED_MEMBERS, /* the HTTP addresses of all members, separated by commas */
+	ADVERTISED_DOMAIN,  /* the setting dns_domain */
 	ADVERTISED_COUNT,
 };
 

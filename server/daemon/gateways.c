@@ -161,6 +161,7 @@ open_dns(const struct config *config, const struct gateway_options *options, voi
 	if (error != SYNOD_OK)
 		return error;
 	advertised_set(ADVERTISED_DNS, dns_address(dns));
+	advertised_set(ADVERTISED_DOMAIN, config->dns_domain);
 	log_info("DNS on %s for %s", dns_address(dns), config->dns_domain);
 	*gateway = dns;
 	return SYNOD_OK;

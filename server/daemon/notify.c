@@ -19,7 +19,7 @@
 #define US_PER_S     UINT64_C(1000000)
 #define INTERVAL_US  UINT64_C(500000)
 #define EXTENSION_US (90 * US_PER_S)
-#define STATUS_SIZE  512
+#define STATUS_SIZE  1024
 #define MESSAGE_SIZE (STATUS_SIZE + 128)
 
 enum phase {
@@ -47,7 +47,7 @@ static struct {
 	uint64_t progress;        /* as of the last sign of life */
 	char status[STATUS_SIZE]; /* as last delivered while running */
 	char reason[STATUS_SIZE]; /* for READINESS_EMPTY */
-	char remark[STATUS_SIZE / 2];
+	char remark[STATUS_SIZE - 128];
 } manager = {.socket = -1, .mutex = PTHREAD_MUTEX_INITIALIZER, .closing = PTHREAD_COND_INITIALIZER};
 
 static uint64_t

@@ -65,7 +65,7 @@ run '2. Adopt the tokens'
 on web2 run '3. Register the services in both systems'
 eventually resolves 8600
 eventually resolves 18600
-run '3. Register the services in both systems'
+CONSUL_HTTP_TOKEN=$secret run '3. Register the services in both systems'
 run '4. Copy the keys and switch'
 on web2 run '4. Copy the keys and switch'
 
@@ -79,3 +79,12 @@ consul kv put config/web/colour green >"$OUTPUT"
 expect '^green$' synod get /config/web/colour
 expect web2 consul catalog nodes -service web
 exits 1 consul kv put other/key value
+
+unset CONSUL_HTTP_TOKEN
+exits 1 consul kv put config/web/colour red
+run '2. Adopt the tokens'
+eventually consul kv put config/web/colour red
+consul services register -name open >"$OUTPUT"
+exits 1 consul members
+consul members -token $secret >"$OUTPUT"
+consul reload >"$OUTPUT"

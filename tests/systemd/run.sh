@@ -19,6 +19,7 @@ if ! hosts_are_isolated; then
 	need_tool /lib/systemd/systemd systemd
 	need_tool jq jq
 	need_tool curl curl
+	need_tool ping iputils-ping
 	need_tool dig bind9-dnsutils
 	hosts_isolate bash "$SCRIPT" "$PACKAGES"
 fi
@@ -158,9 +159,32 @@ run_agent() {
 	synod access grant web all /services
 	token=$(synod user token web)
 	jq -n --arg token "$token" '{enable_local_script_checks: true, service: {name: "web", $token,
-		check: {args: ["sh", "-c", "id -un | grep -x synod-agent"], interval: "1s"}}}' |
+		check: {args: ["sh", "-c", "id -un | grep -x synod-agent && ping -c1 10.0.0.1"], interval: "1s"}}}' |
 		install -m 640 /dev/stdin "$root/etc/synod-agent.d/web.json"
 	on "$ADMIN" systemctl reload synod-agent
+	eventually has_passing_instance "$token"
+
+	step "a bad file fails a reload, is in the status, and does not let an upgrade stop the agent"
+	echo 'service {' >"$root/etc/synod-agent.d/bad.hcl"
+	fails on "$ADMIN" systemctl reload synod-agent
+	eventually prints '^Serving as agent; .*bad.hcl:1' property "$ADMIN" synod-agent StatusText
+	prints 'was not restarted' on "$ADMIN" sh -c 'dpkg -i synod-agent_*.deb 2>&1'
+	prints '^active$' property "$ADMIN" synod-agent ActiveState
+	rm "$root/etc/synod-agent.d/bad.hcl"
+
+	step "an upgrade or a stop of the agent keeps its instance in service, and a shutdown does not"
+	on "$ADMIN" sh -c 'dpkg -i synod-agent_*.deb'
+	eventually prints '^Serving as agent$' property "$ADMIN" synod-agent StatusText
+	on "$ADMIN" systemctl stop synod-agent
+	synod --json service show web | fails grep -q 'shut down'
+	on "$ADMIN" systemctl start synod-agent
+	eventually has_passing_instance "$token"
+	# This unit stops after the agent, and holds up the shutdown until the host crashes.
+	on "$ADMIN" systemd-run -r -p Before=synod-agent.service -p 'ExecStop=/bin/sleep 600' -p TimeoutStopSec=600 true
+	on "$ADMIN" systemctl --no-block start poweroff.target
+	eventually prints 'shut down' synod --json service show web
+	host_crash "$ADMIN"
+	host_boot "$ADMIN"
 	eventually has_passing_instance "$token"
 	on "$ADMIN" curl -fsS -X PUT -H "X-Consul-Token: $token" localhost:8500/v1/agent/leave
 	eventually prints '^inactive$' property "$ADMIN" synod-agent ActiveState

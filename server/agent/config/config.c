@@ -157,7 +157,7 @@ reader_finish(struct config_reader *reader, struct agent_config *config)
 		.node_name = copy_optional(string_or(settings, "NodeName", NULL)),
 		.agent_token = copy_optional(
 			string_or(tokens, "Agent", string_or(settings, "ACLAgentToken", fallback))),
-		.ignored = reader->ignored,
+		.others = reader->others,
 	};
 	add_definitions(reader, AGENT_DEFINITION_SERVICE,
 	                detach_lists(settings, "Services", "Service"), token, config);
@@ -249,7 +249,9 @@ agent_config_read(const char *directory, struct agent_config *config,
 	struct dirent **entries = NULL;
 	int count = scandir(directory, &entries, is_configuration, alphasort);
 
-	if (count < 0)
+	if (count < 0 && errno == ENOTDIR)
+		merge_file(&reader, directory, &remaining_bytes);
+	else if (count < 0)
 		config_reader_fail(&reader, "%.400s: cannot read the directory: %s", directory,
 		                   strerror(errno));
 	for (int i = 0; i < count; i++) {
@@ -285,7 +287,7 @@ agent_config_fini(struct agent_config *config)
 	}
 	free(config->definitions);
 	cJSON_Delete(config->node_meta);
-	cJSON_Delete(config->ignored);
+	cJSON_Delete(config->others);
 	free(config->node_name);
 	text_erase(config->agent_token);
 	*config = (struct agent_config){0};

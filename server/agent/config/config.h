@@ -33,13 +33,17 @@ struct agent_config {
 	cJSON *node_meta;  /* an object of strings */
 	char *node_name;   /* node_name, or NULL */
 	char *agent_token; /* acl.tokens.agent, or NULL */
-	cJSON *ignored;    /* maps each setting that has no effect to its first FILE:LINE */
+	/* Maps each other setting, as spelled in the files, to its last "Origin" and its "Value".
+	 * Those in `ports`, `addresses` and `dns_config` have names such as "ports.dns".  No value
+	 * is an error here; a block becomes true, and lists of strings add up. */
+	cJSON *others;
 };
 
 /*
- * Read the *.json and *.hcl files of DIRECTORY, in the order of their names.  If one is bad, return
- * false, leave CONFIG empty, and write "FILE:LINE: cause" into ERROR.  The error, the origins and
- * the names of ignored settings contain no control characters and no tokens.
+ * Read the *.json and *.hcl files of DIRECTORY, in the order of their names, or the one file with
+ * that path.  If one is bad, return false, leave CONFIG empty, and write "FILE:LINE: cause" into
+ * ERROR.  The error, the origins and the names of other settings contain no control characters and
+ * no tokens.
  */
 bool agent_config_read(const char *directory, struct agent_config *config,
                        char error[AGENT_CONFIG_ERROR_SIZE]);

@@ -414,7 +414,7 @@ hcl_parse(struct slice contents, bool must_be_json, struct hcl_error *error)
 	parser.is_json = take(&parser, '{');
 	struct hcl_value *root = new_value(&parser, 0);
 
-	if (must_be_json && !parser.is_json)
+	if (must_be_json && !parser.is_json && peek(&parser) != '\0')
 		fail(&parser, "a JSON file must begin with {");
 	parse_items(&parser, root, parser.is_json ? '}' : '\0', 0);
 	if (peek(&parser) != '\0')

@@ -9,7 +9,7 @@
 #include "server/gateway/consul_format/values.h"
 #include "shared/base/check.h"
 
-#define KEYS_MAX 256 /* of a map, and of the ignored settings: cJSON searches them linearly */
+#define KEYS_MAX 256 /* of a map, and of the other settings: cJSON searches them linearly */
 
 enum field_type {
 	STRING,
@@ -21,6 +21,7 @@ enum field_type {
 	SETTINGS,    /* a block whose other keys are ignored */
 	BLOCKS,      /* a block that may repeat */
 	DEFINITIONS, /* the same, and each gets its origin */
+	GROUP,       /* a block of other settings (config.h) */
 	IGNORED,
 };
 
@@ -70,6 +71,7 @@ static const struct field file_fields[] = {
 	{"Check", DEFINITIONS, check_fields}, {"Checks", DEFINITIONS, check_fields},
 	FIELD("NodeName", STRING), {"NodeMeta", MAP, &any_string},
 	{"ACL", SETTINGS, acl_fields}, FIELD("ACLToken", STRING), FIELD("ACLAgentToken", STRING),
+	FIELD("Ports", GROUP), FIELD("Addresses", GROUP), FIELD("DNSConfig", GROUP),
 	FIELD("Watches", IGNORED), FIELD("Segments", IGNORED), {0}, /* these have names, like definitions */
 };
 /* clang-format on */
@@ -119,25 +121,54 @@ origin_of(const struct config_reader *reader, const struct hcl_value *value)
 	return cJSON_CreateString(origin);
 }
 
+/* A single value counts as a list of one. */
+#define EACH_ITEM(item, value)                                                                     \
+	for (const struct hcl_value *item = (value)->type == HCL_LIST ? (value)->first : (value);  \
+	     (item) != NULL; (item) = (item) != (value) ? (item)->next : NULL)
+
 static void
-ignore(struct config_reader *reader, const struct hcl_value *entry, const char *parent)
+keep_other(struct config_reader *reader, const struct hcl_value *entry, const char *parent)
 {
 	char name[140];
 
 	snprintf(name, sizeof name, "%.64s%s%.64s", parent, parent[0] != '\0' ? "." : "",
 	         entry->key);
 	log_defuse(name);
-	if (cJSON_HasObjectItem(reader->ignored, name))
-		return;
-	if (cJSON_GetArraySize(reader->ignored) == KEYS_MAX)
+	cJSON *setting = find_or_add(reader->others, name, cJSON_CreateObject);
+
+	if (cJSON_GetArraySize(reader->others) > KEYS_MAX)
 		fail(reader, entry, "is one unknown setting too many: is this a file of Consul?");
-	put(reader->ignored, name, origin_of(reader, entry));
+	put(setting, SCHEMA_ORIGIN, origin_of(reader, entry));
+	if (entry->type != HCL_LIST) {
+		put(setting, "Value",
+		    entry->type == HCL_STRING ? cJSON_CreateString(entry->text)
+		    : entry->type == HCL_NUMBER
+		            ? cJSON_CreateNumber(entry->number)
+		            : cJSON_CreateBool(entry->number != 0 || entry->first != NULL));
+		return;
+	}
+	if (!cJSON_IsArray(cJSON_GetObjectItem(setting, "Value")))
+		put(setting, "Value", cJSON_CreateArray());
+	for (const struct hcl_value *item = entry->first; item != NULL; item = item->next)
+		cJSON_AddItemToArray(
+			cJSON_GetObjectItem(setting, "Value"),
+			cJSON_CreateString(item->type == HCL_STRING ? item->text : ""));
 }
 
-/* A single value counts as a list of one. */
-#define EACH_ITEM(item, value)                                                                     \
-	for (const struct hcl_value *item = (value)->type == HCL_LIST ? (value)->first : (value);  \
-	     (item) != NULL; (item) = (item) != (value) ? (item)->next : NULL)
+static void
+keep_group(struct config_reader *reader, const struct hcl_value *entry)
+{
+	EACH_ITEM(block, entry)
+	{
+		if (block->type != HCL_OBJECT)
+			keep_other(reader, entry, "");
+		for (const struct hcl_value *child = block->first;
+		     block->type == HCL_OBJECT && child != NULL && reader->error[0] == '\0';
+		     child = child->next)
+			if (child->type != HCL_NULL)
+				keep_other(reader, child, entry->key);
+	}
+}
 
 /* Ignoring `servce { name = ... }`, or a definition without its block, would deregister it. */
 static bool
@@ -254,7 +285,9 @@ merge_block(struct config_reader *reader, const struct hcl_value *block, const c
 			fail(reader, entry,
 			     "is not a setting: put a definition into 'service' or 'check'");
 		else if (found == NULL || found->type == IGNORED)
-			ignore(reader, entry, key);
+			keep_other(reader, entry, key);
+		else if (found->type == GROUP)
+			keep_group(reader, entry);
 		else if (cJSON_GetArraySize(object) == KEYS_MAX)
 			fail(reader, entry, "is one entry too many for this map");
 		else if (field->type == MAP)

@@ -11,7 +11,7 @@
 struct config_reader {
 	const char *path; /* of the current file */
 	cJSON *settings;  /* of all files so far, under the names in schema.c */
-	cJSON *ignored;
+	cJSON *others;
 	char *error; /* empty until the first error */
 };
 

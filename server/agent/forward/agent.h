@@ -14,6 +14,7 @@
 
 #define AGENT_WHY_SIZE 1024
 
+struct agent_config;
 struct agent_request;
 
 /* How the forwarder calls the layer above it.  Any function may be NULL. */
@@ -49,8 +50,10 @@ struct agent {
 	/* Why the members do not accept this agent, or "".  It is not ready meanwhile. */
 	char problem[AGENT_WHY_SIZE];
 	char *credentials; /* the agent's own, as in struct call_options, or NULL */
-	/* Read those credentials again.  TOKEN is the one in the configuration files, or NULL. */
-	void (*reload_token)(const char *token);
+	/* The files were read again.  If they are bad, CONFIG is NULL and WHY has the error. */
+	void (*on_files_read)(const struct agent_config *config, const char *why);
+	/* Append to TEXT a line for each thing that is not in effect. */
+	void (*describe_warnings)(struct buffer *text);
 	struct agent_hooks hooks;
 	struct deadlines wakeups;    /* channel.h */
 	struct upstreams *upstreams; /* the members */

@@ -1,15 +1,26 @@
-/* Forwards DNS queries unchanged, over the protocol on which they arrived. */
+/* Forwards DNS queries to members and recursors, over the protocol on which they arrived. */
 #ifndef SERVER_AGENT_FORWARD_DNS_RELAY_H
 #define SERVER_AGENT_FORWARD_DNS_RELAY_H
 
 #include "server/agent/forward/agent.h"
+#include "server/base/ip_network.h"
 #include "server/gateway/dns/port.h"
 
-/* Set the first two fields, and zero the rest. */
+#define RECURSORS_MAX 8
+
+struct dns_relay_settings {
+	bool only_passing;
+	char domain[256]; /* counts while that of the members is unknown */
+	char recursors[RECURSORS_MAX][IP_ADDRESS_TEXT_SIZE + sizeof "[]:65535"];
+	unsigned recursor_count;
+};
+
+/* Set the first three fields, and zero the rest. */
 struct dns_relay {
 	struct agent *agent;
-	unsigned queries_max; /* in flight; each has a socket */
-	struct dns_port port; /* call dns_port_turn() for it */
+	const struct dns_relay_settings *settings; /* may change between turns of the loop */
+	unsigned queries_max;                      /* in flight; each has a socket */
+	struct dns_port port;                      /* call dns_port_turn() for it */
 	LIST_HEAD(, relayed_query) queries;
 	unsigned query_count;
 };

@@ -189,20 +189,32 @@ agent_is_ready(const struct agent *agent, char why[AGENT_WHY_SIZE])
 }
 
 static void
+respond_with_status(struct agent_request *request)
+{
+	struct buffer text = BUFFER_EMPTY;
+	char why[AGENT_WHY_SIZE];
+	bool is_ready = agent_is_ready(request->agent, why);
+
+	text_format(&text, "%s\n", is_ready ? "ok" : why);
+	request->agent->describe_warnings(&text);
+	agent_request_respond(request, is_ready ? 200 : 503, (const char *)text.bytes);
+	buffer_fini(&text);
+}
+
+static void
 dispatch(struct http_client *client)
 {
 	struct agent_request *request = &client->request;
 	const struct agent_hooks *hooks = &request->agent->hooks;
 	bool is_readyz = strcmp(request->path, "/readyz") == 0;
-	char why[AGENT_WHY_SIZE];
 
 	set_state(client, CLIENT_INTERCEPTED);
 	if (is_readyz && head_count(&request->head, AGENT_HEADER) > 0)
 		reject(client, 400,
 		       "this is an agent: --join must name the HTTP addresses of members");
-	else if (is_readyz && !agent_is_ready(request->agent, why))
-		agent_request_respond(request, 503, why);
-	else if (is_readyz || strcmp(request->path, "/livez") == 0)
+	else if (is_readyz)
+		respond_with_status(request);
+	else if (strcmp(request->path, "/livez") == 0)
 		agent_request_respond(request, 200, "ok\n");
 	else if (hooks->intercept == NULL || !hooks->intercept(hooks->context, request))
 		agent_request_forward(request);

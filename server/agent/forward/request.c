@@ -5,6 +5,7 @@
 
 #include "server/agent/forward/call_plan.h"
 #include "server/gateway/consul_format/values.h"
+#include "server/gateway/http/host_names.h"
 #include "shared/base/check.h"
 
 #define WAIT_MAX_MS         60000
@@ -113,13 +114,30 @@ is_forwarded(struct slice name)
 	return !has_prefix(name, "x-synod-");
 }
 
-/* Host stays as it is, so that the member can detect DNS rebinding. */
+/* The members do not know the names of this host, so they get "localhost" instead.  Any other Host
+ * stays, and so does one beside a foreign Origin, so that they can refuse a web page's request. */
+static bool
+is_for_localhost(const struct head *head)
+{
+	static char *fqdn;
+	struct slice origin = head_field(head, "origin");
+	size_t skip = strlen("http://");
+
+	return head->host.bytes == NULL ||
+	       ((origin.bytes == NULL ||
+	         (has_prefix(origin, "http://") &&
+	          slice_equal((struct slice){origin.bytes + skip, origin.size - skip},
+	                      head->host))) &&
+	        host_is_this_machine(head, &fqdn));
+}
+
 static void
 write_head(const struct agent_request *request, struct call_plan *plan)
 {
 	const struct head *head = &request->head;
 	struct slice query = query_of(request);
 	struct buffer *text = &plan->head;
+	bool is_local = is_for_localhost(head);
 
 	text_add(text, slice_of(head_method_name(head->method)));
 	text_add(text, slice_of(" "));
@@ -130,11 +148,12 @@ write_head(const struct agent_request *request, struct call_plan *plan)
 	}
 	text_add(text, query);
 	text_add(text, slice_of(" HTTP/1.1\r\n"));
-	text_add_field(text, slice_of("Host"),
-	               head->host.bytes != NULL ? head->host : slice_of("localhost"));
+	text_add_field(text, slice_of("Host"), is_local ? slice_of("localhost") : head->host);
 	for (unsigned i = 0; i < head->field_count; i++) {
 		struct field field = head_field_at(head, i);
 
+		if (is_local && head->host.bytes != NULL && slice_is_word(field.name, "origin"))
+			field.value = slice_of("http://localhost");
 		if (is_forwarded(field.name))
 			text_add_field(text, field.name, field.value);
 	}

@@ -161,6 +161,17 @@ follow_dns(const struct agent *agent, struct upstream *member, const struct head
 		member->dns[0] = '\0';
 }
 
+static void
+follow_settings(struct upstreams *table, struct upstream *member, const struct head *head)
+{
+	member->is_old = slice_is_word(head_field(head, AGENT_PROTOCOL_HEADER), "1");
+	if (member->dns[0] != '\0' && !member->is_old)
+		copy_field(head, ADVERTISED_DOMAIN_HEADER, table->domain, sizeof table->domain);
+	if (!member->is_old)
+		copy_field(head, ADVERTISED_DATACENTER_HEADER, table->datacenter,
+		           sizeof table->datacenter);
+}
+
 /* ---- heartbeats ---- */
 
 static enum upstream_state
@@ -223,6 +234,7 @@ on_heartbeat(void *context, const struct call_response *response)
 	if (response->outcome == CALL_ANSWERED)
 		follow_dns(agent, member, response->head);
 	if (member->state == UPSTREAM_READY) {
+		follow_settings(agent->upstreams, member, response->head);
 		/* A minimum that rises slowly measures the distance, and not the load. */
 		member->round_trip_ms =
 			MIN(member->round_trip_ms + 1, now_ms - member->heartbeat_ms);
@@ -292,12 +304,13 @@ upstreams_best_state(const struct agent *agent)
 
 /* Lower is better. */
 static unsigned
-rank(const struct upstream *member, bool is_avoided, uint64_t nearest_ms)
+rank(const struct upstream *member, bool is_too_old, bool is_avoided, uint64_t nearest_ms)
 {
 	const bool drawbacks[] = {
 		member->state == UPSTREAM_DOWN, /* the gravest is first */
 		member->state == UPSTREAM_UNREADY,
 		is_avoided,
+		is_too_old,
 		member->state == UPSTREAM_SUSPECT,
 		!member->is_advertised,
 		member->round_trip_ms > nearest_ms + FAR_MS,
@@ -325,7 +338,8 @@ upstreams_choose(struct agent *agent, enum upstream_use use, const char *avoided
 		bool is_avoided = strcmp(member->http, avoided) == 0 ||
 		                  (use == UPSTREAM_FOR_DNS &&
 		                   agent->loop.now_ms < member->dns_avoided_until_ms);
-		unsigned own_rank = rank(member, is_avoided, nearest_ms);
+		unsigned own_rank = rank(member, member->is_old && table->avoids_old[use],
+		                         is_avoided, nearest_ms);
 
 		if (member->state > UPSTREAM_DOWN ||
 		    (use == UPSTREAM_FOR_DNS && member->dns[0] == '\0'))

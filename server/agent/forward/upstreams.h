@@ -39,6 +39,7 @@ struct upstream {
 	char peer[MEMBER_ADDRESS_MAX + 1]; /* the numeric form of `http` */
 	enum upstream_state state;
 	char problem[400]; /* of the last heartbeat that failed */
+	bool is_old;       /* it supports neither only_passing nor a shutdown */
 	bool is_given;     /* in --join */
 	bool is_advertised;
 	uint64_t advertised_ms; /* when a member last named it */
@@ -62,6 +63,8 @@ struct upstreams {
 	unsigned count;
 	unsigned idle_left; /* how many more idle connections may be kept */
 	uint64_t choices;
+	bool avoids_old[2];                /* by enum upstream_use */
+	char domain[256], datacenter[256]; /* of the members, or "" while unknown */
 };
 
 enum upstream_use {

@@ -66,22 +66,6 @@ parse(const struct registry *registry, const struct agent_config *config, struct
 	       refuse(registry->agent->config_dir, error.text, why);
 }
 
-static void
-name_ignored(struct registry *registry, const cJSON *ignored)
-{
-	const cJSON *item;
-
-	cJSON_ArrayForEach(item, ignored)
-	{
-		if (!cJSON_HasObjectItem(registry->files.ignored, item->string))
-			log_warning(
-				"%s: ignoring the setting %s, which does not apply to this agent",
-				item->valuestring, item->string);
-	}
-	cJSON_Delete(registry->files.ignored);
-	registry->files.ignored = cJSON_Duplicate(ignored, true);
-}
-
 /* A service keeps its old checks until the members accept its new ones: see updates_accept(). */
 static void
 withdraw_missing(struct registry *registry, const struct entries *table)
@@ -101,7 +85,6 @@ files_apply(struct registry *registry, const struct agent_config *config, char w
 	entries_init(&table);
 	is_valid = parse(registry, config, &table, why);
 	if (is_valid) {
-		name_ignored(registry, config->ignored);
 		withdraw_missing(registry, &table);
 		entries_clear(&registry->files.proposed);
 		ENTRIES_EACH (entry, &table)
@@ -120,6 +103,20 @@ files_apply(struct registry *registry, const struct agent_config *config, char w
 }
 
 bool
+registry_validate(struct agent *agent, const struct agent_config *config, char why[AGENT_WHY_SIZE])
+{
+	struct registry registry = {
+		.agent = agent, .monitors.rules = {.is_origin_local = true, .is_for_agent = true}};
+	struct entries table;
+
+	entries_init(&registry.accepted);
+	entries_init(&table);
+	bool is_valid = parse(&registry, config, &table, why);
+	entries_clear(&table);
+	return is_valid;
+}
+
+bool
 files_reload(struct registry *registry, char why[AGENT_WHY_SIZE])
 {
 	const char *directory = registry->agent->config_dir;
@@ -128,12 +125,11 @@ files_reload(struct registry *registry, char why[AGENT_WHY_SIZE])
 	                files_apply(registry, &config, why);
 
 	registry->files.is_reload_due = false;
-	if (is_valid) {
-		registry->agent->reload_token(config.agent_token);
+	registry->agent->on_files_read(is_valid ? &config : NULL, why);
+	if (is_valid)
 		log_info("reloaded the configuration: definitions=%zu", config.count);
-	} else {
+	else
 		log_error("keeping the previous configuration: %s", why);
-	}
 	agent_config_fini(&config);
 	return is_valid;
 }

@@ -170,7 +170,6 @@ free_registry(struct registry *registry)
 	entries_clear(&registry->files.proposed);
 	monitors_fini(&registry->monitors);
 	cJSON_Delete(registry->files.node_meta);
-	cJSON_Delete(registry->files.ignored);
 	for (int kind = ENTRY_SERVICE; kind <= ENTRY_CHECK; kind++) {
 		cJSON_Delete(registry->sync.unwanted[kind]);
 		cJSON_Delete(registry->sync.in_doubt[kind]);

@@ -15,4 +15,8 @@ struct registry *registry_open(struct agent *agent, const struct agent_config *c
 /* Stop the checks and fail the waiting requests.  The registrations stay.  Accepts NULL. */
 void registry_close(struct registry *registry);
 
+/* Return false with WHY if registry_open() would refuse the definitions of CONFIG. */
+bool registry_validate(struct agent *agent, const struct agent_config *config,
+                       char why[AGENT_WHY_SIZE]);
+
 #endif

@@ -63,7 +63,6 @@ struct registry {
 	struct {
 		struct entries proposed;
 		cJSON *node_meta;
-		cJSON *ignored; /* the settings that the log has named */
 		bool is_reload_due;
 	} files;
 

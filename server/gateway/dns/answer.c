@@ -342,7 +342,8 @@ dns_answer(struct dns_answerer *answerer, const struct dns_query *query,
 {
 	struct lookup lookup = {
 		.answerer = answerer,
-		.source = {query->zone, view, catalog_grant_of(view, LOGIN_USER_DNS)},
+		.source = {query->zone, view, catalog_grant_of(view, LOGIN_USER_DNS),
+	                   query->only_passing},
 		.response = dns_response_begin(query, out),
 		.now_ms = now_ms,
 	};

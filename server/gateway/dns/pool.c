@@ -55,6 +55,15 @@ has_tag(const struct catalog_instance *entry, const char *tag)
 	return false;
 }
 
+static bool
+has_warning(const struct catalog_view *view, const struct catalog_instance *entry)
+{
+	const struct catalog_instance *node = catalog_node_record_of(view, entry);
+
+	return entry->instance.health == SYNOD_WARNING ||
+	       (node != NULL && node->instance.health == SYNOD_WARNING);
+}
+
 /* An instance's own name exists in any state. */
 static bool
 is_selected(const struct build *build, const struct catalog_instance *entry)
@@ -63,7 +72,8 @@ is_selected(const struct build *build, const struct catalog_instance *entry)
 
 	return dns_can_use(entry) && (tag[0] == '\0' || has_tag(entry, tag)) &&
 	       (build->form == DNS_POOL_IDS ||
-	        catalog_returns(build->source->view, build->pool->service, &build->query, entry));
+	        (catalog_returns(build->source->view, build->pool->service, &build->query, entry) &&
+	         !(build->source->only_passing && has_warning(build->source->view, entry))));
 }
 
 static bool
@@ -296,10 +306,11 @@ evict(struct dns_pools *pools, struct dns_pool *pool)
 
 /* A label may contain any character, so the key has the length of the service's name. */
 static void
-make_key(const struct dns_name *name, enum dns_pool_form form, char key[KEY_SIZE])
+make_key(const struct dns_name *name, enum dns_pool_form form, bool only_passing,
+         char key[KEY_SIZE])
 {
 	key[0] = (char)name->kind;
-	key[1] = (char)(form + 1);
+	key[1] = (char)((2 * form) + only_passing + 1);
 	key[2] = (char)(strlen(name->service) + 1);
 	stpcpy(stpcpy(key + 3, name->service), name->key);
 	for (char *at = key + 3; *at != '\0'; at++)
@@ -347,7 +358,7 @@ dns_pool_get(struct dns_pools *pools, const struct dns_source *source,
 	struct dns_pool *pool;
 	char key[KEY_SIZE];
 
-	make_key(name, form, key);
+	make_key(name, form, source->only_passing, key);
 	pool = find(pools, key);
 	/* No entry shows when the members or their nodes change, but they are few. */
 	if (pool != NULL && pool->query != pools->query &&

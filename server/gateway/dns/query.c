@@ -34,8 +34,8 @@ answer_from_zone(const struct dns_query *query, struct buffer *out)
 	return DNS_ANSWERED;
 }
 
-static size_t
-response_size_limit(const ldns_pkt *packet, bool is_tcp)
+size_t
+dns_response_size_limit(const ldns_pkt *packet, bool is_tcp)
 {
 	size_t size = ldns_pkt_edns(packet) ? ldns_pkt_edns_udp_size(packet) : DNS_UDP_SIZE;
 
@@ -84,7 +84,7 @@ dns_query_parse(const struct dns_zone *zone, struct slice bytes, bool is_tcp,
 		query->packet = NULL;
 		return reject_malformed(bytes, out);
 	}
-	query->size_max = response_size_limit(query->packet, is_tcp);
+	query->size_max = dns_response_size_limit(query->packet, is_tcp);
 	if (ldns_pkt_get_opcode(query->packet) != LDNS_PACKET_QUERY)
 		return reject(query, LDNS_RCODE_NOTIMPL, out);
 	if (ldns_pkt_qdcount(query->packet) != 1)
@@ -100,6 +100,10 @@ dns_query_parse(const struct dns_zone *zone, struct slice bytes, bool is_tcp,
 	if (ldns_rr_get_class(query->question) != LDNS_RR_CLASS_IN &&
 	    ldns_rr_get_class(query->question) != LDNS_RR_CLASS_ANY)
 		return reject(query, LDNS_RCODE_REFUSED, out);
+	const ldns_rdf *options = ldns_pkt_edns_data(query->packet);
+	query->only_passing =
+		options != NULL && ldns_rdf_size(options) == DNS_ONLY_PASSING_SIZE &&
+		memcmp(ldns_rdf_data(options), DNS_ONLY_PASSING, DNS_ONLY_PASSING_SIZE) == 0;
 	dns_name_parse(zone, dns_query_wire_name(query), &query->name);
 	switch (query->name.kind) {
 	case DNS_SERVICE:

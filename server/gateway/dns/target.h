@@ -12,6 +12,7 @@ struct dns_source {
 	const struct dns_zone *zone;
 	const struct catalog_view *view;
 	const struct catalog_grant *grant; /* of the user "dns" */
+	bool only_passing;                 /* a service omits its instances that have a warning */
 };
 
 /* Return true if ENTRY has records, whatever its state.  Consul's services need no port. */

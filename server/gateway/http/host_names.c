@@ -123,7 +123,7 @@ lookup_fqdn(void)
 /* A matching first label is not enough: for a machine called "debian", an attacker could use
  * debian.example. */
 static bool
-is_machine(struct http_server *server, const char *host)
+is_machine(const char *host, char **full_name)
 {
 	char machine[256] = "";
 
@@ -132,9 +132,9 @@ is_machine(struct http_server *server, const char *host)
 		return true;
 	if (!has_labels(host, machine))
 		return false;
-	if (server->fqdn == NULL)
-		server->fqdn = lookup_fqdn();
-	return server->fqdn != NULL && has_labels(server->fqdn, host);
+	if (*full_name == NULL)
+		*full_name = lookup_fqdn();
+	return *full_name != NULL && has_labels(*full_name, host);
 }
 
 static bool
@@ -144,7 +144,7 @@ is_own_name(struct http_server *server, const char *host)
 	       ends_with(host, ".localhost") || strcasecmp(host, server->host) == 0 ||
 	       (host[0] != '\0' && (strcasecmp(host, server->name) == 0 ||
 	                            strcasecmp(host, server->advertised) == 0)) ||
-	       is_machine(server, host);
+	       is_machine(host, &server->fqdn);
 }
 
 static bool
@@ -173,17 +173,35 @@ is_from_browser(const struct head *head)
 	return false;
 }
 
+#define HOST_SIZE (ADDRESS_HOST_MAX + 16)
+
+static bool
+copy_host(const struct head *head, char host[HOST_SIZE])
+{
+	if (head->host.size >= HOST_SIZE) /* a truncated name could pass for another */
+		return false;
+	without_port(head->host, host, HOST_SIZE);
+	if (host[0] != '\0' && host[strlen(host) - 1] == '.') /* the same name, fully qualified */
+		host[strlen(host) - 1] = '\0';
+	return true;
+}
+
+bool
+host_is_this_machine(const struct head *head, char **full_name)
+{
+	char host[HOST_SIZE];
+
+	return copy_host(head, host) && is_machine(host, full_name);
+}
+
 bool
 host_is_trusted(struct http_server *server, const struct head *head)
 {
-	char host[ADDRESS_HOST_MAX + 16];
+	char host[HOST_SIZE];
 
 	if (head->host.bytes == NULL) /* HTTP/1.0, which no browser uses */
 		return true;
-	if (head->host.size >= sizeof host) /* a truncated name could pass for another */
+	if (!copy_host(head, host))
 		return false;
-	without_port(head->host, host, sizeof host);
-	if (host[0] != '\0' && host[strlen(host) - 1] == '.') /* the same name, fully qualified */
-		host[strlen(host) - 1] = '\0';
 	return (is_private_name(host) && !is_from_browser(head)) || is_own_name(server, host);
 }

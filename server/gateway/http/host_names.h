@@ -9,4 +9,8 @@ struct http_server;
 /* Return true if the Host of HEAD rules out DNS rebinding. */
 bool host_is_trusted(struct http_server *server, const struct head *head);
 
+/* Return true if the Host of HEAD is a name of this machine.  *FULL_NAME caches its allocated full
+ * name, and is NULL at first. */
+bool host_is_this_machine(const struct head *head, char **full_name);
+
 #endif

@@ -76,9 +76,9 @@ is_allowed(struct exchange *exchange, bool is_trusted_host)
 	}
 	if (!is_trusted_host && !(needs_user(exchange) && authentication_has_token(exchange))) {
 		exchange_refuse(
-			exchange, 421, "the Host header is not a name of this member",
-			"use the member's IP address, its host name or localhost; to allow another "
-			"name, such as a proxy's, set http_name in its configuration");
+			exchange, 421, "the Host header is not a name of this member or agent",
+			"use its IP address, its host name or localhost; to allow another "
+			"name, such as a proxy's, set http_name in the member's configuration");
 		return false;
 	}
 	if (!is_same_origin(head_field(&exchange->head, "origin"), host)) {

@@ -127,13 +127,18 @@ probe_write(struct exchange *exchange)
 static void
 advertise(struct exchange *exchange)
 {
+	const char *datacenter = exchange->user->client.options.datacenter;
 	char text[ADVERTISED_SIZE];
 
-	exchange_field(exchange, AGENT_PROTOCOL_HEADER, "1");
+	exchange_field(exchange, AGENT_PROTOCOL_HEADER, "2");
 	advertised_get(ADVERTISED_MEMBERS, text, sizeof text);
 	exchange_field(exchange, ADVERTISED_MEMBERS_HEADER, text);
 	advertised_get(ADVERTISED_DNS, text, sizeof text);
 	exchange_field(exchange, ADVERTISED_DNS_HEADER, text);
+	advertised_get(ADVERTISED_DOMAIN, text, sizeof text);
+	exchange_field(exchange, ADVERTISED_DOMAIN_HEADER, text);
+	exchange_field(exchange, ADVERTISED_DATACENTER_HEADER,
+	               datacenter != NULL ? datacenter : "");
 }
 
 /* The proxy of every client host sends this probe, so it must not cost the ensemble a write. */

@@ -145,7 +145,7 @@ an_error_has_its_line_and_cause(void **state)
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
 		assert_refused(agent_config_parse("f.hcl", slice_of(cases[i][0]), &config, error),
 		               cases[i][1]);
-	assert_refused(agent_config_parse("f.json", slice_of(""), &config, error),
+	assert_refused(agent_config_parse("f.json", slice_of("a = 1"), &config, error),
 	               "f.json:1: a JSON");
 }
 
@@ -169,6 +169,8 @@ the_files_of_a_directory_are_merged(void **state)
 	     "{\"server\": false,\n\"service\": {\"name\": \"web\", \"token\": \"own\"}}");
 	save("target", "node_name = \"c\" node_meta { c = \"2\" } watches = [{ name = \"e\" }]\n"
 	               "acl { enabled = true tokens { default = \"default\" agent = \"agent\" } }");
+	save("empty.json", "");
+	save("blank.json", "\xef\xbb\xbf \r\n");
 	save("a.hcl~", "}");
 	save("._a.hcl", "}");
 	assert_int_equal(symlink("target", "c.hcl") | symlink("nothing", ".#a.hcl") |
@@ -184,8 +186,9 @@ the_files_of_a_directory_are_merged(void **state)
 	assert_string_equal(config.agent_token, "agent");
 	assert_string_equal(config.node_name, "c");
 	assert_json(config.node_meta, "{'a':'1','c':'2'}");
-	assert_json(config.ignored,
-	            "{'server':'./a.hcl:2','watches':'./c.hcl:1','acl.enabled':'./c.hcl:2'}");
+	assert_json(config.others, "{'server':{'Origin':'./b.JSON:1','Value':false},"
+	                           "'watches':{'Origin':'./c.hcl:1','Value':['']},"
+	                           "'acl.enabled':{'Origin':'./c.hcl:2','Value':true}}");
 	agent_config_fini(&config);
 
 	assert_int_equal(truncate("target", 8 << 20), 0);

@@ -19,6 +19,7 @@
 #include "shared/base/error.h"
 
 #define UNREPORTED_OUTPUT "the agent could not report the output: its log says why"
+#define SHUTDOWN_OUTPUT   "the host or its agent was shut down"
 
 /* Any user can store a sequence number in a record, but must not use up those of the agent. */
 #define SEQUENCE_LEAD_MAX UINT64_C(100000000000000)
@@ -137,6 +138,32 @@ plan_record(struct visit *visit, const struct catalog_instance *entry)
 		agent_add_step_on(request, entry, edit_record, NULL)->is_privileged = true;
 }
 
+/* ---- a shutdown ---- */
+
+/* A reported failure is not silence, so no lookup keeps the instance.  As after silence, only the
+ * next sync or registration ends it. */
+static int
+fail_heartbeat(struct agent_request *request, const struct agent_step *step,
+               struct instance_record *record, char *why)
+{
+	const struct synod_check_result *check = instance_record_check(record, HEARTBEAT_CHECK_ID);
+
+	(void)step;
+	if (!agent_record_has_host(record, request->client.host) || check == NULL)
+		return SYNOD_OK;
+	return instance_record_report(record, check->id, SYNOD_CRITICAL, SHUTDOWN_OUTPUT, why);
+}
+
+static void
+plan_failure(struct visit *visit, const struct catalog_instance *entry)
+{
+	for (size_t i = 0; i < entry->check_count; i++)
+		if (catalog_is_heartbeat(&entry->checks[i]) &&
+		    strcmp(entry->checks[i].output, SHUTDOWN_OUTPUT) != 0)
+			agent_add_step_on(visit->request, entry, fail_heartbeat, NULL)
+				->is_privileged = true;
+}
+
 /* ---- the response ---- */
 
 static void
@@ -252,8 +279,11 @@ plan_records(struct agent_request *request)
 		agent_request_refuse(request, 503, "the member is still starting");
 		return;
 	}
-	each_own_record(&(struct visit){.request = request, .visit = plan_record});
-	continue_with(request, plan_node);
+	bool is_shutdown = cJSON_IsTrue(definition_field(request->body, "Shutdown"));
+
+	each_own_record(&(struct visit){.request = request,
+	                                .visit = is_shutdown ? plan_failure : plan_record});
+	continue_with(request, is_shutdown ? respond : plan_node);
 }
 
 void

@@ -43,7 +43,6 @@ def a_bad_file_changes_nothing(agent: Agent) -> None:
     (agent.files / "added.json").unlink()
     agent.process.send_signal(signal.SIGHUP)
     wait_until(lambda: set(services()) == {"web"})
-    assert agent.log().count("ignoring the setting ui") == 1
 
 
 def has_ended(pid: str) -> bool:

@@ -1,0 +1,303 @@
+/* Interprets the settings of Consul's files.  A warning names a setting, and never its value. */
+#include "server/agent/settings.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "server/agent/config/address_template.h"
+#include "server/agent/forward/upstreams.h"
+#include "server/base/interfaces.h"
+#include "server/base/log.h"
+#include "server/gateway/consul_format/values.h"
+#include "shared/base/error.h"
+#include "shared/net/address.h"
+#include "shared/net/wildcard.h"
+
+#define NEEDS_RESTART "it has changed, which needs a restart"
+
+/* These change answers under Consul, unless they are empty, false, below 1, or `usual`. */
+static const struct {
+	const char *name, *usual, *advice;
+} unsupported[] = {
+	{"ports.https", "", "the agent serves only plain HTTP"},
+	{"advertise_addr_ipv4", "", "set advertise_addr"},
+	{"advertise_addr_ipv6", "", "set advertise_addr"},
+	{"alt_domain", "", "the members serve one domain"},
+	{"dns_config.node_ttl", "0s", "set dns_ttl on the members"},
+	{"dns_config.service_ttl", "", "set dns_ttl on the members"},
+	{"dns_config.a_record_limit", "", "set dns_addresses_max on the members"},
+	{"watches", "", "run each as `consul watch`"},
+	{"service.connect", "", "there is no service mesh"},
+	{"services.connect", "", "there is no service mesh"},
+};
+
+struct reading {
+	struct agent_settings *settings;
+	const cJSON *others;
+	bool is_reload;
+};
+
+/* Return the last setting that is NAME in any case, with or without underscores; or NULL. */
+static const cJSON *
+find(const struct reading *reading, const char *name)
+{
+	char bare[32], *end = bare;
+
+	for (; *name != '\0'; name++)
+		if (*name != '_')
+			*end++ = *name;
+	*end = '\0';
+	return definition_field(reading->others, bare);
+}
+
+/* Return the value of NAME, or NULL if it is absent or an empty string. */
+static const cJSON *
+value_of(const struct reading *reading, const char *name)
+{
+	const cJSON *value = cJSON_GetObjectItem(find(reading, name), "Value");
+
+	return cJSON_IsString(value) && value->valuestring[0] == '\0' ? NULL : value;
+}
+
+static void
+warn(const struct reading *reading, const char *name, const char *why)
+{
+	const char *origin =
+		cJSON_GetStringValue(cJSON_GetObjectItem(find(reading, name), "Origin"));
+	struct buffer *text = &reading->settings->warnings;
+	size_t begin = text->size;
+
+	text_format(text, "%s%s%s is not in effect: %s", origin != NULL ? origin : "",
+	            origin != NULL ? ": " : "", name, why);
+	log_warning("%s", (const char *)text->bytes + begin);
+	text_format(text, "\n");
+}
+
+static bool
+is_set(const struct reading *reading, const char *name, const char *usual)
+{
+	const cJSON *value = value_of(reading, name);
+
+	return cJSON_IsString(value)
+	               ? strcmp(value->valuestring, usual) != 0
+	               : value != NULL && (cJSON_IsTrue(value) || value->valuedouble >= 1 ||
+	                                   value->child != NULL);
+}
+
+static bool
+read_flag(const struct reading *reading, const char *name)
+{
+	const cJSON *value = value_of(reading, name);
+
+	if (value != NULL && !cJSON_IsBool(value))
+		warn(reading, name, "expected true or false, without quotes");
+	return cJSON_IsTrue(value);
+}
+
+static const char *
+text_of(const cJSON *value)
+{
+	return cJSON_IsString(value) ? value->valuestring : "";
+}
+
+/* ---- addresses ---- */
+
+/* Only an advertised address can be foreign, as behind NAT. */
+static bool
+read_address(const struct reading *reading, const char *name, bool is_bound, char ip[HOST_IP_SIZE])
+{
+	const cJSON *value = value_of(reading, name);
+	const char *problem = value != NULL ? address_template_evaluate(text_of(value), ip) : NULL;
+	struct ip_address address;
+
+	if (value == NULL || (problem == NULL && is_bound && address_is_wildcard(ip)))
+		return false;
+	if (problem == NULL &&
+	    (address_is_wildcard(ip) ||
+	     (is_bound && ip_address_parse(ip, &address) && interfaces_index_of(&address) == 0)))
+		problem = "it is not an address of this host";
+	if (problem != NULL)
+		warn(reading, name, problem);
+	return problem == NULL;
+}
+
+static void
+read_advertise(const struct reading *reading)
+{
+	struct agent_settings *settings = reading->settings;
+	const char *name = "advertise_addr";
+	char ip[HOST_IP_SIZE];
+
+	if (settings->options->advertise != NULL)
+		host_format_ip(settings->options->advertise, ip);
+	else if (!read_address(reading, name, false, ip) &&
+	         !read_address(reading, "bind_addr", true, ip))
+		ip[0] = '\0';
+	if (!reading->is_reload)
+		snprintf(settings->advertise, HOST_IP_SIZE, "%s", ip);
+	else if (strcmp(ip, settings->advertise) != 0)
+		warn(reading, find(reading, name) == NULL && ip[0] != '\0' ? "bind_addr" : name,
+		     NEEDS_RESTART);
+}
+
+/* A file chooses only the port, so that no upgrade exposes the agent. */
+static void
+read_port(const struct reading *reading, const char *option, const char *address_setting,
+          struct agent_port *port)
+{
+	const cJSON *value = option == NULL ? value_of(reading, port->setting) : NULL;
+	bool is_number =
+		value != NULL && cJSON_IsNumber(value) && value->valuedouble == value->valueint;
+	char wanted[sizeof port->wanted] = "";
+
+	if (is_number && value->valueint > 0 && value->valueint <= UINT16_MAX)
+		snprintf(wanted, sizeof wanted, "127.0.0.1:%hu", (uint16_t)value->valueint);
+	else if (is_number && value->valueint <= 0 && port == &reading->settings->dns)
+		snprintf(wanted, sizeof wanted, "off");
+	else if (value != NULL)
+		warn(reading, port->setting, "expected a port from 1 to 65535");
+	if (strcmp(wanted, port->fallback) == 0)
+		wanted[0] = '\0';
+	if (!reading->is_reload) {
+		memcpy(port->wanted, wanted, sizeof wanted);
+		port->address = option != NULL      ? option
+		                : wanted[0] != '\0' ? port->wanted
+		                                    : port->fallback;
+		port->address = strcmp(port->address, "off") != 0 ? port->address : NULL;
+	} else if (strcmp(wanted, port->wanted) != 0) {
+		warn(reading, port->setting, NEEDS_RESTART);
+	}
+	if (option == NULL && is_set(reading, address_setting, "127.0.0.1"))
+		warn(reading, address_setting,
+		     "only --http and --dns choose where the agent listens");
+}
+
+bool
+settings_use_default_port(struct agent_port *port, const char *why)
+{
+	if (port->address != port->wanted)
+		return false;
+	log_warning("%s; using %s instead of %s", why, port->fallback, port->setting);
+	port->address = port->fallback;
+	return true;
+}
+
+/* Return NULL, or why TEXT cannot be added. */
+static const char *
+add_recursor(struct agent_settings *settings, const char *text)
+{
+	struct address parsed = {.port = "53"};
+	char ip[HOST_IP_SIZE];
+
+	if (settings->relay.recursor_count == RECURSORS_MAX)
+		return "only the first 8 are used";
+	if (address_template_evaluate(text, ip) != NULL &&
+	    (address_parse(text, &parsed) != SYNOD_OK || host_format_ip(parsed.host, ip) == NULL))
+		return "one of them is not IP or IP:PORT";
+	char *recursor = settings->relay.recursors[settings->relay.recursor_count];
+
+	snprintf(recursor, sizeof settings->relay.recursors[0],
+	         strchr(ip, ':') != NULL ? "[%s]:%.5s" : "%s:%.5s", ip, parsed.port);
+	const char *own = settings->dns.address;
+
+	if (own != NULL && (strcmp(recursor, own) == 0 ||
+	                    (naming_host_is_any(own) && interfaces_have_endpoint(recursor) &&
+	                     strcmp(strrchr(own, ':'), strrchr(recursor, ':')) == 0)))
+		return "one of them is the agent itself";
+	settings->relay.recursor_count++;
+	return NULL;
+}
+
+static void
+read_recursors(const struct reading *reading)
+{
+	const cJSON *value = value_of(reading, "recursors");
+	const char *problem = NULL;
+
+	reading->settings->relay.recursor_count = 0;
+	for (const cJSON *item = cJSON_IsArray(value) ? value->child : value; item != NULL;
+	     item = item != value ? item->next : NULL) {
+		const char *own = add_recursor(reading->settings, text_of(item));
+
+		problem = own != NULL ? own : problem;
+	}
+	if (problem != NULL)
+		warn(reading, "recursors", problem);
+}
+
+/* ---- all settings ---- */
+
+void
+settings_read(struct agent_settings *settings, const struct agent_config *config)
+{
+	const struct agent_options *options = settings->options;
+	const struct reading reading = {settings, config->others, settings->http.address != NULL};
+	const char *domain = text_of(value_of(&reading, "domain"));
+
+	buffer_clear(&settings->warnings);
+	if (!reading.is_reload) {
+		settings->http =
+			(struct agent_port){.setting = "ports.http", .fallback = "127.0.0.1:8500"};
+		settings->dns =
+			(struct agent_port){.setting = "ports.dns", .fallback = "127.0.0.1:8600"};
+	}
+	read_advertise(&reading);
+	read_port(&reading, options->http, "addresses.http", &settings->http);
+	read_port(&reading, options->dns, "addresses.dns", &settings->dns);
+	if ((options->http == NULL || (options->dns == NULL && settings->dns.address != NULL)) &&
+	    is_set(&reading, "client_addr", "127.0.0.1"))
+		warn(&reading, "client_addr",
+		     "only --http and --dns choose where the agent listens");
+	read_recursors(&reading);
+	settings->relay.only_passing = read_flag(&reading, "dns_config.only_passing");
+	settings->leaves_on_terminate = read_flag(&reading, "leave_on_terminate");
+	settings->has_domain = domain[0] != '\0';
+	snprintf(settings->relay.domain, sizeof settings->relay.domain, "%s",
+	         settings->has_domain ? domain : "consul");
+	snprintf(settings->datacenter, sizeof settings->datacenter, "%s",
+	         text_of(value_of(&reading, "datacenter")));
+	for (size_t i = 0; i < sizeof unsupported / sizeof unsupported[0]; i++)
+		if (is_set(&reading, unsupported[i].name, unsupported[i].usual))
+			warn(&reading, unsupported[i].name, unsupported[i].advice);
+}
+
+/* Return true if both names are known, and differ in more than their case and a final dot. */
+static bool
+differ(const char *a, const char *b)
+{
+	size_t size = strlen(a), other = strlen(b);
+
+	if (size == 0 || other == 0)
+		return false;
+	size -= a[size - 1] == '.';
+	return size != other - (b[other - 1] == '.') || strncasecmp(a, b, size) != 0;
+}
+
+void
+settings_describe(const struct agent_settings *settings, const struct upstreams *members,
+                  struct buffer *text)
+{
+	const struct agent_port *ports[] = {&settings->http, &settings->dns};
+	bool has_old = false;
+
+	for (unsigned i = 0; i < members->count; i++)
+		has_old |= members->all[i]->is_old && members->all[i]->state <= UPSTREAM_SUSPECT;
+	if (has_old)
+		text_format(text,
+		            "%s%sa shutdown of this host needs members of 0.7.0 to take effect: "
+		            "upgrade them\n",
+		            settings->relay.only_passing ? "dns_config.only_passing or " : "",
+		            settings->leaves_on_terminate ? "leave_on_terminate or " : "");
+	for (size_t i = 0; i < 2; i++)
+		if (ports[i]->address == ports[i]->fallback && ports[i]->wanted[0] != '\0')
+			text_format(text, "%s is not in effect: the agent could not listen there\n",
+			            ports[i]->setting);
+	if (settings->has_domain && differ(settings->relay.domain, members->domain))
+		text_format(text, "domain is not in effect: the members have dns_domain = %s\n",
+		            members->domain);
+	if (differ(settings->datacenter, members->datacenter))
+		text_format(text, "datacenter is not in effect: the members have datacenter = %s\n",
+		            members->datacenter);
+	text_add(text, buffer_slice(&settings->warnings));
+}
