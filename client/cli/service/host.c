@@ -392,6 +392,10 @@ remove_records(struct cli *cli, struct change *change, const struct host *host)
 	} else if (code == 0 && !cli->quiet) {
 		print_change(host, "removed", true);
 	}
+	if (code == 0 && !cli->quiet && host_has_agent(host) && !host_has_silent_agent(host))
+		cli_warn(host->identity.name,
+		         "its agent is running, so the host will return with its services and no "
+		         "drain: use `synod host drain`, or run `consul leave` on the host");
 	return code;
 }
 

@@ -11,4 +11,7 @@
 int instance_lookup(struct cli *cli, const char *service, const char *word,
                     char id[INSTANCE_ID_SIZE]);
 
+/* Return true if the record at PATH was registered through synod-agent, and can be read. */
+bool instance_has_agent(struct cli *cli, const char *path);
+
 #endif

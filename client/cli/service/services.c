@@ -478,6 +478,7 @@ remove_instance(struct cli *cli, const char *service)
 {
 	char id[INSTANCE_ID_SIZE], path[SERVICE_PATH_SIZE];
 	int code, error;
+	bool has_agent;
 
 	if (cli->word_count == 2)
 		return remove_service(cli, service);
@@ -485,11 +486,15 @@ remove_instance(struct cli *cli, const char *service)
 	if (code != 0)
 		return code;
 	record_path(path, service, id);
+	has_agent = !cli->quiet && instance_has_agent(cli, path);
 	error = synod_delete(cli->synod, path, NULL, NULL);
 	if (error)
 		return fail_change(cli, service, id, error, ACCESS_DELETE);
 	if (!cli->quiet)
 		printf("removed %s/%s\n", service, id);
+	if (has_agent)
+		cli_warn(id, "the instance will return if its agent is running: then use `synod "
+		             "service drain`, or deregister it at that agent");
 	return 0;
 }
 
