@@ -42,6 +42,16 @@ struct call *call_start(struct agent *agent, const struct call_options *options,
                         void *context);
 void call_cancel(struct call *call); /* accepts NULL; not from its own callback */
 
+/* What the heartbeats have found. */
+enum agent_contact {
+	CONTACT_READY,   /* a member is ready, or was until a recent failure */
+	CONTACT_NONE,    /* none is */
+	CONTACT_REFUSED, /* each has answered that it does not serve this agent
+	                  */
+};
+
+enum agent_contact agent_contact(const struct agent *agent);
+
 /* Return the allocated credentials for TOKEN, or NULL if it has a control character. */
 char *call_credentials(const char *token);
 

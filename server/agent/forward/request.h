@@ -5,7 +5,8 @@
  * Until then the request stays valid, even if the client has disconnected.
  *
  * The agent knows neither permissions nor which requests come from a web page.  So a hook acts only
- * after a member has accepted the request through agent_request_relay().
+ * after a member has accepted the request through agent_request_relay(), or for a token that the
+ * members have accepted for the same object.
  */
 #ifndef SERVER_AGENT_FORWARD_REQUEST_H
 #define SERVER_AGENT_FORWARD_REQUEST_H

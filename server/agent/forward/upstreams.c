@@ -193,6 +193,7 @@ judge(struct upstream *member, const struct call_response *response)
 		text = "it does not serve agents, which need Synod 0.6.0 or later";
 	snprintf(member->problem, sizeof member->problem, "%.*s", (int)strcspn(text, "\r\n"), text);
 	member->failures++;
+	member->has_refused = response->status == 501 || (!is_supported && response->status < 500);
 	member->address_index += !is_answered;
 	if (!is_supported && (response->status < 500 || member->state >= UPSTREAM_NEW))
 		return UPSTREAM_UNUSABLE;
@@ -353,6 +354,19 @@ upstreams_choose(struct agent *agent, enum upstream_use use, const char *avoided
 	if (best != NULL)
 		best->last_choice[use] = ++table->choices;
 	return best;
+}
+
+enum agent_contact
+agent_contact(const struct agent *agent)
+{
+	enum upstream_state best = upstreams_best_state(agent);
+
+	if (best <= UPSTREAM_SUSPECT || best == UPSTREAM_NEW)
+		return CONTACT_READY;
+	for (unsigned i = 0; i < agent->upstreams->count; i++)
+		if (!agent->upstreams->all[i]->has_refused)
+			return CONTACT_NONE;
+	return CONTACT_REFUSED;
 }
 
 void

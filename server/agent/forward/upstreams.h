@@ -42,6 +42,7 @@ struct upstream {
 	bool is_old;       /* it supports neither only_passing nor a shutdown */
 	bool is_given;     /* in --join */
 	bool is_advertised;
+	bool has_refused;       /* the last heartbeat that failed */
 	uint64_t advertised_ms; /* when a member last named it */
 	unsigned failures;      /* heartbeats in a row */
 	unsigned address_index; /* which address of a name to try first */

@@ -1,15 +1,14 @@
 /* Splits registrations into entries, and puts them together again. */
 #include "server/agent/registry/entries.h"
 
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "server/gateway/consul/agent/fields.h"
 #include "shared/base/check.h"
 #include "shared/base/text.h"
-
-#define ENTRIES_MAX     4096
-#define ENTRIES_MAX_MIB 16
 
 const char *
 entry_kind_name(enum agent_definition_kind kind)
@@ -23,12 +22,53 @@ entry_belongs_to(const struct entry *entry, const struct entry *owner)
 	return owner->kind == ENTRY_SERVICE && strcmp(entry->service_id, owner->id) == 0;
 }
 
+static const char *
+token_of(const char *credentials)
+{
+	static const char *const prefixes[] = {"X-Consul-Token: ", "Authorization: Bearer "};
+
+	for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
+		if (strncasecmp(credentials, prefixes[i], strlen(prefixes[i])) == 0)
+			return credentials + strlen(prefixes[i]);
+	return credentials;
+}
+
+/* A guess costs nothing while no member answers, so the time must not show how close it is. */
+bool
+credentials_are_equal(const char *a, const char *b)
+{
+	if (a == NULL || b == NULL)
+		return a == b;
+	a = token_of(a);
+	b = token_of(b);
+	return strlen(a) == strlen(b) && sodium_memcmp(a, b, strlen(a)) == 0;
+}
+
 bool
 entry_has_credentials(const struct entry *entry, const char *credentials)
 {
-	return entry->credentials == NULL || credentials == NULL
-	               ? entry->credentials == credentials
-	               : strcmp(entry->credentials, credentials) == 0;
+	return credentials_are_equal(entry->credentials, credentials);
+}
+
+void
+entry_set_maintenance(struct entry *entry, cJSON *value)
+{
+	cJSON_Delete(entry->maintenance);
+	entry->maintenance = value;
+}
+
+void
+entry_inherit(struct entry *entry, struct entry *old)
+{
+	if (entry->maintenance == NULL) {
+		entry->maintenance = old->maintenance;
+		old->maintenance = NULL;
+	}
+	if (entry->report.output == NULL && entry_status_source(entry, old) == old) {
+		entry->report = old->report;
+		old->report.output = NULL;
+	}
+	entry->replaces_checks |= old->replaces_checks;
 }
 
 static void
@@ -37,6 +77,8 @@ free_entry(struct entry *entry)
 	monitor_stop(&entry->monitor);
 	consul_checks_fini(&entry->parsed);
 	cJSON_Delete(entry->body);
+	cJSON_Delete(entry->maintenance);
+	free(entry->report.output);
 	cJSON_free(entry->text);
 	text_erase(entry->credentials);
 	free(entry->origin);
@@ -73,6 +115,8 @@ entries_clear(struct entries *table)
 struct entry *
 entries_find(const struct entries *table, enum agent_definition_kind kind, const char *id)
 {
+	if (table == NULL)
+		return NULL;
 	HASH_MAP_EACH_MATCH (match, &table->by_id, hash_bytes(slice_of(id))) {
 		struct entry *entry = HASH_ITEM(match, struct entry, by_id);
 
@@ -97,6 +141,18 @@ entries_remove(struct entries *table, struct entry *entry)
 	free_entry(entry);
 }
 
+void
+entries_remove_checks(struct entries *table, const struct entry *service,
+                      const struct entries *kept)
+{
+	if (table == NULL)
+		return;
+	ENTRIES_EACH (check, table)
+		if (entry_belongs_to(check, service) &&
+		    entries_find(kept, ENTRY_CHECK, check->id) == NULL)
+			entries_remove(table, check);
+}
+
 static struct entry *
 insert(struct entries *table, struct entry *entry)
 {
@@ -104,9 +160,13 @@ insert(struct entries *table, struct entry *entry)
 
 	if (old != NULL && strcmp(old->text, entry->text) == 0) {
 		set_source(old, entry->credentials, entry->origin);
+		entry_inherit(old, entry);
 		free_entry(entry);
 		return old;
 	}
+	if (old != NULL)
+		entry_inherit(entry, old);
+	entry->table = table;
 	TAILQ_INSERT_TAIL(&table->list, entry, link);
 	hash_map_insert(&table->by_id, &entry->by_id, hash_bytes(slice_of(entry->id)));
 	table->size_bytes += strlen(entry->text);
@@ -116,9 +176,9 @@ insert(struct entries *table, struct entry *entry)
 }
 
 struct entry *
-entries_move(struct entries *from, struct entry *entry, struct entries *to)
+entries_move(struct entry *entry, struct entries *to)
 {
-	detach(from, entry);
+	detach(entry->table, entry);
 	return insert(to, entry);
 }
 
@@ -180,6 +240,7 @@ new_entry(enum agent_definition_kind kind, const cJSON *body)
 	                        .service_id = "",
 	                        .body = cJSON_Duplicate(body, true),
 	                        .parsed.is_for_agent = true,
+	                        .critical_ms = DEADLINE_NEVER,
 	                        .due_ms = DEADLINE_NEVER};
 	CHECK(entry->body != NULL);
 	return entry;
@@ -260,29 +321,31 @@ entries_add(struct entries *table, enum agent_definition_kind kind, const cJSON 
 }
 
 static cJSON *
-copy_body(const struct entry *entry, const struct entries *accepted)
+copy_body(const struct entry *entry, const struct entries *accepted, uint64_t now_ms)
 {
+	const struct entry *old = entries_find(accepted, entry->kind, entry->id);
 	cJSON *body = cJSON_Duplicate(entry->body, true);
 
 	CHECK(body != NULL);
-	if (entry->kind == ENTRY_CHECK && entries_find(accepted, ENTRY_CHECK, entry->id) != NULL &&
-	    entry->parsed.items[0]->definition.kind != SYNOD_CHECK_EXTERNAL)
-		remove_field(body, "Status");
+	if (entry->kind == ENTRY_CHECK && entry_definition(entry)->kind != SYNOD_CHECK_EXTERNAL &&
+	    (old != NULL || entry->report.output != NULL))
+		set_field(body, "Status",
+		          synod_health_name(
+				  entry_status(entry_status_source(entry, old), now_ms).status));
 	return body;
 }
 
 char *
-entries_encode(const struct entries *table, const struct entry *entry,
-               const struct entries *accepted)
+entries_encode(const struct entry *entry, const struct entries *accepted, uint64_t now_ms)
 {
-	cJSON *body = copy_body(entry, accepted);
+	cJSON *body = copy_body(entry, accepted, now_ms);
 	cJSON *checks =
 		entry->kind == ENTRY_SERVICE ? cJSON_AddArrayToObject(body, "Checks") : NULL;
 	char *text;
 
-	ENTRIES_EACH (check, table)
+	ENTRIES_EACH (check, entry->table)
 		if (entry_belongs_to(check, entry))
-			cJSON_AddItemToArray(checks, copy_body(check, accepted));
+			cJSON_AddItemToArray(checks, copy_body(check, accepted, now_ms));
 	text = print(body);
 	cJSON_Delete(body);
 	return text;

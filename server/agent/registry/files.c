@@ -5,6 +5,7 @@
 #include "server/base/log.h"
 #include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/health/target.h"
+#include "shared/base/check.h"
 #include "shared/base/text.h"
 
 static bool
@@ -88,18 +89,25 @@ files_apply(struct registry *registry, const struct agent_config *config, char w
 		withdraw_missing(registry, &table);
 		entries_clear(&registry->files.proposed);
 		ENTRIES_EACH (entry, &table)
-			updates_schedule(registry,
-			                 entries_move(&table, entry, &registry->files.proposed));
+			updates_schedule(registry, entries_move(entry, &registry->files.proposed));
 		cJSON_Delete(registry->files.node_meta);
 		registry->files.node_meta = config->node_meta != NULL
 		                                    ? cJSON_Duplicate(config->node_meta, true)
 		                                    : cJSON_CreateObject();
-		if (registry->sync.node != NODE_IN_USE)
-			registry->sync.node = NODE_JOINING;
+		registry->sync.is_joined = false;
 		registry->sync.due_ms = 0;
 	}
 	entries_clear(&table);
 	return is_valid;
+}
+
+void
+files_lend_token(struct registry *registry)
+{
+	ENTRIES_EACH (entry, &registry->files.proposed)
+		if (entry->kind == ENTRY_CHECK && entry->service_id[0] == '\0' &&
+		    entry->credentials == NULL && registry->agent->credentials != NULL)
+			entry->credentials = check_strdup(registry->agent->credentials);
 }
 
 bool
@@ -126,6 +134,7 @@ files_reload(struct registry *registry, char why[AGENT_WHY_SIZE])
 
 	registry->files.is_reload_due = false;
 	registry->agent->on_files_read(is_valid ? &config : NULL, why);
+	files_lend_token(registry);
 	if (is_valid)
 		log_info("reloaded the configuration: definitions=%zu", config.count);
 	else

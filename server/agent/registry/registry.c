@@ -5,14 +5,15 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/agent/forward/channel.h"
 #include "server/agent/forward/data_file.h"
 #include "server/agent/registry/state.h"
 #include "server/base/log.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 
-#define REQUEST_WAIT_MS 30000
-#define STOPPING_TEXT   "the agent is stopping"
+#define NAMED_REFUSALS_MAX 3
+#define STOPPING_TEXT      "the agent is stopping"
 
 void
 registry_call(struct registry *registry, const char *target, const char *credentials, bool has_key,
@@ -28,16 +29,12 @@ registry_call(struct registry *registry, const char *target, const char *credent
 }
 
 struct registry *
-registry_end_call(void *context, const struct call_response *response)
+registry_end_call(void *context)
 {
 	struct registry *registry = context;
-	uint64_t now_ms = registry->agent->loop.now_ms;
 
 	registry->call = NULL;
-	if (response->status >= 500 && registry->sync.has_failed && now_ms > REQUEST_WAIT_MS)
-		requests_fail_waiting(
-			registry, now_ms - REQUEST_WAIT_MS,
-			"the request was not sent, because the members are unavailable");
+	registry->reported = NULL;
 	return registry;
 }
 
@@ -54,7 +51,8 @@ registry_next_sequence(struct registry *registry)
 static bool
 sends_updates(const struct registry *registry)
 {
-	return registry->phase != REGISTRY_UNSYNCED && registry->sync.node != NODE_IN_USE;
+	return registry->phase != REGISTRY_UNSYNCED && !registry->sync.has_failed &&
+	       agent_contact(registry->agent) == CONTACT_READY;
 }
 
 static uint64_t
@@ -75,10 +73,11 @@ start_oldest(struct registry *registry, uint64_t now_ms)
 	uint64_t entry_ms =
 		entry != NULL ? MAX(entry->due_ms, registry->resume_ms) : DEADLINE_NEVER;
 
-	if (request != NULL && request->arrived_ms < entry_ms)
-		requests_start(registry);
-	else if (entry_ms <= now_ms)
+	if (entry_ms <= now_ms &&
+	    (request == NULL || request->follows_sync || entry_ms <= request->arrived_ms))
 		updates_start(registry, entry);
+	else if (request != NULL)
+		requests_start(registry);
 	else
 		registry->review_ms =
 			MIN(entry_ms, MIN(registry->sync.due_ms, next_write_ms(registry)));
@@ -112,7 +111,7 @@ take_step(struct registry *registry, uint64_t now_ms)
 	} else if (is_running) {
 		start_oldest(registry, now_ms);
 	} else {
-		requests_fail_waiting(registry, now_ms, STOPPING_TEXT);
+		requests_fail(&registry->requests.waiting, STOPPING_TEXT);
 		registry->review_ms = DEADLINE_NEVER;
 	}
 }
@@ -125,8 +124,9 @@ on_turn(void *context)
 
 	while (registry->call == NULL && registry->review_ms <= now_ms)
 		take_step(registry, now_ms);
-	next_ms = registry->phase == REGISTRY_RUNNING ? monitors_turn(&registry->monitors)
-	                                              : DEADLINE_NEVER;
+	next_ms = registry->phase != REGISTRY_STARTING || registry->sync.has_failed
+	                  ? monitors_turn(&registry->monitors)
+	                  : DEADLINE_NEVER;
 	return registry->call != NULL ? next_ms : MIN(next_ms, registry->review_ms);
 }
 
@@ -157,8 +157,52 @@ on_check_change(struct monitor *monitor)
 	else
 		log_warning("check \"%s\" is %s: %.200s", entry->id,
 		            synod_health_name(monitor->status), monitor->output);
+	entry_note_status(entry, monitor->status, monitor->all->loop->now_ms);
 	entry->failures = 0;
 	updates_schedule(CONTAINER_OF(monitor->all, struct registry, monitors), entry);
+}
+
+/* ---- the status ---- */
+
+/* Name the first refused entries of TABLE, and add them to COUNT.  The members' reasons can quote a
+ * definition, so only the log has them. */
+static void
+describe_refusals(const struct entries *table, struct buffer *text, size_t *count)
+{
+	ENTRIES_EACH (entry, table)
+		if (entry->refusal != 0 && ++*count <= NAMED_REFUSALS_MAX) {
+			char line[AGENT_WHY_SIZE];
+
+			snprintf(line, sizeof line,
+			         "the members refuse %s \"%.100s\" with status %u",
+			         entry_kind_name(entry->kind), entry->id, entry->refusal);
+			log_defuse(line);
+			text_format(text, "%s: see the log\n", line);
+		}
+}
+
+static void
+describe_problems(void *context, struct buffer *text)
+{
+	const struct registry *registry = context;
+	size_t refused = 0, pending = 0;
+
+	if (registry->sync.problem[0] != '\0' && registry->agent->problem[0] == '\0')
+		text_format(text, "the members refuse the agent's token or a part of its node: see "
+		                  "the log\n");
+	describe_refusals(&registry->files.proposed, text, &refused);
+	describe_refusals(&registry->accepted, text, &refused);
+	describe_refusals(&registry->host, text, &refused);
+	PENDING_EACH (table, registry) {
+		describe_refusals(table, text, &refused);
+		pending += table->by_id.count;
+	}
+	if (refused > NAMED_REFUSALS_MAX)
+		text_format(text, "the members refuse %zu more\n", refused - NAMED_REFUSALS_MAX);
+	if (pending > 0)
+		text_format(text, "services and checks that wait for the members: %zu\n", pending);
+	if (registry->store.has_failed)
+		text_format(text, "cannot write the registrations to the data directory\n");
 }
 
 /* ---- life cycle ---- */
@@ -167,13 +211,18 @@ static void
 free_registry(struct registry *registry)
 {
 	entries_clear(&registry->accepted);
+	entries_clear(&registry->host);
+	PENDING_EACH (table, registry)
+		ENTRIES_EACH (entry, table)
+			entries_remove(table, entry);
+	pending_trim(registry);
 	entries_clear(&registry->files.proposed);
 	monitors_fini(&registry->monitors);
 	cJSON_Delete(registry->files.node_meta);
-	for (int kind = ENTRY_SERVICE; kind <= ENTRY_CHECK; kind++) {
-		cJSON_Delete(registry->sync.unwanted[kind]);
-		cJSON_Delete(registry->sync.in_doubt[kind]);
-	}
+	cJSON_Delete(registry->sync.unwanted[ENTRY_SERVICE]);
+	cJSON_Delete(registry->sync.unwanted[ENTRY_CHECK]);
+	cJSON_Delete(registry->drains);
+	free(registry->networks);
 	free(registry);
 }
 
@@ -184,14 +233,15 @@ registry_open(struct agent *agent, const struct agent_config *config, char why[A
 
 	*registry = (struct registry){
 		.agent = agent,
-		.store.due_ms = DEADLINE_NEVER,
-		.sync.unwanted = {cJSON_CreateArray(), cJSON_CreateArray()},
-		.sync.in_doubt = {cJSON_CreateObject(), cJSON_CreateObject()},
+		.drains = cJSON_CreateObject(),
+		.sync.unwanted = {cJSON_CreateObject(), cJSON_CreateObject()},
 	};
 	entries_init(&registry->accepted);
+	entries_init(&registry->host);
 	entries_init(&registry->files.proposed);
 	entries_init(&registry->requests.proposed);
 	TAILQ_INIT(&registry->requests.waiting);
+	TAILQ_INIT(&registry->requests.relayed);
 	data_file_read("/proc/sys/kernel/random", "boot_id", registry->current_boot,
 	               REGISTRY_TEXT_SIZE);
 	snprintf(agent->problem, AGENT_WHY_SIZE, "this host is not registered yet");
@@ -199,11 +249,13 @@ registry_open(struct agent *agent, const struct agent_config *config, char why[A
 		snprintf(why, AGENT_WHY_SIZE, "cannot start the health checks: %s",
 		         strerror(errno));
 	} else if (store_load(registry, why) && files_apply(registry, config, why)) {
+		files_lend_token(registry);
 		agent->hooks = (struct agent_hooks){.context = registry,
 		                                    .intercept = requests_intercept,
 		                                    .turn = on_turn,
 		                                    .on_connected = on_connected,
-		                                    .on_reload = on_reload};
+		                                    .on_reload = on_reload,
+		                                    .describe_problems = describe_problems};
 		return registry;
 	}
 	free_registry(registry);
@@ -223,6 +275,7 @@ registry_close(struct registry *registry)
 	snprintf(registry->requests.error, AGENT_WHY_SIZE, STOPPING_TEXT);
 	if (registry->requests.current != NULL)
 		requests_finish(registry);
-	requests_fail_waiting(registry, DEADLINE_NEVER, STOPPING_TEXT);
+	requests_fail(&registry->requests.waiting, STOPPING_TEXT);
+	requests_fail(&registry->requests.relayed, STOPPING_TEXT);
 	free_registry(registry);
 }

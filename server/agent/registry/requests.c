@@ -1,112 +1,264 @@
 /*
- * The clients' requests that change the registry.
+ * The clients' requests about the registry.
  *
- * Each goes to a member first, which checks the client's permissions.  The client gets status 200
- * only when the change is on the agent's disk too.
+ * Each goes to a member first, which checks the client's permissions.  If none answers, the agent
+ * serves the registration's own token by itself.  A client gets status 200 for a change only when
+ * that is on the agent's disk too.  Changes wait in a queue, but reports and reads are concurrent.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/agent/registry/state.h"
 #include "server/base/log.h"
 #include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/filter/filter.h"
 #include "server/gateway/http/json.h"
 #include "shared/base/check.h"
 #include "shared/base/text.h"
 
-#define WAITING_MAX 1024
+#define WAITING_MAX      1024
+#define WAIT_MS          30000
+#define PREFIX           "/v1/agent/"
+#define UNAVAILABLE_TEXT "the request was not completed, because the members are unavailable"
 
-enum action {
-	ACTION_REGISTER,
-	ACTION_DEREGISTER,
-	ACTION_RELOAD,
-	ACTION_LEAVE
+#define READ             (METHOD_GET | METHOD_HEAD)
+#define WRITE            (METHOD_PUT | METHOD_POST)
+#define REPORT           (METHOD_GET | METHOD_PUT)
+
+static const struct registry_route routes[] = {
+	{"service/register", WRITE, false, ACTION_REGISTER, ENTRY_SERVICE, NULL},
+	{"check/register", WRITE, false, ACTION_REGISTER, ENTRY_CHECK, NULL},
+	{"service/deregister/", REPORT, true, ACTION_DEREGISTER, ENTRY_SERVICE, NULL},
+	{"check/deregister/", REPORT, true, ACTION_DEREGISTER, ENTRY_CHECK, NULL},
+	{"service/maintenance/", WRITE, true, .action = ACTION_MAINTAIN},
+	{"maintenance", WRITE, .action = ACTION_MAINTAIN},
+	{"reload", METHOD_PUT, .action = ACTION_RELOAD},
+	{"leave", METHOD_PUT, .action = ACTION_LEAVE},
+	{"check/pass/", REPORT, true, ACTION_REPORT, ENTRY_CHECK, "passing"},
+	{"check/warn/", REPORT, true, ACTION_REPORT, ENTRY_CHECK, "warning"},
+	{"check/fail/", REPORT, true, ACTION_REPORT, ENTRY_CHECK, "critical"},
+	{"check/update/", WRITE, true, ACTION_REPORT, ENTRY_CHECK, NULL},
+	{"services", READ, .action = ACTION_SERVICES},
+	{"checks", READ, .action = ACTION_CHECKS},
+	{"health/service/id/", READ, true, .action = ACTION_HEALTH_BY_ID},
+	{"health/service/name/", READ, true, .action = ACTION_HEALTH_BY_NAME},
 };
-
-static const struct registry_route {
-	const char *path; /* of a deregistration: the ID follows */
-	enum action action;
-	enum agent_definition_kind kind;
-} routes[] = {
-	{"/v1/agent/service/register", ACTION_REGISTER, ENTRY_SERVICE},
-	{"/v1/agent/check/register", ACTION_REGISTER, ENTRY_CHECK},
-	{"/v1/agent/service/deregister/", ACTION_DEREGISTER, ENTRY_SERVICE},
-	{"/v1/agent/check/deregister/", ACTION_DEREGISTER, ENTRY_CHECK},
-	{.path = "/v1/agent/reload", .action = ACTION_RELOAD},
-	{.path = "/v1/agent/leave", .action = ACTION_LEAVE},
-};
-
-/* ---- the queue ---- */
 
 static const struct registry_route *
-find_route(const struct agent_request *http)
+find_route(const struct agent_request *http, const char **id)
 {
+	if (strncmp(http->path, PREFIX, strlen(PREFIX)) != 0)
+		return NULL;
 	for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
+		const char *path = http->path + strlen(PREFIX);
 		size_t length = strlen(routes[i].path);
 
-		if (strncmp(http->path, routes[i].path, length) == 0 &&
-		    (routes[i].action == ACTION_DEREGISTER || http->path[length] == '\0' ||
-		     strcmp(http->path + length, "/") == 0))
+		if ((http->head.method & routes[i].methods) == 0 ||
+		    strncmp(path, routes[i].path, length) != 0)
+			continue;
+		*id = routes[i].has_id ? path + length : "";
+		if (routes[i].has_id || path[length] == '\0' || strcmp(path + length, "/") == 0)
 			return &routes[i];
 	}
 	return NULL;
 }
 
-bool
-requests_intercept(void *context, struct agent_request *http)
+/* A member would refuse probes and web pages.  A browser sends Origin with each write, and
+ * Accept-Language with each request; a page that knows a token gains nothing from the browser. */
+static bool
+may_serve_alone(const struct registry_request *request)
 {
-	const struct registry_route *route = find_route(http);
-	struct registry *registry = context;
-	struct registry_request *request;
+	const struct head *head = &request->http->head;
 
-	if (route == NULL || (http->head.method & (METHOD_HEAD | METHOD_OPTIONS)) != 0)
-		return false;
-	if (registry->requests.count == WAITING_MAX) {
-		agent_request_respond(
-			http, 429,
-			"too many registrations are waiting in the agent: try again later");
-		return true;
-	}
-	request = check_malloc(sizeof *request);
-	*request = (struct registry_request){
-		.http = http, .route = route, .arrived_ms = registry->agent->loop.now_ms};
-	TAILQ_INSERT_TAIL(&registry->requests.waiting, request, link);
-	registry->requests.count++;
-	registry->review_ms = 0;
-	return true;
+	return agent_contact(request->registry->agent) != CONTACT_REFUSED &&
+	       head_count(head, "origin") == 0 && head_count(head, "synod-check") == 0 &&
+	       ((head->method & READ) == 0 || request->credentials != NULL ||
+	        head_count(head, "accept-language") == 0);
 }
 
-void
-requests_fail_waiting(struct registry *registry, uint64_t arrived_ms, const char *why)
+/* A member also gives 500, or 404 for maintenance, if it has lost what the request refers to. */
+static bool
+is_unanswered(const struct registry_request *request, const struct call_response *response)
 {
-	struct registry_request *request = TAILQ_FIRST(&registry->requests.waiting), *next;
+	enum registry_action action = request->route->action;
 
-	for (; request != NULL && request->arrived_ms <= arrived_ms; request = next) {
-		next = TAILQ_NEXT(request, link);
-		TAILQ_REMOVE(&registry->requests.waiting, request, link);
-		registry->requests.count--;
-		agent_request_respond(request->http, 500, why);
-		free(request);
-	}
+	return response->status == 500 || (response->status == 404 && action == ACTION_MAINTAIN) ||
+	       (response->status == 503 && action < ACTION_HEALTH_BY_ID);
 }
 
 /* The caller responds to the result. */
 static struct agent_request *
+end_request(struct registry_request *request)
+{
+	struct agent_request *http = request->http;
+
+	text_erase(request->credentials);
+	free(request);
+	return http;
+}
+
+static void
+enqueue(struct registry *registry, struct registry_request *request)
+{
+	TAILQ_INSERT_TAIL(&registry->requests.waiting, request, link);
+	registry->requests.count++;
+	registry->review_ms = 0;
+}
+
+/* ---- reports and reads ---- */
+
+/* Returns false if the request is still to be answered. */
+static bool
+serve_alone(struct registry_request *request)
+{
+	struct registry *registry = request->registry;
+
+	if (!may_serve_alone(request))
+		return false;
+	if (request->route->action != ACTION_REPORT) {
+		if (!local_reads_respond(request))
+			return false;
+		end_request(request);
+		return true;
+	}
+	if (!reports_record_status(
+		    request,
+		    pending_find_own(registry, request->credentials, ENTRY_CHECK, request->id),
+		    false))
+		return false;
+	sync_before_updates(registry);
+	request->is_stored = true;
+	if (registry->store.due_ms == 0)
+		enqueue(registry, request);
+	else
+		agent_request_respond(end_request(request), 200, "");
+	return true;
+}
+
+static void
+on_concurrent_response(void *context, const struct call_response *response)
+{
+	struct registry_request *request = context;
+	struct registry *registry = request->registry;
+
+	TAILQ_REMOVE(&registry->requests.relayed, request, link);
+	if (response->status == 200 && request->route->action == ACTION_REPORT) {
+		struct entry *check = entries_find(&registry->accepted, ENTRY_CHECK, request->id);
+		struct entry *own =
+			pending_find_own(registry, request->credentials, ENTRY_CHECK, request->id);
+
+		reports_record_status(request, check, !request->overlaps_update);
+		if (own != check)
+			reports_record_status(request, own, false);
+	}
+	if (!is_unanswered(request, response) || !serve_alone(request))
+		agent_request_pass(end_request(request), response);
+}
+
+static void
+start_concurrent(struct registry *registry, struct registry_request *request)
+{
+	if (agent_contact(registry->agent) == CONTACT_NONE && serve_alone(request))
+		return;
+	request->overlaps_update =
+		registry->reported != NULL && strcmp(registry->reported->id, request->id) == 0;
+	TAILQ_INSERT_TAIL(&registry->requests.relayed, request, link);
+	request->call = agent_request_relay(request->http, NULL, buffer_slice(&request->http->body),
+	                                    on_concurrent_response, request);
+}
+
+bool
+requests_is_reporting(const struct registry *registry, const struct entry *check)
+{
+	const struct registry_request *request;
+
+	TAILQ_FOREACH(request, &registry->requests.relayed, link)
+	{
+		if (request->route->action == ACTION_REPORT && strcmp(request->id, check->id) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* ---- the queue ---- */
+
+bool
+requests_intercept(void *context, struct agent_request *http)
+{
+	struct registry *registry = context;
+	struct registry_request *request;
+	const char *id;
+	const struct registry_route *route = find_route(http, &id);
+
+	if (route == NULL)
+		return false;
+	request = check_malloc(sizeof *request);
+	*request = (struct registry_request){.registry = registry,
+	                                     .http = http,
+	                                     .route = route,
+	                                     .id = id,
+	                                     .credentials = agent_request_credentials(http),
+	                                     .arrived_ms = registry->agent->loop.now_ms};
+	if (route->action >= ACTION_REPORT)
+		start_concurrent(registry, request);
+	else if (registry->requests.count < WAITING_MAX)
+		enqueue(registry, request);
+	else
+		agent_request_respond(
+			end_request(request), 429,
+			"too many registrations are waiting in the agent: try again later");
+	return true;
+}
+
+void
+requests_fail(struct registry_requests *list, const char *why)
+{
+	for (struct registry_request *request = TAILQ_FIRST(list), *next; request != NULL;
+	     request = next) {
+		next = TAILQ_NEXT(request, link);
+		if (list == &request->registry->requests.relayed)
+			call_cancel(request->call);
+		else
+			request->registry->requests.count--;
+		agent_request_respond(end_request(request), 500, why);
+	}
+	TAILQ_INIT(list);
+}
+
+static struct agent_request *
 end_current(struct registry *registry)
 {
-	struct agent_request *http = registry->requests.current->http;
+	struct registry_request *request = registry->requests.current;
 
 	entries_clear(&registry->requests.proposed);
-	free(registry->requests.current);
 	registry->requests.current = NULL;
-	return http;
+	return end_request(request);
+}
+
+/* Return the entry that REQUEST deregisters, if another token has registered it. */
+static struct entry *
+find_foreign(const struct registry *registry, const struct registry_request *request)
+{
+	struct entry *entry =
+		request->route->action == ACTION_DEREGISTER
+			? entries_find(&registry->accepted, request->route->kind, request->id)
+			: NULL;
+
+	return entry != NULL && !entry_has_credentials(entry, request->credentials) ? entry : NULL;
 }
 
 void
 requests_finish(struct registry *registry)
 {
+	struct entry *foreign = find_foreign(registry, registry->requests.current);
 	const char *error = registry->requests.error;
 
+	if (error[0] == '\0' && registry->sync.has_failed &&
+	    (foreign != NULL || (requests_is_reloading(registry) && files_are_pending(registry))))
+		error = UNAVAILABLE_TEXT;
+	if (foreign != NULL)
+		foreign->is_released = false;
 	agent_request_respond(end_current(registry), error[0] == '\0' ? 200 : 500, error);
 }
 
@@ -117,158 +269,143 @@ requests_is_reloading(const struct registry *registry)
 	       registry->requests.current->route->action == ACTION_RELOAD;
 }
 
-/* ---- actions ---- */
+/* ---- changes ---- */
 
-/* Forget the checks of SERVICE that the current request does not define. */
-static void
-forget_checks(struct registry *registry, const struct entry *service)
-{
-	ENTRIES_EACH (check, &registry->accepted)
-		if (entry_belongs_to(check, service) &&
-		    entries_find(&registry->requests.proposed, ENTRY_CHECK, check->id) == NULL)
-			entries_remove(&registry->accepted, check);
-}
-
-/* The member has validated the parameter: it is empty or one of Go's spellings of a boolean. */
-static void
-apply_registration(struct registry *registry, const struct agent_request *http)
-{
-	char *replace = agent_request_parameter(http, "replace-existing-checks");
-
-	if (replace != NULL && strspn(replace, "0fF") == 0)
-		forget_checks(registry, registry->subject);
-	updates_accept(registry, &registry->requests.proposed, registry->subject);
-	free(replace);
-}
-
-/* Return the entry that REQUEST deregisters, or NULL. */
-static struct entry *
-find_deregistered(const struct registry *registry, const struct registry_request *request)
-{
-	return request->route->action == ACTION_DEREGISTER
-	               ? entries_find(&registry->accepted, request->route->kind,
-	                              request->http->path + strlen(request->route->path))
-	               : NULL;
-}
-
+/* Forget what the token of REQUEST has registered under the ID.  Returns false if it has nothing.
+ */
 static bool
-is_from_owner(const struct agent_request *http, const struct entry *entry)
+deregister(struct registry *registry, const struct registry_request *request, bool is_applied)
 {
-	char *credentials = agent_request_credentials(http);
-	bool is_same = entry_has_credentials(entry, credentials);
+	enum agent_definition_kind kind = request->route->kind;
+	struct entries *tables[] = {pending_table(registry, request->credentials),
+	                            &registry->accepted};
+	bool is_found = false;
 
-	text_erase(credentials);
-	return is_same;
-}
+	for (size_t i = 0; i < 2; i++) {
+		struct entry *entry = entries_find(tables[i], kind, request->id);
 
-/* A member also responds with 200 to a user who may not see the ID.  So unless the client has
- * registered it, a sync must show that it is gone. */
-static void
-apply_deregistration(struct registry *registry, const struct registry_request *request)
-{
-	struct entry *entry = find_deregistered(registry, request);
-
-	if (entry != NULL && is_from_owner(request->http, entry)) {
-		forget_checks(registry, entry);
-		entries_remove(&registry->accepted, entry);
-	} else if (entry != NULL) {
-		sync_set_in_doubt(registry, entry->kind, entry->id, false);
-		registry->sync.due_ms = 0;
+		if (entry == NULL || !entry_has_credentials(entry, request->credentials))
+			continue;
+		is_found = true;
+		entries_remove_checks(tables[i], entry, NULL);
+		if (tables[i] == &registry->accepted && kind == ENTRY_SERVICE)
+			reports_note_drain(registry, entry->id, NULL);
+		if (tables[i] == &registry->accepted && !is_applied)
+			sync_withdraw(registry, entry);
+		else
+			entries_remove(tables[i], entry);
 	}
-}
-
-/* A program that stops while the members are unavailable must not stay in the catalog.  A member
- * would refuse probes and web pages; a browser's PUT always has an Origin. */
-static bool
-defer_deregistration(struct registry *registry, const struct registry_request *request,
-                     enum call_outcome outcome)
-{
-	struct entry *entry = find_deregistered(registry, request);
-	const struct head *head = &request->http->head;
-
-	if (entry == NULL)
-		return false;
-	if (outcome == CALL_LOST)
-		sync_set_in_doubt(registry, entry->kind, entry->id, true);
-	if (!is_from_owner(request->http, entry) || head->method != METHOD_PUT ||
-	    head_count(head, "origin") > 0 || head_count(head, "synod-check") > 0)
-		return false;
-	forget_checks(registry, entry);
-	sync_withdraw(registry, entry);
-	registry->store.due_ms = 0;
-	return true;
+	pending_trim(registry);
+	return is_found;
 }
 
 static void
 apply(struct registry *registry, const struct registry_request *request)
 {
+	struct entry *foreign = find_foreign(registry, request);
+
 	switch (request->route->action) {
-	case ACTION_REGISTER: apply_registration(registry, request->http); break;
-	case ACTION_DEREGISTER: apply_deregistration(registry, request); break;
+	case ACTION_REGISTER:
+		pending_supersede(registry, registry->subject);
+		updates_accept(registry, registry->subject);
+		break;
+	case ACTION_DEREGISTER:
+		/* A member also responds with 200 to a user who may not see the ID.  So unless the
+		 * client has registered it, a sync must show that it is gone. */
+		if (foreign != NULL) {
+			foreign->is_released = true;
+			registry->sync.due_ms = 0;
+		}
+		deregister(registry, request, true);
+		break;
+	case ACTION_MAINTAIN: reports_apply_maintenance(request); break;
 	case ACTION_RELOAD:
 		if (files_reload(registry, registry->requests.error))
 			registry->requests.error[0] = '\0';
 		break;
-	case ACTION_LEAVE:
+	default:
 		/* As in Consul, the registrations return with the next start. */
 		log_info("stopping: this host has left the catalog");
-		sync_assume_loss(registry);
 		registry->agent->state = AGENT_STOPPING;
-		break;
 	}
 	registry->store.due_ms = 0;
 }
 
-/* The members may have applied a request that the client sees fail. */
-static void
-roll_back(struct registry *registry, const struct registry_request *request)
+/* Keep the change for later.  Returns false if the request is still to be answered. */
+static bool
+store(struct registry *registry, const struct registry_request *request)
 {
-	if (request->route->action == ACTION_LEAVE)
-		sync_assume_loss(registry);
-	ENTRIES_EACH (entry, &registry->requests.proposed)
-		updates_assume_loss(registry,
-		                    entries_find(&registry->accepted, entry->kind, entry->id));
+	enum registry_action action = request->route->action;
+
+	if (!may_serve_alone(request) || find_foreign(registry, request) != NULL ||
+	    !(action == ACTION_REGISTER ? pending_add(registry, registry->subject)
+	      : action == ACTION_DEREGISTER
+	              ? deregister(registry, request, false)
+	              : action == ACTION_MAINTAIN && reports_store_maintenance(request)))
+		return false;
+	sync_before_updates(registry);
+	registry->store.due_ms = 0;
+	return true;
 }
 
 static void
 on_relayed(void *context, const struct call_response *response)
 {
-	struct registry *registry = registry_end_call(context, response);
+	struct registry *registry = registry_end_call(context);
+	const struct registry_request *request = registry->requests.current;
 
 	if (response->status == 200) {
-		apply(registry, registry->requests.current);
+		apply(registry, request);
 		return;
 	}
-	if (response->status >= 500 &&
-	    defer_deregistration(registry, registry->requests.current, response->outcome))
-		return;
+	/* The members may have replaced a definition, which no sync would show. */
 	if (response->status >= 500 && response->outcome != CALL_NOT_SENT)
-		roll_back(registry, registry->requests.current);
-	agent_request_pass(end_current(registry), response);
+		ENTRIES_EACH (entry, &registry->requests.proposed)
+			updates_assume_loss(registry, entries_find(&registry->accepted, entry->kind,
+			                                           entry->id));
+	if (!is_unanswered(request, response) || !store(registry, request))
+		agent_request_pass(end_current(registry), response);
 }
 
 static bool
 propose(struct registry *registry, const struct registry_request *request,
         struct definition_error *error)
 {
-	char *credentials = agent_request_credentials(request->http), why[JSON_WHY_SIZE];
+	char *replace = agent_request_parameter(request->http, "replace-existing-checks");
+	char why[JSON_WHY_SIZE];
 	cJSON *body = json_read(buffer_slice(&request->http->body), why);
 	struct entry *entry = NULL;
+	bool replaces = replace != NULL;
 
 	if (body == NULL)
 		definition_fail(error, 400, "Request decode failed: %s", why);
+	else if (replaces && replace[0] != '\0' && !consul_parse_boolean(replace, &replaces))
+		definition_fail(error, 400, "Invalid value for replace-existing-checks: \"%.40s\"",
+		                replace);
 	else
 		entry = entries_add(&registry->requests.proposed, request->route->kind, body,
-		                    credentials, NULL, error);
+		                    request->credentials, NULL, error);
 	cJSON_Delete(body);
-	text_erase(credentials);
+	free(replace);
 	registry->subject = entry;
-	if (entry != NULL && entry->service_id[0] != '\0' &&
-	    entries_find(&registry->accepted, ENTRY_SERVICE, entry->service_id) == NULL)
+	if (entry == NULL)
+		return false;
+	entry->replaces_checks = replaces;
+	if (entry->service_id[0] != '\0' &&
+	    pending_find(registry, request->credentials, ENTRY_SERVICE, entry->service_id) == NULL)
 		return definition_fail(error, 500, "ServiceID \"%.512s\" does not exist",
 		                       entry->service_id);
-	return entry != NULL &&
-	       entries_have_space(&registry->accepted, &registry->requests.proposed, error);
+	return entries_have_space(&registry->accepted, &registry->requests.proposed, error);
+}
+
+/* The check of a pending service has to wait for that. */
+static bool
+needs_pending_service(const struct registry *registry, const struct registry_request *request)
+{
+	return request->route->action == ACTION_REGISTER &&
+	       registry->subject->service_id[0] != '\0' &&
+	       entries_find(&registry->accepted, ENTRY_SERVICE, registry->subject->service_id) ==
+	               NULL;
 }
 
 void
@@ -276,13 +413,33 @@ requests_start(struct registry *registry)
 {
 	struct registry_request *request = TAILQ_FIRST(&registry->requests.waiting);
 	struct definition_error error = {0};
+	bool cannot_relay = registry->sync.has_failed &&
+	                    registry->agent->loop.now_ms > request->arrived_ms + WAIT_MS;
 
+	/* What is merely missing must return first, or any user could deregister it. */
+	if (!request->follows_sync && find_foreign(registry, request) != NULL) {
+		request->follows_sync = true;
+		registry->sync.due_ms = 0;
+		return;
+	}
 	TAILQ_REMOVE(&registry->requests.waiting, request, link);
 	registry->requests.count--;
 	registry->requests.current = request;
 	registry->requests.error[0] = '\0';
-	if (request->route->action == ACTION_REGISTER && !propose(registry, request, &error))
+	if (request->is_stored) {
+		registry->store.due_ms = 0;
+		return;
+	}
+	if (request->route->action == ACTION_REGISTER && !propose(registry, request, &error)) {
 		agent_request_respond(end_current(registry), error.status, error.text);
+		return;
+	}
+	cannot_relay |= needs_pending_service(registry, request);
+	if ((cannot_relay || agent_contact(registry->agent) == CONTACT_NONE) &&
+	    store(registry, request))
+		return;
+	if (cannot_relay)
+		agent_request_respond(end_current(registry), 500, UNAVAILABLE_TEXT);
 	else
 		registry->call =
 			agent_request_relay(request->http, NULL, buffer_slice(&request->http->body),

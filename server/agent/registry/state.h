@@ -1,11 +1,12 @@
 /*
  * What the files of the registry share.
  *
- * One rule applies: the members hold exactly the entries that they have accepted, with the status
- * of each monitor.  A sync finds the differences, and updates remove them.
+ * One rule applies: the members hold exactly the entries that they have once accepted, with their
+ * current statuses.  A sync finds the differences (reconcile.h), and updates remove them.
  *
- * The registry has one call to a member in flight, and adds or removes no entry meanwhile.  So
- * requests stay in order, and the response to a sync reflects every accepted entry.
+ * Apart from the clients' reports and reads, the registry has one call to a member in flight, and
+ * adds or removes no entry meanwhile.  So changes stay in order, and the response to a sync
+ * reflects every accepted entry.
  */
 #ifndef SERVER_AGENT_REGISTRY_STATE_H
 #define SERVER_AGENT_REGISTRY_STATE_H
@@ -15,27 +16,54 @@
 #include "server/agent/registry/registry.h"
 
 #define REGISTRY_TEXT_SIZE 128
+#define REGISTRY_RETRY_MS  250
 #define REGISTRY_SYNC_MS   10000 /* also the longest pause between two attempts */
 
 enum registry_phase {
-	REGISTRY_UNSYNCED, /* updates and checks wait for the first sync */
+	REGISTRY_UNSYNCED, /* updates wait for the first sync */
 	REGISTRY_STARTING, /* the checks wait, because the files may have changed them */
 	REGISTRY_RUNNING,
 };
 
-enum node_state {
-	NODE_JOINING, /* a sync creates the node */
-	NODE_JOINED,
-	NODE_REMOVED, /* by an operator */
-	NODE_IN_USE,  /* by another agent; updates wait */
+enum registry_action {
+	ACTION_REGISTER,
+	ACTION_DEREGISTER,
+	ACTION_MAINTAIN,
+	ACTION_RELOAD,
+	ACTION_LEAVE,
+	/* These do not wait in the queue. */
+	ACTION_REPORT,
+	ACTION_SERVICES,
+	ACTION_CHECKS,
+	/* For these, status 503 is an answer. */
+	ACTION_HEALTH_BY_ID,
+	ACTION_HEALTH_BY_NAME,
+};
+
+struct registry_route {
+	const char *path;
+	unsigned methods;
+	bool has_id; /* after the path */
+	enum registry_action action;
+	enum agent_definition_kind kind;
+	const char *status; /* of a report; NULL: it is in the body */
 };
 
 struct registry_request {
 	TAILQ_ENTRY(registry_request) link;
+	struct registry *registry;
 	struct agent_request *http;
 	const struct registry_route *route;
+	const char *id; /* or "" */
+	char *credentials;
 	uint64_t arrived_ms;
+	struct call *call;    /* of a report or a read */
+	bool overlaps_update; /* of the same check, which a member may apply later */
+	bool follows_sync;    /* and the updates that are due after it */
+	bool is_stored;       /* it waits only for the disk */
 };
+
+TAILQ_HEAD(registry_requests, registry_request);
 
 struct registry {
 	struct agent *agent;
@@ -47,17 +75,24 @@ struct registry {
 
 	/* Stored in the data directory. */
 	struct entries accepted;
-	char generation[REGISTRY_TEXT_SIZE], boot[REGISTRY_TEXT_SIZE]; /* at the last sync */
-	uint64_t synced_ms;                                            /* likewise, in Unix time */
+	struct entries *pending; /* a list, with one table for each token */
+	struct entries host;     /* at most one entry, which only carries the node's maintenance */
+	/* At the last sync. */
+	char generation[REGISTRY_TEXT_SIZE], boot[REGISTRY_TEXT_SIZE];
+	char *networks; /* the members' check_networks, or NULL */
+	cJSON *drains;  /* maps the IDs in maintenance to their reasons; "" is the node */
 
 	/* The call in flight. */
 	struct call *call;
-	struct entry *subject; /* of a registration or a report */
+	struct entry *subject;  /* of a registration or an update */
+	struct entry *reported; /* the same, but only while the status of a check is sent */
+	enum synod_health reported_status;
 
 	struct {
 		uint64_t due_ms;
 		struct store_write *write; /* in flight */
 		unsigned char digest[32];  /* of the file's contents */
+		bool has_failed;
 	} store;
 
 	struct {
@@ -68,25 +103,25 @@ struct registry {
 
 	struct {
 		uint64_t due_ms;
-		uint64_t sequence; /* the last one sent, also with a report */
-		enum node_state node;
-		cJSON *unwanted[2]; /* by kind: arrays of the IDs to remove */
-		/* By kind: maps each ID that an unanswered request may still remove to the time of
-		 * that. */
-		cJSON *in_doubt[2];
-		bool is_minimal; /* the members have just refused a complete request */
-		bool has_failed;
+		uint64_t sequence;  /* the last one sent, also with a report */
+		bool is_joined;     /* otherwise a sync creates the node */
+		cJSON *unwanted[2]; /* by kind: objects whose keys are the IDs to remove */
+		bool is_minimal;    /* the members have just refused a complete request */
+		bool has_failed;    /* or a request was stored; updates wait for the next sync */
 		char problem[AGENT_WHY_SIZE]; /* the last one in the log */
 	} sync;
 
 	struct {
-		TAILQ_HEAD(, registry_request) waiting;
-		size_t count;
+		struct registry_requests waiting, relayed;
+		size_t count; /* of the waiting ones */
 		struct registry_request *current;
 		struct entries proposed;    /* by the current request */
 		char error[AGENT_WHY_SIZE]; /* its result, once a member has accepted it */
 	} requests;
 };
+
+#define PENDING_EACH(table, registry)                                                              \
+	for (struct entries *table = (registry)->pending; table != NULL; table = table->next)
 
 /* ---- registry.c ---- */
 
@@ -95,7 +130,7 @@ void registry_call(struct registry *registry, const char *target, const char *cr
                    bool has_key, struct slice body, call_done *done);
 
 /* Every call's callback begins with this.  Returns the registry. */
-struct registry *registry_end_call(void *context, const struct call_response *response);
+struct registry *registry_end_call(void *context);
 
 /* Return a higher number than any that the members have seen from this agent. */
 uint64_t registry_next_sequence(struct registry *registry);
@@ -118,6 +153,8 @@ bool files_apply(struct registry *registry, const struct agent_config *config,
                  char why[AGENT_WHY_SIZE]);
 /* The same for the present contents of the directory.  An error is logged too. */
 bool files_reload(struct registry *registry, char why[AGENT_WHY_SIZE]);
+/* Give the agent's token to the proposed checks of the node that have none. */
+void files_lend_token(struct registry *registry);
 /* Return true while a definition has not been sent once. */
 bool files_are_pending(const struct registry *registry);
 
@@ -126,34 +163,71 @@ bool files_are_pending(const struct registry *registry);
 void sync_start(struct registry *registry);
 /* Forget the accepted ENTRY, and have the members remove it. */
 void sync_withdraw(struct registry *registry, struct entry *entry);
-/* Record whether a request to remove ID got no response.  If the ID is registered again and then
- * disappears, that counts as a loss. */
-void sync_set_in_doubt(struct registry *registry, enum agent_definition_kind kind, const char *id,
-                       bool is_in_doubt);
-/* Join and register everything again. */
-void sync_assume_loss(struct registry *registry);
+/* A request was stored: deliver it after a sync, which removes what was deregistered before it. */
+void sync_before_updates(struct registry *registry);
+void sync_soon(struct registry *registry);
 
 /* ---- updates.c ---- */
 
 /* Return the entry whose update is due first, or NULL. */
 struct entry *updates_next(const struct registry *registry);
-/* Register ENTRY, or report its status. */
+/* Register ENTRY, or send its status or its maintenance. */
 void updates_start(struct registry *registry, struct entry *entry);
 void updates_schedule(struct registry *registry, struct entry *entry);
-/* Record that the members have accepted ENTRY of TABLE, with its checks there. */
-void updates_accept(struct registry *registry, struct entries *table, struct entry *entry);
+/* Record that the members have accepted ENTRY, with the checks in its table. */
+void updates_accept(struct registry *registry, struct entry *entry);
 /* Have the accepted ENTRY, which may be NULL, registered again; a check with its service. */
 void updates_assume_loss(struct registry *registry, struct entry *entry);
+
+/* ---- pending.c ---- */
+
+/* Return the table of a token, or NULL. */
+struct entries *pending_table(const struct registry *registry, const char *credentials);
+/* Return the token's pending entry, or else the accepted one of any token that it leaves. */
+struct entry *pending_find(const struct registry *registry, const char *credentials,
+                           enum agent_definition_kind kind, const char *id);
+/* Return the entry that has the status or the maintenance of the token's registration, or NULL. */
+struct entry *pending_find_own(const struct registry *registry, const char *credentials,
+                               enum agent_definition_kind kind, const char *id);
+/* Take the table of the proposed SUBJECT, unless another token has one of its IDs or it is too
+ * much.
+ */
+bool pending_add(struct registry *registry, struct entry *subject);
+/* Move ENTRY to the table of its token, and return it there. */
+struct entry *pending_move(struct registry *registry, struct entry *entry);
+/* Drop what the table of SUBJECT replaces, which the members have just accepted. */
+void pending_supersede(struct registry *registry, const struct entry *subject);
+/* Free empty tables, and the checks of services that are gone. */
+void pending_trim(struct registry *registry);
+
+/* ---- reports.c ---- */
+
+/* Returns false if the report is invalid, or CHECK is NULL or has no TTL. */
+bool reports_record_status(struct registry_request *request, struct entry *check,
+                           bool is_delivered);
+/* The members have accepted REQUEST, which replaces a stored one. */
+void reports_apply_maintenance(const struct registry_request *request);
+/* Returns false if REQUEST is invalid, or its token has not registered the service or the node. */
+bool reports_store_maintenance(const struct registry_request *request);
+/* The members have MAINTENANCE, as in struct entry, for the service ID or with "" for the node. */
+void reports_note_drain(struct registry *registry, const char *id, const cJSON *maintenance);
+
+/* ---- local_reads.c ---- */
+
+/* Respond, unless the token has registered nothing that REQUEST asks for. */
+bool local_reads_respond(const struct registry_request *request);
 
 /* ---- requests.c ---- */
 
 bool requests_intercept(void *context, struct agent_request *http);
-/* Relay the first waiting request, or refuse it. */
+/* Relay, store or refuse the first waiting request, or schedule a sync that it needs. */
 void requests_start(struct registry *registry);
-/* Respond to the current request, which a member has accepted. */
+/* Respond to the current request, which a member has accepted or the agent has stored. */
 void requests_finish(struct registry *registry);
-/* Fail the requests that have waited since ARRIVED_MS or longer. */
-void requests_fail_waiting(struct registry *registry, uint64_t arrived_ms, const char *why);
+/* Fail the waiting or the relayed requests. */
+void requests_fail(struct registry_requests *list, const char *why);
+/* Return true while a client's report to CHECK is being relayed. */
+bool requests_is_reporting(const struct registry *registry, const struct entry *check);
 /* Return true if the current request is a reload. */
 bool requests_is_reloading(const struct registry *registry);
 

@@ -1,8 +1,15 @@
 /*
- * Keeps the accepted entries in the file registrations.json of the data directory:
+ * Keeps the registry in the file registrations.json of the data directory:
  *
- *   {"synced_ms": 1700000000000, "format": 1, "generation": "...", "boot": "...", "entries": [
- *    {"kind": "service", "body": "{...}", "credentials": "...", "origin": "...", "lost": false}]}
+ *   {"format": 1, "generation": "...", "boot": "...", "networks": "any", "drains": {"web": "..."},
+ *    "entries": [ENTRY...], "pending": [ENTRY...], "host": [ENTRY]}
+ *
+ *   ENTRY: {"kind": "check", "body": "{...}", "credentials": "...", "origin": "...", "lost": false,
+ *           "replaces": true, "maintenance": "...", "report": {"status": "passing", "output": "",
+ *           "expires_ms": 1700000000000, "certain": true, "undelivered": true}}
+ *
+ * Release 0.6.0 reads the same format.  It ignores what it does not know, and for lack of its
+ * "synced_ms" registers all of "entries" again.
  *
  * A thread writes a new file and renames it, so a slow disk delays no heartbeat, report or
  * forwarded request.
@@ -20,10 +27,10 @@
 #include "server/base/log.h"
 #include "server/gateway/consul/agent/fields.h"
 #include "shared/base/check.h"
+#include "shared/base/clock.h"
 #include "shared/base/text.h"
 
 #define FILE_NAME "registrations.json"
-#define HOUR_MS   3600000
 #define FORMAT    1
 #define DELAY_MS  1000
 
@@ -37,42 +44,89 @@ struct store_write {
 
 /* ---- reading ---- */
 
+/* A wall clock that was set back must not extend the TTL. */
 static void
-load_entry(struct registry *registry, const cJSON *json, struct definition_error *error)
+load_report(struct entry *check, const cJSON *json, uint64_t now_ms, struct definition_error *error)
+{
+	uint64_t expires_ms = consul_stored_number(definition_field(json, "expiresms"));
+	uint64_t left_ms = expires_ms - MIN(expires_ms, clock_wall_ms(clock_real()));
+	enum synod_health status;
+
+	if (!entry_has_ttl(check) ||
+	    !consul_parse_status(definition_string(json, "status", error), &status))
+		return;
+	entry_report(check, status, definition_string(json, "output", error), now_ms);
+	check->report.expires_ms = MIN(check->report.expires_ms, now_ms + left_ms);
+	check->report.is_certain = definition_bool(json, "certain", error);
+	check->report.is_undelivered = definition_bool(json, "undelivered", error);
+}
+
+/* Without a TABLE, the entry is pending. */
+static void
+load_entry(struct registry *registry, struct entries *table, const cJSON *json,
+           struct definition_error *error)
 {
 	bool is_check =
 		strcmp(definition_string(json, "kind", error), entry_kind_name(ENTRY_CHECK)) == 0;
 	cJSON *body = cJSON_Parse(definition_string(json, "body", error));
 	struct entry *entry =
-		entries_add(&registry->accepted, is_check ? ENTRY_CHECK : ENTRY_SERVICE, body,
+		entries_add(table != NULL ? table : &registry->requests.proposed,
+	                    is_check ? ENTRY_CHECK : ENTRY_SERVICE, body,
 	                    cJSON_GetStringValue(definition_field(json, "credentials")),
 	                    cJSON_GetStringValue(definition_field(json, "origin")), error);
 
 	cJSON_Delete(body);
 	if (entry == NULL)
 		return;
+	load_report(entry, definition_object(json, "report", error), registry->agent->loop.now_ms,
+	            error);
+	entry_set_maintenance(entry, cJSON_Duplicate(definition_field(json, "maintenance"), true));
+	entry->replaces_checks = definition_bool(json, "replaces", error);
+	if (table == NULL) {
+		pending_move(registry, entry);
+		return;
+	}
 	entry->state = definition_bool(json, "lost", error) ? ENTRY_LOST : ENTRY_REGISTERED;
-	if (entry->state == ENTRY_LOST)
+	if (entry->state == ENTRY_LOST || entry->maintenance != NULL ||
+	    entry->report.is_undelivered)
 		updates_schedule(registry, entry);
+}
+
+static void
+load_table(struct registry *registry, struct entries *table, const cJSON *json, const char *name,
+           struct definition_error *error)
+{
+	const cJSON *entries = definition_array(json, name, error), *item;
+
+	cJSON_ArrayForEach(item, entries)
+	{
+		if (error->status == 0)
+			load_entry(registry, table, item, error);
+	}
 }
 
 static void
 decode(struct registry *registry, const char *text, struct definition_error *error)
 {
 	cJSON *json = cJSON_Parse(text);
-	const cJSON *entries = definition_array(json, "entries", error), *item;
+	const cJSON *drains = definition_object(json, "drains", error), *item;
+	const char *networks = cJSON_GetStringValue(definition_field(json, "networks"));
 
 	if (definition_integer(json, "format", error) != FORMAT)
 		definition_fail(error, 500, "the file is damaged, or from a later release");
 	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s",
 	         definition_string(json, "generation", error));
 	snprintf(registry->boot, REGISTRY_TEXT_SIZE, "%s", definition_string(json, "boot", error));
-	registry->synced_ms = consul_stored_number(cJSON_GetObjectItem(json, "synced_ms"));
-	cJSON_ArrayForEach(item, entries)
+	if (networks != NULL && ip_networks_parse(networks, &registry->monitors.networks) == NULL)
+		registry->networks = check_strdup(networks);
+	cJSON_ArrayForEach(item, drains)
 	{
-		if (error->status == 0)
-			load_entry(registry, item, error);
+		reports_note_drain(registry, item->string, item);
 	}
+	load_table(registry, &registry->accepted, json, "entries", error);
+	load_table(registry, &registry->host, json, "host", error);
+	load_table(registry, NULL, json, "pending", error);
+	entries_clear(&registry->requests.proposed);
 	cJSON_Delete(json);
 }
 
@@ -92,7 +146,12 @@ store_load(struct registry *registry, char why[AGENT_WHY_SIZE])
 		snprintf(why, AGENT_WHY_SIZE, "cannot open %.500s: %s", path, strerror(errno));
 		return false;
 	}
-	decode(registry, getdelim(&text, &capacity, '\0', file) > 0 ? text : "", &error);
+	if (getdelim(&text, &capacity, '\0', file) > 0 && text[strspn(text, " \t\r\n")] != '\0')
+		decode(registry, text, &error);
+	else if (ferror(file))
+		definition_fail(&error, 500, "%s", strerror(errno));
+	else
+		log_warning("%s is empty: starting without the registrations from the API", path);
 	fclose(file);
 	free(text);
 	if (error.status != 0)
@@ -105,22 +164,27 @@ store_load(struct registry *registry, char why[AGENT_WHY_SIZE])
 
 /* ---- writing ---- */
 
-static char *
-encode(const struct registry *registry)
+/* Later reports are not written, so after a crash the members may know better. */
+static void
+encode_report(const struct registry *registry, const struct ttl_report *report, cJSON *json)
 {
-	cJSON *json = cJSON_CreateObject(), *entries;
-	uint64_t synced_ms = registry->synced_ms;
-	char *text;
+	uint64_t now_ms = registry->agent->loop.now_ms;
+	bool is_last = report->is_undelivered || registry->agent->state == AGENT_STOPPING;
 
-	/* The exact time would cause a write with every sync. */
-	if (registry->agent->state == AGENT_RUNNING)
-		synced_ms -= synced_ms % HOUR_MS;
-	cJSON_AddNumberToObject(json, "synced_ms", (double)synced_ms);
-	cJSON_AddNumberToObject(json, "format", FORMAT);
-	cJSON_AddStringToObject(json, "generation", registry->generation);
-	cJSON_AddStringToObject(json, "boot", registry->boot);
-	entries = cJSON_AddArrayToObject(json, "entries");
-	ENTRIES_EACH (entry, &registry->accepted) {
+	cJSON_AddStringToObject(json, "status", synod_health_name(report->status));
+	cJSON_AddStringToObject(json, "output", report->output);
+	if (now_ms < report->expires_ms)
+		cJSON_AddNumberToObject(
+			json, "expires_ms",
+			(double)(clock_wall_ms(clock_real()) + report->expires_ms - now_ms));
+	cJSON_AddBoolToObject(json, "certain", report->is_certain && is_last);
+	cJSON_AddBoolToObject(json, "undelivered", report->is_undelivered);
+}
+
+static void
+encode_table(const struct registry *registry, const struct entries *table, cJSON *entries)
+{
+	ENTRIES_EACH (entry, table) {
 		cJSON *item = cJSON_CreateObject();
 
 		cJSON_AddStringToObject(item, "kind", entry_kind_name(entry->kind));
@@ -131,8 +195,34 @@ encode(const struct registry *registry)
 		if (entry->origin != NULL)
 			cJSON_AddStringToObject(item, "origin", entry->origin);
 		cJSON_AddBoolToObject(item, "lost", entry->state == ENTRY_LOST);
+		if (entry->replaces_checks)
+			cJSON_AddTrueToObject(item, "replaces");
+		if (entry->maintenance != NULL)
+			cJSON_AddItemReferenceToObject(item, "maintenance", entry->maintenance);
+		if (entry->report.output != NULL)
+			encode_report(registry, &entry->report,
+			              cJSON_AddObjectToObject(item, "report"));
 		cJSON_AddItemToArray(entries, item);
 	}
+}
+
+static char *
+encode(const struct registry *registry)
+{
+	cJSON *json = cJSON_CreateObject(), *pending;
+	char *text;
+
+	cJSON_AddNumberToObject(json, "format", FORMAT);
+	cJSON_AddStringToObject(json, "generation", registry->generation);
+	cJSON_AddStringToObject(json, "boot", registry->boot);
+	if (registry->networks != NULL)
+		cJSON_AddStringToObject(json, "networks", registry->networks);
+	cJSON_AddItemReferenceToObject(json, "drains", registry->drains);
+	encode_table(registry, &registry->accepted, cJSON_AddArrayToObject(json, "entries"));
+	encode_table(registry, &registry->host, cJSON_AddArrayToObject(json, "host"));
+	pending = cJSON_AddArrayToObject(json, "pending");
+	PENDING_EACH (table, registry)
+		encode_table(registry, table, pending);
 	text = cJSON_PrintUnformatted(json);
 	CHECK(text != NULL);
 	cJSON_Delete(json);
@@ -157,6 +247,7 @@ end_write(struct registry *registry, int error)
 	free(registry->store.write);
 	registry->store.write = NULL;
 	registry->review_ms = 0;
+	registry->store.has_failed = error != 0;
 	if (error == 0)
 		return;
 	snprintf(registry->requests.error, AGENT_WHY_SIZE,

@@ -1,46 +1,30 @@
-/* Compares the accepted entries with what the members hold (docs/internals/agent.md). */
+/* Asks the members what they hold, and carries out the reconciliation (docs/internals/agent.md). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/agent/registry/reconcile.h"
 #include "server/agent/registry/state.h"
 #include "server/base/interfaces.h"
 #include "server/base/log.h"
 #include "server/gateway/consul/agent/fields.h"
-#include "server/gateway/consul_format/machine.h"
 #include "shared/base/check.h"
-#include "shared/base/clock.h"
 
 #define RETRY_MS          1000
-#define DOUBT_MS          600000
-#define HOST_LOSS_MS      86400000 /* after this, the members may have deleted a silent host */
-
 #define LINK_LOCAL_PREFIX "169.254."
 
-struct listing {
-	const char *generation, *node, *warning;
-	const cJSON *services, *checks;
-	struct ip_networks networks;
+struct sync_response {
+	struct listing listing;
+	const char *generation, *node, *warning, *networks;
+	const cJSON *drains; /* NULL from members of release 0.6.0 */
 	uint64_t sequence;
-	uint64_t gap_ms; /* since the previous listing */
 };
 
 static void
 add_unwanted(struct registry *registry, enum agent_definition_kind kind, const char *id)
 {
-	cJSON_AddItemToArray(registry->sync.unwanted[kind], cJSON_CreateString(id));
-}
-
-/* Returns the number of IDs that it had. */
-static int
-clear_unwanted(struct registry *registry, enum agent_definition_kind kind)
-{
-	int count = cJSON_GetArraySize(registry->sync.unwanted[kind]);
-
-	cJSON_Delete(registry->sync.unwanted[kind]);
-	registry->sync.unwanted[kind] = cJSON_CreateArray();
-	return count;
+	cJSON_AddTrueToObject(registry->sync.unwanted[kind], id);
 }
 
 void
@@ -49,25 +33,23 @@ sync_withdraw(struct registry *registry, struct entry *entry)
 	log_info("deregistering %s \"%s\"", entry_kind_name(entry->kind), entry->id);
 	add_unwanted(registry, entry->kind, entry->id);
 	entries_remove(&registry->accepted, entry);
-	registry->sync.due_ms = 0;
+	registry->sync.due_ms = registry->store.due_ms = 0;
 }
 
 void
-sync_set_in_doubt(struct registry *registry, enum agent_definition_kind kind, const char *id,
-                  bool is_in_doubt)
+sync_soon(struct registry *registry)
 {
-	cJSON_DeleteItemFromObjectCaseSensitive(registry->sync.in_doubt[kind], id);
-	if (is_in_doubt)
-		cJSON_AddNumberToObject(registry->sync.in_doubt[kind], id,
-		                        (double)registry->agent->loop.now_ms);
+	registry->sync.due_ms =
+		MIN(registry->sync.due_ms, registry->agent->loop.now_ms + REGISTRY_RETRY_MS);
+	registry->review_ms = 0;
 }
 
 void
-sync_assume_loss(struct registry *registry)
+sync_before_updates(struct registry *registry)
 {
-	registry->sync.node = NODE_JOINING;
-	ENTRIES_EACH (entry, &registry->accepted)
-		updates_assume_loss(registry, entry);
+	if (!registry->sync.has_failed)
+		sync_soon(registry);
+	registry->sync.has_failed = true;
 }
 
 /* The results of an earlier boot say nothing about this one. */
@@ -89,203 +71,152 @@ note_problem(struct registry *registry, const char *prefix, const char *problem)
 /* ---- the response ---- */
 
 static bool
-parse_listing(const cJSON *json, struct listing *listing)
+parse_response(const cJSON *json, struct sync_response *response, struct ip_networks *networks)
 {
 	struct definition_error error = {0};
 
-	listing->generation = definition_string(json, "Generation", &error);
-	listing->node = definition_string(json, "Node", &error);
-	listing->warning = definition_string(json, "Warning", &error);
-	listing->services = definition_array(json, "Services", &error);
-	listing->checks = definition_object(json, "Checks", &error);
-	listing->sequence = consul_stored_number(definition_field(json, "Sequence"));
-	return ip_networks_parse(definition_string(json, "CheckNetworks", &error),
-	                         &listing->networks) == NULL &&
-	       error.status == 0 && listing->services != NULL && listing->checks != NULL &&
-	       strlen(listing->generation) < REGISTRY_TEXT_SIZE;
+	response->generation = definition_string(json, "Generation", &error);
+	response->node = definition_string(json, "Node", &error);
+	response->warning = definition_string(json, "Warning", &error);
+	response->networks = definition_string(json, "CheckNetworks", &error);
+	response->listing.services = definition_array(json, "Services", &error);
+	response->listing.checks = definition_object(json, "Checks", &error);
+	response->drains = definition_object(json, "Maintenance", &error);
+	response->sequence = consul_stored_number(definition_field(json, "Sequence"));
+	return ip_networks_parse(response->networks, networks) == NULL && error.status == 0 &&
+	       response->listing.services != NULL && response->listing.checks != NULL &&
+	       strlen(response->generation) < REGISTRY_TEXT_SIZE;
 }
 
-/* A quota deletes single records of a silent host, but an operator's removal leaves none. */
-static bool
-may_be_evicted(const struct listing *listing)
-{
-	return listing->gap_ms >= HOST_TIMEOUT_MS &&
-	       (strcmp(listing->node, "removed") != 0 || listing->services->child != NULL);
-}
-
+/* SENT has the IDs that this sync was to remove.  The removal of others must not wait. */
 static void
-follow_node(struct registry *registry, const struct listing *listing)
+take_step(struct registry *registry, const struct reconcile_step *step, cJSON *const sent[2])
 {
-	bool is_removed = strcmp(listing->node, "removed") == 0;
+	uint64_t now_ms = registry->agent->loop.now_ms;
+	struct entry *entry = step->entry;
 
-	if (registry->sync.node == NODE_IN_USE ||
-	    (listing->gap_ms >= HOST_LOSS_MS && registry->sync.node != NODE_REMOVED) ||
-	    (is_removed && may_be_evicted(listing) && registry->sync.node == NODE_JOINED) ||
-	    strcmp(registry->generation, listing->generation) != 0) {
-		if (registry->generation[0] != '\0')
-			log_info("registering everything again: the members may have lost this "
-			         "host");
-		sync_assume_loss(registry);
-		if (is_removed)
-			registry->sync.due_ms = 0;
-	}
-	if (strcmp(listing->node, "registered") == 0) {
-		registry->sync.node = NODE_JOINED;
-	} else if (is_removed && registry->sync.node == NODE_JOINED) {
-		log_warning("an operator has removed this host: reload or restart the agent to add "
-		            "it again");
-		registry->sync.node = NODE_REMOVED;
-	}
-	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s", listing->generation);
-	registry->synced_ms = clock_wall_ms(clock_real());
-}
-
-/* Return the entry for an ID that the members hold.  If there is none, the next sync removes it. */
-static struct entry *
-match(struct registry *registry, enum agent_definition_kind kind, const char *id)
-{
-	struct entry *entry = entries_find(&registry->accepted, kind, id);
-
-	if (entry != NULL)
-		entry->is_listed = true;
-	else
-		add_unwanted(registry, kind, id);
-	return entry;
-}
-
-static void
-compare_status(struct registry *registry, struct entry *entry, const char *text)
-{
-	enum synod_health stored = SYNOD_CRITICAL;
-
-	if (text != NULL)
-		consul_parse_status(text, &stored);
-	monitor_start(&entry->monitor, &registry->monitors, entry->parsed.items[0]);
-	if (registry->phase == REGISTRY_UNSYNCED && !has_rebooted(registry))
-		monitor_resume(&entry->monitor, stored);
-	if (monitor_is_current(&entry->monitor) && entry->monitor.status != stored &&
-	    entry->failures == 0)
-		updates_schedule(registry, entry);
-}
-
-/*
- * Forget what an operator has removed.  But if the members have an unknown check in place of a
- * known one, a registration whose response was lost may have replaced it.  Returns true if a
- * service lacks one of its checks.
- */
-static bool
-handle_unlisted(struct registry *registry, struct entry *entry)
-{
-	const struct entry *service =
-		entries_find(&registry->accepted, ENTRY_SERVICE, entry->service_id);
-	bool has_record = service != NULL && service->is_listed;
-
-	if (entry->state == ENTRY_REGISTERED &&
-	    ((has_record && registry->sync.unwanted[ENTRY_CHECK]->child != NULL) ||
-	     (service != NULL && service->state == ENTRY_LOST)))
+	switch (step->action) {
+	case RECONCILE_REGISTER:
+		log_info("registering %s \"%s\" again", entry_kind_name(step->kind), step->id);
 		updates_assume_loss(registry, entry);
-	if (entry->state == ENTRY_REGISTERED || (service == NULL && entry->service_id[0] != '\0')) {
-		log_info("forgetting %s \"%s\": it was removed from the catalog",
-		         entry_kind_name(entry->kind), entry->id);
-		entries_remove(&registry->accepted, entry);
-		return false;
+		break;
+	case RECONCILE_REPORT:
+		if (entry->failures == 0)
+			updates_schedule(registry, entry);
+		break;
+	case RECONCILE_ADOPT: entry_report(entry, entry->listed.status, "", now_ms); break;
+	case RECONCILE_MARK_CRITICAL: entry_note_status(entry, SYNOD_CRITICAL, now_ms); break;
+	case RECONCILE_DEREGISTER: sync_withdraw(registry, entry); break;
+	case RECONCILE_REMOVE:
+		add_unwanted(registry, step->kind, step->id);
+		if (cJSON_GetObjectItemCaseSensitive(sent[step->kind], step->id) == NULL)
+			registry->sync.due_ms = 0;
+		break;
 	}
-	if (has_record && service->refusal / 100 == 4)
-		add_unwanted(registry, ENTRY_SERVICE, service->id);
-	return has_record;
 }
 
 static void
-settle_doubts(struct registry *registry, enum agent_definition_kind kind)
+apply_listing(struct registry *registry, const struct listing *listing)
 {
-	cJSON *all = registry->sync.in_doubt[kind];
+	struct reconcile_plan plan =
+		reconcile(&registry->accepted, listing, registry->agent->loop.now_ms);
+	cJSON *sent[2];
 
-	for (cJSON *item = all->child, *next; item != NULL; item = next) {
-		struct entry *entry = entries_find(&registry->accepted, kind, item->string);
-		bool is_missing = entry != NULL && !entry->is_listed;
-
-		next = item->next;
-		if (is_missing)
-			updates_assume_loss(registry, entry);
-		if (is_missing ||
-		    (double)registry->agent->loop.now_ms > item->valuedouble + DOUBT_MS)
-			cJSON_Delete(cJSON_DetachItemViaPointer(all, item));
+	for (int kind = ENTRY_SERVICE; kind <= ENTRY_CHECK; kind++) {
+		sent[kind] = registry->sync.unwanted[kind];
+		registry->sync.unwanted[kind] = cJSON_CreateObject();
 	}
+	for (size_t i = 0; i < plan.count; i++)
+		take_step(registry, &plan.steps[i], sent);
+	cJSON_Delete(sent[ENTRY_SERVICE]);
+	cJSON_Delete(sent[ENTRY_CHECK]);
+	free(plan.steps);
+	pending_trim(registry);
 }
 
-/* Without a check, nothing would keep a dead instance that an operator removed out of lookups. */
+/* Without members, a check waits if the files have changed it, or check_networks is unknown. */
 static void
-restore_checked_services(struct registry *registry)
+start_monitors(struct registry *registry, bool is_listed)
 {
 	ENTRIES_EACH (entry, &registry->accepted) {
-		struct entry *service =
-			entries_find(&registry->accepted, ENTRY_SERVICE, entry->service_id);
+		const struct entries *files = &registry->files.proposed;
+		const struct entry *next = entries_find(files, entry->kind, entry->id);
+		bool is_replaced =
+			next != NULL ? strcmp(next->text, entry->text) != 0 : entry->origin != NULL;
 
-		if (entry->kind == ENTRY_CHECK && service != NULL && !service->is_listed)
-			updates_assume_loss(registry, service);
+		if (entry->kind != ENTRY_CHECK ||
+		    (!is_listed && (is_replaced || registry->networks == NULL)))
+			continue;
+		monitor_start(&entry->monitor, &registry->monitors, entry->parsed.items[0]);
+		if (is_listed && registry->phase == REGISTRY_UNSYNCED && !has_rebooted(registry))
+			monitor_resume(&entry->monitor, entry->listed.status);
 	}
 }
 
+/* The members are back, so nothing waits for its next attempt. */
 static void
-compare(struct registry *registry, const struct listing *listing)
+retry_now(struct registry *registry, const struct entries *table)
 {
-	bool is_incomplete = false;
-	const cJSON *item;
-
-	ENTRIES_EACH (entry, &registry->accepted)
-		entry->is_listed = false;
-	cJSON_ArrayForEach(item, listing->services)
-	{
-		if (cJSON_IsString(item))
-			match(registry, ENTRY_SERVICE, item->valuestring);
-	}
-	cJSON_ArrayForEach(item, listing->checks)
-	{
-		struct entry *entry = match(registry, ENTRY_CHECK, item->string);
-
-		if (entry != NULL)
-			compare_status(registry, entry, cJSON_GetStringValue(item));
-	}
-	settle_doubts(registry, ENTRY_SERVICE);
-	settle_doubts(registry, ENTRY_CHECK);
-	if (may_be_evicted(listing))
-		restore_checked_services(registry);
-	ENTRIES_EACH (entry, &registry->accepted)
-		if (!entry->is_listed)
-			is_incomplete |= handle_unlisted(registry, entry);
-	/* Without its outdated checks too, such a service would pass. */
-	if (is_incomplete)
-		clear_unwanted(registry, ENTRY_CHECK);
-}
-
-static void
-on_listing(struct registry *registry, const struct listing *listing)
-{
-	int removed =
-		clear_unwanted(registry, ENTRY_SERVICE) + clear_unwanted(registry, ENTRY_CHECK);
-	uint64_t now_ms = registry->agent->loop.now_ms;
-
-	registry->sync.due_ms = now_ms + REGISTRY_SYNC_MS;
-	registry->monitors.networks = listing->networks;
-	if (listing->sequence > registry->sync.sequence)
-		registry->sync.sequence = listing->sequence;
-	if (!registry->sync.is_minimal)
-		note_problem(registry, "", listing->warning);
-	follow_node(registry, listing);
-	compare(registry, listing);
-	memcpy(registry->boot, registry->current_boot, REGISTRY_TEXT_SIZE);
-	if (removed == 0 && (registry->sync.unwanted[ENTRY_SERVICE]->child != NULL ||
-	                     registry->sync.unwanted[ENTRY_CHECK]->child != NULL))
-		registry->sync.due_ms = 0;
-	/* The members are back, so nothing waits for its next attempt. */
-	ENTRIES_EACH (entry, &registry->accepted)
-		if (registry->sync.has_failed && entry->failures > 0)
+	ENTRIES_EACH (entry, table)
+		if (entry->failures > 0 && (entry->refusal == 0 || entry->refusal == 500))
 			updates_schedule(registry, entry);
+}
+
+/* Most syncs change nothing, and must not write the file for the sake of a later TTL. */
+static void
+remember(struct registry *registry, const struct sync_response *response)
+{
+	cJSON *drains = response->drains != NULL ? cJSON_Duplicate(response->drains, true)
+	                                         : cJSON_CreateObject();
+
+	if (registry->phase == REGISTRY_UNSYNCED || response->listing.is_new_generation ||
+	    strcmp(registry->networks, response->networks) != 0 ||
+	    !cJSON_Compare(drains, registry->drains, true))
+		store_schedule(registry);
+	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s", response->generation);
+	free(registry->networks);
+	registry->networks = check_strdup(response->networks);
+	cJSON_Delete(registry->drains);
+	registry->drains = drains;
+}
+
+static void
+on_response(struct registry *registry, struct sync_response *response)
+{
+	registry->sync.due_ms = registry->agent->loop.now_ms + REGISTRY_SYNC_MS;
+	registry->sync.sequence = MAX(registry->sync.sequence, response->sequence);
+	if (!registry->sync.is_minimal)
+		note_problem(registry, "", response->warning);
+	/* The node returns before its services, so that it is complete when they do. */
+	if (strcmp(response->node, "removed") == 0) {
+		log_warning("registering this host again: it was removed from the catalog");
+		registry->sync.due_ms = 0;
+	}
+	registry->sync.is_joined = strcmp(response->node, "registered") == 0;
+	response->listing.is_new_generation =
+		strcmp(registry->generation, response->generation) != 0;
+	remember(registry, response);
+	apply_listing(registry, &response->listing);
+	start_monitors(registry, true);
+	memcpy(registry->boot, registry->current_boot, REGISTRY_TEXT_SIZE);
+	if (registry->sync.has_failed) {
+		retry_now(registry, &registry->accepted);
+		PENDING_EACH (table, registry)
+			retry_now(registry, table);
+	}
 	if (registry->phase == REGISTRY_UNSYNCED)
 		registry->phase = REGISTRY_STARTING;
 	registry->sync.is_minimal = registry->sync.has_failed = false;
 	registry->agent->problem[0] = '\0';
-	store_schedule(registry);
+}
+
+static void
+retry_later(struct registry *registry)
+{
+	registry->sync.has_failed = true;
+	registry->sync.due_ms = registry->agent->loop.now_ms + RETRY_MS;
+	if (registry->phase == REGISTRY_UNSYNCED)
+		start_monitors(registry, false);
 }
 
 /* A refused token or bad metadata must not stop the checks, so a minimal sync follows. */
@@ -298,37 +229,33 @@ on_failure(struct registry *registry, const struct call_response *response)
 		note_problem(registry, "cannot register this host: ",
 		             status != 200 ? (const char *)response->body.bytes
 		                           : "the member's response is invalid");
-	for (int kind = ENTRY_SERVICE; kind <= ENTRY_CHECK && response->outcome == CALL_LOST;
-	     kind++)
-		for (const cJSON *id = registry->sync.unwanted[kind]->child; id != NULL;
-		     id = id->next)
-			sync_set_in_doubt(registry, kind, id->valuestring, true);
-	if (status == 409) {
-		sync_assume_loss(registry);
-		registry->sync.node = NODE_IN_USE;
-	}
+	if (status == 409)
+		registry->sync.is_joined = false;
 	registry->sync.is_minimal = !registry->sync.is_minimal && status >= 400 && status <= 403;
 	if (!registry->sync.is_minimal && status != 429 && (status < 500 || status == 501)) {
 		memcpy(registry->agent->problem, registry->sync.problem, AGENT_WHY_SIZE);
 		log_defuse(registry->agent->problem);
 	}
-	registry->sync.has_failed |= !registry->sync.is_minimal;
-	registry->sync.due_ms =
-		registry->sync.is_minimal ? 0 : registry->agent->loop.now_ms + RETRY_MS;
+	if (registry->sync.is_minimal)
+		registry->sync.due_ms = 0;
+	else
+		retry_later(registry);
 }
 
 static void
 on_synced(void *context, const struct call_response *response)
 {
-	struct registry *registry = registry_end_call(context, response);
+	struct registry *registry = registry_end_call(context);
 	cJSON *json = cJSON_Parse((const char *)response->body.bytes);
-	uint64_t now_ms = clock_wall_ms(clock_real());
-	struct listing listing = {.gap_ms = now_ms - MIN(now_ms, registry->synced_ms)};
+	struct sync_response parsed;
+	struct ip_networks networks;
 
-	if (response->status == 200 && parse_listing(json, &listing))
-		on_listing(registry, &listing);
-	else
+	if (response->status == 200 && parse_response(json, &parsed, &networks)) {
+		registry->monitors.networks = networks;
+		on_response(registry, &parsed);
+	} else {
 		on_failure(registry, response);
+	}
 	cJSON_Delete(json);
 }
 
@@ -343,14 +270,13 @@ add_removals(const struct registry *registry, enum agent_definition_kind kind, c
 
 	cJSON_ArrayForEach(item, registry->sync.unwanted[kind])
 	{
-		const struct entry *entry =
-			entries_find(&registry->accepted, kind, item->valuestring);
+		const struct entry *entry = entries_find(&registry->accepted, kind, item->string);
 		bool is_proposed = is_loading && entries_find(&registry->files.proposed, kind,
-		                                              item->valuestring) != NULL;
+		                                              item->string) != NULL;
 
 		if (entry == NULL ? !is_proposed
 		                  : entry->state == ENTRY_LOST && entry->refusal != 0)
-			cJSON_AddItemToArray(ids, cJSON_CreateString(item->valuestring));
+			cJSON_AddItemToArray(ids, cJSON_CreateString(item->string));
 	}
 }
 
@@ -383,12 +309,16 @@ void
 sync_start(struct registry *registry)
 {
 	bool is_minimal = registry->sync.is_minimal;
-	cJSON *json = cJSON_CreateObject();
+	cJSON *json;
 	char *body;
 
-	cJSON_AddBoolToObject(json, "Join",
-	                      registry->sync.node == NODE_JOINING ||
-	                              registry->sync.node == NODE_IN_USE);
+	/* An attempt could take long, and the clients' requests would wait for it. */
+	if (agent_contact(registry->agent) != CONTACT_READY) {
+		retry_later(registry);
+		return;
+	}
+	json = cJSON_CreateObject();
+	cJSON_AddBoolToObject(json, "Join", !registry->sync.is_joined);
 	if (!is_minimal) {
 		cJSON_AddItemReferenceToObject(json, "Meta", registry->files.node_meta);
 		add_addresses(cJSON_AddArrayToObject(json, "Addresses"));

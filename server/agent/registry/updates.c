@@ -1,15 +1,14 @@
-/* Sends the definitions and the check results that the members lack, until they accept them. */
+/* Sends the definitions, statuses and maintenance that the members lack, until they accept them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/agent/forward/channel.h"
 #include "server/agent/registry/state.h"
 #include "server/base/log.h"
-#include "shared/base/check.h"
 #include "shared/base/json_writer.h"
 
-#define RETRY_MS        250
 #define RETRY_DOUBLINGS 6
 #define LOG_PERIOD      30 /* failures: five minutes */
 #define REPORT_PATH     "/v1/agent/check/update/"
@@ -17,7 +16,11 @@
 void
 updates_schedule(struct registry *registry, struct entry *entry)
 {
-	entry->due_ms = MIN(entry->due_ms, registry->agent->loop.now_ms);
+	/* The services must not return before a failing check of their node. */
+	bool goes_first = entry->kind == ENTRY_CHECK && entry->service_id[0] == '\0' &&
+	                  entry->state != ENTRY_REGISTERED;
+
+	entry->due_ms = goes_first ? 0 : MIN(entry->due_ms, registry->agent->loop.now_ms);
 	registry->review_ms = 0;
 }
 
@@ -36,7 +39,11 @@ earliest(const struct entries *table, struct entry *found)
 struct entry *
 updates_next(const struct registry *registry)
 {
-	return earliest(&registry->accepted, earliest(&registry->files.proposed, NULL));
+	struct entry *found = earliest(&registry->files.proposed, earliest(&registry->host, NULL));
+
+	PENDING_EACH (table, registry)
+		found = earliest(table, found);
+	return earliest(&registry->accepted, found);
 }
 
 void
@@ -59,7 +66,8 @@ retry_later(struct registry *registry, struct entry *entry, const char *verb,
             const struct call_response *response)
 {
 	uint64_t now_ms = registry->agent->loop.now_ms;
-	uint64_t wait_ms = MIN(RETRY_MS << MIN(entry->failures, RETRY_DOUBLINGS), REGISTRY_SYNC_MS);
+	uint64_t wait_ms =
+		MIN(REGISTRY_RETRY_MS << MIN(entry->failures, RETRY_DOUBLINGS), REGISTRY_SYNC_MS);
 	unsigned refusal = response->outcome == CALL_ANSWERED ? response->status : 0;
 	char text[AGENT_WHY_SIZE];
 
@@ -74,32 +82,65 @@ retry_later(struct registry *registry, struct entry *entry, const char *verb,
 		memcpy(registry->requests.error, text, sizeof text);
 	/* A failed attempt can take long, so the clients' requests go first. */
 	if (response->status >= 500)
-		registry->resume_ms = now_ms + RETRY_MS;
+		registry->resume_ms = now_ms + REGISTRY_RETRY_MS;
 	entry->refusal = refusal;
 	entry->failures++;
 	entry->due_ms = now_ms + wait_ms;
 }
 
+/* Return true if the members will not accept the same request later.  A quota can be raised. */
+static bool
+is_final(const struct call_response *response)
+{
+	return response->status / 100 == 4 && response->status != 408 && response->status != 409 &&
+	       response->status != 429;
+}
+
+static void
+log_dropped(const char *what, const char *id, const char *reason)
+{
+	char text[AGENT_WHY_SIZE];
+
+	snprintf(text, sizeof text, "dropping the stored %s of \"%.400s\": %.500s", what, id,
+	         reason);
+	log_defuse(text);
+	log_error("%s", text);
+}
+
 /* ---- registrations ---- */
 
 static void
-accept_one(struct registry *registry, struct entries *table, struct entry *entry)
+accept_one(struct registry *registry, struct entry *entry, bool restarts_ttl)
 {
-	if (table != &registry->accepted)
-		entry = entries_move(table, entry, &registry->accepted);
+	uint64_t now_ms = registry->agent->loop.now_ms;
+	bool is_unchanged;
+
+	if (entry->table != &registry->accepted)
+		entry = entries_move(entry, &registry->accepted);
+	is_unchanged = entry->state == ENTRY_REGISTERED && entry->failures == 0;
 	entry->state = ENTRY_REGISTERED;
 	entry->failures = entry->refusal = 0;
+	entry->replaces_checks = false;
 	if (entry->kind == ENTRY_CHECK)
 		monitor_start(&entry->monitor, &registry->monitors, entry->parsed.items[0]);
-	/* The record may be new, even if the entry is not. */
-	updates_schedule(registry, entry);
+	if (restarts_ttl && entry_has_ttl(entry))
+		entry_restart_ttl(entry, now_ms);
+	/* The record may be new, even if the entry is not.  But a report would rewrite it. */
+	if (entry->kind == ENTRY_SERVICE || !is_unchanged || entry->report.is_undelivered)
+		updates_schedule(registry, entry);
+	else if (entry_status(entry, now_ms).is_certain)
+		sync_soon(registry);
 }
 
 void
-updates_accept(struct registry *registry, struct entries *table, struct entry *entry)
+updates_accept(struct registry *registry, struct entry *entry)
 {
+	struct entries *table = entry->table;
+	bool is_fresh = table == &registry->requests.proposed || table == &registry->files.proposed;
 	struct entry *lost = NULL;
 
+	if (entry->replaces_checks)
+		entries_remove_checks(&registry->accepted, entry, table);
 	ENTRIES_EACH (old, &registry->accepted) {
 		if (!entry_belongs_to(old, entry) ||
 		    entries_find(table, ENTRY_CHECK, old->id) != NULL)
@@ -111,42 +152,118 @@ updates_accept(struct registry *registry, struct entries *table, struct entry *e
 	}
 	ENTRIES_EACH (check, table)
 		if (entry_belongs_to(check, entry))
-			accept_one(registry, table, check);
-	accept_one(registry, table, entry);
+			accept_one(registry, check, is_fresh);
+	accept_one(registry, entry, is_fresh);
 	updates_assume_loss(registry, lost);
+	pending_trim(registry);
 	store_schedule(registry);
 }
 
-static struct entries *
-table_of(struct registry *registry, const struct entry *entry)
+static bool
+is_pending(const struct registry *registry, const struct entry *entry)
 {
-	return entry->state == ENTRY_PROPOSED ? &registry->files.proposed : &registry->accepted;
+	return entry->state == ENTRY_PROPOSED && entry->table != &registry->files.proposed;
+}
+
+static void
+drop_pending(struct registry *registry, struct entry *entry, const char *reason)
+{
+	log_dropped("registration", entry->id, reason);
+	entries_remove_checks(entry->table, entry, NULL);
+	entries_remove(entry->table, entry);
+	pending_trim(registry);
+	store_schedule(registry);
 }
 
 static void
 on_registered(void *context, const struct call_response *response)
 {
-	struct registry *registry = registry_end_call(context, response);
+	struct registry *registry = registry_end_call(context);
 	struct entry *entry = registry->subject;
 
 	if (response->status == 200)
-		updates_accept(registry, table_of(registry, entry), entry);
+		updates_accept(registry, entry);
+	else if (is_pending(registry, entry) && is_final(response))
+		drop_pending(registry, entry, (const char *)response->body.bytes);
 	else
 		retry_later(registry, entry, "register", response);
+}
+
+/* Return false with ERROR if the table of accepted entries cannot take ENTRY with its checks. */
+static bool
+has_space(const struct registry *registry, const struct entry *entry, const char *text,
+          struct definition_error *error)
+{
+	cJSON *body = cJSON_Parse(text);
+	struct entries added;
+	bool fits;
+
+	entries_init(&added);
+	fits = entries_add(&added, entry->kind, body, NULL, NULL, error) != NULL &&
+	       entries_have_space(&registry->accepted, &added, error);
+	entries_clear(&added);
+	cJSON_Delete(body);
+	return fits;
 }
 
 static void
 start_registration(struct registry *registry, struct entry *entry)
 {
-	char *body = entries_encode(table_of(registry, entry), entry, &registry->accepted);
+	char *body = entries_encode(entry, &registry->accepted, registry->agent->loop.now_ms);
 	const char *target = "/v1/agent/check/register";
+	struct definition_error error;
 
 	if (entry->kind == ENTRY_SERVICE)
-		target = entry->state == ENTRY_LOST
+		target = entry->state == ENTRY_LOST || entry->replaces_checks
 		                 ? "/v1/agent/service/register?replace-existing-checks"
 		                 : "/v1/agent/service/register";
-	registry_call(registry, target, entry->credentials, false, slice_of(body), on_registered);
+	if (is_pending(registry, entry) && !has_space(registry, entry, body, &error))
+		drop_pending(registry, entry, error.text);
+	else
+		registry_call(registry, target, entry->credentials, false, slice_of(body),
+		              on_registered);
 	free(body);
+}
+
+/* ---- maintenance ---- */
+
+static void
+on_maintained(void *context, const struct call_response *response)
+{
+	struct registry *registry = registry_end_call(context);
+	struct entry *entry = registry->subject;
+
+	/* The service has just been removed, and will return. */
+	if (response->status == 404)
+		sync_soon(registry);
+	if (response->status == 200) {
+		reports_note_drain(registry, entry->table == &registry->host ? "" : entry->id,
+		                   entry->maintenance);
+	} else if (is_final(response) && response->status != 404) {
+		log_dropped("maintenance", entry->id, (const char *)response->body.bytes);
+	} else {
+		retry_later(registry, entry, "change the maintenance of", response);
+		return;
+	}
+	entry_set_maintenance(entry, NULL);
+	entry->failures = entry->refusal = 0;
+	registry->store.due_ms = 0;
+}
+
+static void
+start_maintenance(struct registry *registry, const struct entry *entry)
+{
+	const char *reason = cJSON_GetStringValue(entry->maintenance);
+	bool is_host = entry->table == &registry->host;
+	struct buffer target = {0};
+
+	text_format(&target, "/v1/agent/%s", is_host ? "maintenance" : "service/maintenance/");
+	call_escape(&target, is_host ? "" : entry->id);
+	text_format(&target, "?enable=%s", reason != NULL ? "true&reason=" : "false");
+	call_escape(&target, reason != NULL ? reason : "");
+	registry_call(registry, (const char *)target.bytes, entry->credentials, false, slice_of(""),
+	              on_maintained);
+	buffer_fini(&target);
 }
 
 /* ---- reports ---- */
@@ -154,37 +271,45 @@ start_registration(struct registry *registry, struct entry *entry)
 static void
 on_reported(void *context, const struct call_response *response)
 {
-	struct registry *registry = registry_end_call(context, response);
+	struct registry *registry = registry_end_call(context);
 	struct entry *entry = registry->subject;
+	struct ttl_report *report = &entry->report;
 
-	if (response->status == 200) {
-		entry->failures = entry->refusal = 0;
+	if (response->status != 200) {
+		/* A sync needs no token to store a failure, and finds a missing check. */
+		if (response->outcome == CALL_ANSWERED && entry->failures == 0)
+			sync_soon(registry);
+		retry_later(registry, entry, "report", response);
 		return;
 	}
-	/* A sync needs no token to store a failure, and finds out whether the check was removed. */
-	if (response->outcome == CALL_ANSWERED && entry->failures == 0)
-		registry->sync.due_ms =
-			MIN(registry->sync.due_ms, registry->agent->loop.now_ms + RETRY_MS);
-	retry_later(registry, entry, "report", response);
+	entry->failures = entry->refusal = 0;
+	if (!entry_has_ttl(entry) || entry->due_ms != DEADLINE_NEVER)
+		return;
+	report->is_undelivered = false;
+	registry->store.due_ms = 0;
+	/* The members have restarted the whole TTL, but the report ends earlier. */
+	if (registry->reported_status != SYNOD_CRITICAL)
+		entry->due_ms = report->expires_ms;
 }
 
 static void
-start_report(struct registry *registry, const struct entry *entry)
+start_report(struct registry *registry, struct entry *entry, const struct check_status *current)
 {
 	struct json_writer body = {0};
 	struct buffer target = {0};
 
-	buffer_append(&target, REPORT_PATH, strlen(REPORT_PATH));
+	text_format(&target, REPORT_PATH);
 	call_escape(&target, entry->id);
-	buffer_append(&target, "", 1);
-	CHECK(!target.failed);
 	json_open(&body, NULL, '{');
-	json_string(&body, "Status", synod_health_name(entry->monitor.status));
-	json_string(&body, "Output", entry->monitor.output);
+	json_string(&body, "Status", synod_health_name(current->status));
+	json_string(&body, "Output", current->output);
 	json_number(&body, "Sequence", registry_next_sequence(registry));
 	json_close(&body, '}');
-	registry_call(registry, (const char *)target.bytes, entry->credentials, true,
-	              json_slice(&body), on_reported);
+	registry->reported = entry;
+	registry->reported_status = current->status;
+	/* With the key, the members expect the result of a probe or a script. */
+	registry_call(registry, (const char *)target.bytes, entry->credentials,
+	              !entry_has_ttl(entry), json_slice(&body), on_reported);
 	json_fini(&body);
 	buffer_fini(&target);
 }
@@ -192,10 +317,20 @@ start_report(struct registry *registry, const struct entry *entry)
 void
 updates_start(struct registry *registry, struct entry *entry)
 {
+	uint64_t now_ms = registry->agent->loop.now_ms;
+	struct check_status current = {0};
+
+	if (entry->kind == ENTRY_CHECK)
+		current = entry_status(entry, now_ms);
 	registry->subject = entry;
 	entry->due_ms = DEADLINE_NEVER;
 	if (entry->state != ENTRY_REGISTERED)
 		start_registration(registry, entry);
-	else if (monitor_is_current(&entry->monitor))
-		start_report(registry, entry);
+	else if (entry->maintenance != NULL)
+		start_maintenance(registry, entry);
+	else if (current.is_certain && entry_has_ttl(entry) &&
+	         requests_is_reporting(registry, entry))
+		entry->due_ms = now_ms + REGISTRY_RETRY_MS;
+	else if (current.is_certain)
+		start_report(registry, entry, &current);
 }

@@ -1,200 +1,25 @@
-/* The registry against a scripted member: this file replaces the forwarder, and sets the clock. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+/* The registry against a scripted member. */
+#include "tests/support/agent_registry_rig.h"
 
-#include <cmocka.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include "server/agent/registry/state.h"
-#include "server/gateway/consul_format/machine.h"
-#include "shared/base/check.h"
-#include "tests/support/scratch.h"
-
-/* JSON has apostrophes in place of quotes. */
-#define REGISTER "/v1/agent/service/register"
-#define AGAIN    REGISTER "?replace-existing-checks"
-#define REPORT   "/v1/agent/check/update/c"
-#define SYNC     "/v1/agent/sync"
+#define REPORT "/v1/agent/check/update/c"
 #define WEB_WITH(options)                                                                          \
 	"{'Name':'web','Check':{'CheckID':'c','TCP':'127.0.0.1:1','Interval':'1h'" options "}}"
-#define WEB             WEB_WITH(",'Status':'passing'")
-#define HAS_WEB(status) "'Services':['web'],'Checks':{'c':'" status "'}"
-#define HAS_NOTHING     "'Services':[],'Checks':{}"
-#define NO_REMOVALS     "'RemoveServices':[],'RemoveChecks':[]"
-#define LOST            0 /* in place of a status */
-#define DAY_MS          86400000
-#define TEXT_SIZE       2048
-
-static struct call {
-	char target[TEXT_SIZE], credentials[TEXT_SIZE], body[TEXT_SIZE];
-	call_done *done;
-	void *context;
-} sent;
-
-static struct {
-	struct agent_request http;
-	char path[TEXT_SIZE], body[TEXT_SIZE];
-	const char *token;
-	unsigned status;
-} client;
-
-static struct agent agent;
-static struct registry *registry;
-static char directory[256], state_path[300], why[AGENT_WHY_SIZE];
-static const char *generation, *node;
-
-static char *
-replace(char *text, char from, char to)
-{
-	for (char *c = text; (c = strchr(c, from)) != NULL;)
-		*c = to;
-	return text;
-}
-
-/* ---- the forwarder ---- */
-
-struct call *
-call_start(struct agent *own_agent, const struct call_options *options, call_done *done,
-           void *context)
-{
-	(void)own_agent;
-	assert_null(sent.done);
-	sent = (struct call){.done = done, .context = context};
-	snprintf(sent.target, TEXT_SIZE, "%s", options->target);
-	snprintf(sent.credentials, TEXT_SIZE, "%s",
-	         options->credentials != NULL ? options->credentials : "");
-	memcpy(sent.body, options->body.bytes, options->body.size);
-	replace(sent.body, '"', '\'');
-	return &sent;
-}
-
-void
-call_cancel(struct call *call)
-{
-	if (call != NULL)
-		call->done = NULL;
-}
-
-char *
-call_credentials(const char *token)
-{
-	return strdup(token);
-}
-
-void
-call_escape(struct buffer *target, const char *text)
-{
-	buffer_append(target, text, strlen(text));
-}
-
-char *
-agent_request_parameter(const struct agent_request *request, const char *name)
-{
-	return strstr(request->path, name) != NULL ? strdup("") : NULL;
-}
-
-char *
-agent_request_credentials(const struct agent_request *request)
-{
-	(void)request;
-	return strdup(client.token);
-}
-
-struct call *
-agent_request_relay(struct agent_request *request, const char *fields, struct slice body,
-                    call_done *done, void *context)
-{
-	return call_start(
-		&agent,
-		&(struct call_options){METHOD_PUT, request->path, client.token, fields, body}, done,
-		context);
-}
-
-void
-agent_request_respond(struct agent_request *request, unsigned status, const char *text)
-{
-	(void)request;
-	client.status = status;
-	snprintf(why, sizeof why, "%s", text);
-}
-
-void
-agent_request_pass(struct agent_request *request, const struct call_response *response)
-{
-	agent_request_respond(request, response->status, "");
-}
-
-/* ---- helpers ---- */
-
-static void
-turn(void)
-{
-	do {
-		store_wait(registry);
-		agent.hooks.turn(registry);
-	} while (registry->store.write != NULL);
-}
-
-static void
-advance(uint64_t milliseconds)
-{
-	agent.loop.now_ms += milliseconds;
-	turn();
-}
+#define WEB               WEB_WITH(",'Status':'passing'")
+#define HAS_WEB(status)   "'Services':['web'],'Checks':{'c':'" status "'}"
+#define NO_REMOVALS       "'RemoveServices':[],'RemoveChecks':[]"
+#define TTL_WITH(options) "{'Name':'web','Check':{'CheckID':'c','TTL':'30s'" options "}}"
+#define TTL               TTL_WITH("")
+#define PASS              "/v1/agent/check/pass/c"
+#define FAIL              "/v1/agent/check/fail/c"
+#define DEREGISTER        "/v1/agent/service/deregister/web"
+#define MAINTAIN          "/v1/agent/service/maintenance/web"
+#define HEALTH            "/v1/agent/health/service/id/web"
 
 static void
 assert_has(const char *text, const char *part)
 {
 	if (strstr(text, part) == NULL)
 		fail_msg("%s lacks %s", text, part);
-}
-
-static void
-respond(const char *target, unsigned status, const char *body)
-{
-	call_done *done = sent.done;
-
-	CHECK(done != NULL);
-	assert_string_equal(sent.target, target);
-	sent.done = NULL;
-	done(sent.context,
-	     &(struct call_response){status == LOST ? CALL_LOST : CALL_ANSWERED,
-	                             status == LOST ? 500 : status, NULL, slice_of(body)});
-	turn();
-}
-
-static void
-list(const char *held)
-{
-	char body[TEXT_SIZE];
-
-	if (sent.done == NULL)
-		advance(REGISTRY_SYNC_MS);
-	snprintf(body, sizeof body, "{'Generation':'%s','Node':'%s','CheckNetworks':'any',%s}",
-	         generation, node, held);
-	respond(SYNC, 200, replace(body, '\'', '"'));
-}
-
-static void
-ask(const char *token, const char *path, const char *body)
-{
-	snprintf(client.path, TEXT_SIZE, "%s", path);
-	snprintf(client.body, TEXT_SIZE, "%s", body);
-	client.http =
-		(struct agent_request){.head.method = METHOD_PUT,
-	                               .path = client.path,
-	                               .body = {.bytes = (uint8_t *)replace(client.body, '\'', '"'),
-	                                        .size = strlen(body)}};
-	client.token = token;
-	client.status = 0;
-	assert_true(agent.hooks.intercept(registry, &client.http));
-	turn();
 }
 
 static void
@@ -227,52 +52,45 @@ add_passing(const char *body)
 	respond(REPORT, 200, "");
 }
 
-/* FILE is the text of the only configuration file.  No check ever runs by itself. */
-static bool
-restart(const char *file)
+/* Send a report or a read, to which a member responds with STATUS.  Returns the client's status. */
+static unsigned
+relay(const char *token, const char *path, const char *body, unsigned status)
 {
-	struct agent_config config;
-	char text[TEXT_SIZE];
+	ask(token, path, body);
+	end_call(&beside, status, "");
+	return client.status;
+}
 
-	agent.state = AGENT_STOPPING;
-	registry_close(registry);
-	agent.state = AGENT_RUNNING;
-	snprintf(text, sizeof text, "%s", file);
-	assert_true(agent_config_parse("a.json", slice_of(replace(text, '\'', '"')), &config, why));
-	registry = registry_open(&agent, &config, why);
-	agent_config_fini(&config);
-	if (registry == NULL)
-		return false;
-	registry->monitors.last_start_ms = UINT64_MAX / 2;
+/* Send a request during an outage, and return its status. */
+static unsigned
+ask_alone(const char *token, const char *path, const char *body)
+{
+	contact = CONTACT_NONE;
+	ask(token, path, body);
+	if (client.status == 0)
+		end_call(beside.done != NULL ? &beside : &sent, LOST, "");
+	return client.status;
+}
+
+static void
+reconnect(const char *held)
+{
+	contact = CONTACT_READY;
+	agent.hooks.on_connected(registry);
 	turn();
-	return true;
+	list(held);
 }
 
-static int
-set_up(void **state)
+static const char *
+problems(void)
 {
-	(void)state;
-	snprintf(directory, sizeof directory, "%s/registry-XXXXXX", scratch_root());
-	agent = (struct agent){.data = mkdtemp(directory), .credentials = strdup("own")};
-	snprintf(state_path, sizeof state_path, "%s/registrations.json", directory);
-	event_loop_init(&agent.loop, false);
-	generation = "first";
-	node = "registered";
-	restart("{}");
-	list(HAS_NOTHING);
-	return 0;
-}
+	struct buffer text = BUFFER_EMPTY;
 
-static int
-tear_down(void **state)
-{
-	(void)state;
-	registry_close(registry);
-	registry = NULL;
-	event_loop_fini(&agent.loop);
-	free(agent.credentials);
-	remove(state_path);
-	return rmdir(directory);
+	text_add(&text, slice_of(""));
+	agent.hooks.describe_problems(registry, &text);
+	snprintf(why, sizeof why, "%s", (const char *)text.bytes);
+	buffer_fini(&text);
+	return why;
 }
 
 /* ---- tests ---- */
@@ -380,127 +198,307 @@ a_restart_keeps_the_status_and_a_reboot_does_not(void **state)
 }
 
 static void
-a_removal_is_final(void **state)
+whatever_is_missing_returns_with_its_current_status(void **state)
 {
 	(void)state;
-	add(WEB);
+	add_passing(WEB);
+	result(PROBE_WARNING);
+	respond(REPORT, 200, "");
+	node = "removed";
 	list(HAS_NOTHING);
-	add(WEB);
-	restart("{}");
-	list(HAS_NOTHING);
-	assert_null(check());
-	generation = "second";
-	list(HAS_NOTHING);
-	assert_null(sent.done);
-	assert_null(check());
-}
-
-static void
-assert_registers_again(void)
-{
-	list(HAS_NOTHING);
-	restart("{}");
+	assert_has(sent.body, "'Join':true");
+	node = "registered";
 	list(HAS_NOTHING);
 	assert_string_equal(sent.credentials, "ann");
-	assert_has(sent.body, "'CheckID':'c'");
-	assert_null(strstr(sent.body, "passing"));
+	assert_has(sent.body, "'Status':'warning'");
 	respond(AGAIN, 200, "");
+	respond(REPORT, 200, "");
+	restart("{}");
+	list("'Services':['web'],'Checks':{}");
+	assert_has(sent.body, "'Status':'critical'");
+	respond(AGAIN, 507, "the secret");
+	assert_string_equal(problems(),
+	                    "the members refuse service \"web\" with status 507: see the log\n");
+	advance(1000);
+	respond(AGAIN, 200, "");
+	assert_string_equal(problems(), "");
 }
 
 static void
-each_kind_of_loss_is_repaired(void **state)
+a_restore_and_a_leave_lose_nothing(void **state)
 {
 	(void)state;
 	add(WEB);
 	generation = "second";
-	assert_registers_again();
-	registry->synced_ms -= HOST_TIMEOUT_MS;
-	assert_registers_again();
-	registry->synced_ms -= HOST_TIMEOUT_MS;
+	list(HAS_WEB("passing"));
 	restart("{}");
-	assert_registers_again();
-	advance(REGISTRY_SYNC_MS);
-	respond(SYNC, 409, "in use");
-	assert_string_equal(agent.problem, "in use");
-	restart("{}");
-	assert_registers_again();
+	list(HAS_WEB("passing"));
+	respond(AGAIN, 200, "");
 	ask("ann", "/v1/agent/leave", "");
 	respond("/v1/agent/leave", 200, "");
 	assert_int_equal(agent.state, AGENT_STOPPING);
 	assert_null(sent.done);
 	restart("{}");
-	assert_registers_again();
+	list(HAS_NOTHING);
+	respond(AGAIN, 200, "");
 }
 
 static void
-after_silence_only_what_is_missing_is_registered(void **state)
+a_node_check_has_the_agents_token_and_returns_first(void **state)
 {
 	(void)state;
-	add_passing(WEB);
-	registry->synced_ms -= HOST_TIMEOUT_MS;
-	list(HAS_WEB("passing"));
-	assert_null(sent.done);
-	registry->synced_ms -= HOST_TIMEOUT_MS;
-	node = "removed";
-	list(HAS_WEB("passing"));
-	assert_non_null(sent.done);
-	assert_has(sent.body, "'Join':true");
-}
-
-static void
-a_host_that_was_removed_while_silent_stays_removed(void **state)
-{
-	(void)state;
-	add_passing(WEB);
-	registry->synced_ms -= HOST_TIMEOUT_MS;
-	node = "removed";
-	list(HAS_NOTHING);
-	assert_null(sent.done);
-	registry->synced_ms -= DAY_MS;
-	list(HAS_NOTHING);
-	assert_null(sent.done);
-	assert_null(entries_find(&registry->accepted, ENTRY_SERVICE, "web"));
-}
-
-static void
-after_a_day_a_missing_host_joins_again(void **state)
-{
-	(void)state;
-	registry->synced_ms -= DAY_MS;
-	node = "removed";
-	list(HAS_NOTHING);
-	assert_non_null(sent.done);
-	assert_has(sent.body, "'Join':true");
-}
-
-static void
-silence_restores_no_single_check_and_no_unchecked_service(void **state)
-{
-	(void)state;
-	add_passing(WEB);
-	registry->synced_ms -= HOST_TIMEOUT_MS;
-	list("'Services':['web'],'Checks':{}");
-	assert_null(sent.done);
-	registry->synced_ms -= HOST_TIMEOUT_MS;
-	list(HAS_NOTHING);
-	assert_null(sent.done);
-	assert_null(entries_find(&registry->accepted, ENTRY_SERVICE, "web"));
-}
-
-static void
-a_registration_without_a_response_is_rolled_back(void **state)
-{
-	(void)state;
-	ask("ann", REGISTER, WEB);
-	respond(REGISTER, LOST, "");
-	list(HAS_WEB("passing"));
-	assert_has(sent.body, "'RemoveServices':['web']");
-	list(HAS_NOTHING);
 	add(WEB);
-	ask("ann", REGISTER, "{'Name':'web','Port':2}");
+	restart("{'check':{'name':'disk','ttl':'5s'}}");
+	list(HAS_WEB("passing"));
+	assert_string_equal(sent.credentials, "own");
+	respond("/v1/agent/check/register", 200, "");
+	list(HAS_NOTHING);
+	respond("/v1/agent/check/register", 200, "");
+	respond(AGAIN, 200, "");
+	assert_int_equal(ask_alone(NULL, "/v1/agent/check/pass/disk", ""), 500);
+}
+
+static void
+an_unchanged_registration_causes_no_report(void **state)
+{
+	(void)state;
+	add_passing(WEB);
+	add(WEB);
+	assert_null(sent.done);
+	advance(REGISTRY_RETRY_MS);
+	respond(SYNC, LOST, "");
+}
+
+static void
+a_service_that_stays_critical_is_deregistered(void **state)
+{
+	(void)state;
+	add_passing(WEB_WITH(",'DeregisterCriticalServiceAfter':'1m'"));
+	result(PROBE_SILENT);
+	respond(REPORT, 200, "");
+	advance(59000);
+	list(HAS_WEB("critical"));
+	assert_non_null(check());
+	list(HAS_NOTHING);
+	assert_null(check());
+	list(HAS_NOTHING);
+	add(TTL_WITH(",'DeregisterCriticalServiceAfter':'1m'"));
+	relay("ann", PASS, "", 200);
+	advance(3600000); /* the agent was paused, so the program could not report */
+	list(HAS_WEB("critical"));
+	advance(59000);
+	list(HAS_WEB("critical"));
+	assert_non_null(check());
+	list(HAS_WEB("critical"));
+	assert_has(sent.body, "'RemoveServices':['web']");
+}
+
+static void
+a_ttl_lasts_through_a_restart_and_then_expires(void **state)
+{
+	(void)state;
+	add(TTL);
+	relay("ann", PASS, "", 200);
+	relay("bob", FAIL, "", 403);
+	restart("{}");
+	list(HAS_NOTHING);
+	assert_has(sent.body, "'Status':'passing'");
+	respond(AGAIN, 200, "");
+	assert_false(sent.has_key);
+	respond(REPORT, 200, "");
+	advance(29000);
+	list(HAS_WEB("passing"));
+	assert_null(sent.done);
+	advance(1000);
+	assert_has(sent.body, "'critical','Output':'TTL expired'");
+	respond(REPORT, 200, "");
+	list(HAS_NOTHING);
+	assert_has(sent.body, "'Status':'critical'");
+}
+
+static void
+after_a_crash_the_members_know_the_ttl_better(void **state)
+{
+	(void)state;
+	add(TTL);
+	for (int i = 0; i < 5; i++) {
+		relay("ann", PASS, "", 200);
+		list(HAS_WEB("passing"));
+	}
+	crash();
+	list(HAS_WEB("passing"));
+	assert_null(sent.done);
+	assert_int_equal(ask_alone("ann", HEALTH, NULL), 200);
+}
+
+static void
+a_sync_does_not_overwrite_a_report_in_flight(void **state)
+{
+	(void)state;
+	add(TTL);
+	relay("ann", PASS, "", 200);
+	ask("ann", FAIL, "");
+	list(HAS_WEB("critical"));
+	assert_null(sent.done);
+	end_call(&beside, 200, "");
+	advance(1000);
+	assert_null(sent.done);
+	list(HAS_WEB("passing"));
+	relay("ann", PASS, "", 200);
+	respond(REPORT, 200, "");
+	assert_has(sent.body, "'passing'");
+	respond(REPORT, 200, "");
+}
+
+static void
+only_the_latest_unexpired_report_is_delivered(void **state)
+{
+	(void)state;
+	add(TTL);
+	assert_int_equal(ask_alone("ann", PASS, ""), 200);
+	assert_int_equal(ask_alone("ann", REPORT, "{'Status':'warning','Output':'slow'}"), 200);
+	assert_int_equal(ask_alone("ann", REPORT, "{'Status':'fine'}"), 500);
+	assert_int_equal(ask_alone("bob", PASS, ""), 500);
+	crash();
+	reconnect(HAS_WEB("critical"));
+	assert_has(sent.body, "'warning','Output':'slow'");
+	assert_string_equal(sent.credentials, "ann");
+	respond(REPORT, 200, "");
+	ask_alone("ann", PASS, "");
+	advance(30000);
+	reconnect(HAS_WEB("warning"));
+	assert_has(sent.body, "'critical'");
+}
+
+static void
+a_pending_id_runs_no_probe_and_blocks_no_other_token(void **state)
+{
+	(void)state;
+	assert_int_equal(ask_alone("eve", REGISTER, WEB), 200);
+	assert_int_equal(ask_alone("eve", MAINTAIN "?enable=true", ""), 200);
+	advance(1);
+	assert_int_equal(ask_alone("ann", REGISTER, TTL), 200);
+	assert_int_equal(ask_alone("ann", PASS, ""), 200);
+	assert_int_equal(ask_alone("ann", HEALTH, NULL), 200);
+	assert_true(deadlines_next(&registry->monitors.timers) == DEADLINE_NEVER);
+	assert_has(problems(), "wait for the members: 4");
+	crash();
+	reconnect(HAS_NOTHING);
+	assert_string_equal(sent.credentials, "eve");
+	respond(REGISTER, 403, "");
+	assert_string_equal(sent.credentials, "ann");
+	assert_has(sent.body, "'Status':'passing'");
+	respond(REGISTER, 200, "");
+	respond(REPORT, 200, "");
+	list(HAS_WEB("passing"));
+	assert_null(sent.done);
+	assert_string_equal(problems(), "");
+}
+
+static void
+without_members_only_the_same_token_is_served(void **state)
+{
+	static const char *const requests[][2] = {
+		{"/v1/agent/services", NULL},
+		{"/v1/agent/checks", NULL},
+		{HEALTH, NULL},
+		{"/v1/agent/health/service/name/web", NULL},
+		{"/v1/agent/check/register", "{'Name':'d','ServiceID':'web','TTL':'1s'}"},
+		{REGISTER, "{'Name':'other','Check':{'CheckID':'c','TTL':'1s'}}"},
+		{REGISTER, "{'Name':'web'}"},
+		{MAINTAIN "?enable=1", ""},
+		{"/v1/agent/check/deregister/c", ""},
+		{DEREGISTER, ""},
+	};
+	static const char page[] = "PUT / HTTP/1.1\r\nHost: a\r\nOrigin: http://a\r\n\r\n";
+	const char *reason;
+
+	(void)state;
+	add_passing(WEB);
+	contact = CONTACT_NONE;
+	client.token = "ann";
+	head_read(slice_of(page), &client.http.head, &reason);
+	agent.hooks.intercept(registry, &client.http);
+	turn();
+	respond(REGISTER, 500, "");
+	assert_int_equal(client.status, 500);
+	for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
+		assert_int_equal(ask_alone("bob", requests[i][0], requests[i][1]), 500);
+		assert_int_equal(ask_alone(NULL, requests[i][0], requests[i][1]), 500);
+		assert_int_equal(
+			ask_alone("Authorization: Bearer ann", requests[i][0], requests[i][1]),
+			200);
+	}
+}
+
+static void
+local_health_includes_the_node_and_drains(void **state)
+{
+	(void)state;
+	add_passing(WEB);
+	list(HAS_WEB("passing") ",'Maintenance':{'':'reboot'}");
+	assert_int_equal(ask_alone("ann", HEALTH "?format=text", NULL), 503);
+	assert_string_equal(why, "maintenance");
+	reconnect(HAS_WEB("passing"));
+	assert_int_equal(ask_alone("ann", HEALTH, NULL), 200);
+	ask_alone("ann", "/v1/agent/checks?filter=Status!=passing", NULL);
+	assert_string_equal(why, "{}");
+	reconnect(HAS_WEB("passing"));
+	ask("bob", "/v1/agent/check/register", "{'Name':'disk','TTL':'1s'}");
+	respond(client.path, 200, "");
+	assert_int_equal(ask_alone("ann", HEALTH, NULL), 503);
+	assert_null(strstr(why, "disk"));
+}
+
+static void
+checks_run_after_a_start_without_members(void **state)
+{
+	(void)state;
+	add(WEB);
+	contact = CONTACT_NONE;
+	restart("{}");
+	assert_int_equal(ask_alone("ann", HEALTH, NULL), 503);
+	assert_non_null(check()->monitor.all);
+	result(PROBE_PASSING);
+	assert_int_equal(ask_alone("ann", HEALTH, NULL), 200);
+}
+
+static void
+maintenance_is_delivered_once(void **state)
+{
+	(void)state;
+	add(TTL);
+	assert_int_equal(ask_alone("ann", "/v1/agent/maintenance?enable=true", ""), 500);
+	assert_int_equal(ask_alone("own", "/v1/agent/maintenance?enable=false", ""), 200);
+	assert_int_equal(ask_alone("ann", MAINTAIN "?enable=maybe", ""), 500);
+	assert_int_equal(ask_alone("ann", MAINTAIN "?enable=true&reason=repair", ""), 200);
+	crash();
+	reconnect(HAS_NOTHING);
+	assert_string_equal(sent.credentials, "own");
+	respond("/v1/agent/maintenance?enable=false", 200, "");
+	respond(AGAIN, 200, "");
+	respond(MAINTAIN "?enable=true&reason=repair", 200, "");
+	crash();
+	list(HAS_NOTHING);
+	respond(AGAIN, 200, "");
+	assert_null(sent.done);
+}
+
+static void
+a_refused_change_leaves_the_previous_definition(void **state)
+{
+	(void)state;
+	add(WEB);
+	ask("bob", REGISTER, "{'Name':'web','Port':2}");
 	respond(REGISTER, LOST, "");
+	assert_int_equal(client.status, 500);
 	assert_null(strstr(sent.body, "Port"));
 	respond(AGAIN, 200, "");
+	ask_alone("ann", AGAIN, "{'Name':'web','Port':3}");
+	reconnect(HAS_WEB("passing"));
+	assert_has(sent.body, "'Port':3");
+	respond(AGAIN, 400, "");
+	assert_non_null(check());
 }
 
 static void
@@ -520,34 +518,31 @@ another_users_deregistration_counts_only_if_it_had_an_effect(void **state)
 	(void)state;
 	add(WEB);
 	for (int is_allowed = 0; is_allowed < 2; is_allowed++) {
-		ask("bob", "/v1/agent/service/deregister/web", "");
-		respond(client.path, 200, "");
+		ask("bob", DEREGISTER, "");
+		list(HAS_NOTHING);
+		respond(AGAIN, 200, "");
+		respond(DEREGISTER, 200, "");
 		assert_has(sent.body, NO_REMOVALS);
 		list(is_allowed ? HAS_NOTHING : HAS_WEB("passing"));
-		assert_int_equal(client.status, 200);
 		assert_int_equal(check() == NULL, is_allowed);
+		if (is_allowed)
+			list(HAS_NOTHING);
+		assert_int_equal(client.status, 200);
 	}
 }
 
 static void
-an_unanswered_deregistration_succeeds_and_cannot_undo_a_later_registration(void **state)
+a_stored_deregistration_precedes_a_later_registration(void **state)
 {
 	(void)state;
 	add(WEB);
-	ask("bob", "/v1/agent/service/deregister/web", "");
-	respond(client.path, 500, "");
-	assert_int_equal(client.status, 500);
-	ask("ann", "/v1/agent/service/deregister/web", "");
-	respond(client.path, LOST, "");
+	assert_int_equal(ask_alone("ann", DEREGISTER, ""), 200);
+	assert_int_equal(ask_alone("ann", REGISTER, WEB), 200);
+	crash();
+	reconnect(HAS_WEB("passing"));
 	assert_has(sent.body, "'RemoveServices':['web']");
 	list(HAS_NOTHING);
-	assert_int_equal(client.status, 200);
-	add(WEB);
-	list(HAS_NOTHING);
-	assert_has(sent.body, "'CheckID':'c'");
-	respond(AGAIN, 200, "");
-	list(HAS_NOTHING);
-	assert_null(check());
+	respond(REGISTER, 200, "");
 }
 
 static void
@@ -595,6 +590,8 @@ disk_errors_are_not_hidden(void **state)
 	assert_int_equal(truncate(state_path, 100), 0);
 	assert_false(restart("{}"));
 	assert_has(why, "damaged");
+	assert_int_equal(truncate(state_path, 0), 0);
+	assert_true(restart("{}"));
 }
 
 static void
@@ -614,6 +611,14 @@ the_queue_and_the_table_have_limits(void **state)
 	}
 	ask("ann", REGISTER, WEB);
 	assert_has(why, "at most 4096");
+	assert_int_equal(ask_alone("ann", REGISTER, "{'Name':'last'}"), 200);
+	assert_int_equal(ask_alone("ann", REGISTER, "{'Name':'excess'}"), 200);
+	contact = CONTACT_READY;
+	registry->sync.has_failed = false;
+	registry->review_ms = 0;
+	turn();
+	respond(REGISTER, 200, "");
+	assert_null(registry->pending);
 	for (int i = 0; i <= 1025; i++) {
 		ask("ann", "/v1/agent/reload", "");
 		assert_int_equal(client.status, i < 1025 ? 0 : 429);
@@ -633,16 +638,24 @@ main(void)
 		TEST(a_failure_reaches_the_members_although_all_tokens_are_refused),
 		TEST(an_overdue_result_is_not_sent),
 		TEST(a_restart_keeps_the_status_and_a_reboot_does_not),
-		TEST(a_removal_is_final),
-		TEST(each_kind_of_loss_is_repaired),
-		TEST(after_silence_only_what_is_missing_is_registered),
-		TEST(a_host_that_was_removed_while_silent_stays_removed),
-		TEST(after_a_day_a_missing_host_joins_again),
-		TEST(silence_restores_no_single_check_and_no_unchecked_service),
-		TEST(a_registration_without_a_response_is_rolled_back),
+		TEST(whatever_is_missing_returns_with_its_current_status),
+		TEST(a_restore_and_a_leave_lose_nothing),
+		TEST(a_node_check_has_the_agents_token_and_returns_first),
+		TEST(an_unchanged_registration_causes_no_report),
+		TEST(a_service_that_stays_critical_is_deregistered),
+		TEST(a_ttl_lasts_through_a_restart_and_then_expires),
+		TEST(after_a_crash_the_members_know_the_ttl_better),
+		TEST(a_sync_does_not_overwrite_a_report_in_flight),
+		TEST(only_the_latest_unexpired_report_is_delivered),
+		TEST(a_pending_id_runs_no_probe_and_blocks_no_other_token),
+		TEST(without_members_only_the_same_token_is_served),
+		TEST(local_health_includes_the_node_and_drains),
+		TEST(checks_run_after_a_start_without_members),
+		TEST(maintenance_is_delivered_once),
+		TEST(a_refused_change_leaves_the_previous_definition),
 		TEST(a_service_is_never_left_without_its_check),
 		TEST(another_users_deregistration_counts_only_if_it_had_an_effect),
-		TEST(an_unanswered_deregistration_succeeds_and_cannot_undo_a_later_registration),
+		TEST(a_stored_deregistration_precedes_a_later_registration),
 		TEST(a_files_old_check_stays_until_the_new_definition_is_accepted),
 		TEST(files_must_not_share_a_check_id),
 		TEST(disk_errors_are_not_hidden),

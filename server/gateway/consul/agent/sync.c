@@ -187,6 +187,16 @@ write_checks(struct visit *visit, const struct catalog_instance *entry)
 }
 
 static void
+write_maintenance(struct visit *visit, const struct catalog_instance *entry)
+{
+	const char *reason = entry->instance.maintenance;
+
+	if (entry->instance.health == SYNOD_DRAINING)
+		json_string(visit->json, entry->is_node ? "" : entry->consul_id,
+		            reason != NULL ? reason : "");
+}
+
+static void
 write_records(struct agent_request *request, struct json_writer *json)
 {
 	struct visit visit = {.request = request, .visit = write_service, .json = json};
@@ -196,6 +206,10 @@ write_records(struct agent_request *request, struct json_writer *json)
 	json_close(json, ']');
 	visit.visit = write_checks;
 	json_open(json, "Checks", '{');
+	each_own_record(&visit);
+	json_close(json, '}');
+	visit.visit = write_maintenance;
+	json_open(json, "Maintenance", '{');
 	each_own_record(&visit);
 	json_close(json, '}');
 	json_number(json, "Sequence",

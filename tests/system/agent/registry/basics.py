@@ -106,7 +106,7 @@ def other_users_change_nothing(agent: Agent) -> None:
     assert checks()["api"]["Status"] == "passing"
 
 
-def a_restart_keeps_instances_and_removals(agent: Agent) -> None:
+def a_restart_keeps_and_restores_instances(agent: Agent) -> None:
     agent.put("service/register", {"Name": "removed"})
     agent.put("service/register", {"Name": "last"})
     created = services()["last"]["CreateIndex"]
@@ -120,7 +120,19 @@ def a_restart_keeps_instances_and_removals(agent: Agent) -> None:
     assert (found["web"]["Status"], found["api"]["Status"]) == ("passing", "warning"), found
     agent.targets.statuses["/api"] = 200
     expect(api="passing", disk=None)
-    assert set(services()) == {"web", "api", "last"} and services()["last"]["CreateIndex"] == created
+    wait_until(lambda: set(services()) == {"web", "api", "last", "removed"}, services)
+    assert services()["last"]["CreateIndex"] == created
+
+
+def a_reload_rewrites_nothing(agent: Agent) -> None:
+    def indexes() -> dict[str, int]:
+        return {name: service["ModifyIndex"] for name, service in services().items()}
+
+    wait_until(lambda: checks()["web"]["Output"].startswith("HTTP"), checks)
+    before = indexes()
+    agent.put("reload")
+    agent.put("service/register", {"Name": "last"})  # this waits for the reports that the reload has caused
+    assert indexes() == before
 
 
 def a_host_leaves_and_returns(agent: Agent) -> None:
@@ -150,5 +162,6 @@ def a_reload_replaces_the_agents_token(agent: Agent) -> None:
 
 
 run(files_are_registered_once_a_member_is_reachable, a_bad_file_changes_nothing, scripts_end_with_their_children,
-    the_api_registers_probes_but_no_scripts, other_users_change_nothing, a_restart_keeps_instances_and_removals,
-    a_host_leaves_and_returns, revoked_tokens_hide_no_failure, a_reload_replaces_the_agents_token)
+    the_api_registers_probes_but_no_scripts, other_users_change_nothing, a_restart_keeps_and_restores_instances,
+    a_reload_rewrites_nothing, a_host_leaves_and_returns, revoked_tokens_hide_no_failure,
+    a_reload_replaces_the_agents_token)

@@ -89,21 +89,25 @@ def reports_survive_the_failure_of_each_member(agent: Agent) -> None:
 
 
 def a_delayed_deregistration_has_no_effect(agent: Agent) -> None:
+    def creation() -> int:
+        return services().get("restarted", {}).get("CreateIndex", 0)
+
     agent.put("service/register", {"Name": "restarted"})
+    created = wait_until(creation)
     for member in "abc":
         shell(f"signal_member STOP {member}")
         agent.put("service/deregister/restarted")
         wait_until(lambda: agent.ask("PUT", "/v1/agent/service/register", {"Name": "restarted"})[0] == 200)
-        created = services()["restarted"]["CreateIndex"]
+        created = wait_until(lambda: (now := creation()) > created and now)
         shell(f"signal_member CONT {member}")
         shell("ensemble_agrees 60")
         wait_until(lambda: agent.ask("PUT", "/v1/agent/reload")[0] == 200)
-        assert services()["restarted"]["CreateIndex"] == created
+        assert creation() == created
 
 
 def a_critical_service_is_deregistered(agent: Agent) -> None:
-    wait_until(lambda: 'forgetting service "doomed"' in agent.log())
-    assert "doomed" not in services()
+    wait_until(lambda: 'deregistering service "doomed"' in agent.log())
+    wait_until(lambda: "doomed" not in services())
 
 
 def displace_by_quota(service: str) -> None:
@@ -158,19 +162,17 @@ def a_reboot_discards_the_results(agent: Agent) -> None:
     assert checks()["hangs"]["Status"] == "critical"
 
 
-def a_removed_host_returns_only_with_a_reload(agent: Agent) -> None:
+def a_removed_host_returns(agent: Agent) -> None:
     agent.host.cut()
     cut = time.monotonic()
     wait_until(lambda: time.monotonic() > cut + 30 and checks()["serfHealth"]["Status"] == "critical")
     ask_members("/v1/catalog/deregister", {"Node": "host1"})
     agent.host.restore()
-    wait_until(lambda: "an operator has removed this host" in agent.log())
-    assert ask_members("/v1/catalog/node/host1") is None
-    agent.put("reload")
-    assert set(services()) == {"hangs", *NAMES[:50]}
+    expect_all("passing")
+    wait_until(lambda: set(services()) == {"hangs", "after", *NAMES}, services)
 
 
 run(results_are_those_of_consul, resolved_names_obey_check_networks, reports_survive_the_failure_of_each_member,
     a_delayed_deregistration_has_no_effect, a_critical_service_is_deregistered,
     a_failure_during_a_partition_is_never_hidden,
-    a_restore_loses_and_revives_nothing, a_reboot_discards_the_results, a_removed_host_returns_only_with_a_reload)
+    a_restore_loses_and_revives_nothing, a_reboot_discards_the_results, a_removed_host_returns)

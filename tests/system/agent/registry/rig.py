@@ -54,10 +54,10 @@ def exchange(connection: http.client.HTTPConnection, method: str, path: str, bod
 def ask_members(path: str, body: Any = None) -> Any:
     def attempt() -> str:
         connection = http.client.HTTPSConnection(MEMBERS[0], context=TLS, timeout=5)
-        status, text = exchange(connection, "PUT" if body else "GET", path, body, OPERATOR)
+        status, text = exchange(connection, "GET" if body is None else "PUT", path, body, OPERATOR)
         if status != 200:
             MEMBERS.append(MEMBERS.pop(0))
-        return text if status == 200 else ""
+        return (text or "null") if status == 200 else ""
 
     return json.loads(wait_until(attempt, path))
 
@@ -87,6 +87,7 @@ class Agent:
         with host.entered():
             self.targets = Targets()
         self.port = self.targets.ports["open"]
+        self.program = os.environ["SYNOD_BIN"] + "/synod-agent"
 
     def write(self, name: str, **settings: Any) -> None:
         (self.files / f"{name}.json").write_text(json.dumps(settings))
@@ -98,8 +99,7 @@ class Agent:
     def start(self, *prefix: str) -> None:
         with open(DIRECTORY / "agent.log", "a") as log:
             self.process = self.host.start(
-                *prefix, os.environ["SYNOD_BIN"] + "/synod-agent", "--join", ",".join(MEMBERS), "--ca", CA, "--node",
-                "host1",
+                *prefix, self.program, "--join", ",".join(MEMBERS), "--ca", CA, "--node", "host1",
                 "--data", str(self.data), "--config-dir", str(self.files), stdout=log, stderr=log)
 
     def wait_until_ready(self) -> None:
@@ -124,6 +124,11 @@ class Agent:
         response = self.ask("PUT", "/v1/agent/" + path, body, token)
         assert response[0] == status, (path, response)
         return response[1]
+
+    def get(self, path: str, token: str = OPERATOR, status: int = 200) -> Any:
+        response = self.ask("GET", "/v1/agent/" + path, token=token)
+        assert response[0] == status, (path, response)
+        return json.loads(response[1])
 
     def consul(self, *arguments: str, token: str = OPERATOR, status: int = 0) -> str:
         process = self.host.start("consul", *arguments, env={**os.environ, "CONSUL_HTTP_TOKEN": token},

@@ -23,6 +23,11 @@ restore() {
 	ensemble_agrees 60
 }
 
+# start_member NAME [DIRECTORY]: with the programs in DIRECTORY, or those of this tree.
+start_member() {
+	SYNOD_BIN=${2:-$SYNOD_BIN} member_start "$1"
+}
+
 signal_member() {
 	kill_own "$1" "${MEMBER_PID[$2]}"
 }
@@ -31,7 +36,7 @@ signal_member() {
 run_driver() {
 	local step driver
 	ENSEMBLE_GATEWAYS=yes MEMBER_OPTIONS=(--tls-passwords on --check-networks 10.77.0.8/29)
-	ensemble_start "${@:2}"
+	SYNOD_BIN=${MEMBERS_BIN:-$SYNOD_BIN} ensemble_start "${@:2}"
 	export ENSEMBLE_DIR ENSEMBLE_PKI ENSEMBLE_SYNOD SYNOD_ENDPOINTS=$ENDPOINTS
 	exec 5< <(/usr/bin/python3 -B -u "tests/system/agent/registry/$1" "${MEMBER_HTTP[@]}")
 	driver=$!

@@ -1,0 +1,141 @@
+/* Records the clients' TTL reports and their requests for maintenance. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/agent/registry/state.h"
+#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/filter/filter.h"
+#include "server/gateway/http/json.h"
+
+/* Return the allocated output of the report, or NULL if it is invalid. */
+static char *
+parse_report(const struct registry_request *request, enum synod_health *status)
+{
+	char why[JSON_WHY_SIZE], *output;
+	struct definition_error error = {0};
+	cJSON *body;
+
+	if (request->route->status != NULL) {
+		consul_parse_status(request->route->status, status);
+		output = agent_request_parameter(request->http, "note");
+		return output != NULL ? output : strdup("");
+	}
+	body = json_read(buffer_slice(&request->http->body), why);
+	output = strdup(definition_string(body, "Output", &error));
+	if (!consul_parse_status(definition_string(body, "Status", &error), status) ||
+	    error.status != 0) {
+		free(output);
+		output = NULL;
+	}
+	cJSON_Delete(body);
+	return output;
+}
+
+bool
+reports_record_status(struct registry_request *request, struct entry *check, bool is_delivered)
+{
+	struct registry *registry = request->registry;
+	enum synod_health status;
+	char *output = entry_has_ttl(check) ? parse_report(request, &status) : NULL;
+
+	if (output == NULL)
+		return false;
+	/* Reports are relayed concurrently, so an earlier one can end later. */
+	if (request->arrived_ms >= check->report.arrived_ms) {
+		/* The file need not follow each heartbeat: see encode_report() in store.c. */
+		if (status != check->report.status || !check->report.is_certain ||
+		    check->report.is_undelivered == is_delivered)
+			registry->store.due_ms = registry->review_ms = 0;
+		entry_report(check, status, output, request->arrived_ms);
+		check->report.arrived_ms = request->arrived_ms;
+		check->report.is_certain = true;
+		check->report.is_undelivered = !is_delivered;
+	} else if (is_delivered) {
+		check->report.is_undelivered = true;
+	}
+	free(output);
+	if (check->report.is_undelivered) {
+		updates_schedule(registry, check);
+		store_schedule(registry);
+	} else if (check->state == ENTRY_REGISTERED) {
+		check->due_ms = DEADLINE_NEVER;
+		check->failures = check->refusal = 0;
+	}
+	return true;
+}
+
+void
+reports_note_drain(struct registry *registry, const char *id, const cJSON *maintenance)
+{
+	cJSON_DeleteItemFromObjectCaseSensitive(registry->drains, id);
+	if (cJSON_IsString(maintenance))
+		cJSON_AddStringToObject(registry->drains, id, maintenance->valuestring);
+}
+
+/* Return the value for entry.maintenance, or NULL if the request is invalid. */
+static cJSON *
+parse_maintenance(const struct agent_request *http)
+{
+	char *enable = agent_request_parameter(http, "enable");
+	char *reason = agent_request_parameter(http, "reason");
+	cJSON *value = NULL;
+	bool is_enabled;
+
+	if (enable != NULL && consul_parse_boolean(enable, &is_enabled))
+		value = is_enabled ? cJSON_CreateString(reason != NULL ? reason : "")
+		                   : cJSON_CreateFalse();
+	free(enable);
+	free(reason);
+	return value;
+}
+
+void
+reports_apply_maintenance(const struct registry_request *request)
+{
+	struct registry *registry = request->registry;
+	struct entry *entry = request->id[0] != '\0' ? entries_find(&registry->accepted,
+	                                                            ENTRY_SERVICE, request->id)
+	                                             : TAILQ_FIRST(&registry->host.list);
+	cJSON *value = parse_maintenance(request->http);
+
+	if (entry != NULL)
+		entry_set_maintenance(entry, NULL);
+	reports_note_drain(registry, request->id, value);
+	cJSON_Delete(value);
+}
+
+/* The node is a registration of the agent's own token. */
+static struct entry *
+find_own_host(const struct registry_request *request)
+{
+	struct registry *registry = request->registry;
+	struct definition_error error;
+	struct entry *entry;
+	cJSON *body;
+
+	if (!credentials_are_equal(request->credentials, registry->agent->credentials))
+		return NULL;
+	body = cJSON_Parse("{\"Name\": \"host\"}");
+	entry = entries_add(&registry->host, ENTRY_SERVICE, body, request->credentials, NULL,
+	                    &error);
+	entry->state = ENTRY_REGISTERED;
+	cJSON_Delete(body);
+	return entry;
+}
+
+bool
+reports_store_maintenance(const struct registry_request *request)
+{
+	struct registry *registry = request->registry;
+	struct entry *entry = request->route->has_id
+	                              ? pending_find_own(registry, request->credentials,
+	                                                 ENTRY_SERVICE, request->id)
+	                              : find_own_host(request);
+	cJSON *value = entry != NULL ? parse_maintenance(request->http) : NULL;
+
+	if (value == NULL)
+		return false;
+	entry_set_maintenance(entry, value);
+	updates_schedule(registry, entry);
+	return true;
+}

@@ -1,0 +1,73 @@
+/* The current status of a check, from its monitor or from the last report to its TTL.  No I/O. */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "server/agent/registry/entries.h"
+#include "shared/base/check.h"
+
+bool
+entry_has_ttl(const struct entry *entry)
+{
+	return entry != NULL && entry->kind == ENTRY_CHECK &&
+	       entry_definition(entry)->kind == SYNOD_CHECK_TTL;
+}
+
+struct check_status
+entry_status(const struct entry *check, uint64_t now_ms)
+{
+	const struct synod_check_definition *definition = entry_definition(check);
+	const struct ttl_report *report = &check->report;
+
+	if (monitor_is_current(&check->monitor))
+		return (struct check_status){check->monitor.status, check->monitor.output, true};
+	if (definition->kind == SYNOD_CHECK_EXTERNAL)
+		return (struct check_status){definition->status, "", false};
+	if (now_ms < report->expires_ms)
+		return (struct check_status){report->status, report->output, report->is_certain};
+	return (struct check_status){SYNOD_CRITICAL, report->output != NULL ? "TTL expired" : "",
+	                             report->is_certain};
+}
+
+const struct entry *
+entry_status_source(const struct entry *check, const struct entry *old)
+{
+	bool continues = old != NULL && (strcmp(old->text, check->text) == 0 ||
+	                                 (entry_has_ttl(old) && entry_has_ttl(check) &&
+	                                  strcmp(old->service_id, check->service_id) == 0));
+
+	return continues ? old : check;
+}
+
+void
+entry_note_status(struct entry *check, enum synod_health status, uint64_t now_ms)
+{
+	check->critical_ms =
+		status == SYNOD_CRITICAL ? MIN(check->critical_ms, now_ms) : DEADLINE_NEVER;
+}
+
+void
+entry_report(struct entry *check, enum synod_health status, const char *output, uint64_t now_ms)
+{
+	char *copy = strndup(output, CHECK_OUTPUT_MAX);
+
+	CHECK(copy != NULL);
+	free(check->report.output);
+	check->report.output = copy;
+	check->report.status = status;
+	check->report.expires_ms =
+		now_ms + entry_definition(check)->ttl_ms + check->parsed.items[0]->extra_ttl_ms;
+	entry_note_status(check, status, now_ms);
+}
+
+void
+entry_restart_ttl(struct entry *check, uint64_t now_ms)
+{
+	const struct synod_check_definition *definition = entry_definition(check);
+
+	if (check->report.output == NULL)
+		entry_report(check, definition->has_status ? definition->status : SYNOD_CRITICAL,
+		             "", now_ms);
+	else if (now_ms < check->report.expires_ms)
+		entry_report(check, check->report.status, check->report.output, now_ms);
+}

@@ -1,0 +1,97 @@
+"""The driver of agent_registry_outages.sh.  Each step continues from the one before."""
+
+import os
+import subprocess
+from typing import Any
+
+from rig import OPERATOR, Agent, add_user, checks, expect, run, services, shell, synod
+from waiting import wait_until
+
+ANN, BOB = add_user("ann", "/services"), add_user("bob", "/services/other")
+API = {"Name": "api", "Port": 81, "Tags": ["a"], "Meta": {"k": "v"}, "Weights": {"Passing": 3, "Warning": 2},
+       "Check": {"CheckID": "api", "TTL": "1h", "Notes": "note"}}
+READS = "services", "checks", "health/service/id/api", "health/service/name/api", "services?filter=Port==81"
+
+
+def warning_of(*arguments: str) -> str:
+    return subprocess.run([os.environ["ENSEMBLE_SYNOD"], *arguments], check=True, capture_output=True, text=True).stderr
+
+
+def a_node_check_uses_the_token_file(agent: Agent) -> None:
+    token = agent.files / "agent.token"
+    token.write_text(synod("user", "token", "host"))
+    agent.write("acl")
+    agent.write("disk", check={"name": "disk", "args": ["true"], "interval": "1s"})
+    agent.write("web", service={"name": "web", "port": 80, "token": OPERATOR, "check": agent.http_check("web")})
+    agent.start("sh", "-c", f'exec "$@" --token-file {token}', "sh")
+    expect(disk="passing", web="passing")
+    (agent.files / "disk.json").unlink()
+    agent.write("acl", acl={"tokens": {"agent": OPERATOR}})
+    agent.stop()
+    agent.start()
+    expect(disk=None)
+
+
+def what_an_operator_removes_returns(agent: Agent) -> None:
+    agent.put("service/register", API, ANN)
+    agent.put("check/pass/api?note=fine", token=ANN)
+    assert "will return" in warning_of("service", "remove", "api", "api")
+    assert "synod host drain" in warning_of("host", "remove", "host1")
+    expect(api="passing", web="passing")
+    wait_until(lambda: checks()["api"]["Output"] == "fine", checks)
+    synod("service", "add", "plain", "--address", "10.77.0.99", "--port", "1", "--id", "one")
+    assert warning_of("service", "remove", "plain", "one") == ""
+
+
+def local_reads_equal_those_of_the_members(agent: Agent) -> None:
+    def read_all() -> list[Any]:
+        found = [agent.get(path, ANN) for path in READS]
+        found[0].pop("web", None)  # another token's
+        found[1].pop("web", None)
+        return found
+
+    before = read_all()
+    shell("member_kill a")
+    assert read_all() == before, f"{read_all()}\n{before}"
+    assert set(agent.get("services", ANN)) == {"api"}
+    for path in READS:
+        assert agent.ask("GET", "/v1/agent/" + path, token=BOB)[0] == 500
+
+
+def changes_during_an_outage_arrive(agent: Agent) -> None:
+    agent.put("check/fail/api?note=broken", token=ANN)
+    agent.put("check/pass/api", token=BOB, status=500)
+    agent.put("service/register", {"Name": "late", "Check": agent.http_check("forbidden")}, BOB)
+    agent.put("service/register", {"Name": "late", "Check": {"CheckID": "late", "TTL": "1h"}}, ANN)
+    agent.put("check/update/late", {"Status": "warning", "Output": "slow"}, ANN)
+    agent.put("service/maintenance/late?enable=true&reason=a%26b", token=ANN)
+    agent.put("maintenance?enable=true")
+    agent.kill()
+    agent.start()
+    wait_until(lambda: agent.ask("GET", "/livez")[0] == 200)
+    wait_until(lambda: agent.get("checks")["web"]["Status"] == "passing")
+    assert agent.ask("GET", "/v1/agent/health/service/id/late?format=text", token=ANN) == (503, "maintenance")
+    shell("start_member a")
+    expect(api="critical", late="warning", web="passing", forbidden=None, _node_maintenance="critical",
+           **{"_service_maintenance:late": "critical"})
+    assert (checks()["api"]["Output"], checks()["_service_maintenance:late"]["Notes"]) == ("broken", "a&b")
+    assert 'dropping the stored registration of "late"' in agent.log() and BOB not in agent.log()
+    agent.put("service/register", {"Name": "denied"}, BOB, 403)
+
+
+def the_members_own_drains(agent: Agent) -> None:
+    synod("service", "undrain", "late", "late")
+    synod("host", "undrain", "host1")
+    synod("service", "drain", "web", "web")
+    agent.put("reload")
+    assert not {"_node_maintenance", "_service_maintenance:late"} & set(checks())
+    shell("signal_member STOP a")
+    assert agent.get("health/service/id/web", status=503)["AggregatedStatus"] == "maintenance"
+    assert agent.get("health/service/id/late", ANN, 429)["AggregatedStatus"] == "warning"
+    agent.put("service/deregister/late", token=ANN)
+    shell("signal_member CONT a")
+    wait_until(lambda: set(services()) == {"web", "api"}, services)
+
+
+run(a_node_check_uses_the_token_file, what_an_operator_removes_returns, local_reads_equal_those_of_the_members,
+    changes_during_an_outage_arrive, the_members_own_drains)
