@@ -79,8 +79,9 @@ struct registry {
 	struct entries host;     /* at most one entry, which only carries the node's maintenance */
 	/* At the last sync. */
 	char generation[REGISTRY_TEXT_SIZE], boot[REGISTRY_TEXT_SIZE];
-	char *networks; /* the members' check_networks, or NULL */
-	cJSON *drains;  /* maps the IDs in maintenance to their reasons; "" is the node */
+	char identity[AGENT_IDENTITY_SIZE]; /* "" if another agent can be running with it */
+	char *networks;                     /* the members' check_networks, or NULL */
+	cJSON *drains; /* maps the IDs in maintenance to their reasons; "" is the node */
 
 	/* The call in flight. */
 	struct call *call;

@@ -1,7 +1,8 @@
 /*
  * Keeps the registry in the file registrations.json of the data directory:
  *
- *   {"format": 1, "generation": "...", "boot": "...", "networks": "any", "drains": {"web": "..."},
+ *   {"format": 1, "generation": "...", "boot": "...", "identity": "...", "directory": "2049:17",
+ *    "networks": "any", "drains": {"web": "..."},
  *    "entries": [ENTRY...], "pending": [ENTRY...], "host": [ENTRY]}
  *
  *   ENTRY: {"kind": "check", "body": "{...}", "credentials": "...", "origin": "...", "lost": false,
@@ -21,6 +22,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 
 #include "server/agent/forward/data_file.h"
 #include "server/agent/registry/state.h"
@@ -41,6 +43,18 @@ struct store_write {
 	char *text;
 	int error; /* an errno */
 };
+
+/* Return what tells the data directory from its copies on this machine. */
+static const char *
+name_directory(const struct registry *registry, char text[REGISTRY_TEXT_SIZE])
+{
+	struct stat status = {0};
+
+	stat(registry->agent->data, &status);
+	snprintf(text, REGISTRY_TEXT_SIZE, "%llu:%llu", (unsigned long long)status.st_dev,
+	         (unsigned long long)status.st_ino);
+	return text;
+}
 
 /* ---- reading ---- */
 
@@ -111,12 +125,19 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 	cJSON *json = cJSON_Parse(text);
 	const cJSON *drains = definition_object(json, "drains", error), *item;
 	const char *networks = cJSON_GetStringValue(definition_field(json, "networks"));
+	char directory[REGISTRY_TEXT_SIZE];
 
 	if (definition_integer(json, "format", error) != FORMAT)
 		definition_fail(error, 500, "the file is damaged, or from a later release");
 	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s",
 	         definition_string(json, "generation", error));
 	snprintf(registry->boot, REGISTRY_TEXT_SIZE, "%s", definition_string(json, "boot", error));
+	/* The lock on the directory shows that the writer has stopped, unless this is a copy. */
+	if (strcmp(registry->boot, registry->current_boot) == 0 &&
+	    strcmp(definition_string(json, "directory", error),
+	           name_directory(registry, directory)) == 0)
+		snprintf(registry->identity, sizeof registry->identity, "%s",
+		         definition_string(json, "identity", error));
 	if (networks != NULL && ip_networks_parse(networks, &registry->monitors.networks) == NULL)
 		registry->networks = check_strdup(networks);
 	cJSON_ArrayForEach(item, drains)
@@ -210,11 +231,13 @@ static char *
 encode(const struct registry *registry)
 {
 	cJSON *json = cJSON_CreateObject(), *pending;
-	char *text;
+	char *text, directory[REGISTRY_TEXT_SIZE];
 
 	cJSON_AddNumberToObject(json, "format", FORMAT);
 	cJSON_AddStringToObject(json, "generation", registry->generation);
 	cJSON_AddStringToObject(json, "boot", registry->boot);
+	cJSON_AddStringToObject(json, "identity", registry->identity);
+	cJSON_AddStringToObject(json, "directory", name_directory(registry, directory));
 	if (registry->networks != NULL)
 		cJSON_AddStringToObject(json, "networks", registry->networks);
 	cJSON_AddItemReferenceToObject(json, "drains", registry->drains);

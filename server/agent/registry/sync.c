@@ -174,6 +174,7 @@ remember(struct registry *registry, const struct sync_response *response)
 	    !cJSON_Compare(drains, registry->drains, true))
 		store_schedule(registry);
 	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s", response->generation);
+	agent_identity_format(&registry->agent->identity, registry->identity);
 	free(registry->networks);
 	registry->networks = check_strdup(response->networks);
 	cJSON_Delete(registry->drains);
@@ -219,6 +220,38 @@ retry_later(struct registry *registry)
 		start_monitors(registry, false);
 }
 
+static void
+on_retired(void *context, const struct call_response *response)
+{
+	struct registry *registry = registry_end_call(context);
+
+	if (response->status != 200)
+		return;
+	registry->identity[0] = '\0';
+	registry->sync.due_ms = 0;
+}
+
+/* The members take a new name or address for a second agent, until the former one is silent or has
+ * shut down.  Of two identity headers, the first counts. */
+static void
+retire_former_identity(struct registry *registry)
+{
+	char current[AGENT_IDENTITY_SIZE], fields[AGENT_WHY_SIZE];
+	const struct call_options options = {.method = METHOD_PUT,
+	                                     .target = "/v1/agent/sync",
+	                                     .fields = fields,
+	                                     .body = slice_of("{\"Shutdown\": true}")};
+
+	agent_identity_format(&registry->agent->identity, current);
+	if (!host_is_same_agent(registry->identity, current) ||
+	    strcmp(registry->identity, current) == 0)
+		return;
+	log_info("reporting a shutdown of the former name or address of this host");
+	snprintf(fields, sizeof fields, AGENT_HEADER ": %s\r\n%s", registry->identity,
+	         registry->agent->key_field);
+	registry->call = call_start(registry->agent, &options, on_retired, registry);
+}
+
 /* A refused token or bad metadata must not stop the checks, so a minimal sync follows. */
 static void
 on_failure(struct registry *registry, const struct call_response *response)
@@ -229,8 +262,10 @@ on_failure(struct registry *registry, const struct call_response *response)
 		note_problem(registry, "cannot register this host: ",
 		             status != 200 ? (const char *)response->body.bytes
 		                           : "the member's response is invalid");
-	if (status == 409)
+	if (status == 409) {
 		registry->sync.is_joined = false;
+		retire_former_identity(registry);
+	}
 	registry->sync.is_minimal = !registry->sync.is_minimal && status >= 400 && status <= 403;
 	if (!registry->sync.is_minimal && status != 429 && (status < 500 || status == 501)) {
 		memcpy(registry->agent->problem, registry->sync.problem, AGENT_WHY_SIZE);

@@ -40,6 +40,7 @@ def a_bad_file_changes_nothing(agent: Agent) -> None:
     assert set(services()) == {"web", "added"}
     agent.write("added", service={"name": "added", "port": 1, "token": BOB})
     assert "added.json:1" in agent.put("reload", status=500)
+    assert 'refuse service "added" with status 403' in agent.ask("GET", "/readyz")[1]
     (agent.files / "added.json").unlink()
     agent.process.send_signal(signal.SIGHUP)
     wait_until(lambda: set(services()) == {"web"})
@@ -149,6 +150,7 @@ def revoked_tokens_hide_no_failure(agent: Agent) -> None:
     agent.targets.statuses["/api"] = 500
     expect(api="critical")
     wait_until(lambda: 'cannot report check "api"' in agent.log())
+    wait_until(lambda: all(text in agent.ask("GET", "/readyz")[1] for text in ('check "api"', "the agent's token")))
     assert ANN not in agent.log()
     agent.targets.statuses["/api"] = 200
     agent.put("service/register", {"Name": "api", "Check": agent.http_check("api")})

@@ -1,7 +1,10 @@
 """The driver of agent_registry_outages.sh.  Each step continues from the one before."""
 
 import os
+import shutil
 import subprocess
+import sys
+import time
 from typing import Any
 
 from rig import OPERATOR, Agent, add_user, checks, expect, run, services, shell, synod
@@ -77,6 +80,7 @@ def changes_during_an_outage_arrive(agent: Agent) -> None:
     assert (checks()["api"]["Output"], checks()["_service_maintenance:late"]["Notes"]) == ("broken", "a&b")
     assert 'dropping the stored registration of "late"' in agent.log() and BOB not in agent.log()
     agent.put("service/register", {"Name": "denied"}, BOB, 403)
+    assert agent.ask("GET", "/readyz") == (200, "ok\n")
 
 
 def the_members_own_drains(agent: Agent) -> None:
@@ -93,5 +97,26 @@ def the_members_own_drains(agent: Agent) -> None:
     wait_until(lambda: set(services()) == {"web", "api"}, services)
 
 
+def a_new_address_applies_at_once_but_not_in_a_copy(agent: Agent) -> None:
+    def restart(address: str) -> None:
+        agent.stop()
+        agent.start("sh", "-c", f'exec "$@" --advertise {address}', "sh")
+
+    def refusals() -> int:
+        return agent.log().count("is in use")
+
+    began = time.monotonic()
+    restart("10.77.0.12")
+    wait_until(lambda: "reporting a shutdown of the former" in agent.log(), agent.log)
+    wait_until(lambda: synod("service", "show", "api").count("10.77.0.12") == 1, agent.log)
+    expect(serfHealth="passing", web="passing", api="critical", **{"_service_maintenance:web": "critical"})
+    print(f"the address changed in {time.monotonic() - began:.1f} s", file=sys.stderr)
+    before = refusals()
+    agent.data = shutil.copytree(agent.data, agent.data.with_name("copy"))
+    restart("10.77.0.13")
+    wait_until(lambda: refusals() > before, agent.log)
+    assert agent.log().count("reporting a shutdown of the former") == 1
+
+
 run(a_node_check_uses_the_token_file, what_an_operator_removes_returns, local_reads_equal_those_of_the_members,
-    changes_during_an_outage_arrive, the_members_own_drains)
+    changes_during_an_outage_arrive, the_members_own_drains, a_new_address_applies_at_once_but_not_in_a_copy)
