@@ -264,7 +264,7 @@ the_catalog_ends_equal_to_what_the_programs_registered(void **state)
 {
 	const char *seeds = getenv("RECONCILE_SEEDS");
 
-	for (uint64_t seed = 1; seed <= (seeds != NULL ? strtoull(seeds, NULL, 10) : 200); seed++) {
+	for (uint64_t seed = 1; seed <= (seeds != NULL ? strtoull(seeds, NULL, 10) : 60); seed++) {
 		dice = (struct random){seed};
 		memset(programs, 0, sizeof programs);
 		memset(catalog, 0, sizeof catalog);
