@@ -16,7 +16,7 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	crowd partial_faults.sh replace_all.sh demo.sh gateway_stress.sh typescript/toolchains.sh \
 	$(foreach name,go java typescript,$(name)/outside.sh) java/versions.sh python_learners.sh python_recipes.sh python_stress.sh \
 	$(patsubst %,lifecycle_%.sh,backup full_disk members recover restart shrink) \
-	spring_page.sh spring_restarts.sh spring_versions.sh \
+	spring_gateway.sh spring_page.sh spring_restarts.sh spring_versions.sh \
 	damage.sh snapshots.sh trimming.sh encryption.sh queue_released.sh zookeeper_differential.sh \
 	$(patsubst %,zookeeper_sasl_%.sh,faults import level))
 

@@ -46,6 +46,7 @@ prerequisites = deps-test $(addprefix $(B)/,$(filter-out %.sh,$(1))) \
                 $(if $(filter %/java/versions.sh,$(1)),java-runtimes) \
                 $(if $(filter %/spring.sh %/spring_restarts.sh,$(1)),spring-newest) \
                 $(if $(filter %/spring_page.sh %/spring_versions.sh,$(1)),spring-versions) \
+                $(if $(filter %/spring_gateway.sh,$(1)),spring-gateways) \
                 $(if $(filter $(LIFECYCLE_TESTS),$(1)),releases) \
                 $(if $(filter %/upgrade_under_load.sh,$(1)),released-clients) \
                 $(if $(filter %/abi.sh,$(1)),$(B)/abi/interface.so) \

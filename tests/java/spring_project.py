@@ -1,4 +1,4 @@
-"""spring_project.py PAGE BOOT_VERSION: prints the POM of an application with the dependencies that the page names."""
+"""spring_project.py PAGE BOOT_VERSION [gateway]: prints the POM of an application that follows the page."""
 import re
 import sys
 from pathlib import Path
@@ -17,6 +17,13 @@ def managed(group: str, artifact: str) -> str:
 
 
 needs_import = f"LoadBalancer for Spring Boot {boot.rpartition('.')[0]}." not in page
+if sys.argv[3:] == ["gateway"]:
+    needs_import = True
+    flavour = "-server-webflux" if cloud >= "2025" else ""
+    others = managed("org.springframework.cloud", f"spring-cloud-starter-gateway{flavour}")
+else:
+    others = (managed("org.springframework.boot", "spring-boot-starter-web")
+              + managed("org.springframework", "spring-webflux") + with_version(shedlock_spring, shedlock))
 print(f"""<project><modelVersion>4.0.0</modelVersion>
 <parent><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-parent</artifactId>
 <version>{boot}</version><relativePath/></parent>
@@ -25,8 +32,6 @@ print(f"""<project><modelVersion>4.0.0</modelVersion>
 {with_version(cloud_import, cloud) if needs_import else ""}
 </dependencies></dependencyManagement>
 <dependencies>
-{managed("org.springframework.boot", "spring-boot-starter-web")}
 {managed("org.springframework.boot", "spring-boot-starter-actuator")}
-{managed("org.springframework", "spring-webflux")}
-{starter}{with_version(shedlock_spring, shedlock)}
+{starter}{others}
 </dependencies></project>""")

@@ -51,7 +51,7 @@ import synod.junit.SynodMember;
 /** Needs the secured ensemble of tests/support/spring.sh, in which the user shop may register shop and resolve stock. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class StarterTest {
-    private static final String AS_SHOP = "synod.credentials=" + Path.of(System.getenv("PKI"), "shop", "credentials");
+    static final String AS_SHOP = "synod.credentials=" + Path.of(System.getenv("PKI"), "shop", "credentials");
 
     private final SynodClient admin = SynodClient.connect();
 
@@ -115,9 +115,9 @@ class StarterTest {
         }
     }
 
-    private static ConfigurableApplicationContext start(Class<?> application, String... properties) {
+    static ConfigurableApplicationContext start(Class<?> application, String... properties) {
         return new SpringApplicationBuilder(application)
-                .web(application == Web.class ? WebApplicationType.SERVLET : WebApplicationType.NONE)
+                .web(Web.class.isAssignableFrom(application) ? WebApplicationType.SERVLET : WebApplicationType.NONE)
                 .properties("spring.main.banner-mode=off", "logging.level.root=warn", "server.port=0")
                 .properties("spring.application.name=shop", "synod.registration.drain-time=0")
                 .properties("management.endpoint.health.show-details=always")
@@ -129,7 +129,7 @@ class StarterTest {
                 .anyMatch(node -> new String(node.data()).contains('"' + state + '"'));
     }
 
-    private static String get(RestClient client, String uri) {
+    static String get(RestClient client, String uri) {
         return client.get().uri(uri).exchange((request, response) -> response.bodyTo(String.class));
     }
 

@@ -6,6 +6,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.springframework.cloud.client.DefaultServiceInstance;
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.client.discovery.DiscoveryClient;
@@ -17,28 +19,36 @@ import synod.ErrorCode;
 import synod.Instance;
 import synod.Node;
 import synod.Resolver;
+import synod.StatusChange;
 import synod.SynodClient;
 import synod.SynodException;
+import synod.Watch;
+import synod.WatchOption;
 
 /** Gives Spring Cloud the usable instances of services. Only the first lookup of a service waits for the ensemble. */
-final class Discovery implements DiscoveryClient {
+final class Discovery {
+    private static final String DESCRIPTION = "Synod";
+    /** Lets instances that the application's properties list take precedence. */
+    private static final int ORDER = DiscoveryClient.DEFAULT_ORDER + 1;
+
+    private static final long POLL_SECONDS = 10;
+
     private final SynodClient client;
+    private final Runnable onChange;
     /** They end with the client, and its limit on watches bounds their number. */
     private final Map<String, CompletableFuture<Resolver>> resolvers = new ConcurrentHashMap<>();
 
-    Discovery(SynodClient client) {
+    private final AtomicBoolean followsServices = new AtomicBoolean();
+
+    /** Calls onChange whenever one of its earlier answers may be out of date, or a failed lookup may now succeed. */
+    Discovery(SynodClient client, Runnable onChange) {
         this.client = client;
-    }
-
-    @Override
-    public String description() {
-        return "Synod";
-    }
-
-    /** Lets instances that the application's properties list take precedence. */
-    @Override
-    public int getOrder() {
-        return DEFAULT_ORDER + 1;
+        this.onChange = onChange;
+        client.onStatusChange(change -> {
+            if (change.kind() == StatusChange.Kind.CONNECTED) {
+                onChange.run();
+            }
+        });
     }
 
     /** Callers share the future, so they must not cancel it. A failed load is not kept. */
@@ -54,6 +64,7 @@ final class Discovery implements DiscoveryClient {
         }
         client.resolveAsync(service).whenComplete((loaded, error) -> {
             if (error == null) {
+                follow(loaded);
                 loading.complete(loaded);
             } else {
                 resolvers.remove(service);
@@ -63,9 +74,20 @@ final class Discovery implements DiscoveryClient {
         return loading;
     }
 
-    @Override
-    public List<ServiceInstance> getInstances(String service) {
-        return instances(service, resolver(service).join());
+    private void follow(Resolver resolver) {
+        resolver.whenChanged().thenRunAsync(() -> follow(resolver));
+        onChange.run();
+    }
+
+    /** Without the permission to watch, this becomes polling. */
+    private void follow(Watch services) {
+        services.nextAsync().whenComplete((event, error) -> {
+            if (!(error instanceof SynodException refusal && refusal.code() == ErrorCode.CLOSED)) {
+                onChange.run();
+                CompletableFuture.delayedExecutor(error == null ? 0 : POLL_SECONDS, TimeUnit.SECONDS)
+                        .execute(() -> follow(services));
+            }
+        });
     }
 
     private static List<ServiceInstance> instances(String service, Resolver resolver) {
@@ -75,7 +97,7 @@ final class Discovery implements DiscoveryClient {
     }
 
     /** Spring's balancers read the weight and the zone from the metadata, and its URIs need IPv6 hosts in brackets. */
-    private static ServiceInstance convert(String service, Instance instance) {
+    static ServiceInstance convert(String service, Instance instance) {
         Map<String, String> metadata = new HashMap<>(instance.metadata());
         metadata.putIfAbsent("weight", Integer.toString(instance.weight()));
         if (!instance.zone().isEmpty()) {
@@ -86,8 +108,13 @@ final class Discovery implements DiscoveryClient {
         return new DefaultServiceInstance(instance.id(), service, host, instance.port(), isSecure, metadata);
     }
 
-    @Override
-    public List<String> getServices() {
+    /** Few users may read all services, so only an application that asks for them watches them. */
+    private List<String> services() {
+        if (!followsServices.getAndSet(true)) {
+            client.watchAsync(
+                            "/services", WatchOption.children(), WatchOption.withoutData(), WatchOption.inBackground())
+                    .thenAccept(this::follow);
+        }
         try {
             return client.list("/services").children().stream().map(Node::name).toList();
         } catch (SynodException e) {
@@ -98,10 +125,6 @@ final class Discovery implements DiscoveryClient {
         }
     }
 
-    /** Sends no request: the default lists all services, which few users may do. HealthReport covers the connection. */
-    @Override
-    public void probe() {}
-
     /** Returns why one of the local copies may be out of date. */
     Optional<SynodException> problem() {
         return resolvers.values().stream()
@@ -110,16 +133,42 @@ final class Discovery implements DiscoveryClient {
                 .findFirst();
     }
 
-    /** The same lookups without blocking. The balancer uses these if WebClient is on the class path. */
-    final class Reactive implements ReactiveDiscoveryClient {
+    final class Blocking implements DiscoveryClient {
         @Override
         public String description() {
-            return Discovery.this.description();
+            return DESCRIPTION;
         }
 
         @Override
         public int getOrder() {
-            return Discovery.this.getOrder();
+            return ORDER;
+        }
+
+        @Override
+        public List<ServiceInstance> getInstances(String service) {
+            return instances(service, resolver(service).join());
+        }
+
+        @Override
+        public List<String> getServices() {
+            return services();
+        }
+
+        /** Sends no request: the default lists all services. HealthReport covers the connection. */
+        @Override
+        public void probe() {}
+    }
+
+    /** The same lookups without blocking. The balancer uses these if WebClient is on the class path. */
+    final class Reactive implements ReactiveDiscoveryClient {
+        @Override
+        public String description() {
+            return DESCRIPTION;
+        }
+
+        @Override
+        public int getOrder() {
+            return ORDER;
         }
 
         @Override
@@ -130,8 +179,7 @@ final class Discovery implements DiscoveryClient {
 
         @Override
         public Flux<String> getServices() {
-            return Flux.defer(() -> Flux.fromIterable(Discovery.this.getServices()))
-                    .subscribeOn(Schedulers.boundedElastic());
+            return Flux.defer(() -> Flux.fromIterable(services())).subscribeOn(Schedulers.boundedElastic());
         }
 
         @Override

@@ -1,23 +1,24 @@
 package synod.spring;
 
-import static java.util.Objects.requireNonNullElse;
-import static org.springframework.util.StringUtils.hasText;
-
+import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
+import org.springframework.boot.availability.ApplicationAvailabilityBean;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.ReadinessState;
+import org.springframework.cloud.client.discovery.event.InstancePreRegisteredEvent;
+import org.springframework.cloud.client.discovery.event.InstanceRegisteredEvent;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationEvent;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.SmartApplicationListener;
-import org.springframework.core.env.Environment;
 import synod.Health;
-import synod.Instance;
 import synod.RegisterOption;
 import synod.Registration;
 import synod.SynodClient;
@@ -30,17 +31,26 @@ final class Registrar implements SmartApplicationListener, SmartLifecycle {
     private static final long CONFIRMATION_SECONDS = 10;
 
     private final SynodClient client;
-    private final SynodProperties.Registration properties;
+    private final OwnInstance own;
+    private final Duration drainTime;
     private final ApplicationContext context;
 
     private volatile boolean isRunning;
     private volatile Registration registration;
+    /** The latest registration that the ensemble has had. */
+    private volatile Registration confirmed;
+
     private volatile Health health = Health.STARTING;
 
     Registrar(SynodClient client, SynodProperties.Registration properties, ApplicationContext context) {
         this.client = client;
-        this.properties = properties;
         this.context = context;
+        own = new OwnInstance(properties, context.getEnvironment());
+        drainTime = properties.drainTime();
+    }
+
+    OwnInstance instance() {
+        return own;
     }
 
     /** Returns null while the application is not meant to be registered. */
@@ -59,9 +69,23 @@ final class Registrar implements SmartApplicationListener, SmartLifecycle {
         if (event instanceof ContextClosedEvent closed && closed.getApplicationContext() == context) {
             stop();
         } else if (event instanceof AvailabilityChangeEvent<?> change
-                && change.getState() instanceof ReadinessState state) {
+                && change.getState() instanceof ReadinessState state
+                && !isClosing()) {
+            // The readiness group reads that bean, whose own turn as a listener may come after the first check.
+            context.getBeanProvider(ApplicationAvailabilityBean.class)
+                    .ifUnique(bean -> bean.onApplicationEvent(change));
             setHealth(state == ReadinessState.ACCEPTING_TRAFFIC ? Health.PASSING : Health.CRITICAL);
         }
+    }
+
+    /**
+     * A web context refuses traffic just before its ContextClosedEvent, and only the stack shows that cause. CRITICAL would
+     * briefly take a shared address out of lookups, whereas a drain hands it over first.
+     */
+    private static boolean isClosing() {
+        return StackWalker.getInstance()
+                .walk(frames -> frames.anyMatch(frame -> frame.getMethodName().equals("doClose")
+                        && frame.getClassName().startsWith("org.springframework.")));
     }
 
     @Override
@@ -84,23 +108,32 @@ final class Registrar implements SmartApplicationListener, SmartLifecycle {
     }
 
     private void register() {
-        Environment environment = context.getEnvironment();
-        int port = requireNonNullElse(properties.port(), environment.getProperty("local.server.port", int.class, -1));
-        if (port < 0) {
+        if (own.getPort() < 0) {
             return; // it has no server
         }
-        String service = hasText(properties.service())
-                ? properties.service()
-                : SynodAutoConfiguration.applicationName(environment, "synod.registration.service");
-        Instance instance = Instance.onPort(port)
-                .withId(requireNonNullElse(properties.id(), ""))
-                .withAddress(requireNonNullElse(properties.address(), environment.getProperty("server.address", "")))
-                .withWeight(properties.weight())
-                .withZone(requireNonNullElse(properties.zone(), ""))
-                .withTags(properties.tags().toArray(String[]::new))
-                .withMetadata(properties.metadata());
-        registration = client.register(service, instance, RegisterOption.inBackground());
-        LOG.info("registering port " + port + " as an instance of " + service);
+        context.publishEvent(new InstancePreRegisteredEvent(this, own));
+        RegisterOption[] options = Stream.concat(
+                        Stream.of(RegisterOption.inBackground(), RegisterOption.shared()),
+                        context.getBeanProvider(ReadinessGroup.class).stream()
+                                .map(group -> group.asCheck(this::isRunning)))
+                .toArray(RegisterOption[]::new);
+        Registration pending = client.register(own.getServiceId(), own.describe(), options);
+        own.follow(pending);
+        registration = pending;
+        LOG.info("registering port " + own.getPort() + " as an instance of " + own.getServiceId());
+        Thread announcer = new Thread(() -> announce(pending), "synod-registration");
+        announcer.setDaemon(true);
+        announcer.start();
+    }
+
+    private void announce(Registration pending) {
+        while (registration == pending && pending.state() == Registration.State.PENDING) {
+            LockSupport.parkNanos(100_000_000);
+        }
+        if (registration == pending && pending.state() != Registration.State.ENDED) {
+            confirmed = pending;
+            context.publishEvent(new InstanceRegisteredEvent<>(this, own));
+        }
     }
 
     /** Registers again if the context is started after a stop. */
@@ -127,7 +160,9 @@ final class Registrar implements SmartApplicationListener, SmartLifecycle {
             return;
         }
         try {
-            drain(leaving);
+            if (leaving == confirmed || leaving.state() != Registration.State.PENDING) {
+                drain(leaving);
+            }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
@@ -136,7 +171,7 @@ final class Registrar implements SmartApplicationListener, SmartLifecycle {
     }
 
     private void drain(Registration leaving) throws InterruptedException {
-        LOG.info("draining for " + properties.drainTime().toMillis() + " ms");
+        LOG.info("draining for " + drainTime.toMillis() + " ms");
         try {
             leaving.updateAsync(instance -> instance.withHealth(Health.DRAINING))
                     .get(CONFIRMATION_SECONDS, TimeUnit.SECONDS);
@@ -144,6 +179,6 @@ final class Registrar implements SmartApplicationListener, SmartLifecycle {
             String reason = leaving.problem().map(Throwable::getMessage).orElseGet(e::toString);
             LOG.warn("the ensemble has not confirmed the drain, so requests may fail: " + reason);
         }
-        TimeUnit.MILLISECONDS.sleep(properties.drainTime().toMillis());
+        TimeUnit.MILLISECONDS.sleep(drainTime.toMillis());
     }
 }

@@ -6,16 +6,20 @@ import java.nio.file.Path;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnExpression;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.cloud.client.ConditionalOnDiscoveryEnabled;
+import org.springframework.cloud.client.discovery.DiscoveryClient;
 import org.springframework.cloud.client.discovery.ReactiveDiscoveryClient;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.PropertySource;
 import org.springframework.core.env.Environment;
 import org.springframework.util.Assert;
@@ -24,6 +28,10 @@ import synod.SynodClient;
 
 /** Creates the starter's beans. The application's own Config, SynodClient or LockProvider replaces the default one. */
 @AutoConfiguration(
+        afterName = {
+            "org.springframework.boot.actuate.autoconfigure.health.HealthEndpointAutoConfiguration",
+            "org.springframework.boot.health.autoconfigure.actuate.endpoint.HealthEndpointAutoConfiguration"
+        },
         beforeName = {
             "org.springframework.cloud.client.CommonsClientAutoConfiguration",
             "org.springframework.cloud.client.ReactiveCommonsClientAutoConfiguration",
@@ -67,9 +75,8 @@ public class SynodAutoConfiguration {
     }
 
     @Bean
-    @ConditionalOnProperty(name = "synod.registration.enabled", matchIfMissing = true)
-    Registrar synodRegistrar(SynodClient client, SynodProperties properties, ApplicationContext context) {
-        return new Registrar(client, properties.registration(), context);
+    ClientCloseOrder synodClientCloseOrder(ConfigurableApplicationContext context) {
+        return new ClientCloseOrder(context);
     }
 
     @Bean
@@ -82,11 +89,32 @@ public class SynodAutoConfiguration {
     @ConditionalOnDiscoveryEnabled
     static class DiscoveryConfiguration {
         @Bean
-        Discovery synodDiscoveryClient(SynodClient client) {
-            return new Discovery(client);
+        @ConditionalOnProperty(
+                name = {"synod.registration.enabled", "spring.cloud.service-registry.auto-registration.enabled"},
+                matchIfMissing = true)
+        Registrar synodRegistrar(SynodClient client, SynodProperties properties, ApplicationContext context) {
+            return new Registrar(client, properties.registration(), context);
         }
 
         @Bean
+        Heartbeats synodHeartbeats(ApplicationContext context) {
+            return new Heartbeats(context);
+        }
+
+        @Bean
+        @Lazy(false)
+        Discovery synodDiscovery(SynodClient client, Heartbeats heartbeats) {
+            return new Discovery(client, heartbeats::noteChange);
+        }
+
+        @Bean
+        @ConditionalOnProperty(name = "spring.cloud.discovery.blocking.enabled", matchIfMissing = true)
+        DiscoveryClient synodDiscoveryClient(Discovery discovery) {
+            return discovery.new Blocking();
+        }
+
+        @Bean
+        @ConditionalOnProperty(name = "spring.cloud.discovery.reactive.enabled", matchIfMissing = true)
         ReactiveDiscoveryClient synodReactiveDiscoveryClient(Discovery discovery) {
             return discovery.new Reactive();
         }
@@ -127,6 +155,38 @@ public class SynodAutoConfiguration {
                     report.build((status, details) -> org.springframework.boot.health.contributor.Health.status(status)
                             .withDetails(details)
                             .build());
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(org.springframework.boot.actuate.health.HealthEndpoint.class)
+    static class Boot3ReadinessConfiguration {
+        @Bean
+        @ConditionalOnBean(org.springframework.boot.actuate.health.HealthEndpoint.class)
+        ReadinessGroup synodReadinessGroup(
+                org.springframework.boot.actuate.health.HealthEndpoint endpoint,
+                org.springframework.boot.actuate.health.HealthEndpointGroups groups) {
+            var group = groups.get(ReadinessGroup.NAME);
+            return () -> {
+                var health = group == null ? null : endpoint.healthForPath(ReadinessGroup.NAME);
+                return health == null ? 200 : group.getHttpCodeStatusMapper().getStatusCode(health.getStatus());
+            };
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(org.springframework.boot.health.actuate.endpoint.HealthEndpoint.class)
+    static class Boot4ReadinessConfiguration {
+        @Bean
+        @ConditionalOnBean(org.springframework.boot.health.actuate.endpoint.HealthEndpoint.class)
+        ReadinessGroup synodReadinessGroup(
+                org.springframework.boot.health.actuate.endpoint.HealthEndpoint endpoint,
+                org.springframework.boot.health.actuate.endpoint.HealthEndpointGroups groups) {
+            var group = groups.get(ReadinessGroup.NAME);
+            return () -> {
+                var health = group == null ? null : endpoint.healthForPath(ReadinessGroup.NAME);
+                return health == null ? 200 : group.getHttpCodeStatusMapper().getStatusCode(health.getStatus());
+            };
         }
     }
 }
