@@ -1,7 +1,8 @@
 # Builds Synod's programs.  `make help` prints every target.  The other rules are in:
 #
 #     etc/dependencies.mk   finding and installing libraries and tools
-#     client/rules.mk       the library and the examples
+#     client/rules.mk       the library
+#     examples/rules.mk     the examples
 #     etc/install.mk        installation and packages
 #     etc/release/rules.mk  the files of a release
 #     tests/rules.mk        tests, linters and benchmarks
@@ -157,5 +158,5 @@ help: ## list the targets
 
 include client/rules.mk
 # The Python sdist and the container build have only a part of the tree.
--include etc/install.mk tests/rules.mk etc/release/rules.mk
+-include etc/install.mk tests/rules.mk examples/rules.mk etc/release/rules.mk
 -include $(shell find $(B)/obj -name '*.d' 2>/dev/null)

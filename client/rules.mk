@@ -1,4 +1,4 @@
-# libsynod, its public headers and the examples.
+# libsynod and its public headers.
 
 PUBLIC_HEADERS := client/synod.h client/discovery.h client/synod.hpp $(wildcard client/cpp/*.hpp)
 SRC_library    := $(foreach layer,$(LIBRARY_LAYERS) shared,$(SRC_$(layer)))
@@ -28,21 +28,3 @@ $(B)/libsynod.so.$(SOVERSION): $(call objects,$(SRC_library) $(SRC_binding)) cli
 $(B)/include/synod/%: client/%
 	@mkdir -p $(@D)
 	$(Q)cp $< $@
-
-# The examples see what an application sees: the public headers and the library.
-EXAMPLES := $(patsubst examples/%.c,$(B)/examples/%,$(wildcard examples/*.c))
-$(B)/examples/%: examples/%.c $(B)/libsynod.a $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%)
-	@mkdir -p $(@D)
-	$(call say,LD   $@)
-	$(Q)$(CC) -I$(B)/include $(REAL_CFLAGS) $(REAL_LDFLAGS) -o $@ $< $(B)/libsynod.a $(LIBS_client) $(LIBS_shared)
-
-# The cover for C++, as strict as its users may be.
-CXX_EXAMPLES := $(patsubst examples/%.cc,$(B)/examples/%,$(wildcard examples/*.cc))
-$(CXX_EXAMPLES): $(B)/examples/%: examples/%.cc $(B)/libsynod.a $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) | deps-test
-	@mkdir -p $(@D)
-	$(call say,LD   $@)
-	$(Q)$(CXX) -std=c++17 -Wall -Wextra $(if $(filter 1,$(WERROR)),-Werror) -isystem $(B)/include \
-		$(FLAVOUR_CFLAGS_$(FLAVOUR)) $(REAL_LDFLAGS) -o $@ $< $(B)/libsynod.a $(LIBS_client) $(LIBS_shared)
-
-.PHONY: examples
-examples: $(EXAMPLES) $(CXX_EXAMPLES) ## build the example programs

@@ -105,7 +105,8 @@ install: all install-library ## install under PREFIX (and DESTDIR)
 	install -D -m 644 etc/completions/synod.fish $(DESTDIR)$(DATADIR)/fish/vendor_completions.d/synod.fish
 	for file in $(INSTALLED_EXAMPLES); do install -D -m 644 $$file $(DESTDIR)$(DOCDIR)/$$file || exit 1; done
 	for file in $(DOCUMENTS); do install -D -m 644 $$file $(DESTDIR)$(DOCDIR)/$${file#docs/} || exit 1; done
-	cd $(DESTDIR)$(DOCDIR) && sed -i -E 's,\]\(docs/,](,g; s,\.\./(CHANGELOG|SECURITY),\1,g' $(filter %.md,$(DOCUMENTS:docs/%=%))
+	cd $(DESTDIR)$(DOCDIR) && sed -i -E 's,\]\((\.\./)?docs/,](\1,g; s,\.\./(CHANGELOG|SECURITY|examples/),\1,g' \
+		examples/README.md $(filter %.md,$(DOCUMENTS:docs/%=%))
 	install -D -m 644 etc/haproxy/consul.cfg $(DESTDIR)$(DOCDIR)/haproxy/consul.cfg
 	install -d $(DESTDIR)$(DOCDIR)/monitoring
 	install -m 644 $(MONITORING) $(DESTDIR)$(DOCDIR)/monitoring

@@ -13,7 +13,7 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	agent_settings_consul.sh agent_registry_consul.sh \
 	agent_hosts.sh catalog_index.sh consul.sh consul_concurrent.sh consul_machines.sh consul_records_upgrade.sh \
 	daemon/memory.sh memory_filters.sh transfers_full_link.sh storm fleet.sh histories.sh \
-	crowd partial_faults.sh replace_all.sh demo.sh gateway_stress.sh typescript/toolchains.sh \
+	crowd partial_faults.sh replace_all.sh demo.sh demo_tours.sh gateway_stress.sh typescript/toolchains.sh \
 	$(foreach name,go java typescript,$(name)/outside.sh) java/versions.sh python_learners.sh python_recipes.sh python_stress.sh \
 	$(patsubst %,lifecycle_%.sh,backup full_disk members recover restart shrink) \
 	spring_gateway.sh spring_page.sh spring_restarts.sh spring_versions.sh \

@@ -200,6 +200,7 @@ check_version() {
 	for file in client/java/pom.xml client/java/*/pom.xml client/typescript/package{,-lock}.json; do
 		grep -m 1 -E '<version>|"version"' "$file" | grep -qF "$VERSION" || complain "$file is not of version $VERSION"
 	done
+	grep -qF "<version>$VERSION<" examples/spring/pom.xml || complain "examples/spring/pom.xml does not use version $VERSION"
 	grep -q "^## $VERSION" CHANGELOG.md || complain "CHANGELOG.md has no section $VERSION"
 }
 

@@ -47,6 +47,8 @@ prerequisites = deps-test $(addprefix $(B)/,$(filter-out %.sh,$(1))) \
                 $(if $(filter %/spring.sh %/spring_restarts.sh,$(1)),spring-newest) \
                 $(if $(filter %/spring_page.sh %/spring_versions.sh,$(1)),spring-versions) \
                 $(if $(filter %/spring_gateway.sh,$(1)),spring-gateways) \
+                $(if $(filter %tours.sh,$(1)),java-client $(TOUR_OF_typescript)) \
+                $(if $(filter %/demo_tours.sh,$(1)),$(TOUR_OF_spring)) \
                 $(if $(filter $(LIFECYCLE_TESTS),$(1)),releases) \
                 $(if $(filter %/upgrade_under_load.sh,$(1)),released-clients) \
                 $(if $(filter %/abi.sh,$(1)),$(B)/abi/interface.so) \

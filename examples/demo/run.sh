@@ -84,6 +84,7 @@ leave_running() {
 		The system is still running.  It has no access control, so every user of this machine can reach it.
 		  Console:  http://${HTTP[a]}/
 		  Use it:   cd $shown_directory && . ./env && synod status
+		  Examples: make example-python (see examples/README.md)
 		  Stop it:  kill \$(cat $(printf %q "$directory/pids"))
 	EOF
 	trap - EXIT

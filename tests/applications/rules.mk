@@ -25,8 +25,8 @@ $(CONDA_PREFIXES:%=%/complete):
 	$(Q)touch $@
 
 SPRING_JAR := $(abspath $(BUILD))/spring/shop.jar
-$(SPRING_JAR): $(shell command find examples/spring -type f) | deps-spring
-	$(Q)mvn -B -q -f examples/spring -Doutput=$(@D) -Dmaven.test.skip package
+$(SPRING_JAR): $(shell command find examples/compatibility/spring -type f) | deps-spring
+	$(Q)mvn -B -q -f examples/compatibility/spring -Doutput=$(@D) -Dmaven.test.skip package
 	$(Q)touch $@
 
 # Consul's client needs a newer Go than Debian's.

@@ -47,7 +47,7 @@ resolve_with_maven() {
 
 build_programs() {
 	local main lock libraries=("$PWD"/root/usr/lib/*-linux-gnu)
-	cc "$top/examples/quickstart.c" -Iroot/usr/include -L"${libraries[0]}" -Wl,-rpath,"${libraries[0]}" -lsynod -o quickstart
+	cc "$top/examples/c/quickstart.c" -Iroot/usr/include -L"${libraries[0]}" -Wl,-rpath,"${libraries[0]}" -lsynod -o quickstart
 	blocks python Connecting python 1 >program.py
 	blocks typescript Connecting js >program.cjs
 	main=$(blocks java Connecting java 1)

@@ -35,7 +35,7 @@ quietly() {
 documented sh >"$place/build.sh"
 documented cmake >"$place/CMakeLists.txt"
 [ "$(grep -c "$url" "$place/build.sh" "$place/CMakeLists.txt" | grep -c ':1$')" = 2 ]
-cp examples/quickstart.c "$place/program.c"
+cp examples/c/quickstart.c "$place/program.c"
 cd "$place"
 quietly bash -eu build.sh
 programs=(./program)

@@ -38,12 +38,12 @@ use_packages() {
 	synodd -n -f /etc/synod.conf
 
 	# shellcheck disable=SC2046 # words are meant
-	cc /usr/share/doc/synod/examples/quickstart.c $(pkg-config --cflags --libs synod) -o shared
+	cc /usr/share/doc/synod/examples/c/quickstart.c $(pkg-config --cflags --libs synod) -o shared
 	# shellcheck disable=SC2046
-	cc -static-libgcc /usr/share/doc/synod/examples/quickstart.c $(pkg-config --cflags synod) -Wl,-Bstatic -lsynod \
+	cc -static-libgcc /usr/share/doc/synod/examples/c/quickstart.c $(pkg-config --cflags synod) -Wl,-Bstatic -lsynod \
 		-Wl,-Bdynamic $(pkg-config --libs-only-l --static synod | sed 's/-lsynod//') -pthread -o static
 	# shellcheck disable=SC2046
-	c++ -std=c++17 /usr/share/doc/synod/examples/quickstart_cpp.cc $(pkg-config --cflags --libs synod) -o cpp
+	c++ -std=c++17 /usr/share/doc/synod/examples/cpp/quickstart_cpp.cc $(pkg-config --cflags --libs synod) -o cpp
 	ldd shared | grep -q 'libsynod\.so\.1 => /' || fail "not linked with the package's library"
 
 	synodd -f /etc/synod.conf --data /var/lib/synod --log-file /root/log &
@@ -52,7 +52,7 @@ use_packages() {
 	./shared 127.0.0.1:7400
 	./static 127.0.0.1:7400
 	./cpp 127.0.0.1:7400
-	python3 /usr/share/doc/synod/examples/quickstart.py
+	python3 /usr/share/doc/synod/examples/python/quickstart.py
 	python3 -c 'import synod.aio, synod.testing
 with synod.testing.Ensemble() as ensemble:
     ensemble.client().put("/a")'

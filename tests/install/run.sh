@@ -33,7 +33,9 @@ touch "$modules/synod.py" "$modules/synod/obsolete.py"
 quietly "$MAKE_PROGRAM" "${options[@]}" install
 diff -r -x __pycache__ -x _native client/python/synod "$modules/synod"
 [ ! -e "$modules/synod.py" ] || { echo "install left the module of an earlier version"; exit 1; }
-diff -r -x __pycache__ -x node_modules examples "$root/share/doc/synod/examples"
+diff -r -x __pycache__ -x node_modules -x README.md examples "$root/share/doc/synod/examples"
+grep -qF '](../using/go.md)' "$root/share/doc/synod/examples/README.md" || fail "the installed examples do not lead to the manual"
+grep -qF '](../examples/README.md)' "$root/share/doc/synod/using/libraries.md" || fail "the installed manual does not lead to the examples"
 link=$(grep -om 1 '[./]*CHANGELOG\.md' "$root/share/doc/synod/operating/upgrades.md" | head -n 1)
 [ -f "$root/share/doc/synod/operating/$link" ] || fail "the installed manual does not lead to the upgrade actions"
 grep -q "settings of mine" "$root/etc/synod.conf" || { echo "install overwrote a configuration"; exit 1; }
@@ -42,12 +44,12 @@ cmp etc/synod.conf "$root/etc/synod.conf.new"
 export PKG_CONFIG_PATH=$root/lib/pkgconfig PKG_CONFIG_SYSROOT_DIR=$place/root LD_LIBRARY_PATH=$root/lib
 [ "$(pkg-config --modversion synod)" = "$("$root/bin/synod" version | awk '{ print $NF }')" ]
 # shellcheck disable=SC2046 # words are meant
-$CC examples/quickstart.c $(pkg-config --cflags --libs synod) -o "$place/shared"
+$CC examples/c/quickstart.c $(pkg-config --cflags --libs synod) -o "$place/shared"
 # shellcheck disable=SC2046
-$CC examples/quickstart.c $(pkg-config --cflags synod) "$root/lib/libsynod.a" \
+$CC examples/c/quickstart.c $(pkg-config --cflags synod) "$root/lib/libsynod.a" \
 	$(pkg-config --libs-only-l --static synod | sed 's/-lsynod//') -pthread -o "$place/static"
 # shellcheck disable=SC2046
-$CC examples/caller.c $(pkg-config --cflags --libs synod) -o "$place/caller"
+$CC examples/c/caller.c $(pkg-config --cflags --libs synod) -o "$place/caller"
 ldd "$place/shared" | grep -q "$root/lib/libsynod.so" || { echo "not linked with the installed library"; exit 1; }
 
 ! have_tool cmake || bash tests/install/cmake.sh "$root"
@@ -134,7 +136,7 @@ quietly env HOME="$place/home" "$MAKE_PROGRAM" "BUILD=${BUILD:-build}" PREFIX='~
 unset PKG_CONFIG_SYSROOT_DIR LD_LIBRARY_PATH
 export PKG_CONFIG_PATH=$place/home/synod/lib/pkgconfig
 # shellcheck disable=SC2046
-$CC examples/quickstart.c $(pkg-config --cflags --libs synod) -o "$place/shared"
+$CC examples/c/quickstart.c $(pkg-config --cflags --libs synod) -o "$place/shared"
 ldd "$place/shared" | grep -q "$place/home/synod/lib/libsynod.so" || { echo "the library is not found"; exit 1; }
 PYTHONPATH=$(dirname "$(find "$place/home" -path '*-packages/synod')") python3 -B -c 'import synod.testing
 with synod.testing.Ensemble() as ensemble:

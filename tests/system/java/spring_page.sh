@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The application of docs/using/spring.md, with each version of Spring Boot.  tests/java/spring.mk uses the page's XML blocks.
+# examples/spring, set up as in docs/using/spring.md, with each version of Spring Boot.  tests/java/spring.mk uses the page's XML blocks.
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -8,6 +8,7 @@ set -eu
 # shellcheck source=tests/support/spring.sh
 . tests/support/spring.sh
 page=$PWD/docs/using/spring.md
+sources=$PWD/examples/spring/src/main/java/shop
 SYNOD_BIN=$(realpath "$SYNOD_BIN")
 
 # blocks LANGUAGE [N]: prints all blocks of a language, or the Nth.
@@ -41,25 +42,29 @@ ln -s "$ENSEMBLE_PKI" ensemble
 eval "$(blocks sh)"
 blocks properties | sed "s/10.0.0.1,.*/$ENDPOINTS/; s,/etc/shop,ensemble/shop," >application.properties
 echo management.endpoint.health.show-components=always >>application.properties
-blocks java 1 >Shop.java
-blocks java 2 | sed 's/"0 0 /"* * /' >Jobs.java
+for number in $(seq "$(grep -c '^```java' "$page")"); do
+	[[ $(sed 's/^ *//' "$sources"/*) == *"$(blocks java "$number" | sed 's/^ *//')"* ]] || fail "Java block $number is not in the example"
+done
+cp "$sources"/{Shop,Items}.java .
+# It is due every second, and its lock allows one run.
+sed 's,"\*/10 ,"* ,; s/"5s"/"5m"/; s/"1m"/"30m"/' "$sources/Jobs.java" >Jobs.java
 
-port=$(free_port) stock_port=$(free_port)
-mkdir stock
-printf apples >stock/items
-python3 -m http.server -b 127.0.0.1 -d stock "$stock_port" >/dev/null 2>&1 &
-MEMBER_PID[stock]=$!
-"$SYNOD_BIN/synod" register stock --port "$stock_port" --check "http://127.0.0.1:$stock_port/items" >/dev/null &
+port=$(free_port) web_port=$(free_port)
+mkdir web
+printf apples >web/items
+python3 -m http.server -b 127.0.0.1 -d web "$web_port" >/dev/null 2>&1 &
+MEMBER_PID[web]=$!
+"$SYNOD_BIN/synod" register web --port "$web_port" --check "http://127.0.0.1:$web_port/items" >/dev/null &
 MEMBER_PID[register]=$!
-synod resolve stock --wait 60
+synod resolve web --wait 60
 
 for version in "${SPRING_VERSIONS[@]}"; do
 	spring_use "$version"
 	jars=$SPRING_PROJECT/jars
-	javac -J-XX:TieredStopAtLevel=1 -cp "$jars/*" -d "$version" Shop.java Jobs.java
+	javac -J-XX:TieredStopAtLevel=1 -cp "$jars/*" -d "$version" Shop.java Items.java Jobs.java
 	check_application "$version:$jars/*"
 	http /actuator/health | jq -e '.status == "UP" and .components.synod.status == "UP"'
-	until_true has shop.log 'writing the report'
+	until_true has shop.log 'writing the report on apples'
 	stop_application
 	[ "$(grep -c 'writing the report' shop.log)" = 1 ]
 	synod delete /shedlock/shop/report

@@ -41,7 +41,7 @@ echo "quickstart: what the comments say"
 "$SYNOD_BIN/examples/quickstart" | grep -q '^visits = 1$'
 
 echo "python: what the comments say"
-SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=client/python "${SYNOD_PYTHON[@]}" -B examples/quickstart.py >"$out/python"
+SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=client/python "${SYNOD_PYTHON[@]}" -B examples/python/quickstart.py >"$out/python"
 expect python 'token [0-9]'
 expect python 'the node already exists'
 

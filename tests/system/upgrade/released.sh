@@ -26,7 +26,8 @@ run_examples() {
 	mkdir -p "$bin/examples"
 	# This libsynod.so.1 is for today's Python module.
 	ln -s "$server/synodd" "$client/synod" "$SYNOD_BIN/libsynod.so.1" "$bin"
-	for source in "$RELEASES/$2"/examples/*.c; do
+	for source in "$RELEASES/$2"/examples/{,c/}*.c; do
+		[ -e "$source" ] || continue
 		name=${source##*/}
 		"$CC" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pthread -I"$headers/include" \
 			-o "$bin/examples/${name%.c}" "$source" "$headers/libsynod.so" -Wl,-rpath,"$client"

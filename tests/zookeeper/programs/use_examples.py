@@ -1,4 +1,4 @@
-"""The programs in examples/java and examples/node, together with each other and with native clients.
+"""The programs in examples/compatibility/java and examples/compatibility/node, together with each other and with native clients.
 
 On Synod their user has permissions on two subtrees only.
 """
@@ -14,7 +14,7 @@ from harness import read, run, start, until
 from jvm import class_path, client_version
 from zookeeper_server import JAVA
 
-EXAMPLES = SOURCES.parents[2] / "examples"
+EXAMPLES = SOURCES.parents[2] / "examples" / "compatibility"
 JARS = ["curator-recipes", "curator-x-discovery", "jackson-core", "slf4j-nop"]  # as in docs/compatibility/zookeeper.md
 CLASS_PATH = class_path(debian_jars=JARS)
 ELECTION, LOCK = "/apps/shop/election", "/apps/shop/lock"

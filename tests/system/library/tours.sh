@@ -1,0 +1,13 @@
+#!/usr/bin/env bash
+# The tours in examples/ do what they print, with TLS and access control.  harness/demo_tours.sh adds Spring's, and the demo.
+set -eu
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+# shellcheck source=tests/support/tours.sh
+. tests/support/tours.sh
+
+ensemble_start a
+SYNOD_ENDPOINTS=$ENDPOINTS check_tours "$SYNOD_BIN/synod"
+(cd examples/go && [ -z "$(gofmt -l .)" ]) || fail "examples/go is not formatted"
