@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The peak resident memory of a member with default settings and 10,000 connections of each kind.  Fails at 512 MiB.
+# The peak resident memory of a member with default settings and 10,000 connections of each kind.  Fails at 512 MiB,
+# or at 1 GiB with TLS, which is what the manual tells operators to allow.
 #
 # BENCH_KINDS: see tests/system/daemon/memory.py.  BENCH_TLS: "no", "yes" or both.  BENCH_FILL=no leaves out the writes
 # that first fill the caches, the write buffer and the held history.
@@ -31,5 +32,7 @@ if [ "${BENCH_FILL:-yes}" = yes ]; then
 	"${write[@]}" --nodes 120000 --size 700 --outstanding 512 --seconds "${BENCH_SECONDS:-8}" >/dev/null
 	"${write[@]}" --prefix /large-values --nodes 100 --size 32000 --seconds 3 >/dev/null
 fi
-python3 tests/system/daemon/memory.py --resident 512 "${MEMBER_PID[a]}" "${BENCH_CONNECTIONS:-9990}" "$ENDPOINTS" \
+bound_mib=512
+[ "$ENSEMBLE_SECURE" = no ] || bound_mib=1024
+python3 tests/system/daemon/memory.py --resident "$bound_mib" "${MEMBER_PID[a]}" "${BENCH_CONNECTIONS:-9990}" "$ENDPOINTS" \
 	"${MEMBER_ZOOKEEPER[a]}" "${MEMBER_HTTP[a]}" "${MEMBER_DNS[a]}" "${ENSEMBLE_PEERS#a=}" "$2"
