@@ -140,6 +140,12 @@ on_idle(void *owner)
 	stall_leave(&executor->meter);
 }
 
+static void
+on_poll_timer(void *executor)
+{
+	executor_resume_reads(executor);
+}
+
 /* ---- the public interface ---- */
 
 struct executor *
@@ -147,6 +153,7 @@ executor_new(const struct executor_options *options)
 {
 	static const struct actor_handler handler = {on_item, on_idle};
 	struct executor *executor = check_calloc(1, sizeof *executor);
+	struct transport *transport = options->transport;
 
 	executor->options = *options;
 	executor->promised = options->promised;
@@ -160,7 +167,12 @@ executor_new(const struct executor_options *options)
 	executor->waiting_end = &executor->waiting;
 	executor->parked_end = &executor->parked;
 	ordered_init(&executor->ordered);
-	executor->transfers = transfer_queue_new(options->clock);
+	if (options->mode == ACTOR_THREAD && transport != NULL) {
+		executor->poll_timer =
+			transport->ops->timer_new(transport, on_poll_timer, executor);
+		CHECK(executor->poll_timer);
+	}
+	executor->transfers = transfer_queue_new(options->clock, executor->poll_timer);
 	executor->watches =
 		watches_new(&executor->flusher, executor->transfers, options->watch_output_max);
 	watches_allow_large_states(executor->watches, options->disk, options->directory);
@@ -364,6 +376,9 @@ executor_free(struct executor *executor)
 {
 	if (!executor)
 		return;
+	actor_stop(executor->actor);
+	if (executor->poll_timer != NULL)
+		transport_timer_free(executor->poll_timer);
 	actor_free(executor->actor);
 	flusher_flush(&executor->flusher);
 	recover_close_database(executor);

@@ -144,7 +144,8 @@ struct executor_options {
 	struct namespace *namespace; /* taken over */
 	struct database *database;   /* taken over */
 	struct clock *clock;
-	struct actor *member; /* gets the items above */
+	struct transport *transport; /* for a timer; may be NULL */
+	struct actor *member;        /* gets the items above */
 	void (*fatal)(void *context, int error, const char *why);
 	/* The following callbacks run on the executor.  Reopen the namespace and the database. */
 	int (*reopen)(void *context, struct namespace **namespace, struct database **database);

@@ -41,6 +41,7 @@ struct executor {
 	struct database *database;
 	struct watches *watches;
 	struct transfer_queue *transfers;
+	struct timer *poll_timer; /* set by `transfers`; may be NULL */
 	struct flusher flusher;
 	struct buffer result;
 	struct buffer scratch;

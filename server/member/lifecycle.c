@@ -227,6 +227,7 @@ start_actors(struct member *member, struct opened *opened)
 		.namespace = opened->namespace,
 		.database = opened->database,
 		.clock = options->clock,
+		.transport = options->clients_transport,
 		.member = member->actor,
 		.fatal = on_executor_fatal,
 		.reopen = startup_reopen,

@@ -1,26 +1,18 @@
 /*
- * Large responses and events take turns on the member's link.
+ * Limits the large responses and events that are in transit.
  *
  * A frame cannot be interrupted, so the response to a keepalive waits for all that its connection
- * was given before.  If a hundred frames of 1 MiB share a slow link, each takes a hundred times as
- * long, and every client loses its locks.  The queue therefore keeps about as much in transit as
- * the link has delivered in the last half second:
+ * was given before.  Two rules keep that short:
  *
- *   - A connection may have in transit what it has itself received in that time, until another has
- *     waited for about as long.
- *   - Otherwise it must have received nearly everything, and then waits for its turn.  Turns are
- *     given while the transfers in transit fit into a window: a fixed size, plus what all of them
- *     have delivered in that time.
- *   - The window also grows while slow transfers get no slower, because they share no link.
- *   - While packets wait for the member's own interface, the window has only its fixed size, and
- *     an idle connection needs a turn.  Linux shares that queue by packets, and a connection that
- *     was opened behind a long queue sends packets of 1.5 KB, where the others send 64 KB.
- *   - Connections whose last transfer was slow wait apart, and delay no others.
- *   - A transfer does not count while it waits for its client to read, or if that is unreachable.
+ *   - A connection gets another large message when it has received nearly everything, or while it
+ *     has less in transit than it has received in the last half second.
+ *   - Messages whose packets wait in the queue of one of the member's network interfaces share a
+ *     fixed window.  While that is full, the connections of this interface take turns.
  *
- * The caller asks again every few milliseconds, and loses its place if it stops asking.  Only
- * connections with an account (shared/net/budget.h) take turns.  All functions belong to the
- * executor.
+ * A message that has left the host delays no other connection, however slow its further path is.
+ *
+ * The caller asks again every few milliseconds, and is skipped while it does not.  Only connections
+ * with an account (shared/net/budget.h) are limited.  All functions belong to the executor.
  */
 #ifndef SERVER_NETWORK_TRANSFER_QUEUE_H
 #define SERVER_NETWORK_TRANSFER_QUEUE_H
@@ -34,7 +26,8 @@
 
 struct transfer_queue;
 
-struct transfer_queue *transfer_queue_new(struct clock *clock);
+/* TIMER, which may be NULL, is set to fire when callers that wait for a turn should ask again. */
+struct transfer_queue *transfer_queue_new(struct clock *clock, struct timer *timer);
 void transfer_queue_free(struct transfer_queue *queue);
 
 /* Return true if CONNECTION may be given a message of any size now. */

@@ -48,6 +48,7 @@ enum budget_level {
 
 struct budget_account {
 	struct stream *socket;
+	uint64_t interface; /* a hash of the local address; 0 if the peer has that address too */
 	atomic_size_t held[BUDGET_PARTS];
 	atomic_size_t share;        /* of output that is charged once for several connections */
 	atomic_size_t collecting;   /* the expected size of a response that takes several reads */

@@ -80,7 +80,8 @@ struct proof {
 enum stream_delay {
 	STREAM_DELAY_NONE,
 	STREAM_DELAY_NETWORK,     /* it is on its way */
-	STREAM_DELAY_INTERFACE,   /* it waits in the queue of this host's network interface */
+	STREAM_DELAY_LEAVING,     /* it is in the queue of this host's network interface */
+	STREAM_DELAY_INTERFACE,   /* the same, and the round trip is long or that queue overflows */
 	STREAM_DELAY_UNREACHABLE, /* the peer has not acknowledged several retransmissions */
 	STREAM_DELAY_PEER,        /* the peer has to read */
 };

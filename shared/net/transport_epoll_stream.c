@@ -30,6 +30,7 @@
 
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/base/hash_map.h"
 #include "shared/net/transport_epoll.h"
 
 #define INTERFACE_WAIT_MIN_US 5000 /* a shorter queue starves no connection */
@@ -546,13 +547,34 @@ on_events(struct watched *socket, uint32_t events)
 	epoll_stream_release(stream);
 }
 
+static struct slice
+host_of(const struct socket_address *address)
+{
+	if (address->to.any.sa_family == AF_INET6)
+		return (struct slice){address->to.v6.sin6_addr.s6_addr, sizeof(struct in6_addr)};
+	return (struct slice){(const uint8_t *)&address->to.v4.sin_addr, sizeof(struct in_addr)};
+}
+
+/* The local address stands for the interface, but a peer on this host is reached over loopback. */
+static uint64_t
+interface_of(const struct epoll_stream *stream)
+{
+	struct socket_address local = {.size = sizeof local.to};
+
+	getsockname(stream->socket.descriptor.fd, &local.to.any, &local.size);
+	return slice_equal(host_of(&local), host_of(&stream->peer)) ? 0
+	                                                            : hash_bytes(host_of(&local));
+}
+
 void
 epoll_start(struct stream *base, const struct stream_handler *handler, void *context)
 {
 	struct epoll_stream *stream = (struct epoll_stream *)base;
 
-	if (base->account != NULL)
+	if (base->account != NULL) {
+		base->account->interface = interface_of(stream);
 		budget_add(base->account);
+	}
 	pthread_mutex_lock(&stream->mutex);
 	CHECK(!stream->is_started);
 	stream->handler = handler;
@@ -673,21 +695,21 @@ push_output(const struct epoll_stream *stream)
 	setsockopt(stream->socket.descriptor.fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
 }
 
-/* Return true if the interface has dropped the only packets, or if the round trip is long and most
- * packets in flight have not left this host. */
-static bool
-waits_for_interface(const struct epoll_stream *stream, const struct tcp_info *info)
+/* Output waits for the interface if that has dropped the only packets, or if most packets in flight
+ * have not left this host. */
+static enum stream_delay
+delay_in_transit(const struct epoll_stream *stream, const struct tcp_info *info)
 {
 	uint32_t memory[SK_MEMINFO_VARS] = {0};
 	socklen_t size = sizeof memory;
 
 	if (info->tcpi_ca_state == TCP_CA_CWR && info->tcpi_unacked == 0)
-		return true;
-	if (info->tcpi_rtt < INTERFACE_WAIT_MIN_US)
-		return false;
+		return STREAM_DELAY_INTERFACE;
 	getsockopt(stream->socket.descriptor.fd, SOL_SOCKET, SO_MEMINFO, memory, &size);
-	return memory[SK_MEMINFO_WMEM_ALLOC] >
-	       (uint64_t)info->tcpi_unacked * info->tcpi_snd_mss / 2;
+	if (memory[SK_MEMINFO_WMEM_ALLOC] <= (uint64_t)info->tcpi_unacked * info->tcpi_snd_mss / 2)
+		return STREAM_DELAY_NETWORK;
+	return info->tcpi_rtt < INTERFACE_WAIT_MIN_US ? STREAM_DELAY_LEAVING
+	                                              : STREAM_DELAY_INTERFACE;
 }
 
 /* Kernels before 5.4 do not report the peer's window, which then counts as open. */
@@ -710,10 +732,8 @@ epoll_unacknowledged(struct stream *base, enum stream_delay *delay)
 		*delay = STREAM_DELAY_PEER;
 	else if (info.tcpi_unacked > 0 && info.tcpi_backoff >= 2)
 		*delay = STREAM_DELAY_UNREACHABLE;
-	else if (waits_for_interface(stream, &info))
-		*delay = STREAM_DELAY_INTERFACE;
 	else
-		*delay = queued > 0 ? STREAM_DELAY_NETWORK : STREAM_DELAY_NONE;
+		*delay = queued > 0 ? delay_in_transit(stream, &info) : STREAM_DELAY_NONE;
 	pthread_mutex_unlock(&stream->mutex);
 	return (size_t)queued;
 }

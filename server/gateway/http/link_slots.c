@@ -19,7 +19,8 @@ link_slots_have_room(struct link_slots *slots, uint64_t now_ms)
 		socket->ops->unacknowledged(socket, &delay);
 		if (delay == STREAM_DELAY_INTERFACE)
 			slots->congested_ms = now_ms + CONGESTED_MS;
-		if (delay == STREAM_DELAY_INTERFACE || delay == STREAM_DELAY_NETWORK)
+		if (delay == STREAM_DELAY_INTERFACE || delay == STREAM_DELAY_LEAVING ||
+		    delay == STREAM_DELAY_NETWORK)
 			slots->holders[slots->count++] = slots->holders[i];
 	}
 	if (now_ms >= slots->congested_ms)

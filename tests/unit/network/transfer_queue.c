@@ -1,4 +1,4 @@
-/* The turns of large transfers, on simulated links. */
+/* The limits of large transfers, on simulated links. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -33,6 +33,7 @@ static struct transfer_queue *queue;
 static size_t shared_rate_bytes;
 static size_t most_moving;
 static uint64_t now_ms;
+static unsigned timer_delay_ms; /* 0: it was not set */
 
 static uint64_t
 read_clock(struct clock *clock)
@@ -50,18 +51,27 @@ unacknowledged(struct stream *stream, enum stream_delay *delay)
 	return peer->queued_bytes;
 }
 
+static void
+set_timer(struct timer *timer, unsigned delay_ms)
+{
+	(void)timer;
+	timer_delay_ms = delay_ms;
+}
+
 static int
 set_up(void **state)
 {
 	static const struct clock_ops clock_ops = {.now_us = read_clock};
 	static struct clock clock = {&clock_ops};
 	static struct transport_ops ops;
+	static struct timer timer = {&ops};
 
 	(void)state;
 	now_ms = 1000000;
 	shared_rate_bytes = UNLIMITED;
 	most_moving = 0;
-	queue = transfer_queue_new(&clock);
+	timer_delay_ms = 0;
+	queue = transfer_queue_new(&clock, &timer);
 	for (struct peer *peer = peers; peer < peers + CLIENT_COUNT; peer++) {
 		*peer = (struct peer){.rate_bytes = UNLIMITED,
 		                      .delay = STREAM_DELAY_NETWORK,
@@ -69,6 +79,7 @@ set_up(void **state)
 		sink_init(&peer->sink);
 		ops = *peer->sink.base.ops;
 		ops.unacknowledged = unacknowledged;
+		ops.timer_set = set_timer;
 		peer->sink.base.ops = &ops;
 		peer->sink.base.account = &peer->account;
 		peer->account.socket = &peer->sink.base;
@@ -89,8 +100,21 @@ tear_down(void **state)
 static bool
 is_moving(const struct peer *peer)
 {
-	return peer->queued_bytes > 0 &&
-	       (peer->delay == STREAM_DELAY_NETWORK || peer->delay == STREAM_DELAY_INTERFACE);
+	return peer->queued_bytes > 0 && peer->delay != STREAM_DELAY_PEER &&
+	       peer->delay != STREAM_DELAY_UNREACHABLE;
+}
+
+static bool
+write_if_admitted(struct peer *peer)
+{
+	if (peer->wanted == 0 ||
+	    !transfer_queue_admits(queue, peer->sink.connection, peer->message_bytes))
+		return false;
+	peer->wanted--;
+	peer->queued_bytes += peer->message_bytes;
+	peer->written_ms = now_ms;
+	transfer_queue_note_write(queue, peer->sink.connection, peer->message_bytes);
+	return true;
 }
 
 static void
@@ -99,14 +123,8 @@ step(void)
 	size_t moving = 0;
 
 	for (struct peer *peer = peers; peer < peers + CLIENT_COUNT; peer++) {
-		while (peer->wanted > 0 &&
-		       transfer_queue_admits(queue, peer->sink.connection, peer->message_bytes)) {
-			peer->wanted--;
-			peer->queued_bytes += peer->message_bytes;
-			peer->written_ms = now_ms;
-			transfer_queue_note_write(queue, peer->sink.connection,
-			                          peer->message_bytes);
-		}
+		while (write_if_admitted(peer))
+			continue;
 		moving += is_moving(peer);
 	}
 	most_moving = MAX(most_moving, moving);
@@ -148,14 +166,22 @@ want(unsigned first, unsigned count, unsigned messages, size_t rate_bytes)
 }
 
 static void
-a_slow_shared_link_stays_busy_and_delivers_each_message_quickly(void **state)
+report(enum stream_delay delay)
+{
+	for (unsigned i = 0; i < CLIENT_COUNT; i++)
+		peers[i].delay = delay;
+}
+
+static void
+a_full_interface_stays_busy_and_delivers_each_message_quickly(void **state)
 {
 	(void)state;
 	shared_rate_bytes = 20 * MB / 8;
+	report(STREAM_DELAY_LEAVING);
 	want(0, CLIENT_COUNT, 2, UNLIMITED);
 	assert_in_range(finish(0, CLIENT_COUNT), 80000, 84000);
 	for (unsigned i = 0; i < CLIENT_COUNT; i++)
-		assert_in_range(peers[i].slowest_ms, 400, 2500);
+		assert_in_range(peers[i].slowest_ms, 400, 500);
 }
 
 static void
@@ -163,6 +189,7 @@ clients_that_pipeline_their_reads_advance_together(void **state)
 {
 	(void)state;
 	shared_rate_bytes = 32 * MB / 8;
+	report(STREAM_DELAY_INTERFACE);
 	for (unsigned i = 0; i < 12; i++)
 		peers[i].message_bytes = MB / 10;
 	want(0, 8, 1000, UNLIMITED);
@@ -176,31 +203,16 @@ clients_that_pipeline_their_reads_advance_together(void **state)
 }
 
 static void
-load_through_full_interface(size_t message_bytes)
+three_small_messages_share_a_full_interface(void **state)
 {
-	shared_rate_bytes = 100 * MB / 8;
-	for (unsigned i = 0; i < 10; i++) {
-		peers[i].delay = STREAM_DELAY_INTERFACE;
-		peers[i].message_bytes = message_bytes;
-	}
-	want(0, 10, (unsigned)(10 * MB / message_bytes), UNLIMITED);
+	(void)state;
+	shared_rate_bytes = 24 * MB / 8;
+	report(STREAM_DELAY_INTERFACE);
+	for (unsigned i = 0; i < 10; i++)
+		peers[i].message_bytes = MB / 10;
+	want(0, 10, 10, UNLIMITED);
 	finish(0, 10);
-}
-
-static void
-few_large_values_share_a_full_interface(void **state)
-{
-	(void)state;
-	load_through_full_interface(MB - 100000);
-	assert_int_equal(most_moving, 2); /* with one, the link would be idle between them */
-}
-
-static void
-few_states_share_a_full_interface(void **state)
-{
-	(void)state;
-	load_through_full_interface(MB / 10);
-	assert_in_range(most_moving, 3, 4);
+	assert_int_equal(most_moving, 3);
 }
 
 static void
@@ -208,10 +220,10 @@ the_interface_counts_as_full_while_lost_packets_are_resent(void **state)
 {
 	(void)state;
 	shared_rate_bytes = 20 * MB / 8;
-	for (unsigned i = 0; i < 10; i++)
-		peers[i].delay = STREAM_DELAY_INTERFACE;
+	report(STREAM_DELAY_INTERFACE);
 	want(0, 10, 1, UNLIMITED);
-	step();
+	while (peers[0].wanted > 0 || peers[0].queued_bytes > MB / 2)
+		step();
 	peers[0].delay = STREAM_DELAY_NETWORK;
 	while (peers[0].queued_bytes > MB / 5)
 		step();
@@ -219,12 +231,44 @@ the_interface_counts_as_full_while_lost_packets_are_resent(void **state)
 }
 
 static void
-a_fast_link_is_soon_full(void **state)
+packets_that_only_pass_the_interface_delay_others_for_one_poll(void **state)
 {
 	(void)state;
-	shared_rate_bytes = 1000 * MB / 8;
-	want(0, CLIENT_COUNT, 10, UNLIMITED);
-	assert_in_range(finish(0, CLIENT_COUNT), 8000, 8600);
+	report(STREAM_DELAY_LEAVING);
+	want(0, 2, 1, 1000);
+	assert_true(write_if_admitted(&peers[0]));
+	assert_false(write_if_admitted(&peers[1]));
+	assert_int_equal(timer_delay_ms, 1);
+	now_ms++;
+	peers[0].delay = STREAM_DELAY_NETWORK;
+	assert_true(write_if_admitted(&peers[1]));
+}
+
+static void
+a_full_interface_does_not_delay_the_clients_of_another(void **state)
+{
+	(void)state;
+	report(STREAM_DELAY_INTERFACE);
+	peers[0].account.interface = 1;
+	want(1, CLIENT_COUNT - 1, 1, MB);
+	step();
+	assert_int_equal(most_moving, 1);
+	want(0, 1, 1, UNLIMITED);
+	assert_true(transfer_queue_is_open(queue, peers[0].sink.connection));
+	assert_true(write_if_admitted(&peers[0]));
+}
+
+static void
+a_first_small_message_passes_larger_ones(void **state)
+{
+	(void)state;
+	report(STREAM_DELAY_INTERFACE);
+	peers[1].message_bytes = 20 * MB;
+	want(1, CLIENT_COUNT - 1, 1, MB);
+	step();
+	peers[0].message_bytes = MB / 10;
+	want(0, 1, 1, UNLIMITED);
+	assert_true(write_if_admitted(&peers[0]));
 }
 
 static void
@@ -245,23 +289,22 @@ clients_with_slow_links_of_their_own_are_served_together(void **state)
 {
 	(void)state;
 	want(0, CLIENT_COUNT, 1, MB / 2);
-	assert_true(finish(0, CLIENT_COUNT) < 16000); /* in turn they would need 200 s */
+	assert_int_equal(finish(0, CLIENT_COUNT), 2000);
 }
 
 static void
-slow_clients_do_not_delay_a_fast_one(void **state)
+a_slow_site_never_delays_another_client(void **state)
 {
 	(void)state;
-	want(1, 8, 1000, MB / 3);
-	peers[0].message_bytes = 300000;
-	step();
-	want(0, 1, 1, UNLIMITED);
-	assert_true(finish(0, 1) < 100);
-	for (unsigned i = 0; i < 30000 / STEP_MS; i++)
+	shared_rate_bytes = 2 * MB / 8;
+	want(1, CLIENT_COUNT - 1, 2, UNLIMITED);
+	for (unsigned i = 0; i < 1000; i++) {
 		step();
-	peers[0].message_bytes = MB;
-	want(0, 1, 100, UNLIMITED);
-	assert_true(finish(0, 1) < 1000);
+		assert_true(transfer_queue_is_open(queue, peers[0].sink.connection));
+		want(0, 1, 1, UNLIMITED);
+		assert_true(write_if_admitted(&peers[0]));
+		peers[0].queued_bytes = 0;
+	}
 }
 
 static void
@@ -291,6 +334,7 @@ static void
 a_small_message_never_waits(void **state)
 {
 	(void)state;
+	report(STREAM_DELAY_INTERFACE);
 	want(0, CLIENT_COUNT, 1, MB);
 	step();
 	for (unsigned i = 0; i < CLIENT_COUNT; i++) {
@@ -304,6 +348,7 @@ static void
 a_client_that_stops_asking_is_passed_over(void **state)
 {
 	(void)state;
+	report(STREAM_DELAY_INTERFACE);
 	want(0, CLIENT_COUNT, 1, UNLIMITED);
 	step();
 	want(0, CLIENT_COUNT - 1, 0, UNLIMITED);
@@ -316,15 +361,16 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(a_slow_shared_link_stays_busy_and_delivers_each_message_quickly),
+		TEST(a_full_interface_stays_busy_and_delivers_each_message_quickly),
 		TEST(clients_that_pipeline_their_reads_advance_together),
-		TEST(few_large_values_share_a_full_interface),
-		TEST(few_states_share_a_full_interface),
+		TEST(three_small_messages_share_a_full_interface),
 		TEST(the_interface_counts_as_full_while_lost_packets_are_resent),
-		TEST(a_fast_link_is_soon_full),
+		TEST(packets_that_only_pass_the_interface_delay_others_for_one_poll),
+		TEST(a_full_interface_does_not_delay_the_clients_of_another),
+		TEST(a_first_small_message_passes_larger_ones),
 		TEST(one_client_fills_its_link_with_little_in_transit),
 		TEST(clients_with_slow_links_of_their_own_are_served_together),
-		TEST(slow_clients_do_not_delay_a_fast_one),
+		TEST(a_slow_site_never_delays_another_client),
 		TEST(clients_that_do_not_read_delay_no_other),
 		TEST(unreachable_clients_delay_no_other),
 		TEST(a_small_message_never_waits),

@@ -57,7 +57,7 @@ hall_open(struct hall *hall, const struct namespace_options *options)
 	*hall = (struct hall){.now_ms = 1000};
 	fixture_open_with(&hall->fixture, ":memory:", options);
 	hall->fixture.acknowledged = 0;
-	hall->transfers = transfer_queue_new(clock_real());
+	hall->transfers = transfer_queue_new(clock_real(), NULL);
 	hall->watches = watches_new(&hall->flusher, hall->transfers, 0);
 	watches_tick(hall->watches, hall->now_ms);
 	assert_int_equal(
