@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Clients that hold locks load large data through one limited link, from this build and from an earlier release in turn.
+# Clients that hold locks move large data through one limited link, with this build and with earlier releases in turn.
+# Each line ends with a local bystander's longest wait, during the transfers and before them.
 #
-# BENCH_POINTS: KIND:CLIENTS:MEGABYTES:MEGABITS..., see tests/system/daemon/transfers.py.
+# BENCH_POINTS: KIND:CLIENTS:MEGABYTES:MEGABITS[:router]..., see tests/system/daemon/transfers.py.
 # BENCH_RELEASES: the members, each with its own library.  BENCH_LIBRARY: one release's library for all of them.
 set -eu
 # shellcheck source=tests/support/transfers.sh
@@ -12,9 +13,11 @@ points=(
 	{state,listing,values,http-values,zookeeper-values,zookeeper-pipeline}:{1:100:20,1:100:1000,10:100:1000}
 	{state,listing,values,http-{state,listing,values},zookeeper-{listing,values,pipeline}}:{100:1:20,36:14:100,100:10:1000}
 	state:{1:100:100,100:100:1000} late-values:36:14:100
+	setting:100:0.1:2{,:router} {state,values,http-state,zookeeper-values}:{100:1:20,36:14:100}:router
+	uploads:{1:1:2,30:2:20}:router
 )
 for point in ${BENCH_POINTS:-${points[*]}}; do
-	for release in ${BENCH_RELEASES:-0.4.0 current}; do
+	for release in ${BENCH_RELEASES:-0.5.0 0.6.0 current}; do
 		library=${BENCH_LIBRARY:-$release}
 		for needed in "$release" "$library"; do
 			[ "$needed" = current ] || released_build "$needed"

@@ -17,6 +17,9 @@ B=$SYNOD_BIN
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh
 
+CLIENTS_ROUTE=(10.78.0.0/24 via 10.77.0.11)
+ip route add "${CLIENTS_ROUTE[@]}"
+
 transfers_start() {
 	ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes
 	ensemble_start a b c

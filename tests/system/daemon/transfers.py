@@ -1,9 +1,19 @@
-"""Clients that hold locks load large data through one limited link.
+"""Clients that hold locks move large data through one limited link, beside a bystander whose own path is free.
 
-usage: transfers.py [--report] NATIVE HTTP ZOOKEEPER KIND:CLIENTS:MEGABYTES:MEGABITS...
+usage: transfers.py [--report] NATIVE HTTP ZOOKEEPER KIND:CLIENTS:MEGABYTES:MEGABITS[:router]...
 
-A KIND is a key of KINDS.  Each client reads MEGABYTES, and all share a link of MEGABITS per second.  Every client must
-finish and keep its lock, and the members must send little more than that.  With --report a failure is only printed.
+    members --- bridge --+-- router --- clients
+                         +-- local host
+
+A KIND is a key of KINDS.  Each client reads or writes MEGABYTES, and all share a link of MEGABITS per second.
+
+That link is the members' own interface, and the bystander is on their host.  Every client must finish and keep its
+lock, and the members must send little more than the payload.
+
+With ":router", which uploads need, the link is at the router, and the bystander is on the local host.  The bystander
+must be served while the link is busy.  The limit is then lifted, and every client must finish.
+
+With --report the limit stays, and a failure is only printed.
 """
 import argparse
 import contextlib
@@ -12,14 +22,16 @@ import http.client
 import itertools
 import json
 import logging
+import math
 import os
 import subprocess
+import sys
 import threading
 import time
 from concurrent.futures import Future, wait
 
 import synod
-from hosts import BRIDGE, Host
+from hosts import BRIDGE, ENSEMBLE_HOST, Host, run_ip
 from kazoo.client import KazooClient
 from web import split_address, tls_context
 
@@ -28,6 +40,8 @@ NODE_BYTES = 100_000
 NAME_BYTES = 246  # and four for its length
 OVERHEAD_MAX = 1.2
 TIMEOUT_S = 600
+BYSTANDER_ROUNDS = 20
+SETTING = "/data/setting"
 
 parser = argparse.ArgumentParser()
 parser.add_argument("--report", action="store_true")
@@ -39,7 +53,14 @@ if options.report:
     logging.getLogger("kazoo").setLevel(logging.ERROR)
 PKI = os.environ["ENSEMBLE_PKI"]
 CREDENTIALS = f"{PKI}/reader/credentials"
-host = Host(11)
+router, host, local_host = Host(11), Host(12), Host(13)
+host.cut()  # tests/support/transfers.sh has the members' route to it
+with host.entered(), open("/proc/thread-self/ns/net") as namespace:
+    with router.entered(), open("/proc/sys/net/ipv4/ip_forward", "w") as forwarding:
+        forwarding.write("1")
+        run_ip(f"link add site up type veth peer name uplink netns /proc/{os.getpid()}/fd/{namespace.fileno()}",
+               "address add 10.78.0.1/24 dev site")
+    run_ip("link set uplink up", "address add 10.78.0.2/24 dev uplink", f"route add {ENSEMBLE_HOST} via 10.78.0.1")
 with host.entered():  # all clients share the threads that the first one starts
     admin = synod.Client(options.native, timeout=TIMEOUT_S)
 context = tls_context("reader")
@@ -57,6 +78,18 @@ def subtree(megabytes, node_bytes=NODE_BYTES):
 
 def large_value(_megabytes):
     return subtree(1, MB) + "/0"
+
+
+def small_setting(_megabytes):
+    admin.put(SETTING, b"old")
+    return SETTING
+
+
+def change_setting(megabytes):
+    """Write from the members' host, because the administrator's client is behind the limited link."""
+    with contextlib.closing(connect_http(tls_context("admin"))) as connection:
+        connection.request("PUT", f"/v1/tree{SETTING}", b"v" * round(megabytes * MB))
+        assert connection.getresponse().status == 200
 
 
 @functools.cache
@@ -96,6 +129,10 @@ class Native:
         for _ in range(megabytes):
             assert len(self.client.get(path).data) == MB
 
+    def upload(self, _path, megabytes):
+        for _ in range(megabytes):
+            self.client.put("/data/uploaded", b"v" * MB)
+
     def write(self, watch, last, path):
         """Return the revision of a write, and the last event that came before its response."""
         revision = start(self.client.put, path, b"v" * NODE_BYTES)
@@ -121,6 +158,16 @@ class Native:
                             "none", f"{path}/{os.urandom(4).hex()}"], check=True, capture_output=True)
             _, last = self.write(watch, watch.next(TIMEOUT_S), "/data/elsewhere")
             assert last.compacted and not last.more, "a response passed a state that replaces changes"
+
+
+class Follower(Native):
+    def __init__(self):
+        super().__init__()
+        self.setting = self.client.cache(SETTING)
+
+    def follow(self, path, megabytes):
+        while len(self.setting.get(path).data) != round(megabytes * MB):
+            time.sleep(0.1)
 
 
 class Unlocked(Native):
@@ -204,6 +251,8 @@ KINDS = {
     "state": (Native, Native.cache, subtree),
     "listing": (Native, Native.listing, subtree),
     "values": (Native, Native.values, large_value),
+    "setting": (Follower, Follower.follow, small_setting),
+    "uploads": (Native, Native.upload, lambda _megabytes: None),
     "late-values": (Late, Late.values, large_value),
     "unlocked-values": (Unlocked, Native.values, large_value),
     "first-state": (Native, Native.first_state, subtree),
@@ -224,13 +273,17 @@ def tc(command):
 
 
 @contextlib.contextmanager
-def limited_link(megabits):
-    """Yield a function that returns the counters of the link to the clients."""
-    tc(f"qdisc add dev {BRIDGE} root tbf rate {megabits}mbit burst {megabits + 10}kb latency 50ms")
+def limited_link(megabits, place, device):
+    """Yield a function that returns the link's counters.  PLACE returns a context for the host of DEVICE."""
+    def run(command):
+        with place():
+            return tc(command)
+
+    run(f"qdisc add dev {device} root tbf rate {megabits}mbit burst {megabits + 10}kb latency 50ms")
     try:
-        yield lambda: json.loads(tc(f"qdisc show dev {BRIDGE}"))[0]
+        yield lambda: json.loads(run(f"qdisc show dev {device}"))[0]
     finally:
-        tc(f"qdisc del dev {BRIDGE} root")
+        run(f"qdisc del dev {device} root")
 
 
 def start(function, *arguments):
@@ -247,32 +300,72 @@ def start(function, *arguments):
     return future
 
 
+class Bystander:
+    def __init__(self, place):
+        command = [sys.executable, "-B", os.path.join(os.path.dirname(__file__), "transfers_bystander.py"),
+                   options.native, CREDENTIALS, SETTING, subtree(1) + "/0"]
+        with place():
+            self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.longest_s(1)  # the first round also opens its session
+
+    def longest_s(self, rounds):
+        return max(float(self.process.stdout.readline()) for _ in range(rounds))
+
+    def stop(self):
+        """Return the longest of the remaining rounds."""
+        self.process.stdin.close()
+        longest_s = max(map(float, self.process.stdout), default=0)
+        self.process.wait()
+        return longest_s
+
+
 def measure(point):
-    kind, *numbers = point.split(":")
-    count, megabytes, megabits = map(int, numbers)
+    kind, count, megabytes, megabits, *at_router = point.split(":")
+    count, megabytes, megabits = int(count), json.loads(megabytes), int(megabits)
     client_class, load, prepare = KINDS[kind]
+    is_upload = load is Native.upload
+    assert at_router == ["router"] or not (at_router or is_upload), f"{point} must end with :router"
+    place = router.entered if at_router else contextlib.nullcontext
+    device = "eth0" if is_upload else "site" if at_router else BRIDGE
     path = prepare(megabytes)
     with host.entered():
         clients = [client_class() for _ in range(count)]
+    bystander = Bystander(local_host.entered if at_router else contextlib.nullcontext)
+    idle_s = bystander.longest_s(BYSTANDER_ROUNDS if options.report else 1)
     link_s = count * megabytes * 8 / megabits
-    with limited_link(megabits) as counters:
+    with contextlib.ExitStack() as limit:
+        counters = limit.enter_context(limited_link(megabits, place, device))
         began = time.monotonic()
+        if client_class is Follower:
+            change_setting(megabytes)
         with host.entered():
             loads = [start(load, client, path, megabytes) for client in clients]
+        if at_router and not options.report:
+            busy_s = bystander.longest_s(BYSTANDER_ROUNDS)
+            print(f"{point}: the bystander waited {busy_s:.2f} s at most", flush=True)
+            assert busy_s < math.inf and bystander.stop() < math.inf
+            assert sum(future.done() for future in loads) < count / 2, "the bystander waited for the slow clients"
+            limit.close()
+            for future in loads:
+                future.result(TIMEOUT_S)
+            wait([start(client.close) for client in clients], TIMEOUT_S)
+            return
         done = wait(loads, link_s * 2 + 20 if options.report else TIMEOUT_S).done
         link = counters()
         took_s, overhead = time.monotonic() - began, link["bytes"] / (count * megabytes * MB)
         errors = [repr(future.exception()) for future in done if future.exception()]
         finished, kept = len(done) - len(errors), sum(client.has_lock() for client in clients)
+    busy_s = bystander.stop()
     wait([start(client.close) for client in clients], TIMEOUT_S)
-    print(f"{kind:18} {count:3} x {megabytes:3} MB at {megabits:4} Mbit/s: {finished:3} finished in {took_s:5.1f} s "
-          f"(link {link_s:5.1f} s), {kept:3} locks kept, {overhead:.2f} times the payload sent",
+    print(f"{point:32} {finished:3} finished in {took_s:5.1f} s (link {link_s:5.1f} s), {kept:3} locks kept, "
+          f"{overhead:.2f} times the payload sent, bystander {busy_s * 1000:.0f} ms (idle {idle_s * 1000:.0f} ms)",
           *errors[:1], flush=True)
-    assert options.report or (finished == kept == count and 1 <= overhead <= OVERHEAD_MAX)
+    assert options.report or (finished == kept == count and 1 <= overhead <= OVERHEAD_MAX and busy_s < math.inf)
     # Linux ends a connection whose packets the interface keeps dropping.
     assert options.report or client_class is not Http or link["drops"] < link["packets"], link
 
 
 admin.put("/data/locks", parents=True)
+admin.put(SETTING)
 for each_point in options.points:
     measure(each_point)

@@ -5,7 +5,7 @@ set -eu
 . tests/support/transfers.sh
 released_build "$LATEST_RELEASE" || skip "the git history does not contain $LATEST_RELEASE"
 # Linux's default.  After heavy loss, BBR sometimes holds a connection below the rate that a value of 1 MB needs.
-ip route change 10.77.0.0/24 dev hosts congctl cubic
+ip route change "${CLIENTS_ROUTE[@]}" congctl cubic
 MEMBER_OPTIONS=(--connection-memory-bytes 16M)
 transfers_start
 

@@ -1,0 +1,9 @@
+#!/usr/bin/env bash
+# Clients behind a slow router do not delay a local client that uses the same interface of the members.
+set -eu
+# shellcheck source=tests/support/transfers.sh
+. tests/support/transfers.sh
+transfers_start
+
+# The link would need over a minute for each of these.  The test lifts its limit once the bystander has been served.
+transfers_run current setting:90:0.1:1:router state:18:1:1:router
