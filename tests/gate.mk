@@ -18,7 +18,7 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	$(patsubst %,lifecycle_%.sh,backup full_disk members recover restart shrink) \
 	spring_gateway.sh spring_page.sh spring_restarts.sh spring_versions.sh \
 	damage.sh snapshots.sh trimming.sh encryption.sh queue_released.sh zookeeper_differential.sh \
-	$(patsubst %,zookeeper_sasl_%.sh,faults import level))
+	$(patsubst %,zookeeper_sasl_%.sh,faults import level upgrade))
 
 # These run under ASan instead: parsers, protocols and the library.
 SANITIZED_TESTS = $(call system_tests, \

@@ -48,6 +48,25 @@ read_certificates(struct encryption *encryption, const struct config *config, ch
 }
 
 static bool
+waives_certificates(const struct config *config)
+{
+	return config->tls_passwords || config->zookeeper_user[0] != '\0';
+}
+
+static bool
+requires_mapped_sasl(const struct config *config)
+{
+	return config->zookeeper_sasl_required && config->zookeeper_sasl_users[0] != '\0';
+}
+
+bool
+encryption_relies_on_sasl(const struct config *config)
+{
+	return requires_mapped_sasl(config) && !waives_certificates(config) &&
+	       config->zookeeper_tls == CONFIG_TLS_ON && config->tls_clients[0] != '\0';
+}
+
+static bool
 make_filters(struct encryption *encryption, const struct config *config, struct transport *links,
              struct transport *ports)
 {
@@ -72,7 +91,7 @@ make_filters(struct encryption *encryption, const struct config *config, struct 
 		.inner = ports,
 		.tls = encryption->clients,
 		.allows_plain = config->zookeeper_tls == CONFIG_TLS_OPTIONAL,
-		.allows_nameless = config->tls_passwords || config->zookeeper_user[0] != '\0',
+		.allows_nameless = waives_certificates(config) || requires_mapped_sasl(config),
 		.answer = "", /* a ZooKeeper client would misread any bytes as a packet */
 	};
 	const struct transport_tls_options to_join = {

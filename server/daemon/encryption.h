@@ -37,6 +37,9 @@ int encryption_check(const struct config *config, char *why);
  * says so. */
 bool encryption_is_of_another(const struct config *config, char *text, size_t size);
 
+/* Return true if only the settings of SASL let a ZooKeeper client connect without a certificate. */
+bool encryption_relies_on_sasl(const struct config *config);
+
 /* Believe these certificates no more, and close their connections: those of clients at once, links
  * at a later tick.  Any thread; CONTEXT is the
  * encryption. */

@@ -141,6 +141,7 @@ zookeeper_options_of(const struct config *config)
 		.timeout_max_ms = (unsigned)config->zookeeper_timeout_max_ms,
 		.sasl = sasl_store,
 		.requires_sasl = config->zookeeper_sasl_required,
+		.relies_on_sasl = encryption_relies_on_sasl(config),
 	};
 }
 

@@ -1,9 +1,11 @@
 /* Applies chosen log entries to the namespace and publishes their effects. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "server/base/log.h"
 #include "server/executor/internal.h"
 #include "server/executor/lease_guard.h"
+#include "server/namespace/access/removed_user.h"
 #include "server/namespace/revision.h"
 #include "server/paxos/codec.h"
 #include "shared/base/array.h"
@@ -62,9 +64,12 @@ publish(struct executor *executor, bool has_changes)
 		recover_from_error(executor, error, "cannot read the change history");
 }
 
+/* A login that is only a name is that of SASL. */
 static int
 check_login(void *context, struct slice login, const char **why)
 {
+	if (memchr(login.bytes, '/', login.size) == NULL)
+		return removed_user_check(context, login, why);
 	return namespace_judge_login(context, login, why);
 }
 

@@ -1,4 +1,5 @@
-/* The owners of leases and the rules about renewing them, in two search trees under one mutex. */
+/* The owners of leases and sessions, and the rules about leases, in two search trees under one
+ * mutex. */
 #include "server/executor/lease_guard.h"
 
 #include <pthread.h>
@@ -7,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/namespace/session/client_record.h"
+#include "server/namespace/session/session.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
 
@@ -14,6 +17,7 @@
 
 struct owned_lease {
 	uint64_t id;
+	bool is_lease, is_sasl;
 	char owner[]; /* empty: anonymous */
 };
 
@@ -93,12 +97,16 @@ static void
 add_lease(void **tree, struct namespace *namespace, uint64_t id)
 {
 	struct slice owner = namespace_owner(namespace, id);
+	const struct session *session = session_find(namespace, id);
 	struct owned_lease *lease, **found;
 
-	if (!namespace_is_lease(namespace, id))
+	if (session == NULL)
 		return;
 	lease = check_malloc(sizeof *lease + owner.size + 1);
 	lease->id = id;
+	lease->is_lease = session->is_lease;
+	lease->is_sasl =
+		slice_equal(client_record_of(session).info.name, slice_of(SASL_CLIENT_NAME));
 	copy_text(lease->owner, owner.size + 1, owner);
 	found = (struct owned_lease **)tsearch(lease, tree, compare_leases);
 	CHECK(found != NULL);
@@ -189,6 +197,8 @@ lease_guard_update(struct lease_guard *guard, struct namespace *namespace, uint6
 		guard->is_enabled = is_enabled;
 	} else if (is_enabled && (opened != 0 || ended != 0)) {
 		pthread_mutex_lock(&guard->mutex);
+		remove_lease(&guard->leases,
+		             opened); /* a session may be resumed under another name */
 		add_lease(&guard->leases, namespace, opened);
 		remove_lease(&guard->leases, ended);
 		pthread_mutex_unlock(&guard->mutex);
@@ -235,26 +245,51 @@ is_granted(const struct lease_guard *guard, const char *user, const char *owner)
 	return (rights & (ACCESS_WRITE | ACCESS_ADMIN)) != 0;
 }
 
+static const struct owned_lease *
+find_owned(const struct lease_guard *guard, uint64_t id)
+{
+	struct owned_lease **found = (struct owned_lease **)tfind(&(struct owned_lease){.id = id},
+	                                                          &guard->leases, compare_leases);
+
+	return found != NULL ? *found : NULL;
+}
+
 bool
 lease_guard_permits(struct lease_guard *guard, struct slice user, uint64_t lease,
                     char owner[ACCESS_NAME_MAX + 1])
 {
-	const struct owned_lease key = {.id = lease};
 	char name[ACCESS_NAME_MAX + 1];
-	struct owned_lease **found;
+	const struct owned_lease *found;
 	bool is_permitted = true;
 
 	if (slice_equal(user, slice_of(ACCESS_ENSEMBLE)) || PLANTED(LEASE_RENEWAL_UNCHECKED))
 		return true;
 	pthread_mutex_lock(&guard->mutex);
-	found = (struct owned_lease **)tfind(&key, &guard->leases, compare_leases);
-	if (found != NULL && !slice_equal(user, slice_of((*found)->owner))) {
+	found = find_owned(guard, lease);
+	if (found != NULL && found->is_lease && !slice_equal(user, slice_of(found->owner))) {
 		snprintf(owner, ACCESS_NAME_MAX + 1, "%s",
-		         (*found)->owner[0] != '\0' ? (*found)->owner : ACCESS_ANONYMOUS);
+		         found->owner[0] != '\0' ? found->owner : ACCESS_ANONYMOUS);
 		is_permitted = copy_text(name, sizeof name,
 		                         user.size > 0 ? user : slice_of(ACCESS_ANONYMOUS)) &&
 		               is_granted(guard, name, owner);
 	}
 	pthread_mutex_unlock(&guard->mutex);
 	return is_permitted;
+}
+
+bool
+lease_guard_protects(struct lease_guard *guard, uint64_t requester, uint64_t target)
+{
+	const struct owned_lease *asking, *session;
+	bool is_protected;
+
+	pthread_mutex_lock(&guard->mutex);
+	asking = find_owned(guard, requester);
+	session = find_owned(guard, target);
+	is_protected = asking != NULL && session != NULL && session->is_sasl &&
+	               strcmp(asking->owner, session->owner) == 0 &&
+	               strcmp(asking->owner, ACCESS_ENSEMBLE) != 0 &&
+	               (rights_at(guard, asking->owner, "/", 0) & ACCESS_ADMIN) == 0;
+	pthread_mutex_unlock(&guard->mutex);
+	return is_protected;
 }

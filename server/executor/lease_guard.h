@@ -1,5 +1,5 @@
 /*
- * Decides which user may renew which lease.
+ * Decides which user may renew which lease, and end which session of a SASL client.
  *
  * With access control enabled a lease is renewed by its owner, by an administrator of "/", or by a
  * user with the write permission on /synod/leases/OWNER.  For that permission only rules at
@@ -14,6 +14,10 @@
 
 #include "server/namespace/namespace.h"
 #include "shared/protocol/access.h"
+
+/* The client's name in the record of a ZooKeeper session that a member with SASL has opened or
+ * resumed. */
+#define SASL_CLIENT_NAME "ZooKeeper client (SASL port)"
 
 struct lease_guard;
 
@@ -30,5 +34,10 @@ void lease_guard_update(struct lease_guard *guard, struct namespace *namespace, 
  * cannot be renewed anyway.  If false, OWNER receives the owner's name as rules spell it. */
 bool lease_guard_permits(struct lease_guard *guard, struct slice user, uint64_t lease,
                          char owner[ACCESS_NAME_MAX + 1]);
+
+/* Return true if the namespace would let the session REQUESTER end TARGET only because both have
+ * one owner, and TARGET has that name.  A SASL login follows the opening of its session, so the
+ * owner, such as zookeeper_user, is not the user who has logged in. */
+bool lease_guard_protects(struct lease_guard *guard, uint64_t requester, uint64_t target);
 
 #endif

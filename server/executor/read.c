@@ -7,6 +7,7 @@
 #include "server/executor/status.h"
 #include "server/namespace/access/ancestors.h"
 #include "server/namespace/access/keeper.h"
+#include "server/namespace/access/removed_user.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/session/client_record.h"
 #include "server/namespace/session/session.h"
@@ -115,6 +116,20 @@ look_up_login(struct executor *executor, struct pending *pending)
 	return fault;
 }
 
+/* The body is the user of a SASL login. */
+static int
+look_up_sasl_user(struct executor *executor, struct pending *pending)
+{
+	struct slice user = {pending->body, pending->body_size};
+	const char *why;
+	int fault = removed_user_check(executor->namespace, user, &why);
+
+	pending->admission = admissions_add(&executor->admissions, user);
+	pending->admission->end = why;
+	pack_array(&executor->result, 0);
+	return fault;
+}
+
 /* The body is the hash of the secret, followed by the client's address. */
 static int
 attach(struct executor *executor, struct pending *pending, int *error)
@@ -179,6 +194,7 @@ read_one(struct executor *executor, struct pending *pending, int *error, uint64_
 	case OP_TRANSFER: pack_array(&executor->result, 0); return SYNOD_OK;
 	case OP_BACKUP: *error = read_backup(executor, pending, revision); return SYNOD_OK;
 	case OP_LOGIN: return look_up_login(executor, pending);
+	case OP_AUTH_ADD: return look_up_sasl_user(executor, pending);
 	case OP_SESSION_ATTACH: return attach(executor, pending, error);
 	case OP_WATCH:
 		return watches_start(executor->watches, namespace, pending, error, revision,

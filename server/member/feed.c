@@ -9,6 +9,7 @@
 #include "server/member/request/pending.h"
 #include "server/member/snapshots.h"
 #include "server/member/state.h"
+#include "server/member/zookeeper/sasl_logins.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
 
@@ -341,6 +342,8 @@ feed_on_progress(struct member *member, struct progress_item *item)
 			about_transfer(member, pending);
 		else if (pending->op == OP_LOGIN)
 			logins_on_found(member, pending);
+		else if (pending->op == OP_AUTH_ADD)
+			sasl_logins_on_found(member, pending);
 		else if (pending->response.size > 0)
 			pending_answer_packed(member, pending, buffer_slice(&pending->response));
 		else

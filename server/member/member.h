@@ -40,6 +40,7 @@ struct member_zookeeper_options {
 	unsigned timeout_min_ms, timeout_max_ms; /* of sessions; zero selects the default */
 	struct sasl_store *sasl;                 /* NULL: SASL is off; must outlive the member */
 	bool requires_sasl;
+	bool relies_on_sasl; /* TRANSPORT admits clients without a certificate only for its sake */
 };
 
 struct member_options {

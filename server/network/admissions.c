@@ -56,7 +56,6 @@ admissions_add(struct admissions *admissions, struct slice login)
 		sweep(admissions);
 	admission->size = (uint8_t)login.size;
 	memcpy(admission->login, login.bytes, login.size);
-	admission->has_secret = true;
 	admission->references = 2;
 	admission->next = admissions->first;
 	admissions->first = admission;

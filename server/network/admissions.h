@@ -19,7 +19,6 @@ struct admission {
 	const char *_Atomic end; /* why it has ended, a static text; NULL: it holds */
 	/* Of a login with the member's key: the certificate that a gateway has verified, or "". */
 	char certificate[CERTIFICATE_ID_SIZE];
-	bool has_secret; /* a password or a token */
 	uint8_t size;
 	char login[]; /* struct access_login */
 };

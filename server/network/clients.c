@@ -393,14 +393,6 @@ charge_anonymous_gateway(struct entry *entry, uint8_t op)
 	return false;
 }
 
-/* Return true if the ZooKeeper filter sends OP for the handshake, for SASL, or to give up. */
-static bool
-precedes_sasl_login(const struct client *client, uint8_t op)
-{
-	return op == OP_SESSION_OPEN || op == OP_SESSION_RESUME || op == OP_AUTH_ADD ||
-	       op == OP_SESSION_CLOSE || (op == OP_READ_TXN && client->session == 0);
-}
-
 /* OP is that of a request, or 0 for any other frame. */
 static bool
 refuse_anonymous_zookeeper(struct entry *entry, uint8_t op)
@@ -408,15 +400,11 @@ refuse_anonymous_zookeeper(struct entry *entry, uint8_t op)
 	const struct clients_zookeeper_options *options = &entry->clients->zookeeper.options;
 	const char *why;
 
-	if (!entry->client.is_zookeeper || entry->client.user[0] != '\0' ||
-	    !options->requires_user(options->owner) ||
-	    (options->offers_sasl && precedes_sasl_login(&entry->client, op)))
+	if (!entry->client.is_zookeeper || entry->client.user[0] != '\0')
 		return false;
-	why = options->offers_sasl
-	              ? "access control is enabled, but neither a SASL login nor a certificate "
-	                "names this client's user: see zookeeper_sasl_users, or set zookeeper_user"
-	              : "access control is enabled, but this ZooKeeper client has no "
-	                "certificate that names a user: issue one, or set zookeeper_user";
+	why = options->check_anonymous(options->owner, &entry->client, op);
+	if (why == NULL)
+		return false;
 	tell_login(entry, SYNOD_DENIED, why);
 	refuse(entry, SYNOD_DENIED, why);
 	return true;

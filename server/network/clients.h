@@ -129,11 +129,11 @@ struct clients_zookeeper_options {
 	struct transport *transport;
 	const char *listen_address;
 	const char *user; /* of connections without a certificate; NULL: they are anonymous */
-	bool offers_sasl; /* so an anonymous connection may become a user after its handshake */
 	/* Take over an accepted STREAM, and return one that carries frames; or NULL. */
 	struct stream *(*wrap)(void *owner, struct stream *stream);
-	/* Return true while anonymous connections must be refused. */
-	bool (*requires_user)(void *owner);
+	/* Return why the anonymous CLIENT must be refused, or NULL.  OP is that of its request, or
+	 * 0 for any other frame. */
+	const char *(*check_anonymous)(void *owner, const struct client *client, uint8_t op);
 	void *owner;
 };
 

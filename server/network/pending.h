@@ -108,7 +108,8 @@ pending_is_answered_by_member(const struct pending *pending)
 {
 	return pending->op == OP_SESSION_OPEN || pending->op == OP_SESSION_ATTACH ||
 	       pending->op == OP_SESSION_RESUME || pending->op == OP_SESSION_CLOSE ||
-	       pending->op == OP_SESSIONS || pending->op == OP_LOGIN || pending->op == OP_TRANSFER;
+	       pending->op == OP_SESSIONS || pending->op == OP_LOGIN ||
+	       pending->op == OP_AUTH_ADD || pending->op == OP_TRANSFER;
 }
 
 /* A WATCH has begun, or never will. */

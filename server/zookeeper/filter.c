@@ -263,6 +263,7 @@ static void
 report(struct zk_stream *stream, struct log_limit *limit, const char *what, const char *why)
 {
 	char address[ADDRESS_SIZE], more[32] = "";
+	struct slice id = buffer_slice(&stream->session.sasl_id);
 	unsigned skipped;
 
 	if (!may_log(stream, limit, &skipped))
@@ -270,8 +271,9 @@ report(struct zk_stream *stream, struct log_limit *limit, const char *what, cons
 	if (skipped > 0)
 		snprintf(more, sizeof more, " suppressed=%u", skipped);
 	stream->inner->ops->peer_address(stream->inner, address, sizeof address);
-	log_warning("%s: %s address=%s session=%" PRIu64 "%s", what, why, address,
-	            stream->session.id, more);
+	log_warning("%s: %s address=%s session=%" PRIu64 "%s%.*s%s", what, why, address,
+	            stream->session.id, id.size > 0 ? " sasl=" : "", (int)id.size,
+	            id.size > 0 ? (const char *)id.bytes : "", more);
 }
 
 void

@@ -72,9 +72,12 @@ on_token(struct zk_stream *stream, struct zk_call *call, const struct response *
 	}
 	if (!cursor_nil(&result))
 		token = cursor_binary(&result);
-	stream->session.has_sasl = cursor_bool(&result);
-	if (stream->session.has_sasl)
+	if (cursor_bool(&result)) {
+		struct slice id = cursor_string(&result);
+
+		buffer_append(&stream->session.sasl_id, id.bytes, id.size);
 		zk_session_touch(stream);
+	}
 	jute_write_bytes(zk_response_begin(stream, call), token);
 	zk_response_end(stream, call);
 }

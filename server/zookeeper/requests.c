@@ -83,8 +83,8 @@ zk_request_is_malformed(struct zk_stream *stream, struct zk_call *call,
 static bool
 lacks_required_sasl(const struct zk_stream *stream, int32_t opcode)
 {
-	return zk_filter_options(stream->filter)->requires_sasl && !stream->session.has_sasl &&
-	       opcode != ZK_OP_SASL && opcode != ZK_OP_AUTH;
+	return zk_filter_options(stream->filter)->requires_sasl &&
+	       stream->session.sasl_id.size == 0 && opcode != ZK_OP_SASL && opcode != ZK_OP_AUTH;
 }
 
 static void

@@ -485,6 +485,7 @@ release_stream(struct stream *base)
 	if (atomic_fetch_sub_explicit(&stream->references, 1, memory_order_acq_rel) > 1)
 		return;
 	free_buffers(stream);
+	buffer_fini(&stream->session.sasl_id);
 	charge(stream);
 	stream_release(stream->inner);
 	pthread_mutex_destroy(&stream->mutex);

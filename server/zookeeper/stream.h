@@ -102,7 +102,7 @@ struct zk_session {
 	uint64_t round_ms;       /* the next `confirmed_ms` */
 	unsigned round_left;     /* the answers that are needed for that */
 	bool has_digest;         /* an identity that the scheme `auth` can stand for */
-	bool has_sasl;           /* another one */
+	struct buffer sasl_id;   /* another one; empty without a SASL login */
 	bool is_closing;         /* a call that ends the connection is in flight */
 	uint64_t delayed_close;  /* the id of a closeSession that is not sent yet, or ZK_NO_CALL */
 };

@@ -91,7 +91,7 @@ static bool
 is_authenticated(const struct zk_stream *stream)
 {
 	struct buffer subject = BUFFER_EMPTY;
-	bool has_identity = stream->session.has_digest || stream->session.has_sasl ||
+	bool has_identity = stream->session.has_digest || stream->session.sasl_id.size > 0 ||
 	                    tls_client_subject(stream->inner, &subject);
 
 	buffer_fini(&subject);

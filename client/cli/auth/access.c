@@ -174,8 +174,9 @@ access_grant(struct cli *cli)
 	say(cli, text);
 	free(text);
 	if (!grant.is_known)
-		cli_warn(grant.subject, "no such user or role: the rule applies to any client "
-		                        "whose certificate has this name");
+		cli_warn(grant.subject,
+		         "no such user or role: the rule applies to any client "
+		         "whose certificate has this name, or whose SASL login is mapped to it");
 	if (strchr(grant.path, '*') != NULL)
 		cli_warn(grant.path, "'*' is not a wildcard: the rule applies only to a node with "
 		                     "exactly this name, and to those below it");

@@ -168,7 +168,8 @@ judge_acls(struct diagnosis *diagnosis, const struct synod_member_status *member
 		add(diagnosis, "ensemble", "acls",
 		    "run `synod user add NAME`, `synod access grant NAME admin /` and `synod "
 		    "access "
-		    "enable`; ZooKeeper clients then need certificates or zookeeper_user",
+		    "enable`; ZooKeeper clients then need certificates, zookeeper_sasl_users or "
+		    "zookeeper_user",
 		    "%" PRIu64 " node%s an ACL, but access control is disabled: any client of the "
 		    "native port can read all data by taking a backup",
 		    count, count == 1 ? " has" : "s have");

@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "server/executor/lease_guard.h"
 #include "server/member/addresses.h"
 #include "server/member/changes.h"
 #include "server/member/feed.h"
@@ -155,12 +156,42 @@ forward_write(struct member *member, struct pending *pending, const struct reque
 	buffer_fini(&encoded);
 }
 
+static bool
+is_unapplied(const struct member *member, uint64_t slot)
+{
+	return slot > member->applied && slot <= member->view.length;
+}
+
+/*
+ * The leader keeps the owner of a SASL client's session from ending it.  Another owner in the
+ * replicated state would do that too, but members of earlier releases could not resume the session.
+ * The id of a session is the slot that opened it.
+ */
+static void
+propose_write(struct member *member, struct pending *pending, const struct request *request)
+{
+	int refusal = requests_check_write(member, request);
+	struct operation revoke;
+
+	if (request->op == OP_REVOKE && member->access.is_enabled &&
+	    request_body_decode(OP_REVOKE, request->body, &revoke, NULL) == SYNOD_OK &&
+	    revoke.is_session) {
+		if (is_unapplied(member, revoke.owner) || is_unapplied(member, pending->session)) {
+			pending_fail(member, pending, SYNOD_RETRY, NULL);
+			return;
+		}
+		if (lease_guard_protects(executor_lease_guard(member->executor), pending->session,
+		                         revoke.owner))
+			refusal = SYNOD_DENIED;
+	}
+	proposals_add_write(member, pending, request, refusal);
+}
+
 static void
 carry_out_forwarded(struct member *member, struct pending *pending, const struct request *request)
 {
 	if (member_leads(member))
-		proposals_add_write(member, pending, request,
-		                    requests_check_write(member, request));
+		propose_write(member, pending, request);
 	else
 		pending_fail(member, pending, SYNOD_RETRY, NULL);
 }
@@ -225,8 +256,7 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 	if (request->op == OP_LEASE_GRANT && member->level >= 2)
 		pay_for_lease(member, pending, request);
 	if (member_leads(member))
-		proposals_add_write(member, pending, request,
-		                    requests_check_write(member, request));
+		propose_write(member, pending, request);
 	else
 		forward_write(member, pending, request);
 }

@@ -1,6 +1,7 @@
 /* Adds a client's address to its requests, and reports a session that has moved. */
 #include "server/member/session/location.h"
 
+#include "server/executor/lease_guard.h"
 #include "server/member/request/origin.h"
 #include "server/member/request/pending.h"
 #include "server/member/request/turns.h"
@@ -29,7 +30,10 @@ location_stamp(struct member *member, const struct client *client, struct reques
 	    request_body_decode(request->op, request->body, &operation, NULL) != SYNOD_OK)
 		return;
 	given = client_info_decode(operation.client);
-	client_name_clean(client->is_zookeeper ? slice_of("ZooKeeper client") : given.name, name);
+	if (client->is_zookeeper)
+		given.name = slice_of(member->options.zookeeper.sasl != NULL ? SASL_CLIENT_NAME
+		                                                             : "ZooKeeper client");
+	client_name_clean(given.name, name);
 	origin_client_host(member, client, given.address, host);
 	client_info_encode(&stamp, &(struct client_info){slice_of(name), slice_of(host)});
 	operation.client = buffer_slice(&stamp);

@@ -24,6 +24,7 @@
 
 enum audience {
 	FOR_EVERYONE,
+	FOR_HEALTH_CHECKS, /* users, or everyone if SASL names the users: a command cannot log in */
 	FOR_USERS,
 	FOR_ADMINISTRATORS,
 	FOR_NOBODY,
@@ -43,7 +44,7 @@ static const struct command_row {
 	{"cons", FOR_USERS, true, SUMMARY_BRIEF, zookeeper_report_cons},
 	{"dirs", FOR_USERS, true, SUMMARY_BRIEF, zookeeper_report_dirs},
 	{"mntr", FOR_USERS, true, SUMMARY_WITH_COUNT, zookeeper_report_mntr},
-	{"srvr", FOR_USERS, true, SUMMARY_BRIEF, zookeeper_report_srvr},
+	{"srvr", FOR_HEALTH_CHECKS, true, SUMMARY_BRIEF, zookeeper_report_srvr},
 	{"stat", FOR_USERS, true, SUMMARY_BRIEF, zookeeper_report_stat},
 	{"wchs", FOR_USERS, true, SUMMARY_BRIEF, zookeeper_report_wchs},
 	{"crst", FOR_ADMINISTRATORS, true, SUMMARY_BRIEF, zookeeper_report_crst},
@@ -128,11 +129,15 @@ check_client(struct member *member, struct client *client, const struct command_
              char why[LIMITS_WHY_SIZE])
 {
 	const struct zookeeper_listener *listener = member->zookeeper;
+	const char *refusal = zookeeper_listener_check_certificate(member, client);
+	bool is_public = row->audience == FOR_EVERYONE || (row->audience == FOR_HEALTH_CHECKS &&
+	                                                   zookeeper_listener_maps_users(member));
 
+	if (refusal != NULL)
+		return refusal;
 	if (row->audience == FOR_NOBODY)
 		return "it is not supported";
-	if (row->audience != FOR_EVERYONE && catch_up_requires_login(member) &&
-	    client->user[0] == '\0')
+	if (!is_public && catch_up_requires_login(member) && client->user[0] == '\0')
 		return "access control is enabled: use a client certificate, or set zookeeper_user";
 	if (!row->needs_summary)
 		return NULL;

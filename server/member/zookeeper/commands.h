@@ -2,8 +2,8 @@
  * ZooKeeper's four-letter commands: which client may run which, and when.
  *
  * With access control enabled, an anonymous client may run only `ruok` and `isro`, which tell no
- * more than /livez and /readyz.  A user may run what `synod status` would answer, and sees only
- * that user's connections.  The rest is for administrators.
+ * more than /livez and /readyz, and `srvr` if SASL names the users.  A user may run what `synod
+ * status` would answer, and sees only that user's connections.  The rest is for administrators.
  *
  * All functions run in the member.
  */

@@ -13,6 +13,7 @@
 #include "server/member/zookeeper/sasl_logins.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/tls/transport_tls.h"
 
 #define REQUIRED_LEVEL 2
 
@@ -41,6 +42,14 @@ zookeeper_listener_refusal(const struct member *member)
 	return member->level < REQUIRED_LEVEL ? level_too_low(member) : NULL;
 }
 
+bool
+zookeeper_listener_maps_users(const struct member *member)
+{
+	const struct sasl_store *store = member->options.zookeeper.sasl;
+
+	return store != NULL && sasl_store_maps_users(store);
+}
+
 const char *
 zookeeper_listener_problem(const struct member *member)
 {
@@ -51,7 +60,7 @@ zookeeper_listener_problem(const struct member *member)
 	if (member->level < REQUIRED_LEVEL)
 		return level_too_low(member);
 	if (member->access.is_enabled && options->user == NULL && !options->verifies_certificates &&
-	    (options->sasl == NULL || !sasl_store_maps_users(options->sasl)))
+	    !zookeeper_listener_maps_users(member))
 		return "access control refuses all ZooKeeper clients: set zookeeper_user, or use "
 		       "TLS with tls_clients, or SASL with zookeeper_sasl_users";
 	return sasl_logins_problem(member);
@@ -96,12 +105,41 @@ wrap(void *owner, struct stream *stream)
 	return zookeeper_stream_new(member->zookeeper->filter, stream);
 }
 
+const char *
+zookeeper_listener_check_certificate(const struct member *member, const struct client *client)
+{
+	char certificate[CERTIFICATE_ID_SIZE];
+
+	if (!member->options.zookeeper.relies_on_sasl || member->access.is_enabled)
+		return NULL;
+	transport_tls_certificate(zookeeper_stream_inner(client->connection->stream), certificate);
+	return certificate[0] != '\0' ? NULL
+	                              : "the client has no certificate, and a SASL login replaces "
+	                                "one only while access control is enabled";
+}
+
+/* Return true if the filter sends OP for the handshake, for SASL, or to give up. */
 static bool
-requires_user(void *owner)
+precedes_sasl_login(const struct client *client, uint8_t op)
+{
+	return op == OP_SESSION_OPEN || op == OP_SESSION_RESUME || op == OP_AUTH_ADD ||
+	       op == OP_SESSION_CLOSE || (op == OP_READ_TXN && client->session == 0);
+}
+
+static const char *
+check_anonymous(void *owner, const struct client *client, uint8_t op)
 {
 	const struct member *member = owner;
 
-	return member->access.is_enabled;
+	if (!member->access.is_enabled)
+		return zookeeper_listener_check_certificate(member, client);
+	if (member->options.zookeeper.sasl == NULL)
+		return "access control is enabled, but this ZooKeeper client has no "
+		       "certificate that names a user: issue one, or set zookeeper_user";
+	if (precedes_sasl_login(client, op))
+		return NULL;
+	return "access control is enabled, but neither a SASL login nor a certificate "
+	       "names this client's user: see zookeeper_sasl_users, or set zookeeper_user";
 }
 
 static struct zookeeper_listener *
@@ -138,9 +176,8 @@ zookeeper_listener_open(struct member *member, char *why)
 	                                                : member->options.clients_transport,
 		.listen_address = options->address,
 		.user = options->user,
-		.offers_sasl = options->sasl != NULL,
 		.wrap = wrap,
-		.requires_user = requires_user,
+		.check_anonymous = check_anonymous,
 		.owner = member,
 	};
 

@@ -10,6 +10,8 @@
 #include "server/member/member.h"
 #include "server/zookeeper/filter.h"
 
+struct client;
+
 struct zookeeper_listener {
 	struct zookeeper_filter *filter;
 	struct sasl_logins *sasl; /* NULL: SASL is off */
@@ -31,7 +33,15 @@ const char *zookeeper_listener_refusal(const struct member *member);
 /* Return why the port refuses clients even while the member serves others; or NULL. */
 const char *zookeeper_listener_problem(const struct member *member);
 
-/* Publish that problem for /readyz, and apply a reload of SASL's files. */
+/* Return true if SASL logins can have users. */
+bool zookeeper_listener_maps_users(const struct member *member);
+
+/* Return why CLIENT should have shown a certificate, or NULL.  Without access control, nothing else
+ * would keep out the logins that have no user. */
+const char *zookeeper_listener_check_certificate(const struct member *member,
+                                                 const struct client *client);
+
+/* Publish the port's problem for /readyz, and apply changes of SASL's files. */
 void zookeeper_listener_tick(struct member *member);
 
 /* Return the port number, or 0 if there is no listener. */

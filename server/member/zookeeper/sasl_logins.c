@@ -8,6 +8,7 @@
 #include "server/auth/sasl/exchange.h"
 #include "server/member/request/audit.h"
 #include "server/member/request/pending.h"
+#include "server/member/request/reads.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/listener.h"
 #include "shared/base/check.h"
@@ -23,6 +24,7 @@
 enum login_state {
 	LOGIN_AWAITS_TOKEN,
 	LOGIN_AT_WORKER,
+	LOGIN_PROVEN, /* its user is being looked up */
 	LOGIN_COMPLETE,
 	LOGIN_FAILED,
 };
@@ -127,12 +129,28 @@ deny(struct member *member, struct pending *pending, const struct login *login, 
 	             why);
 }
 
+/* At a confirmed index, like a password.  Without one PENDING fails, and the filter resends it. */
+static void
+look_up_user(struct member *member, struct pending *pending, const struct login *login)
+{
+	const char *user = login->result.login.user;
+
+	free(pending_take_body(member, pending));
+	pending_set_body(member, pending, user, strlen(user));
+	pending->consistency = CONSISTENCY_LINEARIZABLE;
+	reads_add(member, pending);
+}
+
 static void
 start_step(struct member *member, struct pending *pending, struct slice token)
 {
 	struct sasl_logins *logins = logins_of(member);
 	struct login *login = find_or_add(logins, pending->client);
 
+	if (login->state == LOGIN_PROVEN) {
+		look_up_user(member, pending, login);
+		return;
+	}
 	if (login->state != LOGIN_AWAITS_TOKEN) {
 		deny(member, pending, login, "", "a connection can have only one SASL exchange");
 		return;
@@ -176,17 +194,19 @@ sasl_logins_session_owner(const struct member *member, const struct client *clie
 /* ---- results ---- */
 
 static void
-respond(struct member *member, struct pending *pending, const struct login *login)
+respond(struct member *member, struct pending *pending, struct login *login)
 {
 	struct slice token = buffer_slice(&login->result.token);
 
 	buffer_clear(&member->body);
-	pack_array(&member->body, 2);
+	pack_array(&member->body, 3);
 	if (token.size == 0 && login->state == LOGIN_COMPLETE)
 		pack_nil(&member->body);
 	else
 		pack_binary(&member->body, token.size > 0 ? token : slice_of(""));
 	pack_bool(&member->body, login->state == LOGIN_COMPLETE);
+	pack_string(&member->body, slice_of(login->result.login.id));
+	buffer_fini(&login->result.token);
 	pending_answer(pending, SYNOD_OK, 0, 0, buffer_slice(&member->body), &member->scratch);
 	flusher_touch(&member->flusher, pending->connection);
 	pending_free(member, pending);
@@ -233,13 +253,16 @@ complete(struct member *member, struct pending *pending, struct login *login)
 		pending_fail(member, pending, SYNOD_UNSUPPORTED, why);
 		return;
 	}
-	why = add_identities(member, client, proven);
+	why = admission_end(pending->admission);
+	if (why == NULL)
+		why = add_identities(member, client, proven);
 	snprintf(text, sizeof text, "%s as %s%s%s", sasl_mechanism_name(proven->mechanism),
 	         proven->name, why != NULL ? ": " : "", why != NULL ? why : "");
 	if (why != NULL) {
 		deny(member, pending, login, proven->name, text);
 	} else if (proven->user[0] != '\0' &&
-	           !clients_become(member->clients, client, proven->user, NULL)) {
+	           !clients_become(member->clients, client, proven->user,
+	                           admission_retain(pending->admission))) {
 		pending_free(member, pending);
 	} else {
 		login->state = LOGIN_COMPLETE;
@@ -280,13 +303,31 @@ sasl_logins_on_stepped(struct member *member, struct actor_item *item)
 		fail(member, pending, login);
 	} else if (client->is_gone) {
 		pending_free(member, pending);
+	} else if (login->result.login.user[0] != '\0') {
+		login->state = LOGIN_PROVEN;
+		look_up_user(member, pending, login);
 	} else {
 		complete(member, pending, login);
 	}
-	buffer_fini(&login->result.token);
 	if (client->is_gone)
 		sasl_logins_forget(member, client);
 	clients_done(member->clients, client);
+}
+
+void
+sasl_logins_on_found(struct member *member, struct pending *pending)
+{
+	struct login *login = find(logins_of(member), pending->client);
+	struct response response;
+
+	if (login == NULL || login->state != LOGIN_PROVEN || pending->client->in_progress > 1 ||
+	    response_decode(buffer_slice(&pending->response), &response) != SYNOD_OK ||
+	    response.error != SYNOD_OK) {
+		pending_fail(member, pending, SYNOD_RETRY, NULL);
+		return;
+	}
+	login->state = LOGIN_FAILED;
+	complete(member, pending, login);
 }
 
 /* ---- the end of logins ---- */

@@ -2,8 +2,8 @@
  * The SASL logins of ZooKeeper clients.
  *
  * The filter passes each token as an AUTH_ADD of the scheme sasl, and gets [token or nil,
- * is_complete].  Only DENIED means that the credentials are wrong.  LIMIT means that the login is
- * throttled.  A worker thread takes the steps.
+ * is_complete, id].  Only DENIED means that the credentials are wrong.  LIMIT means that the login
+ * is throttled.  A worker thread takes the steps.
  *
  * A login belongs to its connection, and comes after the session has been opened.  So it does not
  * change the session's owner: each write names the mapped user in an identity (ACL_USER).
@@ -26,6 +26,8 @@ struct sasl_logins *sasl_logins_new(struct member *member);
 /* Take the TOKEN of PENDING, and respond now or later. */
 void sasl_logins_take(struct member *member, struct pending *pending, struct slice token);
 void sasl_logins_on_stepped(struct member *member, struct actor_item *item);
+/* The executor has looked up whether the login's user was removed. */
+void sasl_logins_on_found(struct member *member, struct pending *pending);
 
 /* Return the login to record in the session of CLIENT, which has no user; usually none. */
 struct slice sasl_logins_session_owner(const struct member *member, const struct client *client);

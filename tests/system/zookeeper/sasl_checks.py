@@ -3,10 +3,13 @@
     sasl_checks.py CHECK ADDRESS [ARGUMENT...]
 """
 
+import os
 import random
+import ssl
 import subprocess
 import sys
 import time
+import types
 
 from kazoo.client import KazooClient
 from kazoo.security import CREATOR_ALL_ACL
@@ -246,6 +249,110 @@ def a_change_ends_only_changed_logins(address):
     assert outcome(address, digest("kafka")) in (wire.AUTH_FAILED, "closed")  # the attempts above may be throttled
     connect(address, digest("kafka", "new secret")).ok(wire.set_data("/apps", b""))
     assert connect(address, kerberos("hbase")).call(wire.set_data("/apps", b"")).error == wire.NO_AUTH
+
+
+def tls_of(user=None):
+    pki = os.environ["ENSEMBLE_PKI"]
+    context = ssl.create_default_context(cafile=f"{pki}/admin/members.crt")
+    if user:
+        context.load_cert_chain(f"{pki}/{user}/{user}.crt", f"{pki}/{user}/{user}.key")
+    return context
+
+
+def synod(*arguments, user="admin"):
+    """Return true if the command succeeds."""
+    credentials = f"{os.environ['ENSEMBLE_PKI']}/{user}/credentials"
+    return subprocess.run([f"{os.environ['SYNOD_BIN']}/synod", *arguments], input=b"a-long-password\n",
+                          env={**os.environ, "SYNOD_CREDENTIALS": credentials}).returncode == 0
+
+
+def command(address, word, tls):
+    try:
+        return wire.four_letter(address, word, tls)
+    except (ssl.SSLError, ConnectionError):
+        return ""
+
+
+@check
+def only_health_checks_need_no_login(address, transport):
+    tls = tls_of() if transport == "tls" else None
+    assert [command(address, word, tls) for word in ("ruok", "isro")] == ["imok", "rw"]
+    assert "Mode: standalone" in command(address, "srvr", tls)
+    for word in "envi", "conf", "cons", "dirs", "mntr", "stat", "wchs", "crst", "srst", "dump":
+        assert "not in the whitelist" in command(address, word, tls), word
+    assert "zk_version" in command(address, "mntr", tls_of("reader"))
+
+
+@check
+def a_login_replaces_the_certificate(address):
+    for mechanism in digest("kafka"), kerberos("hbase"):
+        client = connect(address, mechanism, tls=tls_of())
+        client.ok(wire.set_data("/apps", b""))
+        assert client.call(wire.get_data("/private")).error == wire.NO_AUTH
+    for mechanism in digest("kafka", "wrong"), digest("bob"), kerberos("alice"):  # the last two have no user
+        assert log_in(wire.Client(address, tls=tls_of()), mechanism) == wire.SASL_REQUIRED
+    for request in wire.get_data("/apps"), wire.exists("/"), wire.create("/apps/x"), wire.who_am_i(), wire.ping():
+        assert wire.Client(address, tls=tls_of()).call(request).error == wire.SASL_REQUIRED
+
+
+@check
+def a_certificate_is_needed(address):
+    assert all(command(address, word, tls_of()) in ("", f"{word} is not executed because it is not in the whitelist.\n")
+               for word in ("ruok", "srvr", "mntr", "dump"))
+    try:
+        wire.Client(address, tls=tls_of())
+        raise AssertionError("a client without a certificate has a session")
+    except (wire.Closed, ssl.SSLError):
+        connect(address, digest("kafka"), tls=tls_of("reader")).ok(wire.get_data("/apps"))
+
+
+@check
+def a_removed_user_is_refused(address):
+    with open(DIRECTORY / "users", "a") as users:
+        users.write("bob:guest\n")
+    assert synod("access", "grant", "everyone", "read", "/apps")
+    a_login_succeeds_soon(address, "digest", "bob")  # a user that was never removed needs no rule of its own
+    other = connect(address, kerberos("hbase"))
+    assert synod("user", "add", "guest")
+    for comeback in (("access", "grant", "guest", "read", "/private"), ("role", "add", "guests", "guest"),
+                     ("user", "add", "guest"), None):
+        client = connect(address, digest("bob"))
+        client.ok(wire.get_data("/apps"))
+        assert synod("user", "remove", "guest")
+        assert is_closed_by(client, wire.get_data("/apps"))
+        assert log_in(wire.Client(address, resume=client), digest("bob")) == wire.AUTH_FAILED
+        assert outcome(address, digest("bob")) == wire.AUTH_FAILED
+        assert comeback is None or synod(*comeback)
+    assert synod("access", "revoke", "everyone", "/apps")
+    assert other.call(wire.get_data("/private")).error == wire.NO_AUTH
+
+
+@check
+def only_administrators_end_a_session(address):
+    """The sessions are opened as zookeeper_user, which is monitor, and with the certificate of reader."""
+    for owner, tls in ("monitor", None), ("reader", tls_of("reader")):
+        client = connect(address, digest("kafka"), tls=tls)
+        client.ok(wire.create("/apps/controller", mode=wire.EPHEMERAL))
+        for user in owner, "kafka":
+            assert not synod("session", "end", str(client.session), user=user)
+        client.ok(wire.exists("/apps/controller"))
+        assert synod("session", "end", str(client.session))
+        assert not synod("stat", "/apps/controller")
+
+
+@check
+def the_saved_session_continues(_, name, address):
+    """The first call opens it."""
+    file = DIRECTORY / f"{name}.session"
+    if file.exists():
+        session, password = file.read_text().split()
+        saved = types.SimpleNamespace(session=int(session), password=bytes.fromhex(password), zxid=0)
+        client = connect(address, digest("kafka"), resume=saved, timeout_ms=600000)
+    else:
+        client = connect(address, digest("kafka"), timeout_ms=600000)
+        client.ok(wire.create(f"/apps/{name}", mode=wire.EPHEMERAL))
+        file.write_text(f"{client.session} {client.password.hex()}")
+    assert client.ok(wire.set_data(f"/apps/{name}", b"")).owner == client.session
 
 
 @check
