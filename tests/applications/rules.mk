@@ -86,7 +86,7 @@ check-zookeeper-clients: programs deps-all $(CLIENT_FILES)/complete $(if $(filte
 
 # Solr and Flink come from conda-forge, because Solr needs a newer Java than Debian's.  The others come from Maven Central:
 # java, curator and examples are the tests above, with the newest client and Curator.
-APPLICATIONS        ?= java curator examples spring dubbo kafka solr flink sasl_digest sasl_kerberos sasl_kafka sasl_hbase
+APPLICATIONS        ?= java curator examples spring dubbo kafka solr flink sasl_digest sasl_kerberos sasl_kafka sasl_hbase sasl_hadoop
 APPLICATION_SERVERS ?= synod zookeeper
 APPLICATIONS_PREFIX := $(abspath $(BUILD))/programs/java
 $(APPLICATIONS_PREFIX)/complete:
@@ -104,7 +104,7 @@ $(eval $(call dependency_rule,sasl-client,deps-all))
 SASL_C_CLIENT := $(abspath $(BUILD))/programs/zookeeper-c
 $(SASL_C_CLIENT)/libzookeeper_sasl.a: tests/zookeeper/programs/build_c_client.sh | deps-sasl-client
 	$(Q)$< $(@D)
-APPLICATION_FILES := $(patsubst %,$(MAVEN_JARS)/%/complete,zookeeper $(filter spring dubbo kafka hbase,$(APPLICATIONS:sasl_%=%))) \
+APPLICATION_FILES := $(patsubst %,$(MAVEN_JARS)/%/complete,zookeeper $(filter spring dubbo kafka hbase hadoop,$(APPLICATIONS:sasl_%=%))) \
                      $(if $(filter sasl_digest sasl_kerberos,$(APPLICATIONS)),$(SASL_C_CLIENT)/libzookeeper_sasl.a) \
                      $(if $(filter examples,$(APPLICATIONS)),$(CLIENT_FILES)/complete) \
                      $(if $(filter solr flink,$(APPLICATIONS)),$(APPLICATIONS_PREFIX)/complete)

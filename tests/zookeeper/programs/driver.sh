@@ -50,7 +50,7 @@ restart_members() {
 	done
 }
 
-# The test writes the name of one of the two functions above to descriptor 3, and waits for a line on its input.
+# The test writes the name of a function, such as the two above, to descriptor 3, and waits for a line on its input.
 serve_faults() {
 	local fault
 	while read -r fault; do
@@ -60,14 +60,25 @@ serve_faults() {
 }
 
 use_sasl() {
-	printf '%s:program\n' kafka bob super 'hbase/*@SYNOD.TEST' alice@SYNOD.TEST admin/x@OTHER.TEST >"$SASL_DIR/users"
+	printf '%s:program\n' kafka bob super 'hbase/*@SYNOD.TEST' alice@SYNOD.TEST admin/x@OTHER.TEST \
+		'rm/*@SYNOD.TEST' >"$SASL_DIR/users"
 	MEMBER_OPTIONS=(--zookeeper-tls off --zookeeper-sasl-required on --zookeeper-sasl-users "$SASL_DIR/users"
 		--zookeeper-sasl-keytab "$SASL_DIR/zookeeper.keytab" --zookeeper-sasl-secrets "$SASL_DIR/secrets"
 		--zookeeper-sasl-remove-host on --zookeeper-sasl-remove-realm on)
 }
 
+# run_test_with_faults PROGRAM ARGUMENT...
+run_test_with_faults() {
+	local test
+	mkfifo "$ENSEMBLE_DIR"/{requests,responses}
+	run_test "$@" 3>"$ENSEMBLE_DIR/requests" <"$ENSEMBLE_DIR/responses" &
+	test=$!
+	serve_faults <"$ENSEMBLE_DIR/requests" 4>"$ENSEMBLE_DIR/responses"
+	wait "$test"
+}
+
 test_on_ensemble() {
-	local arguments test
+	local arguments
 	ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes
 	ENSEMBLE_SAN=localhost # the client 3.9 verifies the reverse DNS name of an address
 	[ "$2" != plain ] || MEMBER_OPTIONS=(--zookeeper-tls off --zookeeper-user program)
@@ -82,9 +93,5 @@ test_on_ensemble() {
 		ensemble_user program
 		arguments+=(--credentials "$ENSEMBLE_PKI/program")
 	fi
-	mkfifo "$ENSEMBLE_DIR"/{requests,responses}
-	run_test "$1" "${arguments[@]}" 3>"$ENSEMBLE_DIR/requests" <"$ENSEMBLE_DIR/responses" &
-	test=$!
-	serve_faults <"$ENSEMBLE_DIR/requests" 4>"$ENSEMBLE_DIR/responses"
-	wait "$test" || { grep -hv ' info ' "$ENSEMBLE_DIR"/*.log | tail -n 15; return 1; }
+	run_test_with_faults "$1" "${arguments[@]}" || { grep -hv ' info ' "$ENSEMBLE_DIR"/*.log | tail -n 15; return 1; }
 }

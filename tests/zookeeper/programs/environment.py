@@ -30,9 +30,9 @@ class Server:
         self.first_pids = arguments.pids  # in the order of the addresses; crash() does not update them
         self.http, self.dns, self.credentials = arguments.http, arguments.dns, arguments.credentials
 
-    def _inject(self, fault: str) -> None:
-        """FAULT is a function of driver.sh.  The control has one server, which is killed and started again."""
-        if self.is_synod:
+    def inject(self, fault: str) -> None:
+        """FAULT is a function of driver.sh.  A control with one server is killed and started again."""
+        if self._control is None:
             os.write(3, f"{fault}\n".encode())
             assert sys.stdin.readline(), f"the ensemble did not recover from {fault}"
         else:
@@ -41,11 +41,11 @@ class Server:
 
     def crash(self) -> None:
         """Kill the leader, and return when it is back."""
-        self._inject("crash_leader")
+        self.inject("crash_leader")
 
     def restart(self) -> None:
         """Restart the members one by one."""
-        self._inject("restart_members")
+        self.inject("restart_members")
 
     def use_host_name(self) -> None:
         """Kerberos clients derive the server's principal from it."""

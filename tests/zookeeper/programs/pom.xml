@@ -43,6 +43,13 @@
     </profile>
 
     <profile>
+      <id>hadoop</id>
+      <dependencies>
+        <dependency><groupId>org.apache.hadoop</groupId><artifactId>hadoop-common</artifactId><version>3.4.1</version></dependency>
+      </dependencies>
+    </profile>
+
+    <profile>
       <id>dubbo</id>
       <dependencyManagement>
         <dependencies>

@@ -5,7 +5,7 @@
 #
 # PROGRAM  the NAME of a use_NAME.py in this folder; its executables must be in PATH
 # SERVER   synod      three members; the end of this file lists the programs that get TLS and access control
-#          zookeeper  a control; for flink three members
+#          zookeeper  a control; for flink and sasl_hadoop three members
 #
 # With MAVEN_JARS, the directory of the jars in pom.xml, the Java client, Curator and the control are those versions
 # instead of Debian's.  Solr and Flink are in APPLICATIONS_PREFIX, with their own Java.
@@ -34,7 +34,11 @@ elif [ -n "${MAVEN_JARS:-}" ]; then
 	export ZOOKEEPER_JARS="$MAVEN_JARS/zookeeper/*"
 fi
 
-if [ "$server" = zookeeper ] && [ "$program" = flink ]; then
+if [ "$program" = sasl_hadoop ]; then
+	# shellcheck source=tests/zookeeper/programs/hadoop.sh
+	. tests/zookeeper/programs/hadoop.sh
+	"hadoop_on_$server"
+elif [ "$server" = zookeeper ] && [ "$program" = flink ]; then
 	test_on_zookeeper_ensemble "$program"
 elif [ "$server" = zookeeper ]; then
 	test_on_zookeeper "$program"
