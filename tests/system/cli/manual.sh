@@ -36,7 +36,7 @@ run_page() {
 
 for page in ${MANUAL_PAGES:-deployment backup consul-migration security libraries certificates upgrades monitoring troubleshooting comparison \
 	getting-started service-discovery rolling-deployments leader-election locks configuration limits zookeeper \
-	rejoining python python-testing README}; do
+	zookeeper-migration rejoining python python-testing README}; do
 	if [ "$page" = comparison ]; then
 		have_tool etcd etcd-server || continue
 		have_tool etcdctl etcd-client || continue
