@@ -299,6 +299,22 @@ digest_step(struct sasl_exchange *exchange, struct slice token, struct sasl_resu
 	                    : sasl_errdetail(exchange->connection));
 }
 
+/* The KDC uses a new key at once, and Hadoop's elector gives up after three lost connections.  So a
+ * ticket does not wait until the store has loaded a changed keytab. */
+static enum sasl_outcome
+take_kerberos_token(struct sasl_exchange *exchange, struct slice token, struct sasl_result *result)
+{
+	enum sasl_outcome outcome =
+		kerberos_step(&exchange->kerberos, &exchange->files, token, result);
+
+	if (exchange->kerberos.name[0] != '\0' || /* the ticket was accepted */
+	    !sasl_files_update(&exchange->files, SASL_FILE_KEYTAB))
+		return outcome;
+	kerberos_exchange_fini(&exchange->kerberos);
+	exchange->kerberos = (struct kerberos_exchange){0};
+	return kerberos_step(&exchange->kerberos, &exchange->files, token, result);
+}
+
 static enum sasl_outcome
 take_token(struct sasl_exchange *exchange, struct slice token, struct sasl_result *result)
 {
@@ -315,9 +331,8 @@ take_token(struct sasl_exchange *exchange, struct slice token, struct sasl_resul
 		return fail(result, SASL_UNAVAILABLE, "a file is unusable: run `synod doctor`");
 	if (token.size > SASL_TOKEN_SIZE_MAX)
 		return fail(result, SASL_REFUSED, "a token has more than 65536 bytes");
-	return exchange->mechanism == SASL_DIGEST
-	               ? digest_step(exchange, token, result)
-	               : kerberos_step(&exchange->kerberos, &exchange->files, token, result);
+	return exchange->mechanism == SASL_DIGEST ? digest_step(exchange, token, result)
+	                                          : take_kerberos_token(exchange, token, result);
 }
 
 /* A ticket cannot be guessed, so for Kerberos this throttles only failures. */

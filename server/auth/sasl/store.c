@@ -22,7 +22,7 @@
 			       "correct the file as the member's log says",                        \
 			logins " will fail after a reload or restart because " setting             \
 			       " is missing, empty, unreadable or invalid, and only its earlier "  \
-		               "contents are in effect; correct the file as the member's log says" \
+			       "contents are in effect; correct the file as the member's log says" \
 	}
 
 static const struct file_row {
@@ -108,6 +108,24 @@ sasl_files_are_outdated(const struct sasl_files *files, enum sasl_file file)
 {
 	return !file_trace_equal(file_trace_of(files->options->files[file]),
 	                         files->of[file]->trace);
+}
+
+bool
+sasl_files_update(struct sasl_files *files, enum sasl_file file)
+{
+	char why[SASL_WHY_SIZE];
+	struct sasl_contents *contents;
+
+	if (!sasl_files_are_outdated(files, file))
+		return false;
+	contents = load(files->options, file, why);
+	if (contents->state != SASL_FILE_LOADED) {
+		release(contents);
+		return false;
+	}
+	release(files->of[file]);
+	files->of[file] = contents;
+	return true;
 }
 
 bool

@@ -82,4 +82,7 @@ void sasl_files_release(struct sasl_files *files);
 /* Return true if FILE now differs from its contents in FILES.  This may block. */
 bool sasl_files_are_outdated(const struct sasl_files *files, enum sasl_file file);
 
+/* If FILE differs and is usable, put it into FILES alone, and return true.  This may block. */
+bool sasl_files_update(struct sasl_files *files, enum sasl_file file);
+
 #endif

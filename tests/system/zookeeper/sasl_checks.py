@@ -232,6 +232,12 @@ def a_login_succeeds_soon(address, kind, name):
 
 
 @check
+def a_new_key_works_at_once(address):
+    subprocess.run(["kadmin.local", "-q", f"ktadd -k {DIRECTORY}/zookeeper.keytab zookeeper/localhost"], check=True)
+    assert outcome(address, kerberos("hbase")) == wire.OK
+
+
+@check
 def a_change_ends_only_changed_logins(address):
     kafka, admin, hbase = (connect(address, login) for login in (digest("kafka"), digest("super"), kerberos("hbase")))
     late = wire.Client(address)

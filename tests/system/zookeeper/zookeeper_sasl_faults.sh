@@ -93,7 +93,7 @@ mv "$SASL_DIR/wrong.keytab" "$SASL_DIR/zookeeper.keytab"
 until_true is_healthy
 check login kerberos hbase closed
 cp "$SASL_DIR/new.keytab" "$SASL_DIR/zookeeper.keytab"
-check a_login_succeeds_soon kerberos hbase
+check a_new_key_works_at_once
 check a_change_ends_only_changed_logins
 
 # An empty or invalid file leaves the earlier one in effect.

@@ -8,7 +8,8 @@ import org.apache.hadoop.util.ZKUtil;
 
 /**
  * Hadoop's electors, each with its own session, below a node that only sasl:yarn may use.
- * Commands: "join NAME", "quit NAME" and "roles all".  Each prints the roles that every elector has had, as in "a=standby,active".
+ * Commands: "join NAME", "quit NAME" and "roles all".
+ * Each prints the roles that every elector has had, as in "a=standby,active".
  */
 public class Electors {
     static final int SESSION_TIMEOUT_MS = 40000;
