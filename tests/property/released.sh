@@ -13,6 +13,9 @@ for version in $(tested_releases "${RELEASED_VERSIONS[@]}"); do
 	[ "$level" -ge 2 ] || continue # tests/system/upgrade/released_state.sh compares the earlier levels
 	released_build "$version" || skip "the git history does not contain $version"
 
+	archives=("$build/lib/namespace.a")
+	[ "$level" -lt 5 ] || archives+=("$build/lib/consul.a")
+
 	# The release's headers come first, but not those of its tests.  With -Bsymbolic its functions call each other, and
 	# not this version's.
 	mkdir -p "$B/property-include"
@@ -20,7 +23,7 @@ for version in $(tested_releases "${RELEASED_VERSIONS[@]}"); do
 	# shellcheck disable=SC2086 # both variables hold several words
 	${CC:-cc} -std=c11 -D_GNU_SOURCE -O1 -fPIC -shared -I"$B/property-include" -I. -o "$library" \
 		tests/property/replica.c -Wl,-Bsymbolic,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free \
-		"$build/lib/namespace.a" "$build/lib/shared.a" -lsqlite3 -lsodium ${SHARED_LIBS:--lmsgpackc -lxxhash -lssl -lcrypto}
+		"${archives[@]}" "$build/lib/shared.a" -lsqlite3 -lsodium ${SHARED_LIBS:--lmsgpackc -lxxhash -lssl -lcrypto}
 
 	echo "comparing with $version"
 	"$B/synod-property" --compare "$library" --light --first 2001 --commands 50000
