@@ -277,3 +277,30 @@ instance_record_set_host(struct instance_record *record, const struct host_check
 	instance_record_remove_at(record, index);
 	return error;
 }
+
+int
+host_check_rewrite(struct slice text, const struct host_check *wanted, uint64_t now_ms,
+                   struct buffer *out, char *why)
+{
+	struct instance_record *record = instance_record_new(now_ms);
+	int error = record != NULL ? instance_record_decode(record, text, why) : SYNOD_NO_MEMORY;
+
+	if (error == SYNOD_OK)
+		error = instance_record_set_host(record, wanted, why);
+	if (error == SYNOD_OK)
+		error = instance_record_encode(record, out, why);
+	instance_record_free(record);
+	return error;
+}
+
+bool
+host_check_fits(struct slice text, const struct host_check *wanted)
+{
+	const uint64_t any_time_ms = 2000000000000; /* with as many digits as the present */
+	struct buffer out = BUFFER_EMPTY;
+	char why[INSTANCE_WHY_SIZE];
+	int error = host_check_rewrite(text, wanted, any_time_ms, &out, why);
+
+	buffer_fini(&out);
+	return error != SYNOD_LIMIT && error != SYNOD_TOO_LARGE;
+}

@@ -53,4 +53,13 @@ bool host_check_is_current(const struct synod_instance *instance, const struct h
 int instance_record_set_host(struct instance_record *record, const struct host_check *wanted,
                              char *why);
 
+/* Append the record TEXT with the check WANTED to OUT.  Returns SYNOD_LIMIT or SYNOD_TOO_LARGE if
+ * it has no room for that. */
+int host_check_rewrite(struct slice text, const struct host_check *wanted, uint64_t now_ms,
+                       struct buffer *out, char *why);
+bool host_check_fits(struct slice text, const struct host_check *wanted);
+
+#define HOST_CHECK_NO_ROOM                                                                         \
+	"the change is stored, but %.64s/%.64s has no room for the check of its host"
+
 #endif

@@ -180,7 +180,8 @@ place(struct host_list *list, const struct host_instance *item,
 void
 host_list_add_instance(struct host_list *list, const char *service, struct record *record,
                        const struct synod_instance *instance,
-                       const struct host_placement *placement, const char *node_address)
+                       const struct host_placement *placement, const char *node_address,
+                       struct slice text)
 {
 	const struct host_check wanted = host_check_for(placement, find_node, list);
 	const char *node = placement->node;
@@ -205,6 +206,7 @@ host_list_add_instance(struct host_list *list, const char *service, struct recor
 		.is_pending = !host_check_is_current(instance, &wanted),
 		.record = record,
 	};
+	item->is_full = item->is_pending && text.bytes != NULL && !host_check_fits(text, &wanted);
 	list->instances[list->instance_count++] = item;
 	place(list, item, placement, node_address);
 }

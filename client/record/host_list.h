@@ -19,6 +19,7 @@ struct host_instance {
 	struct synod_instance instance;
 	const char *node;      /* of a Consul registration; otherwise NULL */
 	bool is_pending;       /* the leader has yet to copy the state of its hosts into it */
+	bool is_full;          /* it cannot, because the record has no room for the check */
 	struct record *record; /* private */
 };
 
@@ -65,10 +66,12 @@ struct host *host_list_add_address(struct host_list *list, const char *address);
 void host_list_add_node(struct host_list *list, const char *name, struct record *record);
 
 /* Add an INSTANCE of SERVICE, unless it is dormant.  It has `is_suspect` and `owner`, and points
- * into RECORD, which the list retains.  NODE_ADDRESS is that of placement->node. */
+ * into RECORD, which the list retains.  NODE_ADDRESS is that of placement->node.  TEXT is the
+ * record's data, or absent if `is_full` is not needed. */
 void host_list_add_instance(struct host_list *list, const char *service, struct record *record,
                             const struct synod_instance *instance,
-                            const struct host_placement *placement, const char *node_address);
+                            const struct host_placement *placement, const char *node_address,
+                            struct slice text);
 
 /* Sort the hosts by name, with numbers in numerical order. */
 void host_list_sort(struct host_list *list);

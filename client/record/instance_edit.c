@@ -43,8 +43,8 @@ copy_text(struct instance_record *record, const char *text)
 
 /* Copy an output or a reason, so that it takes at most CHECK_OUTPUT_MAX bytes as JSON.  A full disk
  * or quota admits a record that turns critical or drains only if it grows by little. */
-static const char *
-copy_output(struct instance_record *record, const char *text)
+static size_t
+output_max(const char *text)
 {
 	size_t max = CHECK_OUTPUT_MAX;
 
@@ -55,7 +55,19 @@ copy_output(struct instance_record *record, const char *text)
 
 		max = max - i > extra ? max - extra : i;
 	}
-	return copy_prefix(record, text, max);
+	return max;
+}
+
+static const char *
+copy_output(struct instance_record *record, const char *text)
+{
+	return copy_prefix(record, text, output_max(text));
+}
+
+bool
+instance_reason_is_cut(const char *reason)
+{
+	return reason != NULL && strlen(reason) > output_max(reason);
 }
 
 static int

@@ -155,6 +155,9 @@ int instance_record_make_dormant(struct instance_record *record, const char *id,
  * Return false if there is no such check. */
 bool instance_record_reset_checks(struct instance_record *record);
 
+/* Return true if a record stores only the beginning of REASON, which may be NULL. */
+bool instance_reason_is_cut(const char *reason);
+
 /* A NULL REASON keeps an earlier one. */
 int instance_record_drain(struct instance_record *record, const char *reason, char *why);
 

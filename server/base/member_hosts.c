@@ -12,6 +12,7 @@
 #include "shared/net/lookup.h"
 #include "shared/net/naming.h"
 #include "shared/net/source_address.h"
+#include "shared/protocol/hosts.h"
 
 #define ROWS_MAX   (2 * MEMBER_HOSTS_MAX) /* the others hold removed members */
 #define REFRESH_MS 10000
@@ -337,6 +338,13 @@ member_hosts_version(void)
 
 /* ---- nodes ---- */
 
+/* A client address on loopback exists on every host. */
+static bool
+is_of_host(const struct row *row, unsigned port)
+{
+	return port == PEERS || !row->endpoints[port].is_loopback;
+}
+
 /* Return the first member by name whose PORT is on HOST (NULL: any loopback address), or NULL. */
 static const struct row *
 first_member_at(unsigned port, const char *host)
@@ -346,7 +354,7 @@ first_member_at(unsigned port, const char *host)
 	for (unsigned i = 0; i < ROWS_MAX && rows[i].update != 0; i++) {
 		const struct endpoint *endpoint = &rows[i].endpoints[port];
 
-		if (rows[i].is_member && (port == PEERS || !endpoint->is_loopback) &&
+		if (rows[i].is_member && is_of_host(&rows[i], port) &&
 		    (host != NULL ? has_host(endpoint, host) : endpoint->is_loopback) &&
 		    (first == NULL || strcasecmp(rows[i].name, first->name) < 0))
 			first = &rows[i];
@@ -410,9 +418,17 @@ void
 member_hosts_find(const char *host, struct host_node *node)
 {
 	char number[IP_ADDRESS_TEXT_SIZE];
+
+	member_hosts_find_strictly(format_number(host, number) ? number : host, node);
+}
+
+void
+member_hosts_find_strictly(const char *host, struct host_node *node)
+{
+	char number[HOST_IP_SIZE];
 	const struct row *row;
 
-	if (format_number(host, number))
+	if (host_format_ip(host, number) != NULL)
 		host = number;
 	pthread_mutex_lock(&mutex);
 	row = first_member_at(PEERS, host);
@@ -436,6 +452,23 @@ member_hosts_find_member(const char *name, bool by_loopback, struct host_node *n
 		describe_host_of(row, by_loopback, node);
 	pthread_mutex_unlock(&mutex);
 	return row != NULL;
+}
+
+bool
+member_hosts_find_removed(const char *host, char name[ADDRESS_HOST_MAX + 1])
+{
+	char number[HOST_IP_SIZE];
+
+	if (host_format_ip(host, number) != NULL)
+		host = number;
+	name[0] = '\0';
+	pthread_mutex_lock(&mutex);
+	for (const struct row *row = rows; row < rows + ROWS_MAX && row->update != 0; row++)
+		for (unsigned port = 0; port < PORT_COUNT && !row->is_member; port++)
+			if (is_of_host(row, port) && has_host(&row->endpoints[port], host))
+				memcpy(name, row->name, sizeof row->name);
+	pthread_mutex_unlock(&mutex);
+	return name[0] != '\0';
 }
 
 void
@@ -474,6 +507,29 @@ member_hosts_list_resolved(char *ips, size_t size)
 		for (unsigned port = 0; port < PORT_COUNT && rows[i].is_member; port++)
 			if (!rows[i].endpoints[port].address.is_number)
 				list_ips(&rows[i].endpoints[port], ips, size);
+	pthread_mutex_unlock(&mutex);
+}
+
+void
+member_hosts_list_node(const char *name, char *hosts, size_t size)
+{
+	hosts[0] = '\0';
+	pthread_mutex_lock(&mutex);
+	for (const struct row *row = rows; row < rows + ROWS_MAX && row->update != 0; row++) {
+		struct host_node node;
+
+		describe_host_of(row, false, &node);
+		if (strcasecmp(node.name, name) != 0 && strcasecmp(row->name, name) != 0)
+			continue;
+		for (unsigned port = 0; port < PORT_COUNT && is_of_host(row, port); port++) {
+			const struct endpoint *endpoint = &row->endpoints[port];
+
+			list_ips(endpoint, hosts, size);
+			if (!endpoint->address.is_number)
+				snprintf(hosts + strlen(hosts), size - strlen(hosts), "%s ",
+				         endpoint->address.host);
+		}
+	}
 	pthread_mutex_unlock(&mutex);
 }
 

@@ -19,6 +19,7 @@
 
 #define MEMBER_HOSTS_MAX 16
 #define MEMBER_IPS_SIZE  (8 * IP_ADDRESS_TEXT_SIZE)
+#define MEMBER_LIST_SIZE (MEMBER_HOSTS_MAX * 2 * MEMBER_IPS_SIZE)
 
 /* The IP addresses of a member's peer and client address: canonical, each followed by a space. */
 struct member_ips {
@@ -53,10 +54,21 @@ unsigned member_hosts_version(void);
 /* Find the node of HOST, an address or a name. */
 void member_hosts_find(const char *host, struct host_node *node);
 
+/* The same with the spellings of the state machine, for which "10.0.7" and "fe80::1%eth0" are
+ * names. */
+void member_hosts_find_strictly(const char *host, struct host_node *node);
+
 /* Find the node of the host of the member NAME, which may have been removed while this process ran.
  * With BY_LOOPBACK, all members on loopback addresses share a host.  Returns false, and leaves NODE
  * unchanged, if there is no such member. */
 bool member_hosts_find_member(const char *name, bool by_loopback, struct host_node *node);
+
+/* Store the NAME of a member at HOST that was removed while this process ran, or return false. */
+bool member_hosts_find_removed(const char *host, char name[ADDRESS_HOST_MAX + 1]);
+
+/* Store the IP addresses and host names of the present or removed members on the node NAME, each
+ * followed by a space. */
+void member_hosts_list_node(const char *name, char *hosts, size_t size);
 
 /* If HOST is the name in a member's peer address, replace it by its IP address if that is known. */
 void member_hosts_resolve(char host[ADDRESS_HOST_MAX + 1]);

@@ -64,9 +64,10 @@ struct progress_item {
 	uint8_t ensemble_id[CLUSTER_ID_SIZE];
 	char leader_site[MEMBER_NAME_MAX + 1]; /* the setting at `applied` */
 	struct configuration
-		*configuration;   /* if it has changed since the last report, else NULL */
-	struct pending *done;     /* answered, or (SESSION_*) to be answered by the member */
-	uint64_t checkpoint_slot; /* the newest checkpoint; 0: none yet */
+		*configuration;    /* if it has changed since the last report, else NULL */
+	struct scan_item *members; /* likewise for the recorded members; it has no sessions */
+	struct pending *done;      /* answered, or (SESSION_*) to be answered by the member */
+	uint64_t checkpoint_slot;  /* the newest checkpoint; 0: none yet */
 	struct state_hash checkpoint;
 	bool lacks_room;             /* the disk is too full to commit: refuse growth */
 	bool has_ended_logins;       /* see clients_end_logins() */

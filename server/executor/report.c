@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/executor/internal.h"
+#include "server/namespace/member.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/session/silence.h"
 #include "server/namespace/settings.h"
@@ -12,6 +13,28 @@
 #include "shared/base/planted.h"
 
 _Static_assert(SETTING_NAME_MAX == MEMBER_NAME_MAX, "leader_site must be able to name any site");
+
+struct scan_context {
+	struct scan_item *item;
+	struct namespace *namespace;
+};
+
+static void scan_member(void *context, const struct command *recorded);
+
+/* Return the recorded members if they have changed since the last report, else NULL. */
+static struct scan_item *
+new_members(struct executor *executor)
+{
+	struct scan_context scan = {.namespace = executor->namespace};
+
+	if (executor->is_down || !records_take_change(executor->namespace))
+		return NULL;
+	scan.item = check_calloc(1, sizeof *scan.item);
+	if (namespace_each_member(executor->namespace, scan_member, &scan) == SYNOD_OK)
+		return scan.item;
+	free(scan.item); /* the repair of the database loads them again */
+	return NULL;
+}
 
 /* Return a copy of the configuration if it has changed since the last report, else NULL. */
 static struct configuration *
@@ -69,6 +92,7 @@ report_progress(struct executor *executor)
 		memcpy(item->leader_site, settings_leader_site(executor->namespace),
 		       sizeof item->leader_site);
 	item->configuration = new_configuration(executor);
+	item->members = new_members(executor);
 	item->done = executor->done;
 	item->ended_watches = ended_watches;
 	item->checkpoint_slot = executor->checkpoint_slot;
@@ -99,11 +123,6 @@ report_rewound(struct executor *executor)
 	item->configuration = new_configuration(executor);
 	actor_post(executor->options.member, &item->item);
 }
-
-struct scan_context {
-	struct scan_item *item;
-	struct namespace *namespace;
-};
 
 static void
 scan_session(void *context, uint64_t session, uint64_t generation, uint64_t timeout_ms)
@@ -189,6 +208,7 @@ void
 progress_free(struct progress_item *item)
 {
 	buffer_fini(&item->ended_watches);
+	free(item->members);
 	free(item->configuration);
 	free(item);
 }

@@ -256,6 +256,8 @@ on_progress(struct member *member, struct progress_item *item)
 	}
 	if (item->configuration)
 		changes_on_configuration(member, item->configuration);
+	if (item->members)
+		member->membership.recorded = *item->members;
 	checkpoints_on_progress(member, item);
 	progress_free(item);
 }

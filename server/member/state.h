@@ -86,6 +86,7 @@ struct member_disk {
 };
 
 struct member_membership {
+	struct scan_item recorded; /* the members, as the state machine knows them */
 	/* Both arrays are in the order of identity.members. */
 	char client_addresses[MEMBERS_MAX][MEMBER_ADDRESS_MAX + 1];
 	struct peer_facts {

@@ -165,6 +165,16 @@ report_http_address(struct member *member)
 	peers_send_facts(member);
 }
 
+/* The state machine finds a member's host by this address, also while the member is down. */
+static const char *
+recorded_client_address(const struct scan_item *recorded, uint64_t id)
+{
+	for (unsigned i = 0; i < recorded->member_count; i++)
+		if (recorded->members[i].id == id)
+			return recorded->members[i].client_address;
+	return "";
+}
+
 static void
 publish_hosts(struct member *member)
 {
@@ -188,9 +198,13 @@ publish_hosts(struct member *member)
 				.link = is_up ? facts->link : NULL,
 				.report = is_up ? &facts->ips : NULL,
 			};
-		if (known->part != PART_OUTSIDER)
-			advertised_add_member(list, &members[count - 1],
-			                      is_self ? member->membership.http : facts->http);
+		if (known->part == PART_OUTSIDER)
+			continue;
+		advertised_add_member(list, &members[count - 1],
+		                      is_self ? member->membership.http : facts->http);
+		if (members[count - 1].clients[0] == '\0')
+			members[count - 1].clients =
+				recorded_client_address(&member->membership.recorded, known->id);
 	}
 	advertised_set(ADVERTISED_MEMBERS, list);
 	if (member_hosts_update(members, count, member->now_ms, &member->membership.ips))

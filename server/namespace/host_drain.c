@@ -162,10 +162,13 @@ find_agent(struct namespace *namespace, const char *address, char node[NAME_SIZE
 }
 
 void
-host_drain_pack(struct buffer *packed, struct slice text)
+host_drain_pack(const struct namespace *namespace, struct buffer *packed, struct slice text)
 {
 	pack_binary(packed, json_span_string(text, "address"));
 	pack_binary(packed, node_of(text));
+	if (namespace->level >= AGENT_DRAIN_LEVEL)
+		pack_bool(packed,
+		          host_record_is_of_agent(text) && !PLANTED(DRAIN_COVERS_NEIGHBOUR));
 	CHECK(!packed->failed);
 }
 
@@ -180,8 +183,10 @@ host_drain_find(struct namespace *namespace, struct cursor *packed, char name[CO
 	                                   .node_agent = node_agent};
 	struct host_names hosts;
 	int error = find_member(namespace, address, member);
+	bool is_of_agent;
 
 	placement.node = copy_name(cursor_binary(packed), node);
+	is_of_agent = namespace->level >= AGENT_DRAIN_LEVEL && cursor_bool(packed);
 	if (error == SYNOD_OK)
 		error = find_agent(namespace, address, address_agent);
 	if (error == SYNOD_OK)
@@ -195,7 +200,10 @@ host_drain_find(struct namespace *namespace, struct cursor *packed, char name[CO
 		consul_node_record_name(hosts.names[i], name);
 		snprintf(path, sizeof path, HOSTS_PATH "/%s", name);
 		error = node_find(namespace, slice_of(path), &record);
-		if (error == SYNOD_OK && record != NULL && is_drained_node(node_data(record), name))
+		if (error == SYNOD_OK && record != NULL &&
+		    is_drained_node(node_data(record), name) &&
+		    (!is_of_agent || hosts.names[i] == node ||
+		     !host_record_is_of_agent(node_data(record))))
 			return SYNOD_OK;
 	}
 	name[0] = '\0';
@@ -234,7 +242,7 @@ host_drain_apply(struct namespace *namespace, struct slice path, struct slice *d
 	error = node_find(namespace, slice_of(HOSTS_PATH), &hosts);
 	if (error != SYNOD_OK || hosts == NULL || hosts->stat.children == 0)
 		return error;
-	host_drain_pack(&packed, *data);
+	host_drain_pack(namespace, &packed, *data);
 	cursor_init(&cursor, buffer_slice(&packed));
 	error = host_drain_find(namespace, &cursor, name);
 	buffer_fini(&packed);

@@ -17,7 +17,7 @@
 #define HOSTS_PATH SERVICES_PATH "/" CONSUL_NODES_DIRECTORY
 
 /* Append what host_drain_find() needs of the record TEXT to PACKED. */
-void host_drain_pack(struct buffer *packed, struct slice text);
+void host_drain_pack(const struct namespace *namespace, struct buffer *packed, struct slice text);
 
 /* Read such an entry from PACKED, and store the NAME of the drained node record of its instance, or
  * "" if there is none. */

@@ -79,12 +79,22 @@ take(struct namespace *namespace, const struct command *record)
 	if (record->member == RECORD_CONFIGURATION && namespace->level > 0)
 		return configuration_take(namespace, record);
 	namespace->has_members |= record->member < RECORD_LEVEL;
+	namespace->are_members_new = true;
 	namespace->is_restored |= record->member == RECORD_RESTORED;
 	if (record->member == RECORD_ENSEMBLE && record->disk_id.size == CLUSTER_ID_SIZE) {
 		namespace->has_ensemble_id = true;
 		memcpy(namespace->ensemble_id, record->disk_id.bytes, CLUSTER_ID_SIZE);
 	}
 	return SYNOD_OK;
+}
+
+bool
+records_take_change(struct namespace *namespace)
+{
+	bool has_changed = namespace->are_members_new;
+
+	namespace->are_members_new = false;
+	return has_changed;
 }
 
 enum ensemble_naming

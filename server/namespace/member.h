@@ -15,5 +15,7 @@ int records_write(struct namespace *namespace, const struct command *record);
 int records_each(struct namespace *namespace,
                  void (*each)(void *context, const struct command *record), void *context);
 int records_load(struct namespace *namespace);
+/* Return true if a record has been loaded or written since the last call. */
+bool records_take_change(struct namespace *namespace);
 
 #endif

@@ -54,6 +54,7 @@ struct namespace
 	unsigned level;                 /* the feature level: see level.h */
 	MEMBER_LOCAL bool is_level_new; /* it has risen since the last commit */
 	bool has_members;               /* at least one member is recorded */
+	bool are_members_new;           /* see records_take_change(); not replicated */
 	bool is_restored;               /* the ensemble was restored from a backup */
 	bool has_ensemble_id;
 	uint8_t ensemble_id[CLUSTER_ID_SIZE];

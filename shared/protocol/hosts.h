@@ -8,7 +8,8 @@
  *
  * An agent's node is named after its host.  For each of the host's addresses it has an alias: the
  * record @ADDRESS, which has that "address" and names the node.  An instance that is on the node
- * ADDRESS is also on the node that the alias names.
+ * ADDRESS is also on the node that the alias names.  From AGENT_DRAIN_LEVEL on, a registration of
+ * an agent is on no other agent's node, whichever address it publishes.
  *
  * The state machine uses this rule, so it must not change for a released feature level.
  */
@@ -17,6 +18,8 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+
+#include "shared/base/buffer.h"
 
 #define CONSUL_RECORD_FORMAT   2 /* the "format" in the "consul" object of a record */
 #define CONSUL_NODES_DIRECTORY "@nodes"
@@ -29,6 +32,7 @@
 #define HOST_DRAIN_LEVEL      5
 #define MEMBER_ADDRESSES_PATH "/synod/checkers/addresses"
 
+#define AGENT_DRAIN_LEVEL     6
 #define HOST_IP_SIZE          46
 #define HOST_NAMES_MAX        6
 
@@ -39,6 +43,10 @@ struct host_placement {
 	const char *address_agent,
 		*node_agent; /* what the aliases of the first two name, or NULL */
 	bool is_unlisted;    /* it is on no node of Consul's catalog, so only drains apply */
+	/* Set only for a registration of an agent: returns true if it cannot be on the node NAME.
+	 */
+	bool (*excludes)(const void *context, const char *name);
+	const void *context;
 };
 
 /* The names may point into this structure. */
@@ -51,6 +59,9 @@ struct host_names {
 
 /* Store the distinct names of the nodes that an instance is on. */
 void host_names_of(const struct host_placement *placement, struct host_names *hosts);
+
+/* Return true if an agent wrote the record TEXT, of an instance or of a node. */
+bool host_record_is_of_agent(struct slice text);
 
 /* Return the usual spelling of ADDRESS, stored in IP, or NULL if it is not an IP address. */
 const char *host_format_ip(const char *address, char ip[HOST_IP_SIZE]);

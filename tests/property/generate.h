@@ -32,6 +32,9 @@ void act_transaction(struct driver *driver);
 /* generate_keys.c */
 void act_keys(struct driver *driver);
 
+/* generate_hosts.c */
+void act_host(struct driver *driver);
+
 /* generate_bulk.c */
 void act_bulk(struct driver *driver);
 

@@ -63,7 +63,7 @@ static const struct action {
 	{act_write, 20},    {act_delete, 10},      {act_lock, 20},  {act_register, 3},
 	{act_read, 4},      {act_transaction, 12}, {act_keys, 20},  {act_bulk, 1},
 	{act_end_owner, 5}, {act_session, 1},      {act_rule, 2},   {act_quota, 1},
-	{act_ensemble, 1},  {act_wait, 8},         {act_commit, 3},
+	{act_ensemble, 1},  {act_wait, 8},         {act_commit, 3}, {act_host, 3},
 };
 
 /* Each test case omits some actions and favours others (Groce et al., "Swarm Testing", 2012). */

@@ -576,6 +576,15 @@ draw_rejections(struct options *options, uint64_t seed)
 		options->f_reject = random_between(&random, 1, 16);
 }
 
+static void
+draw_hosts(struct options *options, uint64_t seed)
+{
+	struct random random = random_for(seed, 'N');
+
+	if (options->living > 0 && random_below(&random, 6) == 0)
+		options->l_hosts = random_between(&random, 8, 24);
+}
+
 /* Clients make planned moves in every seed, as members suggest.  In a third they also move at
  * random, and in a quarter they have sites.  Some seeds without stateful clients check the result.
  */
@@ -721,6 +730,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_reads_and_checks(options, &check_random);
 	draw_recipes(options, &recipe_random);
 	draw_rejections(options, seed);
+	draw_hosts(options, seed);
 	draw_deferral(options, &deferral_random);
 	draw_hangs(options, &hang_random);
 	draw_backup(options, &backup_random);

@@ -143,25 +143,11 @@ write_node(struct cli *cli, struct change *change, const struct host *host, inst
 static int
 require_level(struct cli *cli, const char *subject)
 {
-	struct synod_status *status = NULL;
-	int error = synod_status(cli->synod, 0, &status);
-	uint64_t level = 0;
-	bool has_response = false;
+	uint64_t level;
+	int code = host_reader_level(cli, &level);
 
-	for (size_t i = 0; error == SYNOD_OK && i < status->member_count; i++) {
-		const struct synod_member_status *member = &status->members[i];
-
-		has_response |= member->error == SYNOD_OK;
-		if (member->error == SYNOD_OK && member->level > level)
-			level = member->level;
-	}
-	if (error == SYNOD_OK && !has_response)
-		error = status->member_count > 0 ? status->members[0].error : SYNOD_NO_QUORUM;
-	synod_status_free(status);
-	if (error != SYNOD_OK)
-		return cli_fail(cli, "the status of the members", error, NULL);
-	if (level >= HOST_CHECK_LEVEL)
-		return 0;
+	if (code != 0 || level >= HOST_CHECK_LEVEL)
+		return code;
 	return cli_refuse(subject, SYNOD_UNSUPPORTED,
 	                  "draining a host needs the feature level of version 0.5.0",
 	                  "upgrade the remaining members, and run `synod upgrade finalize` if the "
@@ -190,13 +176,30 @@ find_named(struct host_reader *reader, const char *subject)
 	                                : host;
 }
 
+/* Store an instance in *FULL if its record has no room for the check. */
 static bool
-is_pending(const struct host *host)
+is_pending(const struct host *host, const struct host_instance **full)
 {
 	for (size_t i = 0; i < host->instance_count; i++)
-		if (host->instances[i]->is_pending)
+		if (host->instances[i]->is_full)
+			*full = host->instances[i];
+		else if (host->instances[i]->is_pending)
 			return true;
 	return false;
+}
+
+static int
+refuse_full(const char *subject, const struct host_instance *full)
+{
+	char *why = must_format(HOST_CHECK_NO_ROOM, full->service, full->instance.id);
+	char *line = escape_line(why);
+	int code = cli_refuse(subject, SYNOD_LIMIT, line,
+	                      "use `synod service drain` for that instance, or register it with "
+	                      "fewer checks or less data");
+
+	free(line);
+	free(why);
+	return code;
 }
 
 /* Read again until the leader has written all instances of the hosts that SUBJECT means. */
@@ -206,6 +209,7 @@ wait_for_instances(struct cli *cli, struct host_reader *reader, const char *subj
 	uint64_t deadline_ns = cli_deadline_ns(cli);
 
 	for (unsigned pause_ms = PAUSE_MIN_MS;; pause_ms *= pause_ms < PAUSE_MAX_MS / 2 ? 2 : 1) {
+		const struct host_instance *full = NULL;
 		const struct host *named;
 		bool must_wait = false;
 		int code;
@@ -216,7 +220,9 @@ wait_for_instances(struct cli *cli, struct host_reader *reader, const char *subj
 		named = find_named(reader, subject);
 		for (size_t i = 0; i < reader->list.count; i++)
 			must_wait |= is_meant(reader->list.hosts[i], named, subject) &&
-			             is_pending(reader->list.hosts[i]);
+			             is_pending(reader->list.hosts[i], &full);
+		if (code == 0 && !must_wait && full != NULL)
+			return refuse_full(subject, full);
 		if (code != 0 || !must_wait || reader->is_partial)
 			return code;
 		if (monotonic_ns() >= deadline_ns)
@@ -334,7 +340,9 @@ change_host(struct cli *cli, struct change *change)
 	const struct host *named = NULL;
 	struct host_reader reader;
 	int code = host_reader_read(cli, &reader);
+	char *moved = must_copy(host_reader_moved_drain(&reader, change->subject));
 
+	change->subject = moved;
 	if (code == 0)
 		named = find_named(&reader, change->subject);
 	if (code == 0 && named == NULL)
@@ -347,6 +355,9 @@ change_host(struct cli *cli, struct change *change)
 		code = wait_for_instances(cli, &reader, change->subject);
 	if (code == 0)
 		report(cli, &reader, change);
+	if (code == 0 && instance_reason_is_cut(change->reason))
+		cli_warn(change->subject, "only the first 4 KiB of the reason are stored");
+	free(moved);
 	host_reader_fini(&reader);
 	return code;
 }

@@ -15,21 +15,68 @@
 #define PAGE_SIZE   500
 #define NUMBERS_MAX 8 /* addresses of one member's name */
 
-/* ---- agents ---- */
+int
+host_reader_level(struct cli *cli, uint64_t *level)
+{
+	struct synod_status *status = NULL;
+	int error = synod_status(cli->synod, 0, &status);
+	bool has_response = false;
 
-struct agent_alias {
+	*level = 0;
+	for (size_t i = 0; error == SYNOD_OK && i < status->member_count; i++) {
+		const struct synod_member_status *member = &status->members[i];
+
+		has_response |= member->error == SYNOD_OK;
+		if (member->error == SYNOD_OK && member->level > *level)
+			*level = member->level;
+	}
+	if (error == SYNOD_OK && !has_response)
+		error = status->member_count > 0 ? status->members[0].error : SYNOD_NO_QUORUM;
+	synod_status_free(status);
+	return error == SYNOD_OK ? 0 : cli_fail(cli, "the status of the members", error, NULL);
+}
+
+/* ---- other names of nodes ---- */
+
+struct node_name {
 	struct hash_entry by_name;
 	char *name, *node;
 };
 
 static void
-add_agent(struct host_reader *reader, const char *name, const char *node)
+add_name(struct hash_map *names, const char *name, const char *node)
 {
-	struct agent_alias *alias = must(calloc(1, sizeof *alias));
+	struct node_name *entry = must(calloc(1, sizeof *entry));
 
-	alias->name = must_copy(name);
-	alias->node = must_copy(node);
-	hash_map_insert(&reader->agents, &alias->by_name, hash_bytes(slice_of(name)));
+	entry->name = must_copy(name);
+	entry->node = must_copy(node);
+	hash_map_insert(names, &entry->by_name, hash_bytes(slice_of(name)));
+}
+
+static const char *
+find_name(const struct hash_map *names, const char *name)
+{
+	HASH_MAP_EACH_MATCH (entry, names, hash_bytes(slice_of(name))) {
+		const struct node_name *found = HASH_ITEM(entry, struct node_name, by_name);
+
+		if (strcmp(found->name, name) == 0)
+			return found->node;
+	}
+	return NULL;
+}
+
+static void
+free_names(struct hash_map *names)
+{
+	HASH_MAP_EACH (entry, names) {
+		struct node_name *found = HASH_ITEM(entry, struct node_name, by_name);
+
+		hash_map_remove(names, entry);
+		free(found->name);
+		free(found->node);
+		free(found);
+	}
+	hash_map_fini(names);
 }
 
 /* Return the node of the agent that has ADDRESS, or NULL. */
@@ -38,15 +85,28 @@ agent_at(const struct host_reader *reader, const char *address)
 {
 	char name[CONSUL_NAME_SIZE];
 
-	if (!consul_alias_name(address, name))
-		return NULL;
-	HASH_MAP_EACH_MATCH (entry, &reader->agents, hash_bytes(slice_of(name))) {
-		const struct agent_alias *alias = HASH_ITEM(entry, struct agent_alias, by_name);
+	return consul_alias_name(address, name) ? find_name(&reader->agents, name) : NULL;
+}
 
-		if (strcmp(alias->name, name) == 0)
-			return alias->node;
-	}
-	return NULL;
+static bool
+has_agent(const void *reader, const char *node)
+{
+	char name[CONSUL_NAME_SIZE];
+
+	consul_node_record_name(node, name);
+	return find_name(&((const struct host_reader *)reader)->agents, name) != NULL;
+}
+
+const char *
+host_reader_moved_drain(const struct host_reader *reader, const char *name)
+{
+	const struct host *host = host_reader_find(reader, name);
+	const char *node = find_name(&reader->moved_drains, name);
+
+	return node != NULL && (host == NULL || !(host->identity.is_member ||
+	                                          host_is_drained(host) || host_has_agent(host)))
+	               ? node
+	               : name;
 }
 
 /* ---- members ---- */
@@ -224,6 +284,9 @@ visit_node(struct cli *cli, struct host_reader *reader, const char *service,
 {
 	struct decoded_record decoded = decode(child);
 	const char *node = text_or(consul_of(&decoded), "node", decoded.record->instance.address);
+	const char *former =
+		text_or(cJSON_GetObjectItemCaseSensitive(consul_of(&decoded), "former_nodes"),
+	                NODE_MAINTENANCE_ID, NULL);
 	char name[CONSUL_NAME_SIZE];
 
 	(void)cli;
@@ -231,10 +294,33 @@ visit_node(struct cli *cli, struct host_reader *reader, const char *service,
 	consul_node_record_name(node, name);
 	if (consul_of(&decoded) != NULL && strcmp(name, child->path) == 0)
 		host_list_add_node(&reader->list, node, decoded.record);
-	else if (consul_of(&decoded) != NULL && child->path[0] == '@')
-		add_agent(reader, child->path, node);
+	if (consul_of(&decoded) != NULL &&
+	    (child->path[0] == '@' ||
+	     host_record_is_of_agent((struct slice){child->data, child->size})))
+		add_name(&reader->agents, child->path, node);
+	if (former != NULL && decoded.record->instance.health == SYNOD_DRAINING)
+		add_name(&reader->moved_drains, former, node);
 	decoded_record_fini(&decoded);
 	return 0;
+}
+
+/* Apply the rule for a registration of an agent.  The level is read only if it matters, because a
+ * member that is down delays that. */
+static int
+exclude_other_agents(struct cli *cli, struct host_reader *reader, struct host_placement *placement)
+{
+	struct host_names all, own;
+	int code = 0;
+
+	host_names_of(placement, &all);
+	placement->excludes = has_agent;
+	placement->context = reader;
+	host_names_of(placement, &own);
+	if (own.count < all.count && reader->level == 0)
+		code = host_reader_level(cli, &reader->level);
+	if (reader->level < AGENT_DRAIN_LEVEL)
+		placement->excludes = NULL;
+	return code;
 }
 
 static int
@@ -246,7 +332,8 @@ visit_instance(struct cli *cli, struct host_reader *reader, const char *service,
 	struct synod_instance instance = decoded.record->instance;
 	const char *address = instance.address;
 	const struct host *member = find_alias(reader, address);
-	const struct host_placement placement = {
+	const struct slice text = {child->data, child->size};
+	struct host_placement placement = {
 		.address = address,
 		.node = consul != NULL ? text_or(consul, "node", address) : NULL,
 		.member = member != NULL ? member->identity.name : NULL,
@@ -254,15 +341,16 @@ visit_instance(struct cli *cli, struct host_reader *reader, const char *service,
 		.node_agent = agent_at(reader, text_or(consul, "node", NULL)),
 		.is_unlisted = consul == NULL && !record_address_is_valid(address),
 	};
+	int code =
+		host_record_is_of_agent(text) ? exclude_other_agents(cli, reader, &placement) : 0;
 
-	(void)cli;
 	instance.is_suspect = child->stat.kind == SYNOD_SUSPECT;
 	instance.owner = child->stat.owner;
 	if (consul != NULL || decoded.is_well_formed)
 		host_list_add_instance(&reader->list, service, decoded.record, &instance,
-		                       &placement, text_or(consul, "node_address", address));
+		                       &placement, text_or(consul, "node_address", address), text);
 	decoded_record_fini(&decoded);
-	return 0;
+	return code;
 }
 
 static int
@@ -305,14 +393,7 @@ host_reader_fini(struct host_reader *reader)
 	for (size_t i = 0; i < reader->alias_count; i++)
 		free(reader->aliases[i].text);
 	free(reader->aliases);
-	HASH_MAP_EACH (entry, &reader->agents) {
-		struct agent_alias *alias = HASH_ITEM(entry, struct agent_alias, by_name);
-
-		hash_map_remove(&reader->agents, entry);
-		free(alias->name);
-		free(alias->node);
-		free(alias);
-	}
-	hash_map_fini(&reader->agents);
+	free_names(&reader->agents);
+	free_names(&reader->moved_drains);
 	*reader = (struct host_reader){0};
 }

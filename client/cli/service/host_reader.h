@@ -15,8 +15,11 @@ struct host_reader {
 	struct host_list list;
 	struct host_alias *aliases;
 	size_t alias_count, alias_capacity;
-	struct hash_map agents; /* by the names of their aliases (shared/protocol/hosts.h) */
-	bool is_partial;        /* the user may not read some records */
+	/* By the names of records below @nodes: the nodes of agents, also by their aliases
+	 * (shared/protocol/hosts.h), and the nodes that have taken over a drain. */
+	struct hash_map agents, moved_drains;
+	bool is_partial; /* the user may not read some records */
+	uint64_t level;  /* the feature level, or 0 while it has not mattered */
 };
 
 /* Read all records that the user may read.  Returns 0 or an exit code; call host_reader_fini() in
@@ -25,6 +28,13 @@ int host_reader_read(struct cli *cli, struct host_reader *reader);
 /* The same for a zeroed READER, but without the members, whose names may be slow to resolve. */
 int host_reader_read_records(struct cli *cli, struct host_reader *reader);
 void host_reader_fini(struct host_reader *reader);
+
+/* Store the ensemble's feature level.  Returns 0 or an exit code. */
+int host_reader_level(struct cli *cli, uint64_t *level);
+
+/* Return the node to which the drain of the removed member NAME has moved, or else NAME.  The
+ * result points into READER or NAME. */
+const char *host_reader_moved_drain(const struct host_reader *reader, const char *name);
 
 /* Return the host with this node name, or that of the member or agent with this name or address; or
  * NULL. */

@@ -10,6 +10,7 @@
 #include "client/cli/service/services.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
+#include "client/record/instance_record.h"
 
 /* One call of the library, and its outcome. */
 struct instance_call {
@@ -162,6 +163,8 @@ instance_command_drain(struct cli *cli, const char *service)
 		return code;
 	error = synod_instance_drain(cli->synod, service, call.id, cli->options.text[OPTION_REASON],
 	                             &call.options);
+	if (error == SYNOD_OK && instance_reason_is_cut(cli->options.text[OPTION_REASON]))
+		cli_warn(call.id, "only the first 4 KiB of the reason are stored");
 	return end_call(cli, &call, error, "draining");
 }
 

@@ -2,6 +2,7 @@
 #include "server/gateway/catalog/hosts.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <strings.h>
 
 #include "server/gateway/catalog/tables.h"
@@ -28,36 +29,39 @@ catalog_get_alias(const struct catalog_view *view, const char *address)
 	return catalog_is_alias(entry) ? entry : NULL;
 }
 
-/* NODE may be NULL. */
-static struct json_items
-addresses_of(const struct catalog_instance *node)
+static struct slice
+text_of(const struct catalog_instance *entry)
 {
-	struct slice consul = json_span_member(slice_of(node != NULL ? node->text : ""), "consul");
+	return (struct slice){(const uint8_t *)entry->text, entry->size};
+}
 
-	return json_items_of(json_span_member(consul, "addresses"), '[');
+/* ENTRY may be NULL.  Most records need no second look at their text. */
+static bool
+is_of_agent(const struct catalog_instance *entry)
+{
+	return entry != NULL && strchr(entry->host, ' ') != NULL &&
+	       host_record_is_of_agent(text_of(entry));
 }
 
 static bool
-next_address(struct json_items *items, char address[HOST_IP_SIZE])
+is_drained_without_agent(const struct catalog_instance *node)
 {
-	if (!json_items_next(items) || items->value.size < 2)
-		return false;
-	snprintf(address, HOST_IP_SIZE, "%.*s", (int)items->value.size - 2,
-	         (const char *)items->value.bytes + 1);
-	return true;
+	return node != NULL && node->instance.health == SYNOD_DRAINING && !is_of_agent(node);
 }
 
 const struct catalog_instance *
 catalog_alias_holder(const struct catalog_view *view, const struct catalog_instance *alias)
 {
 	const struct catalog_instance *node = catalog_get_node_record(view, alias->node);
-	struct json_items items = addresses_of(node);
-	char address[HOST_IP_SIZE];
+	struct slice consul = json_span_member(slice_of(node != NULL ? node->text : ""), "consul");
+	struct json_items items = json_items_of(json_span_member(consul, "addresses"), '[');
 
-	while (next_address(&items, address))
-		if (strcmp(address, alias->instance.address) == 0)
+	while (json_items_next(&items))
+		if (items.value.size >= 2 &&
+		    slice_equal((struct slice){items.value.bytes + 1, items.value.size - 2},
+		                slice_of(alias->instance.address)))
 			return node;
-	return NULL;
+	return is_drained_without_agent(node) ? node : NULL;
 }
 
 static const char *
@@ -78,18 +82,41 @@ find_node(const void *view, const char *name)
 	return record != NULL ? &record->instance : NULL;
 }
 
+static bool
+has_agent(const void *view, const char *name)
+{
+	return is_of_agent(catalog_get_node_record(view, name));
+}
+
+/* A removed member keeps its addresses until its drain has moved (consul/agent/relocation.h). */
+static const char *
+member_at(const struct catalog_view *view, const char *address, struct host_node *home)
+{
+	char removed[sizeof home->name];
+
+	member_hosts_find_strictly(address, home);
+	if (!home->is_member && member_hosts_find_removed(address, removed) &&
+	    is_drained_without_agent(catalog_get_node_record(view, removed)))
+		memcpy(home->name, removed, sizeof removed);
+	return strcasecmp(home->name, address) != 0 ? home->name : NULL;
+}
+
 struct host_placement
 catalog_placement_of(const struct catalog_view *view, const struct catalog_instance *entry,
                      struct host_node *home)
 {
-	member_hosts_find(entry->instance.address, home);
+	bool has_level = view->feature_level == NULL ||
+	                 atomic_load(view->feature_level) >= AGENT_DRAIN_LEVEL;
+
 	return (struct host_placement){
 		.address = entry->instance.address,
 		.node = entry->is_consul ? entry->node : NULL,
-		.member = strcasecmp(home->name, entry->instance.address) != 0 ? home->name : NULL,
+		.member = member_at(view, entry->instance.address, home),
 		.address_agent = agent_at(view, entry->instance.address),
 		.node_agent = entry->is_consul ? agent_at(view, entry->node) : NULL,
 		.is_unlisted = !entry->is_listed,
+		.excludes = has_level && is_of_agent(entry) ? has_agent : NULL,
+		.context = view,
 	};
 }
 
@@ -116,56 +143,48 @@ catalog_host_check_is_due(const struct catalog_view *view, const struct catalog_
 
 struct search {
 	const struct catalog_view *view;
-	const char *name;
 	catalog_instance_visitor *visit;
 	void *context;
 };
 
 static bool
-visit_native(void *context, const struct catalog_instance *entry)
+visit_unless_node(void *context, const struct catalog_instance *entry)
 {
 	const struct search *search = context;
 
-	return entry->is_consul || search->visit(search->context, entry);
+	return entry->is_node || search->visit(search->context, entry);
+}
+
+/* Visit the instances whose node or address is NAME. */
+static void
+each_at(struct search *search, const char *name)
+{
+	struct catalog_address ip;
+
+	catalog_each_on_node(search->view, name, NULL, visit_unless_node, search);
+	catalog_each_with_name(search->view, name, visit_unless_node, search);
+	if (catalog_address_parse(name, &ip))
+		catalog_each_at_address(search->view, &ip, visit_unless_node, search);
 }
 
 static bool
-visit_other_name(void *context, const struct catalog_node *node)
+follow_alias(void *search, const struct catalog_instance *entry)
 {
-	const struct search *search = context;
-	struct host_node home;
-
-	member_hosts_find(node->name, &home);
-	if (strcasecmp(home.name, search->name) == 0 && strcasecmp(node->name, search->name) != 0)
-		catalog_each_on_node(search->view, node->name, NULL, visit_native, context);
+	if (catalog_is_alias(entry))
+		each_at(search, entry->instance.id + 1);
 	return true;
-}
-
-static void
-each_with_name(const struct catalog_view *view, const char *name, catalog_instance_visitor *visit,
-               void *context)
-{
-	struct search search = {view, name, visit, context};
-	struct catalog_address ip;
-	struct host_node member;
-
-	catalog_each_on_node(view, name, NULL, visit, context);
-	if (member_hosts_find_member(name, false, &member)) {
-		catalog_each_node(view, visit_other_name, &search);
-		name = member.ip;
-	}
-	if (catalog_address_parse(name, &ip))
-		catalog_each_at_address(view, &ip, visit, context);
 }
 
 void
 catalog_each_on_host(const struct catalog_view *view, const char *name,
                      catalog_instance_visitor *visit, void *context)
 {
-	struct json_items items = addresses_of(catalog_get_node_record(view, name));
-	char address[HOST_IP_SIZE];
+	struct search search = {view, visit, context};
+	char hosts[MEMBER_LIST_SIZE], *rest = NULL;
 
-	each_with_name(view, name, visit, context);
-	while (next_address(&items, address))
-		each_with_name(view, address, visit, context);
+	each_at(&search, name);
+	catalog_each_with_name(view, name, follow_alias, &search);
+	member_hosts_list_node(name, hosts, sizeof hosts);
+	for (char *at = strtok_r(hosts, " ", &rest); at != NULL; at = strtok_r(NULL, " ", &rest))
+		each_at(&search, at);
 }

@@ -6,12 +6,13 @@
 #include "server/base/member_hosts.h"
 #include "server/gateway/catalog/view.h"
 
-/* Return the alias of ADDRESS, whose `node` is that of an agent; or NULL. */
+/* Return the alias of ADDRESS, whose `node` is that of an agent or a removed member; or NULL. */
 const struct catalog_instance *catalog_get_alias(const struct catalog_view *view,
                                                  const char *address);
 bool catalog_is_alias(const struct catalog_instance *entry); /* accepts NULL */
 
-/* Return the record of the node that ALIAS names, if that still lists the address; or NULL. */
+/* Return the record of the node that ALIAS names, if that still lists the address, or is drained
+ * and has no agent; or NULL. */
 const struct catalog_instance *catalog_alias_holder(const struct catalog_view *view,
                                                     const struct catalog_instance *alias);
 
@@ -26,8 +27,7 @@ bool catalog_host_check_is_due(const struct catalog_view *view,
                                const struct catalog_instance *entry, struct host_check *wanted);
 
 /* Visit the instances to which a record of the node NAME applies, some of them twice.  VISIT must
- * return true.  No index has the registrations of other nodes that publish NAME as a host name, or
- * a member's second address, nor unlisted instances: only a drain applies to those. */
+ * return true.  The registrations of other agents at its addresses are visited too. */
 void catalog_each_on_host(const struct catalog_view *view, const char *name,
                           catalog_instance_visitor *visit, void *context);
 

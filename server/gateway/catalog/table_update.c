@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/gateway/catalog/hosts.h"
 #include "server/gateway/catalog/selection.h"
 #include "shared/base/check.h"
 #include "shared/protocol/protocol.h"
@@ -352,6 +353,8 @@ table_each_secondary(const struct catalog_instance *entry, table_operation *oper
 	}
 	if (entry->is_listed && entry->has_ip && !entry->is_dormant)
 		operation(context, TABLE_BY_ADDRESS, entry);
+	else if (entry->is_node ? catalog_is_alias(entry) : !entry->is_dormant)
+		operation(context, TABLE_BY_NAME, entry);
 	if (entry->is_node || !entry->is_listed)
 		return;
 	operation(context, TABLE_BY_NODE, entry);

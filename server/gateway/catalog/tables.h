@@ -15,6 +15,7 @@ enum table {
 	TABLE_BY_ID,      /* instances by Consul ID */
 	TABLE_BY_HOST,    /* instances by host and Consul ID */
 	TABLE_BY_ADDRESS, /* instances and records of nodes by IP address */
+	TABLE_BY_NAME,    /* other instances and aliases: see catalog_each_with_name() */
 	TABLE_CHECKS,     /* by ID and node */
 	TABLE_BY_STATE,   /* checks by status, node and ID */
 	TABLE_COUNT,
@@ -33,7 +34,8 @@ struct catalog_view {
 	uint64_t loaded; /* `revision` of the first view */
 	struct catalog_changes changes;
 	const struct catalog_members *members;
-	struct catalog_rules *rules; /* see rules.h */
+	const atomic_uint *feature_level; /* as in struct gateway_options */
+	struct catalog_rules *rules;      /* see rules.h */
 };
 
 extern const struct treap_type table_types[TABLE_COUNT];

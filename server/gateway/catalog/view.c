@@ -84,6 +84,19 @@ at_address(const void *address, const void *item)
 	return memcmp(address, &INSTANCE(item)->ip, sizeof(struct catalog_address));
 }
 
+/* Aliases are unlisted, and so are registrations with a wildcard address. */
+static const char *
+name_of(const struct catalog_instance *entry)
+{
+	return entry->is_consul && !entry->is_listed ? entry->node : entry->instance.address;
+}
+
+static int
+at_name(const void *name, const void *item)
+{
+	return strcasecmp(name, name_of(item));
+}
+
 struct endpoint {
 	const struct catalog_address *address;
 	unsigned port;
@@ -179,6 +192,12 @@ by_address(const void *a, const void *b)
 }
 
 static int
+by_name(const void *a, const void *b)
+{
+	return then_by_path(at_name(name_of(a), b), a, b);
+}
+
+static int
 by_check(const void *a, const void *b)
 {
 	const struct catalog_check *check = a;
@@ -205,6 +224,7 @@ const struct treap_type table_types[TABLE_COUNT] = {
 	[TABLE_BY_ID] = {.compare = by_id},
 	[TABLE_BY_HOST] = {.compare = by_host},
 	[TABLE_BY_ADDRESS] = {.compare = by_address},
+	[TABLE_BY_NAME] = {.compare = by_name},
 	[TABLE_CHECKS] = {.compare = by_check},
 	[TABLE_BY_STATE] = {.compare = by_state},
 };
@@ -423,6 +443,13 @@ catalog_each_at_endpoint(const struct catalog_view *view, const struct catalog_a
 {
 	each_instance(view->tables[TABLE_BY_ADDRESS], at_endpoint,
 	              &(struct endpoint){address, port}, false, visit, context);
+}
+
+void
+catalog_each_with_name(const struct catalog_view *view, const char *name,
+                       catalog_instance_visitor *visit, void *context)
+{
+	each_instance(view->tables[TABLE_BY_NAME], at_name, name, false, visit, context);
 }
 
 void

@@ -83,6 +83,11 @@ void catalog_each_at_endpoint(const struct catalog_view *view,
                               const struct catalog_address *address, unsigned port,
                               catalog_instance_visitor *visit, void *context);
 
+/* Visit the instances that neither these functions nor catalog_each_on_node() find by their address
+ * or node NAME, in any letter case, and the aliases of the node NAME (hosts.h). */
+void catalog_each_with_name(const struct catalog_view *view, const char *name,
+                            catalog_instance_visitor *visit, void *context);
+
 /* ---- nodes and checks; names of nodes match in any letter case ---- */
 
 const struct catalog_node *catalog_get_node(const struct catalog_view *view, const char *name);

@@ -48,6 +48,7 @@ struct host_copier {
 	struct catalog_subscription *subscription;
 	const struct catalog_view *view; /* NULL while the index is loading */
 	unsigned hosts_version;
+	bool separates_agents; /* the instances were examined at AGENT_DRAIN_LEVEL */
 	struct hash_map jobs;
 	struct deadlines queue;
 	unsigned writes; /* in flight */
@@ -148,23 +149,6 @@ on_written(void *context, const struct synod_result *result)
 	end_attempt(job, result->error, result->message);
 }
 
-static int
-rewrite(const struct catalog_instance *entry, const struct host_check *wanted, struct buffer *text,
-        char *why)
-{
-	struct instance_record *record = instance_record_new(clock_wall_ms(clock_real()));
-	int error = SYNOD_NO_MEMORY;
-
-	if (record != NULL)
-		error = instance_record_decode(record, slice_of(entry->text), why);
-	if (error == SYNOD_OK)
-		error = instance_record_set_host(record, wanted, why);
-	if (error == SYNOD_OK)
-		error = instance_record_encode(record, text, why);
-	instance_record_free(record);
-	return error;
-}
-
 /* SET changes neither the owner nor the kind of the record. */
 static int
 start_write(struct job *job, const struct buffer *text)
@@ -201,7 +185,8 @@ run_job(struct job *job)
 		return;
 	}
 	job->based_on = entry->instance.modified;
-	error = rewrite(entry, &wanted, &text, why);
+	error = host_check_rewrite(slice_of(entry->text), &wanted, clock_wall_ms(clock_real()),
+	                           &text, why);
 	if (error == SYNOD_OK)
 		error = start_write(job, &text);
 	buffer_fini(&text);
@@ -215,35 +200,33 @@ run_job(struct job *job)
 
 /* ---- inputs ---- */
 
+static bool
+has_level(const struct gateway_options *options, unsigned level)
+{
+	return options->feature_level == NULL || atomic_load(options->feature_level) >= level;
+}
+
 static void
 examine_all(struct host_copier *copier)
 {
 	copier->hosts_version = member_hosts_version();
+	copier->separates_agents = has_level(&copier->client->options, AGENT_DRAIN_LEVEL);
 	catalog_each_instance(copier->view, NULL, examine, copier);
 }
 
-static bool
-is_drained_node(const struct catalog_instance *entry)
+/* Return the address of an alias or the name of a node if ENTRY is such a record, or else NULL. */
+static const char *
+host_of_record(const struct catalog_instance *entry)
 {
-	return entry != NULL && entry->is_node && entry->is_listed &&
-	       entry->instance.health == SYNOD_DRAINING;
-}
-
-/* Return true if ENTRY is the alias of a drained node, which also reaches unlisted instances. */
-static bool
-examine_alias(struct host_copier *copier, const struct catalog_instance *entry)
-{
-	if (!catalog_is_alias(entry))
-		return false;
-	catalog_each_on_host(copier->view, entry->instance.address, examine, copier);
-	return is_drained_node(catalog_get_node_record(copier->view, entry->node));
+	if (catalog_is_alias(entry))
+		return entry->instance.id + 1;
+	return entry != NULL && entry->is_node && entry->is_listed ? entry->node : NULL;
 }
 
 static void
 on_update(void *context, const struct catalog_update *update)
 {
 	struct host_copier *copier = context;
-	bool examines_all = update->is_reset;
 
 	catalog_view_release(copier->view);
 	copier->view = update->view != NULL ? catalog_view_retain(update->view) : NULL;
@@ -252,20 +235,14 @@ on_update(void *context, const struct catalog_update *update)
 	for (size_t i = 0; i < update->transition_count; i++) {
 		const struct catalog_instance *before = update->transitions[i].before;
 		const struct catalog_instance *after = update->transitions[i].after;
+		const char *host = host_of_record(host_of_record(after) != NULL ? after : before);
 
-		if (is_drained_node(before) != is_drained_node(after))
-			examines_all = true;
-		else if (catalog_is_alias(before) || catalog_is_alias(after))
-			examines_all |=
-				examine_alias(copier, before) + examine_alias(copier, after) > 0;
-		else if (after != NULL && after->is_node && after->is_listed)
-			catalog_each_on_host(copier->view, after->node, examine, copier);
-		else if (before != NULL && before->is_node && before->is_listed)
-			catalog_each_on_host(copier->view, before->node, examine, copier);
+		if (host != NULL)
+			catalog_each_on_host(copier->view, host, examine, copier);
 		else if (after != NULL)
 			examine(copier, after);
 	}
-	if (examines_all)
+	if (update->is_reset)
 		examine_all(copier);
 }
 
@@ -304,12 +281,6 @@ poll_nodes(struct host_copier *copier)
 /* ---- the copier ---- */
 
 static bool
-has_level(const struct gateway_options *options, unsigned level)
-{
-	return options->feature_level == NULL || atomic_load(options->feature_level) >= level;
-}
-
-static bool
 is_responsible(const struct gateway_options *options)
 {
 	const char *role =
@@ -341,7 +312,8 @@ host_copier_turn(struct host_copier *copier, bool has_checks)
 	if (copier->view == NULL)
 		return;
 	node_machines_turn(&copier->machines, copier->view, copier->client->synod, now_ms(copier));
-	if (copier->hosts_version != member_hosts_version())
+	if (copier->hosts_version != member_hosts_version() ||
+	    copier->separates_agents != has_level(&copier->client->options, AGENT_DRAIN_LEVEL))
 		examine_all(copier);
 	while (copier->writes < WRITES_MAX &&
 	       (due = deadlines_take(&copier->queue, now_ms(copier))) != NULL)

@@ -15,7 +15,7 @@
 static size_t
 write_addresses(struct json_writer *json)
 {
-	char ips[MEMBER_HOSTS_MAX * 2 * MEMBER_IPS_SIZE], *rest = NULL;
+	char ips[MEMBER_LIST_SIZE], *rest = NULL;
 	size_t count = 0;
 
 	member_hosts_list_resolved(ips, sizeof ips);

@@ -76,6 +76,7 @@ struct exchange {
 	const char *headers;  /* the names of those that its route reads */
 	struct tally *tally;  /* where it is counted when it is answered */
 	uint64_t begun_us;    /* when it was routed, or its wait ended */
+	bool has_own_timeout; /* its SYNOD_TIMEOUT is no sign of an overload */
 	struct trace trace;   /* from the traceparent header */
 	struct buffer fields; /* the response header, so far */
 	/* Called once if the client disconnects.  It must finish the exchange, now or later. */

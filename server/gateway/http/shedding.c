@@ -74,7 +74,8 @@ shedding_is_overload(const struct exchange *exchange, int error)
 	const struct readiness *readiness = server->gateway.readiness;
 	uint64_t begun_ms = exchange->begun_us / 1000;
 
-	if (readiness == NULL || exchange_has(exchange, "min_revision"))
+	if (readiness == NULL || exchange->has_own_timeout ||
+	    exchange_has(exchange, "min_revision"))
 		return false;
 	if (error != SYNOD_TIMEOUT && error != SYNOD_NO_QUORUM && error != SYNOD_RETRY)
 		return false;

@@ -16,6 +16,7 @@
 #include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 
 #define QUICK_POLLS 20 /* the later ones wait for a tick */
@@ -47,14 +48,21 @@ fail(struct host_drain *drain, int error, const char *why)
 	drain_free(drain);
 }
 
+static const char *
+reason_of(const struct host_drain *drain)
+{
+	return cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(drain->body, "reason"));
+}
+
 /* ---- waiting for the instances ---- */
 
 struct scan {
 	const struct host_drain *drain;
 	const struct catalog_access *access;
 	bool is_pending;
-	struct json_writer response; /* within the list of empty services */
-	const char *last_service;
+	const struct catalog_instance *full; /* it has no room for the check */
+	const char **empty;                  /* services, with repetitions */
+	size_t empty_count, empty_capacity;
 };
 
 static bool
@@ -72,35 +80,24 @@ is_on_host(const struct catalog_view *view, const struct catalog_instance *entry
 }
 
 static bool
-note_if_pending(void *context, const struct catalog_instance *entry)
-{
-	struct scan *scan = context;
-	struct host_check wanted;
-
-	scan->is_pending =
-		scan->is_pending || catalog_host_check_is_due(scan->access->view, entry, &wanted);
-	return true;
-}
-
-/* The instances of a service are adjacent. */
-static bool
 examine(void *context, const struct catalog_instance *entry)
 {
 	struct scan *scan = context;
-	const struct catalog_service *service;
+	const struct catalog_view *view = scan->access->view;
+	const struct catalog_service *service = catalog_get_service(view, entry->service);
+	struct host_check wanted;
 
-	if (entry->is_node || entry->is_dormant ||
-	    !is_on_host(scan->access->view, entry, scan->drain->node.name))
+	if (scan->is_pending || !is_on_host(view, entry, scan->drain->node.name))
 		return true;
-	note_if_pending(scan, entry);
-	service = catalog_get_service(scan->access->view, entry->service);
-	if (service->counts.healthy + service->counts.kept == 0 &&
-	    strcmp(entry->service, scan->last_service) != 0 &&
-	    catalog_permits_instance(scan->access->grant, ACCESS_READ, entry)) {
-		json_string(&scan->response, NULL, entry->service);
-		scan->last_service = entry->service;
+	if (catalog_host_check_is_due(view, entry, &wanted)) {
+		scan->is_pending = host_check_fits(slice_of(entry->text), &wanted);
+		scan->full = scan->is_pending ? NULL : entry;
+	} else if (service->counts.healthy + service->counts.kept == 0 &&
+	           catalog_permits_instance(scan->access->grant, ACCESS_READ, entry)) {
+		ARRAY_RESERVE(scan->empty, scan->empty_capacity, scan->empty_count + 1);
+		scan->empty[scan->empty_count++] = entry->service;
 	}
-	return !scan->is_pending;
+	return true;
 }
 
 static void
@@ -109,11 +106,11 @@ wait_again(struct host_drain *drain)
 	struct user_context *user = drain->exchange->user;
 
 	if (user_context_now_ms(user) >= drain->deadline_ms || user_context_is_closing(user)) {
+		drain->exchange->has_own_timeout = true;
 		fail(drain, SYNOD_TIMEOUT,
-		     "the change is stored, but has not reached all instances of the host: repeat "
-		     "the "
-		     "request to wait longer; the leader's log names an instance that it cannot "
-		     "write");
+		     "the change is stored, but has not reached all instances of the host: "
+		     "repeat the request to wait longer; the leader's log names an instance that "
+		     "it cannot write");
 	} else if (++drain->polls < QUICK_POLLS) {
 		poll_instances(drain);
 	} else {
@@ -122,34 +119,59 @@ wait_again(struct host_drain *drain)
 	}
 }
 
-/* The index finds most instances of a host, so all are examined only when those are done. */
+static int
+compare_names(const void *a, const void *b)
+{
+	return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static void
+respond(struct host_drain *drain, const struct scan *scan)
+{
+	struct json_writer json = {0};
+
+	json_open(&json, NULL, '{');
+	json_number(&json, "revision", drain->revision);
+	json_string(&json, "host", drain->node.name);
+	if (instance_reason_is_cut(reason_of(drain)))
+		json_bool(&json, "reason_truncated", true);
+	json_open(&json, "empty_services", '[');
+	if (scan->empty_count > 0)
+		qsort((void *)scan->empty, scan->empty_count, sizeof *scan->empty, compare_names);
+	for (size_t i = 0; i < scan->empty_count; i++)
+		if (i == 0 || strcmp(scan->empty[i], scan->empty[i - 1]) != 0)
+			json_string(&json, NULL, scan->empty[i]);
+	json_close(&json, ']');
+	json_close(&json, '}');
+	exchange_answer_json(drain->exchange, 200, &json);
+	drain_free(drain);
+}
+
 static void
 on_polled(struct exchange *exchange, const struct catalog_access *access, void *context)
 {
 	struct host_drain *drain = context;
-	struct scan scan = {.drain = drain, .access = access, .last_service = ""};
-	struct json_writer *json = &scan.response;
+	struct scan scan = {.drain = drain, .access = access};
+	char why[FAILURE_SIZE];
 
+	(void)exchange;
 	if (access == NULL) {
 		drain_free(drain);
 		return;
 	}
-	json_open(json, NULL, '{');
-	json_number(json, "revision", drain->revision);
-	json_string(json, "host", drain->node.name);
-	json_open(json, "empty_services", '[');
-	catalog_each_on_host(access->view, drain->node.name, note_if_pending, &scan);
-	if (!scan.is_pending)
-		catalog_each_instance(access->view, NULL, examine, &scan);
+	catalog_each_on_host(access->view, drain->node.name, examine, &scan);
 	if (scan.is_pending) {
-		json_fini(json);
 		wait_again(drain);
-		return;
+	} else if (scan.full != NULL) {
+		bool is_shown = catalog_permits_instance(access->grant, ACCESS_READ, scan.full);
+
+		snprintf(why, sizeof why, HOST_CHECK_NO_ROOM, is_shown ? scan.full->service : "*",
+		         is_shown ? scan.full->instance.id : "*");
+		fail(drain, SYNOD_TOO_LARGE, why);
+	} else {
+		respond(drain, &scan);
 	}
-	json_close(json, ']');
-	json_close(json, '}');
-	exchange_answer_json(exchange, 200, json);
-	drain_free(drain);
+	free((void *)scan.empty);
 }
 
 static void
@@ -183,9 +205,8 @@ edit_host(void *context, struct instance_record *record, char *why)
 	const struct host_drain *drain = context;
 	const struct host_identity host = {drain->node.name, drain->node.address,
 	                                   drain->node.is_member};
-	const cJSON *reason = cJSON_GetObjectItemCaseSensitive(drain->body, "reason");
 
-	return drain->is_drain ? host_record_drain(record, &host, cJSON_GetStringValue(reason), why)
+	return drain->is_drain ? host_record_drain(record, &host, reason_of(drain), why)
 	                       : host_record_undrain(record, why);
 }
 
@@ -244,8 +265,8 @@ find_instance(void *context, const struct catalog_instance *entry)
 {
 	struct search *search = context;
 
-	search->is_found = !entry->is_node && is_on_host(search->view, entry, search->host);
-	return !search->is_found;
+	search->is_found |= is_on_host(search->view, entry, search->host);
+	return true;
 }
 
 /* A host can be drained before its first instance, but an unknown name is likely a typing error. */
@@ -258,7 +279,7 @@ is_known(const struct host_drain *drain, const struct catalog_view *view)
 	if (drain->node.is_member || host_format_ip(drain->node.name, ip) != NULL ||
 	    catalog_get_node(view, drain->node.name) != NULL)
 		return true;
-	catalog_each_instance(view, NULL, find_instance, &search);
+	catalog_each_on_host(view, search.host, find_instance, &search);
 	return search.is_found;
 }
 

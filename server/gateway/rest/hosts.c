@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/json/instance.h"
 #include "client/record/host_list.h"
 #include "server/gateway/catalog/document.h"
 #include "server/gateway/catalog/hosts.h"
@@ -20,9 +21,9 @@
 
 #define SERVICES_MAX 20 /* names in the summary of a host */
 
-/* The values of host_state_name(), the most urgent first. */
-static const char *const states[] = {"dead",     "critical", "warning",
-                                     "starting", "draining", "passing"};
+/* The values of urgency_of(), the most urgent first. */
+static const char *const states[] = {"dead",     "critical", "warning", "starting",
+                                     "draining", "failing",  "passing"};
 
 #define STATE_COUNT (sizeof states / sizeof states[0])
 
@@ -63,7 +64,7 @@ add_instance(void *context, const struct catalog_instance *entry)
 			catalog_placement_of(page->document.view, entry, &home);
 
 		host_list_add_instance(&page->list, entry->service, entry->record, &entry->instance,
-		                       &placement, entry->node_address);
+		                       &placement, entry->node_address, (struct slice){NULL, 0});
 	}
 	return catalog_document_afford(&page->document, 1);
 }
@@ -100,14 +101,18 @@ build_list(struct host_page *page)
 }
 
 static bool
-is_visible(const struct host_page *page, const struct host *host)
+may_read_node(const struct host_page *page, const struct host *host)
 {
 	char name[CONSUL_NAME_SIZE];
 
-	if (host->instance_count > 0)
-		return true;
 	consul_node_record_name(host->identity.name, name);
 	return catalog_permits(page->grant, ACCESS_READ, CONSUL_NODES_DIRECTORY, name);
+}
+
+static bool
+is_visible(const struct host_page *page, const struct host *host)
+{
+	return host->instance_count > 0 || may_read_node(page, host);
 }
 
 static const struct catalog_instance *
@@ -217,25 +222,41 @@ host_matches(const struct host_page *page, const struct host *host)
 	return true;
 }
 
+/* Return the state of HOST, or "failing" if it passes but one of its instances does not. */
+static const char *
+urgency_of(const struct host_page *page, const struct host *host)
+{
+	const char *state = host_state_name(host);
+
+	for (size_t i = 0; i < host->instance_count && strcmp(state, "passing") == 0; i++)
+		if (instance_state_of(entry_of(page, host->instances[i])) <= INSTANCE_WARNING)
+			return "failing";
+	return state;
+}
+
 static void
 collect_hosts(struct catalog_document *document)
 {
 	struct host_page *page = (struct host_page *)document;
+	const char **urgencies;
 
 	if (!build_list(page))
 		return;
+	urgencies = (const char **)check_calloc(page->list.count + 1, sizeof *urgencies);
+	for (size_t i = 0; i < page->list.count; i++)
+		urgencies[i] = urgency_of(page, page->list.hosts[i]);
 	for (size_t state = 0; state < STATE_COUNT; state++) {
 		for (size_t i = 0; i < page->list.count; i++) {
 			const struct host *host = page->list.hosts[i];
 
-			if (strcmp(host_state_name(host), states[state]) != 0 ||
-			    !is_visible(page, host))
+			if (strcmp(urgencies[i], states[state]) != 0 || !is_visible(page, host))
 				continue;
 			page->total++;
 			if (host_matches(page, host))
 				add_match(page, host);
 		}
 	}
+	free((void *)urgencies);
 }
 
 static void
@@ -292,6 +313,8 @@ begin_instances(const struct catalog_document *document, struct json_writer *jso
 	begin_page(page, json);
 	if (page->host != NULL)
 		write_summary(page, "host", page->host, json);
+	if (page->host != NULL && page->host->node != NULL && may_read_node(page, page->host))
+		json_instance(json, "node", &page->host->node->instance);
 	json_open(json, "records", '[');
 }
 
@@ -376,10 +399,9 @@ const char *
 request_host(const struct exchange *exchange, struct host_node *node)
 {
 	const char *name = exchange->path + (exchange->path[0] == '/');
-	char ip[HOST_IP_SIZE];
 
 	if (!member_hosts_find_member(name, false, node))
-		member_hosts_find(host_format_ip(name, ip) != NULL ? ip : name, node);
+		member_hosts_find_strictly(name, node);
 	return strlen(name) < sizeof node->name ? node->name : name;
 }
 

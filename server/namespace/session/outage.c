@@ -379,7 +379,7 @@ gather_kept(void *context, const struct state_item *item)
 		return true;
 	if (scan->hosts.size < HOSTS_SIZE_MAX && is_healthy(item->path, &item->stat, item->data)) {
 		if (scan->namespace->level >= HOST_DRAIN_LEVEL)
-			host_drain_pack(&scan->hosts, item->data);
+			host_drain_pack(scan->namespace, &scan->hosts, item->data);
 		else
 			pack_string(&scan->hosts, host_of(item->data));
 	}

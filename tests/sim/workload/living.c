@@ -200,6 +200,7 @@ act(struct living_client *client)
 		{o->l_share, sharing_act},
 		{o->l_cache, cache_act},
 		{o->l_candidate, candidate_act},
+		{o->l_hosts, hosts_act},
 	};
 	uint64_t total = 0, drawn;
 
@@ -470,6 +471,7 @@ living_check(struct living *living)
 	check_read_txns(living);
 	check_kv(living);
 	check_check_nodes(living);
+	check_hosts(living);
 	check_watch(living);
 	check_lock(living);
 	check_owner(living);

@@ -351,6 +351,11 @@ void check_check_nodes(struct living *living);
 /* Return the record of the check node at PATH, or NULL. */
 const struct replayed *check_nodes_record(const struct replay_state *state, const char *path);
 
+/* ---- drains of hosts: living_hosts.c ---- */
+
+void hosts_act(struct living_client *client);
+void check_hosts(struct living *living);
+
 /* ---- idempotency keys: living_once.c ---- */
 
 void once_act(struct living_client *client);

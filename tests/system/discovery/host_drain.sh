@@ -55,7 +55,7 @@ record() {
 }
 
 stat_of() {
-	synod stat --json "/services/$1" | jq -r ".$2"
+	synod stat --json "/services/$1" | jq -r ".stat.$2"
 }
 
 register() {

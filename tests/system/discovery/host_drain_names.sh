@@ -28,7 +28,7 @@ ensemble_ports() {
 registers_as() {
 	synod -q service add web --id "$2" --address 10.8.0.1 --port 80
 	synod get "/services/web/$2" | jq -e ".state == \"$1\""
-	synod stat --json "/services/web/$2" | jq -e '.created == .modified'
+	synod stat --json "/services/web/$2" | jq -e '.stat | .created == .modified'
 }
 
 ensemble_start a

@@ -30,7 +30,7 @@ UNNAMED = """[...document.querySelectorAll("input, textarea, button, a")].filter
 def picture(name):
     if not PICTURES:
         return
-    for scheme, width in ("light", 1300), ("dark", 1300), ("light", 390):
+    for scheme, width in ("light", 1280), ("dark", 1280), ("light", 390):
         browser.use_scheme(scheme)
         browser.resize(width, 900)
         browser.save_picture(os.path.join(PICTURES, f"{name}-{scheme if width > 390 else 'narrow'}.png"))
@@ -213,6 +213,37 @@ def hosts_are_drained_and_do_not_look_like_an_outage() -> None:
     assert len(ADMIN.ok("GET", "/v1/health/service/sql?passing")) == 1
     ADMIN.ok("PUT", "/v1/catalog/deregister", {"Node": "db/1"})
     browser.see("No instance is on this host")
+
+
+def hosts_with_cloud_names_fit_and_show_their_node_checks() -> None:
+    names = ["ip-10-120-131-214.ap-southeast-2.compute.internal",
+             "gke-production-europe-west4-default-pool-3f9a1c2e-x7kq.europe-west4-a.c.shop-prod-318204.internal",
+             "aks-nodepool1-27461234-vmss00000a"]
+    checks = [{"Name": "disk", "Status": "critical", "Output": "DISK CRITICAL - free space: /var 312 MB " + MARKUP},
+              {"Name": "ntp", "Status": "passing", "Output": "offset 0.002 s"}]
+    for number, name in enumerate(names):
+        node = {"Node": name, "NodeMeta": {"zone": "ap-southeast-2a"},
+                "Address": f"10.120.131.21{number}" if number < 2 else "2600:1f18:4a3b:9c02:7d41:e5f6:8a90:12bc"}
+        for service in "checkout-frontend", "prometheus-node-exporter-of-the-production-cluster", "payments-api":
+            ADMIN.ok("PUT", "/v1/catalog/register", {**node, "Service": {"Service": service, "Port": 80}})
+        if number == 0:
+            ADMIN.ok("PUT", "/v1/catalog/register", {**node, "Checks": checks})
+        if number == 1:
+            ADMIN.ok("PUT", "/v1/catalog/register",
+                     {**node, "Check": {"Name": "http", "ServiceID": "payments-api", "Status": "critical"}})
+    assert [host["host"] for host in ADMIN.ok("GET", "/v1/hosts?search=checkout-frontend")["hosts"]] == names
+    ADMIN.ok("PUT", "/v1/host-drains/" + names[2], {"reason": "kernel upgrade, see the change request CHG0048213"})
+    show("#/hosts?search=checkout-frontend", *names, "CHG0048213")
+    picture("hosts-cloud")
+    for width in 390, 1280:
+        browser.resize(width, 900)
+        assert browser.value("""[...document.querySelectorAll("main .scroll, main td")].every(
+            (e) => e.scrollWidth <= e.clientWidth)"""), width
+    show("#/hosts/" + names[0], "Node checks", checks[0]["Output"], "offset 0.002 s", "zone=ap-southeast-2a")
+    picture("host-cloud")
+    browser.resize(1300, 900)
+    for name in names:
+        ADMIN.ok("PUT", "/v1/catalog/deregister", {"Node": name})
 
 
 def protection_says_what_lookups_return():
@@ -470,6 +501,7 @@ TESTS = (
     instances_say_why_they_fail,
     an_instance_of_a_program_is_drained_and_becomes_suspect,
     hosts_are_drained_and_do_not_look_like_an_outage,
+    hosts_with_cloud_names_fit_and_show_their_node_checks,
     protection_says_what_lookups_return,
     large_values_are_shortened_and_compared_on_request,
     user_text_stays_text,

@@ -218,6 +218,57 @@ the_released_level_stores_what_it_gets(void **state)
 	assert_int_equal(write_host(fixture, "10.0.0.8", "draining"), SYNOD_QUOTA);
 }
 
+#define OF_AGENT "\"host\":\"5f0c0000-0000-0000-0000-000000000000 name 10.0.3.9\""
+
+static bool
+is_stored_as_drained(struct fixture *fixture, const char *node, const char *address, bool of_agent)
+{
+	char text[TEXT_SIZE];
+
+	snprintf(text, sizeof text,
+	         "{\"address\":\"%s\",\"consul\":{\"node\":\"%s\",\"format\":2,%s}}", address, node,
+	         of_agent ? OF_AGENT : "\"host\":\"10.0.3.9\"");
+	assert_int_equal(write_node(fixture, OP_PUT, OP_PARENTS, "/services/web/1", text),
+	                 SYNOD_OK);
+	return !record_scan_is_usable(last_change(fixture, last_change_count(fixture) - 1).data);
+}
+
+static void
+assert_coverage(struct fixture *fixture, bool covers_other_agents)
+{
+	record_members(fixture);
+	write_aliases(fixture);
+	write_host(fixture, "10.0.0.7", "draining");
+	write_host(fixture, "a", "draining");
+	write_node(fixture, OP_PUT, 0, "/services/@nodes/web-1",
+	           "{\"state\":\"draining\",\"consul\":{\"node\":\"Web-1\"," OF_AGENT "}}");
+	write_node(fixture, OP_PUT, 0, "/services/@nodes/c",
+	           "{\"state\":\"draining\",\"consul\":{\"node\":\"c\"," OF_AGENT "}}");
+	assert_true(is_stored_as_drained(fixture, "web-1", "10.9.9.9", true));
+	assert_true(is_stored_as_drained(fixture, "other", "10.0.3.1", false));
+	assert_true(is_stored_as_drained(fixture, "other", "10.0.0.7", true));
+	assert_true(is_stored_as_drained(fixture, "other", "10.0.1.1", true));
+	/* By its alias, by its name, and as the host of a member. */
+	assert_int_equal(is_stored_as_drained(fixture, "other", "10.0.3.1", true),
+	                 covers_other_agents);
+	assert_int_equal(is_stored_as_drained(fixture, "other", "web-1", true),
+	                 covers_other_agents);
+	assert_int_equal(is_stored_as_drained(fixture, "other", "10.0.2.3", true),
+	                 covers_other_agents);
+}
+
+static void
+the_drain_of_an_agent_spares_other_agents(void **state)
+{
+	assert_coverage(*state, false);
+}
+
+static void
+at_level_5_it_covers_them(void **state)
+{
+	assert_coverage(*state, true);
+}
+
 static void
 only_instances_and_true_node_records_count(void **state)
 {
@@ -277,6 +328,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(drains_hold_through_random_histories),
 		TEST_AT_LEVEL(the_released_level_stores_what_it_gets, 4),
+		TEST(the_drain_of_an_agent_spares_other_agents),
+		TEST_AT_LEVEL(at_level_5_it_covers_them, 5),
 		TEST(only_instances_and_true_node_records_count),
 		TEST(curator_keeps_the_drain_of_its_instance_on_a_drained_host),
 		TEST(a_full_quota_admits_only_drains_and_only_so_many),

@@ -43,7 +43,7 @@ add_instance(const char *node, const char *address, const char *text)
 	assert_true(record_decode("i", slice_of(text), &decoded));
 	host_list_add_instance(&list, "web", decoded.record, &decoded.record->instance,
 	                       &(struct host_placement){.address = address, .node = node},
-	                       node != NULL ? node : address);
+	                       node != NULL ? node : address, slice_of(text));
 	decoded_record_fini(&decoded);
 	return list.instances[list.instance_count - 1];
 }

@@ -342,6 +342,37 @@ remove_old_check(struct pass *pass)
 		pass->moved += update_node(pass, name, &removal);
 }
 
+static int
+add_alias(void *alias, struct instance_record *record, char *why)
+{
+	return record->exists ? SYNOD_OK : agent_record_set_node(record, alias, why);
+}
+
+/* The drain of a removed member moves to one of its addresses, and covers the others through
+ * aliases, which last as long as the drain (catalog/hosts.h). */
+static bool
+copy_addresses(struct pass *pass)
+{
+	char hosts[MEMBER_LIST_SIZE], name[CONSUL_NAME_SIZE], *rest = NULL;
+	struct node_definition alias = {.name = pass->home.name, .id = ""};
+	const struct instance_update_options options = {.edit = add_alias, .edit_context = &alias};
+
+	if (strcmp(pass->check->id, NODE_MAINTENANCE_ID) != 0 || !is_renamed(pass) ||
+	    atomic_load(pass->member->feature_level) < HOST_DRAIN_LEVEL)
+		return true;
+	member_hosts_list_node(pass->check->owner->node, hosts, sizeof hosts);
+	for (char *at = strtok_r(hosts, " ", &rest); at != NULL; at = strtok_r(NULL, " ", &rest)) {
+		struct host_node node;
+
+		alias.address = at;
+		member_hosts_find(at, &node);
+		if (!node.is_member && strcmp(at, alias.name) != 0 && consul_alias_name(at, name) &&
+		    !update_node(pass, name, &options))
+			return false;
+	}
+	return true;
+}
+
 static void
 move_check(struct pass *pass, const struct catalog_check *check)
 {
@@ -355,7 +386,7 @@ move_check(struct pass *pass, const struct catalog_check *check)
 	    (pass->stage == REMOVE_FAILED_CHECKS && check->status != SYNOD_CRITICAL))
 		return;
 	pass->misplaced++;
-	if (!copy_check(pass)) {
+	if (!copy_check(pass) || !copy_addresses(pass)) {
 		add_node(pass->closed, pass->home.name);
 		if (check->status == SYNOD_CRITICAL)
 			add_node(pass->closed, node);

@@ -33,7 +33,7 @@
  *   reason: string, path: string, counts: Counts, services: string[]}} Host
  */
 /** @typedef {{matching: number, total: number, hosts: Host[]}} HostList */
-/** @typedef {{matching: number, host?: Host, records: ServiceRecord[]}} HostRecords */
+/** @typedef {{matching: number, host?: Host, node?: Instance, records: ServiceRecord[]}} HostRecords */
 
 /**
  * @typedef {{modified: Id, version: number, created_ms: number, modified_ms: number, owner: Id, has_data: boolean,

@@ -1,9 +1,9 @@
 // All hosts, the most urgent first, and one host with its instances.
 import { read } from "../core/connection.js";
-import { endpoint } from "../core/format.js";
+import { endpoint, time } from "../core/format.js";
 import { chips, dim, facts, heading, link, make, notice, section, text, toolbar } from "../ui/dom.js";
 import { Filters } from "../ui/filters.js";
-import { countBadges, hostLink, mainReason, serviceLink, stateBadge } from "../ui/health.js";
+import { checkOutput, countBadges, hasNoResult, hostLink, mainReason, serviceLink, stateBadge } from "../ui/health.js";
 import { drainButton, hostBadges, hostReason, hostTone } from "../ui/host.js";
 import { live } from "../ui/live.js";
 import { table } from "../ui/table.js";
@@ -20,14 +20,15 @@ async function loadHosts(filters) {
   const empty = total === 0 ? "No host has an agent or an instance." : "No host matches.";
   return [
     table({ label: "Hosts", rows: hosts, key: ({ host }) => host, empty }, [
-      ["Host", (host) => [hostLink(host.host), host.member && dim(" member"), host.agent && dim(" agent")], "fixed"],
-      ["Address", ({ host, address }) => address !== host && text(address)],
+      ["Host", (host) => [hostLink(host.host), host.member && dim(" member"), host.agent && dim(" agent")], "name"],
+      ["Address", ({ host, address }) => address !== host && text(address), "name"],
       ["State", hostBadges, "fixed"],
-      ["Instances", ({ counts }) => make("div", { class: "counts" }, countBadges(counts))],
-      ["Reason", hostReason],
+      ["Instances", ({ counts }) => countBadges(counts), "badges"],
+      ["Reason", hostReason, "name"],
       [
         "Services",
         ({ services }) => [chips(services.slice(0, SERVICES_SHOWN)), services.length > SERVICES_SHOWN && dim("…")],
+        "name",
       ],
       ["Action", drainButton, "fixed"],
     ]),
@@ -45,15 +46,25 @@ export function hostsPage(route) {
   ];
 }
 
+/** @param {import("../core/types.js").Check[]} rows */
+const checkTable = (rows) =>
+  table({ label: "Node checks", rows, key: ({ id }) => id }, [
+    ["Check", (check) => text(check.name || check.id)],
+    ["Status", (check) => stateBadge(hasNoResult(check) ? "starting" : check.status), "fixed"],
+    ["Since", (check) => time(check.since_ms), "fixed"],
+    ["Output", (check) => make("bdi", { class: "output" }, checkOutput(check)), "wide"],
+  ]);
+
 /**
  * @param {string} name
  * @param {Filters} filters
  */
 async function loadHost(name, filters) {
   /** @type {import("../core/types.js").HostRecords} */
-  const { host, records, matching } = await read("/v1/hosts/" + encodeURIComponent(name), pageOf(filters));
+  const { host, node, records, matching } = await read("/v1/hosts/" + encodeURIComponent(name), pageOf(filters));
   if (!host) return notice("neutral", "No instance is on this host, and it is not drained.");
   const reason = hostReason(host);
+  const metadata = Object.entries(node?.metadata ?? {}).map((pair) => pair.join("="));
   return [
     make(
       "div",
@@ -65,8 +76,10 @@ async function loadHost(name, filters) {
     facts([
       ["Address", text(host.address)],
       ["Instances", countBadges(host.counts)],
+      ["Metadata", metadata.length > 0 && chips(metadata)],
     ]),
     toolbar(drainButton(host)),
+    node && node.checks.length > 0 && section("Node checks", checkTable(node.checks)),
     section(
       "Instances",
       table({ label: "Instances", rows: records, key: ({ service, id }) => `${service}/${id}`, empty: "None." }, [

@@ -3,10 +3,10 @@ import { make, remark } from "./dom.js";
 
 /** @typedef {import("./dom.js").Content} Content */
 /**
- * A title, the cell of a row, and a style: "number" aligns right, "fixed" does not wrap, and "wide" takes the spare
- * width.
+ * A title, the cell of a row, and a style: "number" aligns right, "fixed" does not wrap, "wide" takes the spare
+ * width, "name" wraps long names, and "badges" wraps only between them.
  * @template Row
- * @typedef {[string, (row: Row) => Content, ("number" | "fixed" | "wide")?]} Column
+ * @typedef {[string, (row: Row) => Content, ("number" | "fixed" | "wide" | "name" | "badges")?]} Column
  */
 
 /** @param {HTMLElement} cell */
