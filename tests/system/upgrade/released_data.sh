@@ -35,4 +35,11 @@ for version in "${RELEASED_VERSIONS[@]}"; do
 		[ "$(setup_synod create -s /queue/job-)" = "$(printf /queue/job-%010d "$next")" ] || fail "the sequence does not continue"
 		member_stop a
 	done
+	if [ "${RELEASED_LEVEL[$version]}" -ge 5 ]; then
+		echo "tests/data/$version/agent"
+		open_agent "tests/data/$version" "$CURRENT_LEVEL"
+		until_true answers compare "tests/data/$version/agent.answers"
+		member_stop agent
+		member_stop a
+	fi
 done

@@ -88,6 +88,7 @@ record() {
 		until_true eval 'synod --json session ls | jq -e "length == 0"'
 		write_backup
 	fi
+	[ "$level" -lt 5 ] || archive agent "$agent"
 	write_sessions
 	[ "$DATA_VERSION" = 0.2.0 ] || write_backup
 	member_stop a
@@ -103,6 +104,10 @@ if [ "$level" = 0 ]; then
 	record backup "$(queries_backup)" created modified created_ms modified_ms children_modified # an import sets them
 else
 	record backup "$(queries_backup)"
+fi
+if [ "$level" -ge 5 ]; then
+	open_agent "$out" "$level"
+	queries_agent | answers record "$out/agent.answers"
 fi
 rm -rf "tests/data/$DATA_VERSION"
 mv "$out" "tests/data/$DATA_VERSION"

@@ -19,9 +19,10 @@ ensemble_prepare
 ENSEMBLE_PEERS=a=127.0.0.1:7401 ENDPOINTS=127.0.0.1:7400
 MEMBER_CLIENTS=([a]=$ENDPOINTS)
 MEMBER_OPTIONS=(--segment-bytes 1048576)
-export SYNOD_ENDPOINTS=$ENDPOINTS HTTP=127.0.0.1:7480 ZOOKEEPER=127.0.0.1:2181 PYTHONDONTWRITEBYTECODE=1
+export SYNOD_ENDPOINTS=$ENDPOINTS HTTP=127.0.0.1:7480 AGENT=127.0.0.1:8500 ZOOKEEPER=127.0.0.1:2181 PYTHONDONTWRITEBYTECODE=1
 # What an archive contains: the data directory "a" or "backup", and from 0.2.0 on the administrator's "token".
 data=$ENSEMBLE_DIR/a backup=$ENSEMBLE_DIR/backup token=$ENSEMBLE_DIR/token
+agent=$ENSEMBLE_DIR/agent # the data directory of an agent, which has an archive of its own
 
 failure_context() { tail -n 12 "$ENSEMBLE_DIR/a.log"; }
 
@@ -49,6 +50,25 @@ open_archive() {
 		# 0.1.0 reports the node /synod of its own export as an error, and imports the rest.
 		[ ! -d "$backup" ] || exits $(($2 == 0)) synod -q import "$backup" /
 	fi
+}
+
+start_agent() {
+	chmod 600 "$token"
+	"$SYNOD_BIN/synod-agent" --join "$HTTP" --data "$agent" --node agent-1 --advertise 127.0.0.3 --http "$AGENT" --dns off \
+		--token-file "$token" >>"$ENSEMBLE_DIR/agent.log" 2>&1 &
+	MEMBER_PID[agent]=$!
+	until_true curl -fsS --noproxy '*' "http://$AGENT/readyz"
+}
+
+# open_agent DIRECTORY LEVEL: starts the agent of that folder of tests/data beside its restored backup, from which the
+# agent's services are deleted first.  So only the agent's directory can bring them back.
+open_agent() {
+	open_archive "$1/backup.tar.xz" "$2"
+	synod -q delete -r /services/local
+	rm -rf "$agent"
+	tar -xJf "$1/agent.tar.xz" --no-same-owner -C "$ENSEMBLE_DIR"
+	start_agent
+	until_true eval 'http catalog/service/local | jq -e "length == 3"'
 }
 
 use_token() {

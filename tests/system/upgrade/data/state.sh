@@ -156,14 +156,50 @@ write_level_4() {
 }
 
 # The list of hosts omits the instances that were registered from another host: 0.5.0 did not count them.
+# It also omits the agent's host, which falls silent.
 queries_level_4() {
 	cat <<-'END'
-		synod --json host list | jq -c 'map(select(.host != "192.0.2.1") | del(select(.host == "a").instances))'
+		synod --json host list | jq -c 'map(select(.host != "192.0.2.1" and .host != "agent-1") | del(select(.host == "a").instances))'
 		synod --json resolve cache --all
 		synod --json dump /services/proxied
 		synod get /services/curated/updated
 		synod --json dump /synod/drains
 		for name in revoked deleted free; do synod -q lock --wait 0 /delayed/$name -- echo granted 2>/dev/null || echo "status $?"; done
+	END
+}
+
+write_level_5() {
+	local holder body
+	synod -q create --acl sasl:kafka:rwa,world:anyone:a /acl/kerberized 'for kafka'
+	synod -q member move l 127.0.0.1:7412
+	holder=$(synod lease grant "$WEEK_S")
+	http "locks/delayed/!lock/deleted?lease=$holder&delay=600" -X PUT -d holder
+	synod -q delete -r '/delayed/!lock'
+	start_agent
+	for body in '"ID": "plain", "Port": 1, "Tags": ["blue"], "Meta": {"rack": "r1"}' \
+		'"ID": "reported", "Port": 2, "Check": {"TTL": "720h", "Status": "passing", "Notes": "by the program"}' \
+		'"ID": "probed", "Port": 3, "Check": {"TCP": "127.0.0.1:7400", "Interval": "1s"}'; do
+		HTTP=$AGENT http agent/service/register -X PUT -d "{\"Name\": \"local\", $body}"
+	done
+	HTTP=$AGENT http agent/check/register -X PUT -d '{"Name": "memory", "TTL": "24h", "Status": "passing"}'
+	synod -q host drain agent-1 --reason 'new kernel'
+	member_stop agent
+}
+
+queries_level_5() {
+	cat <<-'END'
+		synod --json acl get /acl/kerberized
+		synod -q lock --wait 0 '/delayed/!lock/deleted' -- echo granted 2>/dev/null || echo "status $?"
+		http catalog/node/agent-1 | jq -c 'del(.. | .ModifyIndex?)'
+		http health/node/agent-1 | jq -c 'map(select(.CheckID == "_node_maintenance") | .Notes)'
+	END
+}
+
+queries_agent() {
+	cat <<-'END'
+		HTTP=$AGENT http agent/services | jq -c 'map_values({Service, Port, Tags, Meta})'
+		HTTP=$AGENT http agent/checks | jq -c 'map_values({Name, ServiceID, Type, Notes})'
+		http catalog/node/agent-1 | jq -c '.Node | {ID, Address}'
 	END
 }
 
