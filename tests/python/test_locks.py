@@ -2,6 +2,8 @@
 
 import asyncio
 import concurrent.futures
+import contextlib
+import contextvars
 import gc
 import os
 import pickle
@@ -111,6 +113,44 @@ async def test_tasks_share_a_semaphore_with_other_clients(ensemble, aio_client, 
         proceed.set()
         await asyncio.gather(*tasks)
     until(lambda: contenders(other, path) == 0 and leases() <= earlier)
+
+
+@pytest.mark.parametrize("options", [{}, {"holders": 2}])
+def test_a_block_that_yields_makes_other_requests_of_its_thread_wait(client, path, options):
+    """As in FastAPI, each step of a generator runs on any pool thread, in a copy of the request's context."""
+    def dependency(wait):
+        with client.lock(path, wait=wait, **options):
+            yield
+            with pytest.raises(synod.Exists):
+                client.lock(path, wait=1, **options)
+        yield
+
+    def step(worker, generator):
+        return worker.submit(contextvars.Context().run, next, generator)
+
+    with concurrent.futures.ThreadPoolExecutor(1) as entering, concurrent.futures.ThreadPoolExecutor(1) as leaving:
+        holders = [dependency(WAIT) for _ in range(options.get("holders", 1))]
+        for holder in holders:
+            step(entering, holder).result(WAIT)
+        pytest.raises(synod.Timeout, step(entering, dependency(0.01)).result, WAIT)
+        waiting = step(entering, waiter := dependency(WAIT))
+        for holder in holders:
+            step(leaving, holder).result(WAIT)
+        waiting.result(WAIT)
+        step(leaving, waiter).result(WAIT)
+
+
+def test_a_nested_lock_raises_inside_a_context_manager_on_a_pool_thread(client, path, pool):
+    @contextlib.contextmanager
+    def locked():
+        with client.lock(path):
+            yield
+
+    def request():
+        with locked():
+            client.lock(path, wait=1)
+
+    pytest.raises(synod.Exists, pool.submit(request).result, WAIT)
 
 
 def test_a_nested_lock_raises_while_other_threads_queue(client, path, pool):

@@ -3,7 +3,7 @@
 import ctypes
 import weakref
 from ctypes import POINTER, c_bool, c_char_p, c_int64, c_size_t, c_uint, c_uint64, c_void_p
-from typing import Callable, NamedTuple, Optional, TypeVar, Union
+from typing import Callable, Iterator, NamedTuple, Optional, TypeVar, Union
 
 from . import _arguments
 from ._arguments import Data, Text
@@ -159,12 +159,16 @@ class LockBase(Grant, Holder):
         """The fencing token, or 0 if the lock is lost.  After release() it is the token that the lock had."""
         return self.guard[1] if self._is_released or self.held or self._was_stopped else 0
 
-    def _request(self, caller: object, owner: object) -> None:
+    def _enclosing(self, owner: object) -> "Iterator[_LockHandle]":
+        """Yield the locks at this path that the caller would have to release itself."""
+        other = None if owner is None else _latest.get((*self._key, id(owner)))
+        if other is not None and other.owner is owner:
+            yield other
+
+    def _request(self, owner: object) -> None:
         handle = self._handle
         check_cancel(self.path)
-        other = _latest.get((*self._key, id(caller)))
-        if (other is not None and other.owner is caller and not self._options.try_only
-                and _lock_remaining(other.id) >= 0):
+        if not self._options.try_only and any(_lock_remaining(other.id) >= 0 for other in self._enclosing(owner)):
             raise failure(Exists.code, self.path, "this thread or task holds the lock, and would wait for itself")
         handle.owner = owner
         handle.open(_lock, self._key[1], self._options)

@@ -1,20 +1,28 @@
 """Locks, and leadership as a lock with a value."""
 
+import inspect
+import sys
 import threading
-from typing import Callable, Optional, TypeVar
+import weakref
+from types import FrameType
+from typing import Callable, Iterator, Optional, TypeVar
 
 from . import _arguments
 from ._arguments import Data, Text
 from ._blocking import BlockingBase
 from ._handle import Handle, Operation, check
-from ._locking import Contender, LockBase, contend_request, withdraw_request
+from ._locking import Contender, LockBase, _LockHandle, contend_request, withdraw_request
 from ._options import LeaseId
 from ._resource import is_interruption
+from ._shutdown import entered_holders
 from .errors import Closed, Error, Forked
 
 __all__ = ["Contender", "Leadership", "Lock"]
 
 L = TypeVar("L", bound="Lock")
+
+# The locks whose `with` block is in a generator, by client, path and id() of the generator's frame.
+_in_generators: "weakref.WeakValueDictionary[tuple[int, bytes, int], Lock]" = weakref.WeakValueDictionary()
 
 
 def await_loss(client: BlockingBase, handle: Handle, timeout: Optional[float]) -> bool:
@@ -31,13 +39,28 @@ class Lock(LockBase):
     NotHeld.  `contender` is the path of the holder's node.  In a forked child the lock is not held."""
 
     _client: BlockingBase
+    _generator: Optional[FrameType] = None
+
+    def _enclosing(self, owner: object) -> Iterator[_LockHandle]:
+        """A pool thread serves other requests, each in a context of its own, while a block is suspended at a `yield`.
+        The block may then resume on any thread."""
+        yield from super()._enclosing(owner)
+        thread = threading.current_thread()
+        for holder in entered_holders():
+            if isinstance(holder, Lock) and holder._key == self._key and holder._worker is thread:
+                yield holder._handle
+        frame = sys._getframe().f_back if _in_generators else None
+        while frame is not None:
+            if (lock := _in_generators.get((*self._key, id(frame)))) is not None and lock._generator is frame:
+                yield lock._handle
+            frame = frame.f_back
 
     def _acquire(self: L, client: BlockingBase) -> L:
         """A worker may acquire a lock for another thread, as in run_in_executor(), so it owns one only in `with`."""
         try:
             self._client = client
             thread = threading.current_thread()
-            self._request(thread, thread if thread is threading.main_thread() else None)
+            self._request(thread if thread is threading.main_thread() else None)
             self._accept(client._await_event(self._handle))
             client._await_states()
             return self
@@ -76,9 +99,13 @@ class Lock(LockBase):
 
     def __enter__(self: L) -> L:
         self._begin_block(threading.current_thread())
+        if (frame := sys._getframe(1)).f_code.co_flags & inspect.CO_GENERATOR:
+            self._generator = frame
+            _in_generators[(*self._key, id(frame))] = self
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
+        self._generator = None
         if not is_interruption(kind):
             if (operation := self._release_after_on_lost(None)) is not None:
                 self._check_exit(kind, self._client._await_exit(operation))
@@ -111,7 +138,8 @@ class LocksMixin(BlockingBase):
         delay     for this long after the holder loses the lock without releasing it, nobody gets it
 
         Each thread counts as one holder.  Locks are not reentrant: a thread that asks for a lock inside that lock's
-        `with` block gets Exists, and so does the main thread if it has acquired the lock without `with`.
+        `with` block gets Exists, and so does the main thread if it has acquired the lock without `with`.  While a
+        block is suspended at a `yield`, other requests on its pool thread wait.
         After any exception the lock is neither held nor awaited."""
         return Lock(self, path, value, shared, holders, wait, try_only, on_lost, delay)._acquire(self)
 

@@ -41,8 +41,7 @@ class Lock(LockBase):
     async def _acquire(self: L, client: AsyncBase) -> L:
         try:
             self._client = client
-            task = asyncio.current_task()
-            self._request(task, task)
+            self._request(asyncio.current_task())
             self._accept(await client._await_event(self._handle))
             return self
         except BaseException:
