@@ -21,7 +21,7 @@ HEAVY_TESTS = $(call system_tests,partial_faults.sh histories.sh storm crowd tra
 # These start first, so that no processor is idle at the end.
 SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECYCLE_TESTS) $(call system_tests,manual.sh \
              daemon/memory.sh name_server.sh fleet.sh discovery/partition.sh consul_proxy.sh go/module.sh discovery_upgrade.sh \
-             write_buffer.sh python_stress.sh cli_words.sh console.sh snapshots.sh trimming.sh http.sh damage.sh backup.sh \
+             write_buffer.sh python_servers.sh python_stress.sh cli_words.sh console.sh snapshots.sh trimming.sh http.sh damage.sh backup.sh \
              rejoin.sh consul_differential.sh zookeeper_differential.sh upgrade.sh)
 
 # ThreadSanitizer needs threads, and few tests of these layers start any.  Neither do the slow tests listed after them.
@@ -43,6 +43,7 @@ prerequisites = deps-test $(addprefix $(B)/,$(filter-out %.sh,$(1))) \
                 $(if $(filter %/go/grpc.sh %/go/outside.sh,$(1)),go-modules) \
                 $(if $(filter %/typescript/toolchains.sh,$(1)),typescript-toolchains) \
                 $(foreach name,java typescript,$(if $(filter tests/system/$(name)/% tests/system/conformance/%,$(1)),$(name)-client)) \
+                $(if $(filter %/python_servers.sh,$(1)),$(BUILD)/python-servers/installed) \
                 $(if $(filter %/java/versions.sh,$(1)),java-runtimes) \
                 $(if $(filter %/spring.sh %/spring_restarts.sh,$(1)),spring-newest) \
                 $(if $(filter %/spring_page.sh %/spring_versions.sh,$(1)),spring-versions) \

@@ -1,6 +1,7 @@
-"""A WSGI application with registration, discovery, an election and a lock.  In this folder, run
+"""A WSGI application with discovery, an election and a lock.  `synod run` registers it.  In this folder, run
 
-    gunicorn app:application            # or with --preload
+    synod run --service shop --address 127.0.0.1 --port 8000 --drain 5 --check http://127.0.0.1:8000/ \\
+        -- gunicorn app:application     # or with --preload
     curl localhost:8000/                # also /instances, /leader and /count
 
 With --preload the master imports this module before it forks, and a client cannot be used after a fork.  So nothing
@@ -17,10 +18,8 @@ SERVICE = "shop"
 
 
 class Worker:
-    def __init__(self, address: str, port: int) -> None:
+    def __init__(self) -> None:
         self.client = synod.Client()
-        # Every worker registers the same instance.  One owns the record, and passes it on when it exits.
-        self.registration = self.client.register(SERVICE, address, port, handover=10, background=True)
         self.resolver = self.client.resolver(SERVICE)
         self.client.candidate("/example/shop/leader", str(os.getpid()), on_elected=self.on_elected)
 
@@ -29,7 +28,7 @@ class Worker:
         self.client.put("/example/shop/last-leader", str(os.getpid()), guard=term)
 
     def status(self) -> str:
-        return f"{os.getpid()} {self.registration.status}"
+        return str(os.getpid())
 
     def instances(self) -> str:
         self.resolver.wait()
@@ -53,9 +52,9 @@ PAGES = {"/": Worker.status, "/instances": Worker.instances, "/leader": Worker.l
 worker: Optional[Worker] = None
 
 
-def start(address: str, port: int) -> None:
+def start() -> None:
     global worker
-    worker = Worker(address, port)
+    worker = Worker()
 
 
 def stop() -> None:
