@@ -7,7 +7,7 @@
 NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	agent_failover.sh tokens.sh backup/backup.sh bench_pause.sh cli_words.sh \
 	$(addprefix conformance/,endpoints.sh mixed.sh outages.sh services.sh sessions.sh watches.sh) \
-	$(addprefix conformance/,lock_watch.sh mixed_members.sh released_members.sh) \
+	$(addprefix conformance/,lock_watch.sh mixed_members.sh released_members.sh uploads.sh) \
 	agent_registry_faults.sh upgrade_under_load.sh conformance/shutdown.sh host_drain.sh lifecycle_rollback_0_6.sh \
 	lifecycle_checker.sh write_buffer.sh ensemble/rejoin.sh name_server.sh large_history_and_paths.sh crash_loop_retry.sh \
 	agent_settings_consul.sh agent_registry_consul.sh \

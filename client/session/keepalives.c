@@ -171,6 +171,23 @@ keepalives_on_ended(struct session *session, const struct frame *frame)
 	}
 }
 
+/* The member has renewed the session, but at an unknown time, so the deadline stays. */
+void
+keepalives_on_progress(struct session *session)
+{
+	session->uplink.uploading_us = session->now_us;
+	if (PLANTED(PROGRESS_EXTENDS_LOCKS))
+		life_confirm(session, session->now_us, session->timeout_ms);
+}
+
+/* A keepalive cannot be overdue while the writes before it are still completing. */
+void
+keepalives_on_written(struct session *session, uint64_t sent_us)
+{
+	if (sent_us <= session->keepalive_unanswered_us || sent_us <= session->leases.unanswered_us)
+		session->uplink.uploading_us = session->now_us;
+}
+
 /* ---- time ---- */
 
 /* A member that answers, but not to keepalives, may be cut off from the leader.  Where everything

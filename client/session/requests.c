@@ -549,6 +549,8 @@ on_answer(struct session *session, struct call *call, const struct response *res
 		            (session->now_us - backlog->trouble_since_us) / 1000);
 	if (is_write(call) && error == SYNOD_OK)
 		backlog_measure(backlog, call, session->now_us);
+	if (is_write(call) && !is_refusal(response))
+		keepalives_on_written(session, call->sent_us);
 	backlog_on_answer(backlog);
 	uplink_was_useful(&session->uplink);
 	backlog_remove(backlog, call, true);

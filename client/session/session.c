@@ -129,6 +129,8 @@ on_frame(void *owner, const struct frame *frame)
 		return watches_on_event(session, frame);
 	if (frame->type == FRAME_ALIVE)
 		keepalives_on_alive(session, frame);
+	if (frame->type == FRAME_PROGRESS)
+		keepalives_on_progress(session);
 	if (frame->type == FRAME_ENDED)
 		keepalives_on_ended(session, frame);
 	if (frame->type == FRAME_MOVE && placement_read_hint(frame->body, &hint))

@@ -342,6 +342,9 @@ unsigned life_margin_ms(uint64_t timeout_ms);
 void keepalives_schedule(struct session *session, uint64_t sent_us);
 void keepalives_on_alive(struct session *session, const struct frame *frame);
 void keepalives_on_ended(struct session *session, const struct frame *frame);
+void keepalives_on_progress(struct session *session);
+/* The ensemble has executed a write that was sent at SENT_US. */
+void keepalives_on_written(struct session *session, uint64_t sent_us);
 void keepalives_on_time(struct session *session);
 void keepalives_on_down(struct session *session);
 bool keepalives_are_awaited(const struct session *session);

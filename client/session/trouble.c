@@ -90,6 +90,12 @@ is_long_ago(const struct session *session, uint64_t since_us)
 	return session->now_us - since_us >= TROUBLE_AFTER_MS * UINT64_C(1000);
 }
 
+static uint64_t
+waiting_since_us(const struct session *session)
+{
+	return uplink_unblocked_us(&session->uplink, session->progress_us);
+}
+
 /* Why the member does not do what it is asked. */
 static int
 error_of_member(const struct session *session)
@@ -103,7 +109,7 @@ error_of_member(const struct session *session)
 	}
 	if (session->uplink.away_ms >= TROUBLE_AFTER_MS)
 		return SYNOD_RETRY;
-	if (session->awaited_count > 0 && is_long_ago(session, session->progress_us))
+	if (session->awaited_count > 0 && is_long_ago(session, waiting_since_us(session)))
 		return SYNOD_TIMEOUT;
 	return SYNOD_OK;
 }
@@ -154,7 +160,7 @@ trouble_look(struct session *session)
 uint64_t
 trouble_next_us(const struct session *session)
 {
-	uint64_t due_us = session->progress_us + TROUBLE_AFTER_MS * UINT64_C(1000);
+	uint64_t due_us = waiting_since_us(session) + TROUBLE_AFTER_MS * UINT64_C(1000);
 
 	if (session->uplink.state != UPLINK_UP || session->awaited_count == 0 ||
 	    due_us <= session->now_us)

@@ -145,6 +145,7 @@ struct uplink {
 	uint64_t refresh_us;    /* when to resolve all endpoints; UINT64_MAX: never */
 	uint64_t heard_us;
 	uint64_t sent_us;
+	uint64_t uploading_us;     /* set by the owner: when its requests were last seen arriving */
 	uint64_t waiting_since_us; /* for an answer; 0: for none */
 	bool is_listening;         /* set by the owner: events may arrive */
 	uint64_t owner_expiry_us;  /* set by the owner: when a session or lease expires; 0: never */
@@ -198,7 +199,7 @@ uint64_t uplink_bounded_us(const struct uplink *uplink, uint64_t limit_us, uint6
 /* How long the member may be silent while a response is due. */
 uint64_t uplink_silence_us(const struct uplink *uplink);
 /* Return when the wait for a response that is due since SINCE_US begins.  It may be behind a large
- * frame, and no other member would send that any sooner. */
+ * frame, or its request behind an upload, and neither would be faster with another member. */
 uint64_t uplink_unblocked_us(const struct uplink *uplink, uint64_t since_us);
 
 /* Record that a response took TOOK_US. */

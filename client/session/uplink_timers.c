@@ -63,6 +63,8 @@ uplink_unblocked_us(const struct uplink *uplink, uint64_t since_us)
 	uint64_t receiving_us =
 		uplink->connection != NULL ? uplink->connection->receiving_ms * UINT64_C(1000) : 0;
 
+	if (uplink->uploading_us > since_us)
+		since_us = uplink->uploading_us;
 	return receiving_us > since_us ? receiving_us : since_us;
 }
 

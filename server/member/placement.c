@@ -324,7 +324,8 @@ examine(struct member *member, struct placed *placed)
 
 	/* A large transfer would start again at the next member. */
 	if (choice.target == NULL || *budget <= 0 || !is_due(member, placed, &choice) ||
-	    budget_has_waited(placed->client->connection->stream))
+	    budget_has_waited(placed->client->connection->stream) ||
+	    member->now_ms < placed->client->upload.slow_until_ms)
 		return;
 	send_hint(member, placed, &choice);
 	*budget -= placed->client->admission != NULL ? SECRET_COST : HINT_COST;

@@ -9,6 +9,7 @@
 #include "server/base/log.h"
 #include "server/network/greeting.h"
 #include "server/network/listening.h"
+#include "server/network/progress.h"
 #include "server/network/throttle.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -22,6 +23,9 @@
 
 /* A connection whose login has ended gets this long to receive its outstanding responses. */
 #define LOGIN_END_MS 1000
+
+/* A slow request counts as still arriving for this long after its last progress. */
+#define SLOW_UPLOAD_MS 2000
 
 /* A connection is checked this many times per idle timeout. */
 #define IDLE_CHECKS 16
@@ -336,6 +340,24 @@ tell_login(const struct entry *entry, int error, const char *why)
 }
 
 static void
+on_input(struct connection *connection, size_t size, uint64_t now_ms)
+{
+	struct entry *entry = connection->context;
+	const struct clients_options *options = &entry->clients->options;
+	struct client *client = &entry->client;
+	bool is_slow = connection->partial.size > 0 &&
+	               now_ms >= connection->partial_ms + UPLOAD_INTERVAL_MS / 2;
+
+	if (upload_meter_add(&client->upload.meter, size, now_ms) == 0 ||
+	    admission_end(client->admission) != NULL)
+		return;
+	if (is_slow)
+		client->upload.slow_until_ms = now_ms + SLOW_UPLOAD_MS;
+	if (options->handler->on_upload != NULL)
+		options->handler->on_upload(options->owner, client, is_slow);
+}
+
+static void
 on_hello(struct entry *entry, const struct frame *frame)
 {
 	struct clients *clients = entry->clients;
@@ -360,6 +382,10 @@ on_hello(struct entry *entry, const struct frame *frame)
 	connection_write(connection, buffer_slice(&clients->scratch));
 	connection_flush(connection);
 	connection->is_up = true;
+	entry->client.upload.needs_padding = progress_needs_padding(hello.software);
+	/* The ZooKeeper filter measures its own input. */
+	if (!entry->client.is_zookeeper && !stream_is_in_process(connection->stream))
+		connection->on_input = on_input;
 }
 
 /* Count STREAM against its address.  Returns false, and WHY, if that address is at its limit. */

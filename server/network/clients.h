@@ -13,6 +13,7 @@
 #ifndef SERVER_NETWORK_CLIENTS_H
 #define SERVER_NETWORK_CLIENTS_H
 
+#include "server/base/upload_meter.h"
 #include "server/network/admissions.h"
 #include "server/network/identities.h"
 #include "server/network/limits.h"
@@ -41,6 +42,14 @@ struct client_keepalives {
 	unsigned held;       /* received and not yet answered */
 	unsigned timeout_ms; /* of its session in the last ALIVE; 0: there was none */
 	uint64_t answered_ms;
+	bool is_upload_held; /* a renewal on its behalf awaits the leader */
+};
+
+struct client_upload {
+	struct upload_meter meter;
+	uint64_t slow_until_ms; /* until then, a request counts as arriving slowly */
+	bool needs_padding;     /* see server/network/progress.c */
+	uint64_t padded_ms;
 };
 
 struct client {
@@ -69,6 +78,7 @@ struct client {
 	uint64_t watch_requests;   /* to start or to end one; the member's */
 	struct client_reads reads; /* the executor's */
 	struct client_keepalives keepalives;
+	struct client_upload upload;
 	bool is_gone; /* the connection closed; freed when in_progress is 0 */
 	struct client *next, *previous;
 };
@@ -81,6 +91,9 @@ struct clients_handler {
 	 * answer with an ALIVE frame once confirmed. */
 	void (*on_keepalive)(void *owner, struct client *client, uint64_t number,
 	                     const uint64_t *leases, unsigned lease_count);
+	/* Its input makes progress.  IS_SLOW: one frame has been arriving for a while.  May be
+	 * NULL. */
+	void (*on_upload)(void *owner, struct client *client, bool is_slow);
 	/* BODY is that of a PING, which may carry more than its number.  May be NULL. */
 	void (*on_ping)(void *owner, struct client *client, struct slice body);
 	/* It has shown a certificate, and is CLIENT->user; or was refused for the one that it has,

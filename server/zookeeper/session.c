@@ -356,8 +356,11 @@ zk_session_on_alive(struct zk_stream *stream, struct slice body)
 		return;
 	if (call != NULL && call->opcode == ZK_OP_PING)
 		zk_respond_to_ping(stream, call);
-	else if (stream->is_blocked && !session->is_closing && budget_has_waited(stream->inner))
-		zk_write_ping_response(stream); /* a ping may be unread, behind a long pipeline */
+	else if (!session->is_closing &&
+	         (stream->is_uploading || (stream->is_blocked && budget_has_waited(stream->inner))))
+		zk_write_ping_response(
+			stream); /* a ping may be behind a large packet or a pipeline */
+	stream->is_uploading = false;
 }
 
 /* ---- the end ---- */

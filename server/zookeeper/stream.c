@@ -156,6 +156,19 @@ take_buffered(struct zk_stream *stream)
 	stream->input_at = 0;
 }
 
+/* The client's pings wait behind a large packet, so its progress counts as one. */
+static void
+renew_if_uploading(struct zk_stream *stream, size_t size)
+{
+	size_t progress = upload_meter_add(&stream->upload, size, stream->now_ms);
+
+	if (progress == 0 || stream->input.size < progress + size || stream->is_blocked ||
+	    stream->session.id == 0)
+		return;
+	stream->is_uploading = true;
+	zk_session_touch(stream);
+}
+
 static void
 take_input(struct zk_stream *stream, struct slice bytes)
 {
@@ -166,6 +179,7 @@ take_input(struct zk_stream *stream, struct slice bytes)
 	CHECK(!stream->input.failed);
 	if (continues)
 		take_buffered(stream);
+	renew_if_uploading(stream, bytes.size);
 }
 
 /* ---- settling: each step returns true if it has unlocked in between ---- */

@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
+#include "server/base/upload_meter.h"
 #include "server/zookeeper/filter.h"
 #include "shared/protocol/protocol.h"
 #include "shared/zookeeper/jute.h"
@@ -148,6 +149,8 @@ struct zk_stream {
 	struct buffer frames;
 	struct buffer delivered; /* the frames that the member holds */
 	bool is_delivering;
+	struct upload_meter upload;
+	bool is_uploading; /* a packet has arrived slowly since the last confirmed renewal */
 
 	/* From the member to the client. */
 	struct buffer output;

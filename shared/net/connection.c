@@ -334,6 +334,8 @@ connection_on_item(struct actor_item *item, uint64_t now_ms)
 		if (!connection->is_closing)
 			read_frames(connection, connection->arrived, now_ms);
 		note_arrival(connection, now_ms);
+		if (connection->on_input != NULL && !connection->is_closing)
+			connection->on_input(connection, connection->arrived.size, now_ms);
 		stream_receive(connection->stream);
 	} else if (item->kind == CONNECTION_ITEM_CLOSE) {
 		struct connection *connection = of_close_item(item);

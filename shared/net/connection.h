@@ -39,6 +39,8 @@ struct connection {
 	struct actor *actor;
 	/* Set by the owner (actor). */
 	void *context;
+	/* SIZE bytes have arrived, and their whole frames have been handled.  May be NULL. */
+	void (*on_input)(struct connection *connection, size_t size, uint64_t now_ms);
 	bool is_up;
 	uint64_t opened_ms;
 	uint64_t heard_ms;     /* last frame */

@@ -17,6 +17,7 @@ enum fake_item {
 	FAKE_ITEM_DROP,
 	FAKE_ITEM_ENDED,
 	FAKE_ITEM_NEWS,
+	FAKE_ITEM_PROGRESS,
 };
 
 struct fake_member {
@@ -29,6 +30,7 @@ struct fake_member {
 	struct actor_item drop_item;
 	struct actor_item ended_item;
 	struct actor_item news_item;
+	struct actor_item progress_item;
 	uint64_t ended_owner; /* of that item */
 	/* The actor's. */
 	struct connection *connections[CONNECTIONS_MAX];
@@ -801,8 +803,9 @@ on_unheard(void *owner)
 	note_stopped(member);
 }
 
+/* Send ENDED or PROGRESS on every connection. */
 static void
-tell_ended(struct fake_member *member)
+tell_all(struct fake_member *member, uint8_t type)
 {
 	for (unsigned i = 0; i < CONNECTIONS_MAX; i++) {
 		struct buffer out = BUFFER_EMPTY;
@@ -810,9 +813,10 @@ tell_ended(struct fake_member *member)
 
 		if (member->connections[i] == NULL)
 			continue;
-		begin = frame_begin(&out, FRAME_ENDED);
-		pack_array(&out, 1);
-		pack_u64(&out, member->ended_owner);
+		begin = frame_begin(&out, type);
+		pack_array(&out, type == FRAME_ENDED);
+		if (type == FRAME_ENDED)
+			pack_u64(&out, member->ended_owner);
 		frame_end(&out, begin);
 		send_buffer(member->connections[i], &out);
 	}
@@ -836,7 +840,9 @@ on_item(void *owner, struct actor_item *item)
 	} else if (item->kind == FAKE_ITEM_DROP) {
 		close_all(member);
 	} else if (item->kind == FAKE_ITEM_ENDED) {
-		tell_ended(member);
+		tell_all(member, FRAME_ENDED);
+	} else if (item->kind == FAKE_ITEM_PROGRESS) {
+		tell_all(member, FRAME_PROGRESS);
 	} else if (item->kind == FAKE_ITEM_NEWS) {
 		tell_news(member);
 	} else if (!member->is_stopping) {
@@ -863,6 +869,7 @@ fake_member_new(struct fake_ensemble *ensemble, struct transport *transport, str
 	member->stop_item.kind = FAKE_ITEM_STOP;
 	member->drop_item.kind = FAKE_ITEM_DROP;
 	member->ended_item.kind = FAKE_ITEM_ENDED;
+	member->progress_item.kind = FAKE_ITEM_PROGRESS;
 	member->news_item.kind = FAKE_ITEM_NEWS;
 	member->actor = actor_new("fake-member", mode, &actor_handler, member);
 	CHECK(member->actor != NULL);
@@ -1016,6 +1023,12 @@ fake_member_tell_ended(struct fake_member *member, uint64_t owner)
 {
 	member->ended_owner = owner;
 	actor_post(member->actor, &member->ended_item);
+}
+
+void
+fake_member_send_progress(struct fake_member *member)
+{
+	actor_post(member->actor, &member->progress_item);
 }
 
 unsigned

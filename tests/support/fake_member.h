@@ -128,6 +128,7 @@ void fake_member_clear_faults(struct fake_member *member);
 void fake_member_drop_all(struct fake_member *member); /* close every connection */
 /* ENDED on every connection; once. */
 void fake_member_tell_ended(struct fake_member *member, uint64_t owner);
+void fake_member_send_progress(struct fake_member *member); /* the same for PROGRESS */
 
 /* Requests of OP (0: any) that arrived, executed or not; connections accepted; keepalives. */
 unsigned fake_member_requests(struct fake_member *member, uint8_t op);

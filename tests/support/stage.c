@@ -575,6 +575,8 @@ on_frame(struct connection *connection, const struct frame *frame)
 	case FRAME_EVENT: note_event(caller, frame->body); break;
 	case FRAME_ENDED: note_ended(caller, frame->body); break;
 	case FRAME_PONG: note_pong(caller, frame->body); break;
+	case FRAME_PROGRESS: caller->progress_count++; break;
+	case FRAME_MOVE: caller->move_count++; break;
 	default: break;
 	}
 	return SYNOD_OK;

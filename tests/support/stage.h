@@ -114,6 +114,7 @@ struct caller {
 	bool is_greeted, is_closed;
 	struct told *told;
 	unsigned told_count, told_capacity;
+	unsigned progress_count, move_count; /* of those frames */
 	uint64_t last_xid;
 	uint64_t last_ping;
 	uint64_t seq;

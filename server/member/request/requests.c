@@ -667,6 +667,7 @@ members_news(void *owner)
 const struct clients_handler requests_handler = {
 	.on_request = on_request,
 	.on_keepalive = on_keepalive,
+	.on_upload = keepalives_on_upload,
 	.on_login = on_login,
 	.on_gone = on_gone,
 	.on_ping = placement_on_ping,

@@ -30,6 +30,7 @@
 #include "server/member/leadership.h"
 #include "server/member/request/reads.h"
 #include "server/member/state.h"
+#include "server/network/progress.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -56,6 +57,13 @@
 /* Refused renewals are logged at most this often. */
 #define DENIAL_LOG_MS 10000
 
+enum reply {
+	REPLY_ALIVE,
+	/* For a renewal that the member makes on behalf of a client. */
+	REPLY_PROGRESS,
+	REPLY_NONE,
+};
+
 /* One session or lease that was heard of.  A client's keepalive is a row for its session, and right
  * after it one for each of its leases. */
 struct keepalive {
@@ -64,6 +72,7 @@ struct keepalive {
 	uint64_t id;         /* 0: the connection has no session */
 	uint64_t timeout_ms; /* the leader's answer; 0: it has ended */
 	uint32_t lease_count;
+	enum reply reply;
 	bool is_lease;
 	char user[ACCESS_NAME_MAX + 1]; /* who renews a lease */
 };
@@ -198,15 +207,31 @@ note_living(struct member *member, const struct keepalive *rows)
 			             member->now_ms + rows[i].timeout_ms, member->now_ms);
 }
 
+static void
+note_answer(struct member *member, struct client *client, const struct keepalive *rows)
+{
+	client->keepalives.timeout_ms = (unsigned)rows->timeout_ms;
+	client->keepalives.answered_ms = member->now_ms;
+	note_living(member, rows);
+}
+
+/* The client cannot know when this renewal was made, so it gets no ALIVE. */
+static void
+answer_upload(struct member *member, struct client *client, const struct keepalive *row)
+{
+	client->keepalives.is_upload_held = false;
+	note_answer(member, client, row);
+	if (row->reply == REPLY_PROGRESS && (row->id == 0 || row->timeout_ms != 0))
+		progress_send(client, member->now_ms);
+}
+
 /* Answer the keepalive that begins at ROWS. */
 static void
 answer(struct member *member, struct client *client, const struct keepalive *rows)
 {
 	size_t begin;
 
-	client->keepalives.timeout_ms = (unsigned)rows->timeout_ms;
-	client->keepalives.answered_ms = member->now_ms;
-	note_living(member, rows);
+	note_answer(member, client, rows);
 	buffer_clear(&member->scratch);
 	begin = frame_begin(&member->scratch, FRAME_ALIVE);
 	pack_array(&member->scratch, rows->lease_count > 0 ? 4 : 3);
@@ -230,7 +255,9 @@ answer_next(struct member *member)
 	const struct keepalive *rows = &batch->rows[batch->answered];
 	struct client *client = clients_find(member->clients, rows->connection);
 
-	if (client != NULL) {
+	if (client != NULL && rows->reply != REPLY_ALIVE) {
+		answer_upload(member, client, rows);
+	} else if (client != NULL) {
 		client->keepalives.held--;
 		answer(member, client, rows);
 	}
@@ -255,14 +282,13 @@ answer_slice(struct member *member)
 }
 
 static bool
-has_room(const struct member *member, const struct client *client, unsigned lease_count)
+has_room(const struct member *member, bool is_essential)
 {
 	size_t limit =
 		member->options.keepalives_max != 0 ? member->options.keepalives_max : HELD_MAX;
 
 	return member->keepalives->held_count < limit ||
-	       (lease_count == 0 && client->keepalives.held == 0 &&
-	        !PLANTED(KEEPALIVE_CROWDED_OUT));
+	       (is_essential && !PLANTED(KEEPALIVE_CROWDED_OUT));
 }
 
 /*
@@ -295,7 +321,7 @@ keepalives_on_client(void *owner, struct client *client, uint64_t number, const 
 		answer(member, client, &head);
 		return;
 	}
-	if (!has_room(member, client, lease_count))
+	if (!has_room(member, lease_count == 0 && client->keepalives.held == 0))
 		return;
 	client->keepalives.held++;
 	member->keepalives->held_count += 1 + lease_count;
@@ -307,6 +333,27 @@ keepalives_on_client(void *owner, struct client *client, uint64_t number, const 
 		memcpy(row.user, client->user, sizeof row.user);
 		batch_add(member->keepalives->gathered, &row);
 	}
+}
+
+void
+keepalives_on_upload(void *owner, struct client *client, bool is_slow)
+{
+	struct member *member = owner;
+	const struct keepalive row = {
+		.connection = client->connection->id,
+		.id = client->session,
+		.reply = is_slow ? REPLY_PROGRESS : REPLY_NONE,
+	};
+
+	if (is_slow && PLANTED(PROGRESS_UNCONFIRMED))
+		progress_send(client, member->now_ms);
+	/* Whole requests get responses, and need a renewal only if keepalives are overdue. */
+	if (client->keepalives.is_upload_held || !has_room(member, client->session != 0) ||
+	    (!is_slow && (client->session == 0 || is_routine(member, client, 0))))
+		return;
+	client->keepalives.is_upload_held = true;
+	member->keepalives->held_count++;
+	gather(member, &row, true);
 }
 
 /* ---- between members: [batch, [of each session...], [of each lease...]], and on the way to the

@@ -9,6 +9,9 @@ struct keepalive_batch;
 
 void keepalives_on_client(void *owner, struct client *client, uint64_t number,
                           const uint64_t *leases, unsigned lease_count);
+/* Renew the session of a client whose keepalives may be waiting behind its requests.  With IS_SLOW,
+ * then send it PROGRESS. */
+void keepalives_on_upload(void *owner, struct client *client, bool is_slow);
 int keepalives_on_sessions(struct member *member, uint64_t from, struct slice body);
 int keepalives_on_verdicts(struct member *member, uint64_t from, struct slice body);
 void keepalives_send(struct member *member);

@@ -165,6 +165,54 @@ does_not_count_a_keepalive_that_was_refused(void **state)
 }
 
 static void
+progress_keeps_the_member_but_does_not_move_the_deadline(void **state)
+{
+	struct fake_member *member, *other;
+	struct reply reply;
+	unsigned first;
+
+	(void)state;
+	open_with_session(2);
+	first = fake_member_requests(setting->members[0], OP_PUT) > 0 ? 0 : 1;
+	member = setting->members[first];
+	other = setting->members[1 - first];
+	fake_member_set_keepalive(member, false, SYNOD_OK);
+	fake_member_set_mute(member, true);
+	fake_member_fault(member, (struct fake_fault){OP_PUT, 1, .action = FAKE_IGNORE});
+	setting_put(setting, "/large", 10 * TIMEOUT_MS, &reply);
+	for (unsigned ms = 0; ms < 3 * TIMEOUT_MS; ms += 200) {
+		fake_member_send_progress(member);
+		fake_world_run_for(setting->world, 200);
+	}
+	assert_int_equal(synod_session_remaining_ms(setting->synod), 0);
+	assert_int_equal(synod_problem(setting->synod, NULL, 0), SYNOD_OK);
+	assert_int_equal(fake_member_requests(member, OP_PUT), 2);
+	assert_int_equal(fake_member_connections(other), 0);
+	assert_int_equal(setting_await(setting, &reply, TIMEOUT_MS), SYNOD_OK);
+	assert_int_equal(fake_member_requests(other, OP_PUT), 1);
+}
+
+static void
+waits_for_a_keepalive_while_the_writes_before_it_complete(void **state)
+{
+	static struct reply replies[200];
+
+	(void)state;
+	open_with_session(2);
+	for (unsigned i = 0; i < 200; i++) { /* they arrive one by one, ahead of all later frames */
+		fake_world_set_delay(setting->world, (i + 5) * UINT64_C(50000));
+		setting_put(setting, "/a", 10 * TIMEOUT_MS, &replies[i]);
+		fake_world_run_for(setting->world, 1);
+	}
+	fake_world_set_delay(setting->world, 0);
+	assert_int_equal(setting_await(setting, &replies[199], TIMEOUT_MS), -1);
+	assert_int_equal(setting_await(setting, &replies[199], 9 * TIMEOUT_MS), SYNOD_OK);
+	assert_int_equal(fake_member_connections(setting->members[0]) +
+	                         fake_member_connections(setting->members[1]),
+	                 1);
+}
+
+static void
 moves_the_session_to_a_member_that_keeps_it(void **state)
 {
 	unsigned first;
@@ -379,6 +427,8 @@ main(void)
 		TEST(tells_that_it_is_suspended_and_when_time_is_up),
 		TEST(suspends_when_keepalives_are_not_answered),
 		TEST(does_not_count_a_keepalive_that_was_refused),
+		TEST(progress_keeps_the_member_but_does_not_move_the_deadline),
+		TEST(waits_for_a_keepalive_while_the_writes_before_it_complete),
 		TEST(moves_the_session_to_a_member_that_keeps_it),
 		TEST(learns_of_the_end_from_a_keepalive),
 		TEST(does_in_a_new_session_what_the_old_one_was_too_late_for),

@@ -629,6 +629,37 @@ any_request_renews_the_session_and_silence_does_not(void **state)
 	assert_int_equal(rig.timer_ms, UINT64_MAX);
 }
 
+/* Send SIZE bytes of a large packet every 100 ms, until the filter renews the session. */
+static bool
+upload_until_renewal(size_t size)
+{
+	static const uint8_t zeros[1000];
+
+	for (unsigned ms = 0; ms < TIMEOUT_MS && rig.frame_count == 0; ms += 100) {
+		rig_send(&rig, (struct slice){zeros, size});
+		rig_advance(&rig, 100);
+	}
+	return rig.frame_count > 0;
+}
+
+static void
+a_slow_packet_counts_as_a_ping_unless_it_only_trickles(void **state)
+{
+	(void)state;
+	jute_write_int(&input, 1000000);
+	send_input();
+	for (unsigned i = 0; i < 20; i++) {
+		assert_true(upload_until_renewal(1000));
+		assert_int_equal(rig.frames[0].type, FRAME_KEEPALIVE);
+		expect_nothing();
+		rig_answer(&rig, 0, SYNOD_OK, 0);
+		expect(ZK_XID_PING, RIG_REVISION, ZK_OK);
+	}
+	if (upload_until_renewal(100)) /* for the last progress */
+		rig_answer(&rig, 0, SYNOD_OK, 0);
+	assert_false(upload_until_renewal(100));
+}
+
 static void
 reads_stop_before_a_session_without_a_leader_can_expire(void **state)
 {
@@ -907,6 +938,7 @@ main(void)
 		CONNECTED(resending_ends_after_half_of_the_timeout),
 		CONNECTED(a_ping_is_answered_only_when_the_session_is_renewed),
 		CONNECTED(any_request_renews_the_session_and_silence_does_not),
+		CONNECTED(a_slow_packet_counts_as_a_ping_unless_it_only_trickles),
 		CONNECTED(reads_stop_before_a_session_without_a_leader_can_expire),
 		CONNECTED(nothing_is_served_after_a_pause_as_long_as_the_timeout),
 		CONNECTED(a_late_request_does_not_keep_the_connection_beyond_the_session),

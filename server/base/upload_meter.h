@@ -1,0 +1,42 @@
+/*
+ * Decides whether a client's input counts as progress.
+ *
+ * Keepalives and pings wait behind the requests that a client has already sent.  So while those
+ * arrive, the member renews the session for it.  A minimum rate bounds the time for which one
+ * request can do that.
+ */
+#ifndef SERVER_BASE_UPLOAD_METER_H
+#define SERVER_BASE_UPLOAD_METER_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "shared/base/planted.h"
+
+#define UPLOAD_INTERVAL_MS                                                                         \
+	200 /* libraries look for another member after 500 ms at the earliest                      \
+	     */
+#define UPLOAD_BYTES_PER_MS 4
+
+struct upload_meter {
+	uint64_t since_ms; /* the start of the current interval */
+	size_t bytes;
+};
+
+/* Count SIZE bytes.  If they follow an interval with progress, return its bytes, and otherwise 0.
+ */
+static inline size_t
+upload_meter_add(struct upload_meter *meter, size_t size, uint64_t now_ms)
+{
+	uint64_t elapsed_ms = now_ms - meter->since_ms;
+	size_t bytes = meter->bytes;
+
+	if (elapsed_ms < UPLOAD_INTERVAL_MS) {
+		meter->bytes += size;
+		return 0;
+	}
+	*meter = (struct upload_meter){now_ms, size};
+	return bytes >= elapsed_ms * UPLOAD_BYTES_PER_MS || PLANTED(TRICKLE_RENEWS) ? bytes : 0;
+}
+
+#endif
