@@ -10,7 +10,7 @@ NIGHTLY_TESTS = $(OF_OLD_RELEASES) $(call system_tests, \
 	$(addprefix conformance/,lock_watch.sh mixed_members.sh released_members.sh uploads.sh) \
 	agent_registry_faults.sh upgrade_under_load.sh conformance/shutdown.sh host_drain.sh lifecycle_rollback_0_6.sh \
 	lifecycle_checker.sh write_buffer.sh ensemble/rejoin.sh name_server.sh large_history_and_paths.sh crash_loop_retry.sh \
-	agent_settings_consul.sh agent_registry_consul.sh \
+	agent_settings_consul.sh agent_registry_consul.sh agent_registry_versions.sh \
 	agent_hosts.sh catalog_index.sh consul.sh consul_concurrent.sh consul_machines.sh consul_records_upgrade.sh \
 	daemon/memory.sh memory_filters.sh transfers_full_link.sh storm fleet.sh histories.sh \
 	crowd partial_faults.sh replace_all.sh demo.sh demo_tours.sh gateway_stress.sh typescript/toolchains.sh \

@@ -187,7 +187,7 @@ describe_problems(void *context, struct buffer *text)
 	const struct registry *registry = context;
 	size_t refused = 0, pending = 0;
 
-	if (registry->sync.problem[0] != '\0' && registry->agent->problem[0] == '\0')
+	if (registry->sync.problem[0] != '\0' && !registry->sync.has_failed)
 		text_format(text, "the members refuse the agent's token or a part of its node: see "
 		                  "the log\n");
 	describe_refusals(&registry->files.proposed, text, &refused);

@@ -3,11 +3,9 @@
 import os
 import shutil
 import subprocess
-import sys
-import time
 from typing import Any
 
-from rig import OPERATOR, Agent, add_user, checks, expect, run, services, shell, synod
+from rig import OPERATOR, Agent, add_user, ask_members, checks, expect, run, services, shell, synod
 from waiting import wait_until
 
 ANN, BOB = add_user("ann", "/services"), add_user("bob", "/services/other")
@@ -44,6 +42,19 @@ def what_an_operator_removes_returns(agent: Agent) -> None:
     wait_until(lambda: checks()["api"]["Output"] == "fine", checks)
     synod("service", "add", "plain", "--address", "10.77.0.99", "--port", "1", "--id", "one")
     assert warning_of("service", "remove", "plain", "one") == ""
+
+
+def a_start_after_a_shutdown_restores_the_statuses(agent: Agent) -> None:
+    agent.write("leave", leave_on_terminate=True)
+    agent.stop()
+    agent.start()
+    agent.wait_until_ready()
+    agent.stop()
+    assert not ask_members("/v1/health/service/api?passing")
+    (agent.files / "leave.json").unlink()
+    agent.start()
+    for name in "api", "web":
+        wait_until(lambda: ask_members(f"/v1/health/service/{name}?passing"), checks)
 
 
 def local_reads_equal_those_of_the_members(agent: Agent) -> None:
@@ -105,12 +116,10 @@ def a_new_address_applies_at_once_but_not_in_a_copy(agent: Agent) -> None:
     def refusals() -> int:
         return agent.log().count("is in use")
 
-    began = time.monotonic()
     restart("10.77.0.12")
     wait_until(lambda: "reporting a shutdown of the former" in agent.log(), agent.log)
     wait_until(lambda: synod("service", "show", "api").count("10.77.0.12") == 1, agent.log)
     expect(serfHealth="passing", web="passing", api="critical", **{"_service_maintenance:web": "critical"})
-    print(f"the address changed in {time.monotonic() - began:.1f} s", file=sys.stderr)
     before = refusals()
     agent.data = shutil.copytree(agent.data, agent.data.with_name("copy"))
     restart("10.77.0.13")
@@ -118,5 +127,6 @@ def a_new_address_applies_at_once_but_not_in_a_copy(agent: Agent) -> None:
     assert agent.log().count("reporting a shutdown of the former") == 1
 
 
-run(a_node_check_uses_the_token_file, what_an_operator_removes_returns, local_reads_equal_those_of_the_members,
-    changes_during_an_outage_arrive, the_members_own_drains, a_new_address_applies_at_once_but_not_in_a_copy)
+run(a_node_check_uses_the_token_file, what_an_operator_removes_returns, a_start_after_a_shutdown_restores_the_statuses,
+    local_reads_equal_those_of_the_members, changes_during_an_outage_arrive, the_members_own_drains,
+    a_new_address_applies_at_once_but_not_in_a_copy)
