@@ -209,7 +209,7 @@ act_as_program(int index)
 static void
 inject_fault(int index)
 {
-	switch (random_below(&dice, 11)) {
+	switch (random_below(&dice, 12)) {
 	case 0:
 	case 1: contact = contact == CONTACT_READY ? CONTACT_NONE : CONTACT_READY; break;
 	case 2: is_lossy = !is_lossy; break;
@@ -226,6 +226,7 @@ inject_fault(int index)
 		restores++;
 		break;
 	case 9: restart("{}"); break;
+	case 10: set_status(&catalog[index], one_in(2) ? SYNOD_PASSING : SYNOD_CRITICAL); break;
 	default:
 		crash();
 		for (int i = 0; i < SERVICES; i++)
