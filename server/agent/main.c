@@ -121,7 +121,7 @@ describe_warnings(struct buffer *text)
 {
 	if (bad_file[0] != '\0')
 		text_format(text,
-		            "the last reload failed at %s, and so would a restart: see the log\n",
+		            "the last reload failed at %s, and a restart may too: see the log\n",
 		            bad_file);
 	if (has_bad_token || has_bad_ca)
 		text_format(text, "the last reload could not use the file of %s: see the log\n",

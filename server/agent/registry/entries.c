@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/health/target.h"
 #include "shared/base/check.h"
 #include "shared/base/text.h"
 
@@ -14,6 +15,20 @@ const char *
 entry_kind_name(enum agent_definition_kind kind)
 {
 	return kind == ENTRY_SERVICE ? "service" : "check";
+}
+
+const char *
+entry_refuse_target(const struct entry *entry, const struct ip_networks *allowed)
+{
+	const struct address_rules rules = {
+		.allowed = allowed, .is_origin_local = true, .is_for_agent = true};
+	struct http_url url;
+
+	if (entry->kind != ENTRY_CHECK || !check_kind_is_probe(entry_definition(entry)->kind))
+		return NULL;
+	const char *reason = target_parse(entry_definition(entry), &url);
+
+	return reason != NULL ? reason : address_rules_refuse_host(&rules, url.address.host);
 }
 
 bool

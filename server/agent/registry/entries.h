@@ -116,6 +116,9 @@ void entry_inherit(struct entry *entry, struct entry *old);
 /* ENTRY takes VALUE, which may be NULL. */
 void entry_set_maintenance(struct entry *entry, cJSON *value);
 
+/* Return why this host may not probe the target of ENTRY, or NULL.  ALLOWED may be NULL. */
+const char *entry_refuse_target(const struct entry *entry, const struct ip_networks *allowed);
+
 /* Return true if ENTRY is a check of OWNER. */
 bool entry_belongs_to(const struct entry *entry, const struct entry *owner);
 

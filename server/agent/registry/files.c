@@ -4,7 +4,6 @@
 #include "server/agent/registry/state.h"
 #include "server/base/log.h"
 #include "server/gateway/consul/agent/fields.h"
-#include "server/gateway/health/target.h"
 #include "shared/base/check.h"
 #include "shared/base/text.h"
 
@@ -31,21 +30,6 @@ add_definition(struct entries *table, const struct agent_definition *definition,
 	return error.status == 0 || refuse(definition->origin, error.text, why);
 }
 
-/* Return why the members would refuse the target of CHECK, or NULL. */
-static const char *
-refuse_target(const struct registry *registry, const struct consul_check *check)
-{
-	struct http_url url;
-	const char *reason;
-
-	if (!check_kind_is_probe(check->definition.kind))
-		return NULL;
-	reason = target_parse(&check->definition, &url);
-	return reason != NULL
-	               ? reason
-	               : address_rules_refuse_host(&registry->monitors.rules, url.address.host);
-}
-
 static bool
 parse(const struct registry *registry, const struct agent_config *config, struct entries *table,
       char why[AGENT_WHY_SIZE])
@@ -56,9 +40,7 @@ parse(const struct registry *registry, const struct agent_config *config, struct
 		if (!add_definition(table, &config->definitions[i], why))
 			return false;
 	ENTRIES_EACH (entry, table) {
-		const char *reason = entry->kind == ENTRY_CHECK
-		                             ? refuse_target(registry, entry->parsed.items[0])
-		                             : NULL;
+		const char *reason = entry_refuse_target(entry, &registry->monitors.networks);
 
 		if (reason != NULL)
 			return refuse(entry->origin, reason, why);
@@ -113,8 +95,7 @@ files_lend_token(struct registry *registry)
 bool
 registry_validate(struct agent *agent, const struct agent_config *config, char why[AGENT_WHY_SIZE])
 {
-	struct registry registry = {
-		.agent = agent, .monitors.rules = {.is_origin_local = true, .is_for_agent = true}};
+	struct registry registry = {.agent = agent};
 	struct entries table;
 
 	entries_init(&registry.accepted);

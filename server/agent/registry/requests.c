@@ -390,6 +390,15 @@ propose(struct registry *registry, const struct registry_request *request,
 	registry->subject = entry;
 	if (entry == NULL)
 		return false;
+	/* The members cannot tell whether a link-local address is this host's own. */
+	ENTRIES_EACH (check, &registry->requests.proposed) {
+		const char *reason = entry_refuse_target(check, NULL);
+
+		if (reason != NULL)
+			return definition_fail(
+				error, 400, "Invalid check: the target of the check is refused: %s",
+				reason);
+	}
 	entry->replaces_checks = replaces;
 	if (entry->service_id[0] != '\0' &&
 	    pending_find(registry, request->credentials, ENTRY_SERVICE, entry->service_id) == NULL)

@@ -285,7 +285,10 @@ def checks_can_move_within_the_host() -> None:
             return [check for _, check in sorted(agent.ok("GET", "/v1/agent/checks").items()) if check["Output"]]
         wait_until(lambda: [check["Status"] for check in results()] == [*redirects.values(), *["passing"] * 4], results)
         assert all("another host" in check["Output"] for check in results() if check["Status"] == "critical")
-        write(agent, "foreign", check={"name": "foreign", "tcp": "169.254.1.2:80", "interval": "1s"})
+        foreign = {"name": "foreign", "tcp": "169.254.1.2:80", "interval": "1s"}
+        code, text = agent.request("PUT", "/v1/agent/check/register", foreign)
+        assert code == 400 and b"link-local" in text, text
+        write(agent, "foreign", check=foreign)
         assert b"link-local" in agent.request("PUT", "/v1/agent/reload")[1]
 
 
