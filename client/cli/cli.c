@@ -74,10 +74,8 @@ cli_read_options(const struct cli *cli, struct synod_read_options *options)
 void
 cli_print_name(const char *name)
 {
-	if (isatty(STDOUT_FILENO))
-		escape_print(stdout, name, strlen(name), ESCAPE_LINE);
-	else
-		fputs(name, stdout);
+	escape_print(stdout, name, strlen(name),
+	             isatty(STDOUT_FILENO) ? ESCAPE_LINE : ESCAPE_FIELD);
 }
 
 static const char *

@@ -102,7 +102,7 @@ void cli_warn(const char *subject, const char *format, ...) __attribute__((forma
 /* Fill OPTIONS from --consistency and --at-least.  Returns 0 or EXIT_USAGE. */
 int cli_read_options(const struct cli *cli, struct synod_read_options *options);
 
-/* Print untrusted text, such as a path, on standard output; escape it on a terminal. */
+/* Print untrusted text, such as a path, on standard output, with control characters escaped. */
 void cli_print_name(const char *name);
 
 /* Terminal sequences, or "" when colours are off. */

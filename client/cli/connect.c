@@ -133,8 +133,10 @@ warn_unavailable(void *context, enum synod_state state, unsigned remaining_ms)
 	if (!problem[0])
 		return;
 	cli->has_warned_unavailable = true;
-	/* A member that reports a lost quorum is reachable. */
-	subject = must_format("%s%s", error == SYNOD_NO_QUORUM ? "" : "cannot reach ", problem);
+	/* A member that is busy, or reports a lost quorum, is reachable. */
+	subject = must_format(
+		"%s%s", error == SYNOD_NO_QUORUM || error == SYNOD_BUSY ? "" : "cannot reach ",
+		problem);
 	cli_warn(subject, "still trying");
 	free(subject);
 }

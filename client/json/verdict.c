@@ -203,6 +203,7 @@ verdict_of(const struct synod_status *status, struct verdict *verdict)
 		const struct synod_member_status *member = &status->members[i];
 
 		verdict->foreign += verdict_is_foreign(verdict, member);
+		verdict->busy += verdict_is_busy(member->error);
 		if (!counts(status, i, verdict))
 			continue;
 		verdict->reachable += is_voter(member);
@@ -225,6 +226,14 @@ verdict_of(const struct synod_status *status, struct verdict *verdict)
 	count_taking_part(status, verdict);
 	verdict->has_quorum = verdict->taking_part >= quorum && verdict->voters > 0;
 	verdict->more_may_fail = verdict->has_quorum ? verdict->taking_part - quorum : 0;
+	verdict->is_undecided = (!verdict->has_quorum || !leader) && verdict->busy > 0 &&
+	                        verdict->taking_part + verdict->busy >= quorum;
+}
+
+bool
+verdict_is_busy(int error)
+{
+	return error == SYNOD_BUSY || error == SYNOD_LIMIT;
 }
 
 bool

@@ -7,6 +7,8 @@
 
 #include "client/synod.h"
 
+#define VERDICT_UNDECIDED "members are too busy to report their status"
+
 enum hash_verdict {
 	HASHES_NOT_COMPARABLE, /* no two members have applied the same slot */
 	HASHES_AGREE,
@@ -20,11 +22,13 @@ struct verdict {
 	uint64_t voters;      /* of the ensemble, as the reachable members say */
 	uint64_t reachable;   /* different members that answered */
 	uint64_t taking_part; /* of these, the leader and those that follow it closely */
+	uint64_t busy;        /* endpoints that refused the request because of a limit */
 	uint64_t more_may_fail;
 	uint64_t chosen;    /* the furthest that any member knows */
 	const char *leader; /* name; NULL when no reachable member leads */
 	uint64_t leader_chosen;
 	bool has_quorum;
+	bool is_undecided; /* no quorum or no leader was seen, but the busy members may supply it */
 	enum hash_verdict hashes;
 	uint64_t hash_slot;    /* the slot at which hashes were compared */
 	uint64_t hash_members; /* how many members were compared there */
@@ -52,6 +56,9 @@ bool verdict_is_refusal(int error);
 
 /* The first such error of STATUS, or SYNOD_OK. */
 int verdict_refusal(const struct synod_status *status);
+
+/* True if ERROR says that the member is running, but has too many clients or requests. */
+bool verdict_is_busy(int error);
 
 /* True if one voter leads, all others follow it, and all agree at one slot, or have applied what is
  * awaited where writes go on: any of them may be stopped now. */

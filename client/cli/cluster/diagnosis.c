@@ -12,6 +12,7 @@
 #include "client/cli/util/table.h"
 #include "client/cli/util/units.h"
 #include "shared/base/error.h"
+#include "shared/protocol/missing_files.h"
 
 #define DAY_S           86400
 #define SOON_S          (30 * DAY_S)  /* as `synod cert renew` has it */
@@ -80,6 +81,12 @@ diagnosis_fini(struct diagnosis *diagnosis)
 	"start all voters, so that a majority can decide; if the mismatch remains, see \"State "   \
 	"hashes differ\" in synodd(8)"
 
+#define NEXT_BUSY "try again; `synod top` shows the load, and synod.conf(5) the limits"
+
+#define NEXT_SAVE_DATA                                                                             \
+	"do not stop or restart any member yet: move the files back, or run `synod backup FILE` "  \
+	"and then restore that backup"
+
 static bool
 is_in_crash_loop(const struct synod_member_status *member)
 {
@@ -98,10 +105,21 @@ has_crash_loop(const struct synod_status *status)
 	return false;
 }
 
+static bool
+has_missing_files(const struct synod_status *status)
+{
+	for (size_t i = 0; i < status->member_count; i++)
+		if (missing_files_are_reported(status->members[i].problem))
+			return true;
+	return false;
+}
+
 static void
 judge_quorum(struct diagnosis *diagnosis, const struct verdict *verdict, int refusal)
 {
-	if (verdict->voters == 0 && refusal)
+	if (verdict->is_undecided)
+		add(diagnosis, "ensemble", "status", NEXT_BUSY, VERDICT_UNDECIDED);
+	else if (verdict->voters == 0 && refusal)
 		add(diagnosis, "ensemble", "quorum", error_hint(refusal),
 		    "all members rejected this client");
 	else if (verdict->voters == 0)
@@ -224,6 +242,9 @@ diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status
 	if (has_crash_loop(status) && (!verdict->has_quorum || !verdict->leader))
 		add(diagnosis, "ensemble", "quorum", NEXT_CRASH_LOOP,
 		    "too few voters are active: a command crashes the members that apply it");
+	else if (has_missing_files(status) && (!verdict->has_quorum || !verdict->leader))
+		add(diagnosis, "ensemble", "quorum", NEXT_SAVE_DATA,
+		    "too few voters have their data directories: writes cannot be accepted");
 	else
 		judge_quorum(diagnosis, verdict, verdict_refusal(status));
 	if (verdict->foreign > 0)
@@ -275,6 +296,13 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 	if (verdict_is_foreign(verdict, member) && verdict_is_idle(verdict, member, why))
 		add(diagnosis, member->name, "health",
 		    "stop this member, or remove its address from the endpoints", "%s", why);
+	else if (missing_files_are_reported(member->problem))
+		add(diagnosis, member->name, "health",
+		    verdict->has_quorum && verdict->leader
+		            ? "move the files back, or use `synod member replace`: the other "
+		              "members have the data"
+		            : NEXT_SAVE_DATA,
+		    MISSING_FILES);
 	else if (is_in_crash_loop(member))
 		add(diagnosis, member->name, "health", NEXT_CRASH_LOOP, "%s", member->problem);
 	else if (member->problem && strstr(member->problem, "state hash mismatch") != NULL)
@@ -373,6 +401,9 @@ judge_silence(struct diagnosis *diagnosis, const struct synod_member_status *mem
 	if (verdict_is_refusal(member->error))
 		add(diagnosis, name_of(member), "health", error_hint(member->error),
 		    "rejected this client: %s", why);
+	else if (verdict_is_busy(member->error))
+		add(diagnosis, name_of(member), "health", NEXT_BUSY, "is running but busy: %s",
+		    why);
 	else if (member->error == SYNOD_RETRY)
 		add(diagnosis, name_of(member), "health",
 		    "check its log and its disk; if the disk does not recover, stop the member and "

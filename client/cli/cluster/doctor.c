@@ -191,9 +191,10 @@ command_doctor(struct cli *cli)
 			print_json(&diagnosis);
 		else
 			print_diagnosis(cli, &diagnosis);
-		code = !verdict.has_quorum || !verdict.leader ? EXIT_NO_QUORUM
-		       : diagnosis.wrong_count > 0            ? EXIT_ERROR
-		                                              : EXIT_DONE;
+		code = (!verdict.has_quorum || !verdict.leader) && !verdict.is_undecided
+		               ? EXIT_NO_QUORUM
+		       : diagnosis.wrong_count > 0 ? EXIT_ERROR
+		                                   : EXIT_DONE;
 	}
 	roll_call_fini(&roll_call);
 	synod_status_free(status);

@@ -37,7 +37,9 @@ add_unreachable(struct table *table, const struct synod_member_status *member)
 	bool has_reason = member->problem && member->problem[0];
 
 	table_add(table, "%s", table_or_dash(member->name));
-	table_add(table, member->error == SYNOD_RETRY ? "blocked" : "unreachable");
+	table_add(table, member->error == SYNOD_RETRY     ? "blocked"
+	                 : verdict_is_busy(member->error) ? "busy"
+	                                                  : "unreachable");
 	table_add(table, "%s: %s (%s)", table_or_dash(member->endpoint),
 	          has_reason ? member->problem : error_text(member->error),
 	          error_name(member->error));
@@ -122,7 +124,8 @@ print_former_addresses(const struct roll_call *roll_call)
 		const struct synod_member_status *row = &roll_call->status.members[i];
 
 		if (row->error == SYNOD_OK || row->error == SYNOD_RETRY ||
-		    verdict_is_refusal(row->error) || row->name[0] != '\0')
+		    verdict_is_refusal(row->error) || verdict_is_busy(row->error) ||
+		    row->name[0] != '\0')
 			continue;
 		fputs("all members respond at other addresses: remove ", stdout);
 		cli_print_name(row->endpoint);
@@ -155,7 +158,9 @@ print_summary(const struct cli *cli, const struct verdict *verdict)
 	if (verdict->taking_part < verdict->reachable)
 		printf("%s%" PRIu64 " not participating%s; ", cli_red(cli),
 		       verdict->reachable - verdict->taking_part, cli_plain(cli));
-	if (!verdict->has_quorum)
+	if (verdict->is_undecided)
+		printf("%s" VERDICT_UNDECIDED "%s; ", cli_red(cli), cli_plain(cli));
+	else if (!verdict->has_quorum)
 		printf("%sno quorum: writes cannot be accepted%s; ", cli_red(cli), cli_plain(cli));
 	else if (!verdict->leader)
 		printf("%sno leader yet%s; ", cli_red(cli), cli_plain(cli));
@@ -278,7 +283,9 @@ print_status(const struct cli *cli, const struct roll_call *roll_call,
 	print_absent(cli, roll_call, false, "members down: ");
 	print_absent(cli, roll_call, true,
 	             "connected to the ensemble, but not responding to this client: ");
-	if (verdict->reachable == 0)
+	if (verdict->reachable == 0 && verdict->is_undecided)
+		puts(VERDICT_UNDECIDED);
+	else if (verdict->reachable == 0)
 		print_nobody(cli, status);
 	else
 		print_summary(cli, verdict);
@@ -305,7 +312,7 @@ static int
 exit_code_of(const struct cli *cli, const struct verdict *verdict)
 {
 	if (!verdict->has_quorum || !verdict->leader)
-		return EXIT_NO_QUORUM;
+		return verdict->is_undecided ? EXIT_ERROR : EXIT_NO_QUORUM;
 	if (verdict->hashes == HASHES_DIFFER || verdict->foreign > 0)
 		return EXIT_ERROR;
 	if (cli->options.given[OPTION_WAIT] && !verdict_is_settled(verdict))

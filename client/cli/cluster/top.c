@@ -165,7 +165,10 @@ write_summary(const struct cli *cli, const struct verdict *verdict, FILE *out)
 	fprintf(out, "%s%" PRIu64 " of %" PRIu64 " voter%s %s active, leader: %s%s%s\n\n",
 	        is_fine ? "" : cli_red(cli), verdict->taking_part, verdict->voters,
 	        plural(verdict->voters), is_or_are(verdict->taking_part), leader,
-	        is_fine ? "" : "; writes cannot be accepted", is_fine ? "" : cli_plain(cli));
+	        is_fine                 ? ""
+	        : verdict->is_undecided ? "; " VERDICT_UNDECIDED
+	                                : "; writes cannot be accepted",
+	        is_fine ? "" : cli_plain(cli));
 	free(leader);
 }
 

@@ -177,6 +177,8 @@ ask_members(struct cli *cli, struct upgrade *upgrade)
 		code = cli_refuse("upgrade", SYNOD_WRONG_CLUSTER,
 		                  "the endpoints belong to different ensembles",
 		                  "`synod status --json` shows each member's cluster_id");
+	else if (verdict.reachable == 0 && verdict.is_undecided)
+		code = cli_fail(cli, "upgrade", SYNOD_BUSY, NULL);
 	else if (verdict.reachable == 0)
 		code = cli_fail(cli, "upgrade",
 		                verdict_refusal(status) ? verdict_refusal(status) : SYNOD_NO_QUORUM,

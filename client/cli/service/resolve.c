@@ -208,8 +208,10 @@ await(const struct lookup *lookup)
 	if (status.revision != 0 && status.error != SYNOD_DENIED)
 		return 0;
 	synod_resolver_problem(lookup->resolver, why, sizeof why);
+	if (status.error == SYNOD_OK)
+		status.error = synod_problem(lookup->cli->synod, why, sizeof why);
 	return cli_fail(
-		lookup->cli, lookup->service, status.error ? status.error : SYNOD_NO_QUORUM,
+		lookup->cli, lookup->service, status.error ? status.error : SYNOD_TIMEOUT,
 		&(struct synod_result){.failed_index = -1, .message = why[0] != '\0' ? why : NULL});
 }
 
@@ -333,7 +335,7 @@ tell_stale(struct follow *follow, const struct synod_resolver_status *now)
 		snprintf(problem, sizeof problem, "%s", synod_error_text(now->error));
 	cli_warn(follow->lookup->service, "results are stale, last updated %s: %s",
 	         format_time(since, follow->old_ms),
-	         problem[0] ? problem : "the ensemble is unreachable or has no quorum");
+	         problem[0] ? problem : "the member has not confirmed them");
 }
 
 static void

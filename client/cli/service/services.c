@@ -334,7 +334,9 @@ print_notes(const struct view *view)
 			continue;
 		printf("native lookups skip ");
 		cli_print_name(view->sights[i].node->path);
-		printf(", because %s\n", view->sights[i].why);
+		fputs(", because ", stdout);
+		cli_print_name(view->sights[i].why);
+		putchar('\n');
 	}
 	for (size_t i = view->list->child_count; i > view->counts.instances; i--)
 		printf("%s is deregistered, and returns if its check passes again\n",

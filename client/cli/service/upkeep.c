@@ -242,9 +242,10 @@ tell_away(struct upkeep *upkeep, int error)
 	    waited_ns < AWAY_AFTER_MS * NANOSECONDS_PER_MS)
 		return;
 	upkeep->was_warned = true;
+	int cause = synod_problem(upkeep->cli->synod, problem, sizeof problem);
+
 	if (error == SYNOD_OK)
-		error = SYNOD_NO_QUORUM;
-	synod_problem(upkeep->cli->synod, problem, sizeof problem);
+		error = cause != SYNOD_OK ? cause : SYNOD_TIMEOUT;
 	if (!problem[0] && error_exit_code(error) == EXIT_ERROR) {
 		tell_refusal(upkeep, error);
 		return;

@@ -283,6 +283,27 @@ a_preferred_site_needs_a_voter_and_the_leader(void **state)
 	assert_int_equal(diagnosis.wrong_count, 0);
 }
 
+static void
+busy_members_are_no_missing_quorum(void **state)
+{
+	(void)state;
+	members[0].error = members[1].error = SYNOD_BUSY;
+	diagnose();
+	assert_int_equal(diagnosis.wrong_count, 3);
+	for (size_t i = 0; i < diagnosis.count; i++) {
+		assert_string_not_equal(diagnosis.findings[i].check, "quorum");
+		if (diagnosis.findings[i].next != NULL)
+			assert_non_null(strstr(diagnosis.findings[i].found, "busy"));
+	}
+
+	/* Members that are down do cost the quorum. */
+	diagnosis_fini(&diagnosis);
+	members[1].error = members[2].error = SYNOD_IO;
+	members[0].error = SYNOD_OK;
+	diagnose();
+	assert_string_equal(diagnosis.findings[0].check, "quorum");
+}
+
 int
 main(void)
 {
@@ -291,6 +312,7 @@ main(void)
 	                                        end),
 		cmocka_unit_test_setup_teardown(each_trouble_of_a_member_is_found, begin, end),
 		cmocka_unit_test_setup_teardown(missing_members_are_found, begin, end),
+		cmocka_unit_test_setup_teardown(busy_members_are_no_missing_quorum, begin, end),
 		cmocka_unit_test_setup_teardown(an_address_that_a_member_has_left_is_no_member,
 	                                        begin, end),
 		cmocka_unit_test_setup_teardown(troubles_of_the_machine_are_found, begin, end),

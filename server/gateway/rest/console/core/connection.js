@@ -2,7 +2,7 @@
 //
 // Every two seconds a linearizable read proves that the member is in touch with a quorum.  If it fails, a local read
 // tells a member without a quorum from one that is gone.
-import { ApiError, messageOf, requestJson, timeout } from "./api.js";
+import { ApiError, hasCode, messageOf, requestJson, timeout } from "./api.js";
 import { credentials, setAuthorization } from "./credentials.js";
 
 const INTERVAL_MS = 2000;
@@ -73,7 +73,7 @@ async function probe(onDoubt) {
     if (error instanceof ApiError && error.status === 401) throw error;
     onDoubt();
     const identity = await readIdentity({ query: { consistency: "local" }, signal: timeout(LOCAL_TIMEOUT_MS) });
-    return { identity, state: "no-quorum" };
+    return { identity, state: hasCode(error, "BUSY", "LIMIT") ? "unknown" : "no-quorum" };
   }
 }
 
