@@ -2,9 +2,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "client/api/query.h"
 #include "shared/base/error.h"
+#include "shared/protocol/missing_files.h"
 #include "shared/protocol/piece.h"
 
 #define TIMEOUT_DEFAULT_MS 30000
@@ -164,6 +166,46 @@ put_followers_first(struct answer *answers, unsigned count)
 	}
 }
 
+/* Several endpoints may lead to the member ID. */
+static bool
+is_repeated(const struct answer *answers, unsigned index, uint64_t id)
+{
+	struct member_status status;
+
+	for (unsigned i = 0; i < index; i++)
+		if (answers[i].error == SYNOD_OK &&
+		    member_status_decode(answers[i].result, &status) == SYNOD_OK &&
+		    status.member_id == id)
+			return true;
+	return false;
+}
+
+/*
+ * Voters that have lost their files elect no leader, so none can confirm a revision.  But if they
+ * also prevent all writes, and every voter responds, the highest revision among them is current.
+ * Returns 0 in any other case.
+ */
+static uint64_t
+final_revision(const struct answer *answers, unsigned count)
+{
+	uint64_t revision = 0, voters = 0, responding = 0, intact = 0;
+
+	for (unsigned i = 0; i < count; i++) {
+		struct member_status status;
+
+		if (answers[i].error != SYNOD_OK ||
+		    member_status_decode(answers[i].result, &status) != SYNOD_OK ||
+		    status.role == ROLE_LEARNER || is_repeated(answers, i, status.member_id))
+			continue;
+		responding++;
+		intact += status.problem.size < strlen(MISSING_FILES) ||
+		          memcmp(status.problem.bytes, MISSING_FILES, strlen(MISSING_FILES)) != 0;
+		voters = MAX(voters, status.voters);
+		revision = MAX(revision, status.revision);
+	}
+	return responding == voters && intact <= voters / 2 ? revision : 0;
+}
+
 /* Whether another member may have a copy for us where one has failed. */
 static bool
 is_worth_another(int error)
@@ -236,8 +278,12 @@ try_members(struct synod *synod, const struct synod_copy_options *options, struc
 	                    : query_all(synod, OP_STATUS, buffer_slice(&body), 0, &answers, &count);
 	buffer_fini(&body);
 	if (error == SYNOD_OK) {
+		struct synod_copy_options wanted = *options;
+
+		if (wanted.at_least == 0)
+			wanted.at_least = final_revision(answers, count);
 		put_followers_first(answers, count);
-		error = try_each(synod, options, copy, answers, count, has_come);
+		error = try_each(synod, &wanted, copy, answers, count, has_come);
 	}
 	answers_free(answers, count);
 	return error;

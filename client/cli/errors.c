@@ -11,6 +11,7 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/progress.h"
 #include "shared/base/error.h"
+#include "shared/protocol/missing_files.h"
 #include "shared/protocol/path.h"
 
 #define REVISION_TIMEOUT_MS 1000
@@ -179,6 +180,9 @@ cli_fail(const struct cli *cli, const char *subject, int error, const struct syn
 		explain_path(cli, subject, why, sizeof why);
 	if (error == SYNOD_BAD_ARGUMENT && why[0])
 		return fail_argument(cli, subject, why);
+	if (error == SYNOD_NO_SPACE && missing_files_are_reported(why))
+		return cli_refuse(subject, error, "writes are paused: " MISSING_FILES,
+		                  MISSING_FILES_ADVICE);
 	progress_hide();
 	print_subject(stderr, subject);
 	if (!strstr(why, error_text(error))) /* the member's message may repeat it */

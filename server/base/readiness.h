@@ -8,6 +8,8 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+#include "shared/protocol/missing_files.h"
+
 enum readiness_state {
 	READINESS_OK,
 	READINESS_NO_ACCESS_CONTROL, /* server/auth/access_setup.h */
@@ -17,8 +19,9 @@ enum readiness_state {
 	READINESS_DATABASE_HUNG,
 	READINESS_BEHIND,
 	READINESS_REFUSED,
-	READINESS_CRASH_LOOP, /* server/executor/crash_loop.h */
-	READINESS_EMPTY,      /* there is no member yet: server/daemon/rejoin.h */
+	READINESS_CRASH_LOOP,    /* server/executor/crash_loop.h */
+	READINESS_MISSING_FILES, /* server/storage/data_files.h */
+	READINESS_EMPTY,         /* there is no member yet: server/daemon/rejoin.h */
 };
 
 struct readiness {
@@ -57,6 +60,7 @@ readiness_text(enum readiness_state state)
 	case READINESS_REFUSED: return "the member is new, and a member in its peers refuses it";
 	case READINESS_CRASH_LOOP:
 		return "the member has paused after a crash loop: `synod status` names the command";
+	case READINESS_MISSING_FILES: return MISSING_FILES "; " MISSING_FILES_ADVICE;
 	case READINESS_EMPTY:
 		return "the data directory is empty, and the member is waiting to join or found an "
 		       "ensemble: its log says why";

@@ -199,6 +199,8 @@ say_losses(const struct member_options *options, const struct recovery *recovery
 	tell(stdout,
 	     "  - any writes that the other members committed without this member after %s\n",
 	     newest);
+	if (recovery->extraction == EXTRACTION_WITHOUT_SESSIONS)
+		puts("  - all leases, with their nodes, because the table of sessions is damaged");
 	puts("  - all sessions, with their locks and ephemeral nodes; clients open new sessions\n"
 	     "  - the change history (synod log)\n"
 	     "\n"
@@ -307,7 +309,9 @@ is_agreed(const struct config *config, const struct member_options *options,
 	for (unsigned i = 0; i < options->skip_count; i++)
 		if (!may_skip(recovery, options->skip_slots[i]))
 			return false;
-	if (is_alone && !recovery->refusal[0] && options->skip_count == 0)
+	if (recovery->extraction != EXTRACTION_NONE)
+		puts("The database is damaged, but its nodes are intact and will be kept.");
+	else if (is_alone && !recovery->refusal[0] && options->skip_count == 0)
 		puts("This is already an ensemble of one.  Recover it only if the directory is an "
 		     "older copy;\notherwise start it as usual, without --recover.");
 	say_losses(options, recovery);

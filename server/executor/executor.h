@@ -15,6 +15,7 @@
 #include "server/namespace/session/resume.h"
 #include "server/network/pending.h"
 #include "server/storage/backup/snapshot.h"
+#include "server/storage/data_files.h"
 #include "server/storage/database/database.h"
 #include "server/storage/stalls.h"
 #include "shared/base/clock.h"
@@ -174,6 +175,7 @@ struct executor_options {
 	struct crash_loop_options crash_loop;
 	struct disk *disk; /* with DIRECTORY, for the crash record */
 	const char *directory;
+	struct data_files *files; /* may be NULL */
 };
 
 struct executor *executor_new(const struct executor_options *options);

@@ -27,7 +27,9 @@ stop_process(struct executor *executor, int error, const char *what)
 	snprintf(why, sizeof why,
 	         "%s: %s (%s); all writes are safe in the journal: %s and restart the member", what,
 	         error_text(error), executor->namespace ? namespace_why(executor->namespace) : "",
-	         failed_sync_lacked_space() ? "free disk space" : "fix the cause");
+	         failed_sync_lacked_space() ? "free disk space"
+	         : error == SYNOD_CORRUPT   ? "run `synodd --recover` (see DAMAGE in synodd(8))"
+	                                    : "fix the cause");
 	executor->options.fatal(executor->options.context, error, why);
 }
 
@@ -172,11 +174,15 @@ recover_close_database(struct executor *executor)
 void
 recover_reopen(struct executor *executor)
 {
+	char path[DATA_FILE_PATH_SIZE];
 	int error;
 
-	if (!copying_pause(&executor->copying))
+	/* The path would lead to an empty database, or to another one. */
+	if (data_files_find_missing(executor->options.files, path) ||
+	    !copying_pause(&executor->copying))
 		return;
 	held_history_detach(executor);
+	data_files_track_database(executor->options.files, false);
 	recover_close_database(executor);
 	executor->scrub = (struct scrub){.interval_ms = executor->options.scrub_interval_ms};
 	executor->checkpointed = 0; /* it may be a different database */
@@ -201,6 +207,7 @@ recover_reopen(struct executor *executor)
 			"cannot reopen the database; all writes are safe in the journal");
 		return;
 	}
+	data_files_track_database(executor->options.files, true);
 	commit_open_checkpointer(executor);
 	executor->is_down = false;
 	executor->reported = namespace_applied(executor->namespace);

@@ -214,6 +214,7 @@ start_actors(struct member *member, struct opened *opened)
 		.identity_store = opened->identity_store,
 		.identity = member->identity,
 		.space = opened->space,
+		.files = member->disk.files,
 		.journal_keep = options->journal_keep,
 		.syncs = options->tallies != NULL ? &options->tallies->syncs : NULL,
 		.clock = options->clock,
@@ -250,6 +251,7 @@ start_actors(struct member *member, struct opened *opened)
 		.crash_loop.never_retries = options->skip_count > 0,
 		.disk = options->disk,
 		.directory = options->data,
+		.files = member->disk.files,
 	};
 
 	member->recorder = recorder_new(&recorder);
@@ -327,6 +329,7 @@ release_parts(struct member *member)
 	clients_free(member->clients);
 	executor_free(member->executor);
 	recorder_free(member->recorder);
+	data_files_free(member->disk.files);
 	stalls_free(member->stalls);
 	keeper_free(member->keeper);
 	verifier_free(member->verifier);
@@ -459,6 +462,7 @@ member_new(const struct member_options *options, struct member **result, char *w
 	member->chosen_ballot = member->view.ballot;
 	bootstrap_init(member);
 	inspect_access(member, opened.namespace, clock_now_ms(member->options.clock));
+	member->disk.files = data_files_new(options->disk, options->data);
 	start_actors(member, &opened);
 	member->ticks.timer = member->options.clients_transport->ops->timer_new(
 		member->options.clients_transport, member_wake, member);

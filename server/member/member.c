@@ -208,6 +208,7 @@ on_space(struct member *member, struct space_item *item)
 {
 	executor_set_low_space(member->executor, item->is_low);
 	member->disk.is_nearly_full = item->is_low;
+	member->disk.has_missing_files = item->has_missing_files;
 	note_low_space(member);
 	if (member->disk.is_full != item->is_full) {
 		struct paxos_event event = {.type = EVENT_NO_SPACE, .no_space = item->is_full};

@@ -216,7 +216,7 @@ keep(struct member *member)
 
 	if ((member->pledges->changes == member->pledges->changes_kept &&
 	     !keeper_has_failed(member->keeper)) ||
-	    member->now_ms < member->pledges->kept_ms + KEEP_MS ||
+	    member->now_ms < member->pledges->kept_ms + KEEP_MS || member->disk.has_missing_files ||
 	    !keeper_write(member->keeper, pledges, gather(member, pledges)))
 		return;
 	member->pledges->changes_kept = member->pledges->changes;
@@ -335,7 +335,8 @@ pledges_close(struct member *member)
 	struct pledge pledges[MEMBERS_MAX];
 
 	keeper_stop(member->keeper);
-	if (member->pledges->changes != member->pledges->changes_kept && !is_alone(member))
+	if (member->pledges->changes != member->pledges->changes_kept && !is_alone(member) &&
+	    !member->disk.has_missing_files)
 		pledges_write(member->options.disk, member->options.data, PLEDGE_PLACE_A, pledges,
 		              gather(member, pledges));
 }

@@ -243,7 +243,9 @@ proposals_send(struct member *member)
 		entry_release(proposals->entries[i]);
 		if (proposals->pendings[i])
 			pending_fail(member, proposals->pendings[i], error ? error : SYNOD_RETRY,
-			             NULL);
+			             member->disk.has_missing_files
+			                     ? readiness_text(READINESS_MISSING_FILES)
+			                     : NULL);
 	}
 }
 

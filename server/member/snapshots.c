@@ -534,6 +534,8 @@ snapshots_tick(struct member *member)
 	if (snapshots->is_fetching) {
 		fetcher_tick(snapshots->fetcher);
 		tell_progress(member);
+	} else if (member->disk.has_missing_files) {
+		return; /* the directory may be another one now */
 	} else if (snapshots->is_whole) {
 		install(member);
 	} else if (is_wanted && member->now_ms >= snapshots->again_ms &&

@@ -83,6 +83,8 @@ struct member_disk {
 	bool cannot_commit;           /* reported by the executor */
 	bool is_low;                  /* either of these: writes that add data are refused */
 	bool is_full;
+	bool has_missing_files; /* the cause of IS_FULL */
+	struct data_files *files;
 };
 
 struct member_membership {

@@ -76,6 +76,8 @@ present_state(const struct member *member)
 {
 	const struct watchdog *watchdog = &member->watchdog;
 
+	if (member->disk.has_missing_files)
+		return READINESS_MISSING_FILES;
 	if (watchdog->database_silent_ms >= WATCHDOG_LIMIT_MS)
 		return READINESS_DATABASE_HUNG;
 	if (executor_paused_slot(member->executor) != 0 && !PLANTED(CRASH_LOOP_SERVES))
@@ -96,8 +98,8 @@ present_state(const struct member *member)
 static void
 log_change(const struct member *member, enum readiness_state state, bool is_shedding)
 {
-	if (state == READINESS_CRASH_LOOP)
-		return; /* the executor has logged the details */
+	if (state == READINESS_CRASH_LOOP || state == READINESS_MISSING_FILES)
+		return; /* the executor or the journal writer has logged the details */
 	if (is_blocked(state))
 		log_warning("cannot make progress: %s; %s clients=%u applied=%lu",
 		            readiness_text(state),
@@ -273,6 +275,8 @@ static bool
 is_served_while_shedding(const struct member *member, const struct request *request)
 {
 	enum readiness_state state = member->watchdog.state;
+	bool has_no_other_leader =
+		role_in_quorum(member) == NULL || member->view.role == ROLE_LEADER;
 
 	if (is_login_by_key(request))
 		return true;
@@ -282,8 +286,10 @@ is_served_while_shedding(const struct member *member, const struct request *requ
 		return true;
 	/* If all members are affected, an operator must log in here to see the status. */
 	if (state == READINESS_CRASH_LOOP)
-		return request->op == OP_LOGIN &&
-		       (role_in_quorum(member) == NULL || member->view.role == ROLE_LEADER);
+		return request->op == OP_LOGIN && has_no_other_leader;
+	if (state == READINESS_MISSING_FILES &&
+	    (request->op == OP_LOGIN || request->op == OP_BACKUP))
+		return has_no_other_leader;
 	/* The empty database of a refused founder is not an earlier state of the ensemble. */
 	return op_class(request->op) == OP_CLASS_READ &&
 	       request->consistency == CONSISTENCY_LOCAL && state != READINESS_REFUSED;

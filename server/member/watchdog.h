@@ -6,8 +6,8 @@
  *   - the journal writer has finished nothing, not even its periodic tick; or
  *   - the executor has finished nothing, or the database has stayed closed; or
  *   - a slot that the leader reported as chosen has not been applied, whatever the cause;
- * or while it is a new founder that a listed member refuses (bootstrap.h), or a crash loop has
- * paused its executor (executor/crash_loop.h).
+ * or while it is a new founder that a listed member refuses (bootstrap.h), a crash loop has paused
+ * its executor (executor/crash_loop.h), or files of its data directory are missing (data_files.h).
  *
  * Only time in which the strand runs counts: a gap between two checks counts as at most
  * WATCHDOG_STEP_MAX_MS.  A suspended process or an overloaded CPU is therefore not a hung disk.

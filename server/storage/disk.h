@@ -38,6 +38,8 @@ struct disk_ops {
 	int (*free_bytes)(struct disk *disk, const char *path, uint64_t *bytes);
 	/* The size of that file system.  NULL: nobody knows. */
 	int (*total_bytes)(struct disk *disk, const char *path, uint64_t *bytes);
+	/* A number other than 0 that tells the file at PATH from every other one that exists. */
+	int (*identify)(struct disk *disk, const char *path, uint64_t *id);
 	/* An advisory lock, held until the file is closed or the process ends: SYNOD_LOCKED if
 	 * somebody else has it, in another process or in this one. */
 	int (*lock)(struct disk *disk, const char *path, struct disk_file **lock);

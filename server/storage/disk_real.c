@@ -202,6 +202,18 @@ real_total_bytes(struct disk *disk, const char *path, uint64_t *bytes)
 }
 
 static int
+real_identify(struct disk *disk, const char *path, uint64_t *id)
+{
+	struct stat status;
+
+	(void)disk;
+	if (stat(path, &status) != 0)
+		return failure("stat", path, errno == ENOTDIR || errno == ESTALE ? ENOENT : errno);
+	*id = ((uint64_t)status.st_dev << 40) ^ status.st_ino;
+	return SYNOD_OK;
+}
+
+static int
 real_open(struct disk *disk, const char *path, unsigned flags, struct disk_file **file)
 {
 	int mode = O_CLOEXEC | ((flags & DISK_READ_ONLY) ? O_RDONLY : O_RDWR);
@@ -370,6 +382,7 @@ disk_real(void)
 		.remove = real_remove,
 		.free_bytes = real_free_bytes,
 		.total_bytes = real_total_bytes,
+		.identify = real_identify,
 		.lock = real_lock,
 		.open = real_open,
 		.why = real_why,

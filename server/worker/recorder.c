@@ -11,6 +11,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/missing_files.h"
 
 /* Items that the recorder gets; those that it posts are in the header. */
 enum {
@@ -47,6 +48,8 @@ struct recorder {
 	size_t bind_count, bind_capacity;
 	uint64_t keep_bytes; /* journal_keep, or less while the disk is short of space */
 	bool is_full;
+	bool has_missing_files;
+	bool has_journal_failed; /* while they were missing */
 	bool is_low;
 	bool is_marked;
 	uint64_t committed_ms;
@@ -147,6 +150,7 @@ post_space(struct recorder *recorder)
 	item->item.kind = RECORDER_ITEM_SPACE;
 	item->is_low = recorder->is_low;
 	item->is_full = recorder->is_full;
+	item->has_missing_files = recorder->has_missing_files;
 	actor_post(recorder->options.member, &item->item);
 }
 
@@ -233,6 +237,49 @@ look_at_space(struct recorder *recorder)
 	post_space(recorder);
 }
 
+/* Pause the journal while files are missing, because a restart would not find what it writes.
+ * Returns true if they are. */
+static bool
+look_at_files(struct recorder *recorder)
+{
+	struct journal *journal = recorder->options.journal;
+	char path[DATA_FILE_PATH_SIZE];
+	bool is_missing = data_files_find_missing(recorder->options.files, path) ||
+	                  journal_find_missing(journal, recorder->idle_slot, path);
+
+	if (is_missing == recorder->has_missing_files)
+		return is_missing;
+	if (recorder->has_journal_failed) {
+		recorder->options.fatal(recorder->options.context, SYNOD_IO,
+		                        "the files of the data directory are back, but the journal "
+		                        "failed while they were missing: restart the member");
+		return true;
+	}
+	recorder->has_missing_files = is_missing;
+	recorder->is_full = is_missing && !PLANTED(MISSING_FILES_COUNT);
+	if (is_missing) {
+		log_error("writes are paused: " MISSING_FILES " (%s); " MISSING_FILES_ADVICE, path);
+	} else {
+		log_warning("the files of the data directory are back: resuming writes");
+		gather_again(recorder);
+	}
+	post_space(recorder);
+	return is_missing;
+}
+
+/* If files are missing, this process may have the only copy of the data, and must keep running
+ * until they are back. */
+static void
+stop_for_journal(struct recorder *recorder, int error, const char *what)
+{
+	if (error == SYNOD_OK || error == SYNOD_NO_SPACE)
+		return;
+	if (recorder->has_missing_files || look_at_files(recorder))
+		recorder->has_journal_failed = true;
+	else
+		stop_process(recorder, error, what);
+}
+
 static void
 release_gathered(struct recorder *recorder)
 {
@@ -291,8 +338,7 @@ write_gathered(struct recorder *recorder)
 	if (!recorder->has_batch)
 		return SYNOD_OK;
 	error = journal_commit(recorder->options.journal);
-	if (error && error != SYNOD_NO_SPACE)
-		stop_process(recorder, error, "cannot write the journal");
+	stop_for_journal(recorder, error, "cannot write the journal");
 	if (error)
 		return error;
 	recorder->has_batch = false;
@@ -405,7 +451,7 @@ bind_members(struct recorder *recorder, struct identity_item *item)
 	ARRAY_RESERVE(recorder->binds, recorder->bind_capacity, recorder->bind_count + 1);
 	recorder->binds[recorder->bind_count++] = item;
 	/* The next commit tries again, before it writes anything that was posted later. */
-	if (save_identity(recorder) == SYNOD_NO_SPACE)
+	if (recorder->has_missing_files || save_identity(recorder) == SYNOD_NO_SPACE)
 		recorder->has_promise = true;
 }
 
@@ -428,8 +474,7 @@ leave_damage(struct recorder *recorder)
 	int error =
 		journal_leave_damage(recorder->options.journal, recorder->idle_slot, &first, &last);
 
-	if (error && error != SYNOD_NO_SPACE)
-		stop_process(recorder, error, "cannot write the journal");
+	stop_for_journal(recorder, error, "cannot write the journal");
 	if (last > 0)
 		log_warning("the journal was corrupt in slots %lu to %lu: they are already "
 		            "applied, so the journal now starts after them",
@@ -449,6 +494,8 @@ trim(struct recorder *recorder)
 	if (slot <= base || recorder->identity.level == 0)
 		return;
 	leave_damage(recorder);
+	if (recorder->has_missing_files)
+		return;
 	error = journal_trim(journal, slot, recorder->keep_bytes);
 	/* Where the journal itself has failed, the next commit says so and stops the member. */
 	if (error && error != SYNOD_NO_SPACE && !recorder->cannot_trim)
@@ -470,7 +517,7 @@ tick(struct recorder *recorder)
 	stall_begin(&recorder->meter);
 	trim(recorder);
 	recorder->is_whole = journal_is_whole(recorder->options.journal);
-	if (now_ms >= recorder->space_ms + SPACE_INTERVAL_MS) {
+	if (now_ms >= recorder->space_ms + SPACE_INTERVAL_MS && !recorder->has_missing_files) {
 		look_at_space(recorder);
 		if (recorder->is_full)
 			retry_full(recorder);
@@ -480,13 +527,11 @@ tick(struct recorder *recorder)
 	stall_end(&recorder->meter, STALL_UPKEEP);
 	error = journal_make_room(recorder->options.journal, BATCH_BYTES_MAX);
 	stall_end(&recorder->meter, STALL_SEGMENT);
-	if (error && error != SYNOD_NO_SPACE)
-		stop_process(recorder, error, "cannot prepare the next journal segment");
-	if (!recorder->is_marked && !recorder->has_batch &&
+	stop_for_journal(recorder, error, "cannot prepare the next journal segment");
+	if (!recorder->is_marked && !recorder->has_batch && !recorder->has_missing_files &&
 	    now_ms >= recorder->committed_ms + MARK_AFTER_MS) {
 		error = journal_mark(recorder->options.journal);
-		if (error && error != SYNOD_NO_SPACE)
-			stop_process(recorder, error, "cannot write the journal");
+		stop_for_journal(recorder, error, "cannot write the journal");
 		recorder->is_marked = true;
 	}
 }
@@ -519,9 +564,11 @@ on_item(void *owner, struct actor_item *item)
 	case ITEM_BIND: bind_members(recorder, (struct identity_item *)item); return;
 	case ITEM_TICK:
 		recorder->is_ticking = false;
+		look_at_files(recorder);
 		if (!recorder->is_full)
 			commit(recorder);
-		tick(recorder);
+		if (!recorder->has_missing_files)
+			tick(recorder);
 		recorder->ticks++;
 		return;
 	default: CHECK(!"unknown journal writer item");

@@ -5,13 +5,15 @@
  * and one fdatasync for all of it.  It reports the last durable token.
  *
  * A failed write or sync stops the process.  A full disk does not: the batch
- * waits, is tried again as space returns, and the member is told.
+ * waits, is tried again as space returns, and the member is told.  A disk on which
+ * files of the data directory are missing counts as full until they are back.
  */
 #ifndef SERVER_WORKER_RECORDER_H
 #define SERVER_WORKER_RECORDER_H
 
 #include "server/base/tally.h"
 #include "server/paxos/paxos.h"
+#include "server/storage/data_files.h"
 #include "server/storage/identity.h"
 #include "server/storage/journal/journal.h"
 #include "server/storage/space.h"
@@ -57,8 +59,9 @@ struct identity_item {
 
 struct space_item {
 	struct actor_item item;
-	bool is_low;  /* refuse growth */
-	bool is_full; /* the journal could not write its batch */
+	bool is_low;            /* refuse growth */
+	bool is_full;           /* the journal could not write its batch */
+	bool has_missing_files; /* that is the cause of IS_FULL */
 };
 
 /* The journal has nothing up to this slot any more. */
@@ -75,7 +78,8 @@ struct recorder_options {
 	struct journal *journal;               /* taken over */
 	struct identity_store *identity_store; /* taken over */
 	struct identity identity;
-	struct space *space; /* taken over */
+	struct space *space;      /* taken over */
+	struct data_files *files; /* may be NULL */
 	/* Bytes, for members that lag; default JOURNAL_KEEP_BYTES.  Less where the disk fills. */
 	uint64_t journal_keep;
 	struct clock *clock;

@@ -84,6 +84,7 @@ sim_disk_crash(struct sim_disk *disk, bool is_power)
 		memory_disk_crash(disk->inner, CRASH_RANDOM);
 	close_all(disk);
 	disk->crash_in = 0;
+	disk->moved = NULL;
 }
 
 bool
@@ -133,6 +134,12 @@ sim_disk_lend(struct sim_disk *disk, bool is_lent)
 }
 
 void
+sim_disk_move(struct sim_disk *disk, const char *part)
+{
+	disk->moved = part;
+}
+
+void
 sim_disk_wipe(struct sim_disk *disk)
 {
 	CHECK(!disk->files);
@@ -149,6 +156,7 @@ sim_disk_heal(struct sim_disk *disk)
 {
 	disk->crash_in = 0;
 	disk->misdirect_in = 0;
+	disk->moved = NULL;
 	memory_disk_fail_at(disk->inner, 0, SYNOD_OK);
 	memory_disk_refuse_from(disk->inner, 0);
 	memory_disk_set_capacity(disk->inner, CAPACITY_BYTES);
@@ -156,6 +164,12 @@ sim_disk_heal(struct sim_disk *disk)
 }
 
 /* ---- operations ---- */
+
+static bool
+is_moved(struct disk *base, const char *path)
+{
+	return of(base)->moved != NULL && strstr(path, of(base)->moved) != NULL;
+}
 
 /* One change more.  True if the power goes right after it. */
 static bool
@@ -252,7 +266,17 @@ remove_file(struct disk *base, const char *path)
 static int
 free_bytes(struct disk *base, const char *path, uint64_t *bytes)
 {
+	if (is_moved(base, path))
+		return SYNOD_NOT_FOUND;
 	return of(base)->inner->ops->free_bytes(of(base)->inner, path, bytes);
+}
+
+static int
+identify(struct disk *base, const char *path, uint64_t *id)
+{
+	if (is_moved(base, path))
+		return SYNOD_NOT_FOUND;
+	return of(base)->inner->ops->identify(of(base)->inner, path, id);
 }
 
 static int
@@ -270,6 +294,9 @@ open_file(struct disk *base, const char *path, unsigned flags, struct disk_file 
 {
 	struct sim_disk *disk = of(base);
 	struct disk_file *inner;
+
+	if (is_moved(base, path))
+		return SYNOD_NOT_FOUND;
 	bool is_last = (flags & DISK_CREATE) ? count(disk) : false;
 	int error = disk->inner->ops->open(disk->inner, path, flags, &inner);
 
@@ -367,6 +394,7 @@ static const struct disk_ops disk_ops = {
 	.rename = rename_file,
 	.remove = remove_file,
 	.free_bytes = free_bytes,
+	.identify = identify,
 	.lock = lock,
 	.open = open_file,
 	.why = why,

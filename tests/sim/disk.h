@@ -25,6 +25,9 @@ void sim_disk_fill(struct sim_disk *disk, uint64_t left_bytes);
 /* The simulator itself has something to write there: it has room, no write fails, and the
  * power stays. */
 void sim_disk_lend(struct sim_disk *disk, bool is_lent);
+/* Paths that contain PART lead nowhere, while open files keep working.  NULL moves them back, as
+ * the end of the process does. */
+void sim_disk_move(struct sim_disk *disk, const char *part);
 /* Everything is lost. */
 void sim_disk_wipe(struct sim_disk *disk);
 /* No file is open. */

@@ -23,6 +23,7 @@ struct sim_disk {
 	uint64_t crash_in; /* changes until the power goes; 0: never */
 	bool is_lent;      /* to the simulator: they do not count */
 	uint64_t capacity; /* for the member; 0: it has never been full */
+	const char *moved; /* paths that contain this lead nowhere; NULL: none */
 	uint64_t generation;
 	uint64_t seed;
 	char names[64][PATH_SIZE_DISK]; /* of what may be damaged */

@@ -3,6 +3,7 @@
 
 #include "server/member/state.h"
 #include "shared/base/error.h"
+#include "tests/sim/check/check_missing_files.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/host.h"
 #include "tests/sim/network.h"
@@ -556,6 +557,12 @@ hang_disk(struct world *world)
 	check_hung_on_hang(host);
 }
 
+static void
+move_files(struct world *world)
+{
+	check_missing_files_begin(any_member(world));
+}
+
 /* Longer than most sessions live. */
 static uint64_t
 sleep_us(struct world *world)
@@ -707,6 +714,7 @@ one_fault(struct world *world)
 		{o->f_stall, stall},
 		{o->f_hang, hang_disk},
 		{o->f_reject, reject},
+		{o->f_move, move_files},
 	};
 	const unsigned count = sizeof faults / sizeof *faults;
 	uint64_t sum = 0, drawn;

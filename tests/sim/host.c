@@ -16,6 +16,8 @@
 #include "tests/sim/changes.h"
 #include "tests/sim/check/check_addresses.h"
 #include "tests/sim/check/check_divergence.h"
+#include "tests/sim/check/check_missing_files.h"
+#include "tests/sim/check/check_recovery.h"
 #include "tests/sim/check/check_restore.h"
 #include "tests/sim/check/check_upgrade.h"
 #include "tests/sim/disk.h"
@@ -541,7 +543,7 @@ host_crash(struct host *host, bool is_power)
 	host->is_executor_due = host->is_keeper_due = host->is_fetcher_due = false;
 	host->is_verifier_due = false;
 	host->is_copier_due = host->is_copying = false;
-	host->is_stopping = false;
+	host->is_stopping = host->has_moved_files = false;
 	host->paused_until_us = 0;
 	memset(host->stalled_until_us, 0, sizeof host->stalled_until_us);
 	if (living_is(host))
@@ -623,8 +625,9 @@ on_fatal(struct host *host)
 
 	world->statistics.fatals++;
 	log_write(LOG_LEVEL_ERROR, "stopped: %s", host->why);
-	if (world->rejoin != NULL && rejoin_on_fatal(host))
+	if ((world->rejoin != NULL && rejoin_on_fatal(host)) || check_recovery_takes_over(host))
 		return;
+	check_missing_files_on_fatal(host);
 	if (changes_has_removed(host)) {
 		world->statistics.removed++;
 		host->is_quarantined = true;
@@ -729,8 +732,8 @@ vary_local_settings(const struct host *host, struct namespace_options *options)
 	}
 }
 
-static void
-fill_options(struct host *host, struct member_options *options)
+void
+host_fill_options(struct host *host, struct member_options *options)
 {
 	const struct options *drawn = &host->world->options;
 	static char clients[MEMBERS_LIMIT][32];
@@ -874,6 +877,8 @@ on_refused_start(struct host *host, int error, const char *why)
 	world->statistics.start_refused++;
 	world_trace(world, host, "does not start: %s: %s", error_text(error), why);
 	snprintf(host->why, sizeof host->why, "%s", why);
+	if (error == SYNOD_CORRUPT && check_recovery_takes_over(host))
+		return;
 	if (changes_is_newcomer(host) && !host->has_joined) {
 		host_crash(host, false);
 		sim_disk_heal(host->disk);
@@ -905,7 +910,7 @@ start_member(struct host *host)
 
 	if (host->has_database_fault)
 		damage_database(host);
-	fill_options(host, &options);
+	host_fill_options(host, &options);
 	if (world->rejoin != NULL)
 		rejoin_fill_options(host, &options);
 	world->statistics.starts++;

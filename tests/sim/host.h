@@ -17,6 +17,7 @@
 #include "tests/support/network_memory.h"
 
 struct member;
+struct member_options;
 struct synod;
 struct sim_disk;
 struct client;
@@ -36,6 +37,15 @@ enum host_thread {
 	THREAD_KEEPER,
 	THREAD_FETCHER,
 	THREAD_COUNT,
+};
+
+/* Files of a member that are moved away: see check_missing_files.h. */
+struct moved_files {
+	uint64_t incarnation;
+	uint64_t began_us;
+	uint64_t ticks; /* of the journal writer at that time */
+	bool is_noticed;
+	uint64_t durable_token; /* once it is noticed */
 };
 
 struct host {
@@ -77,6 +87,7 @@ struct host {
 
 	struct member *member;
 	struct sim_disk *disk;
+	struct moved_files moved;
 	bool was_started;
 	bool is_wiped;            /* must be kept out by the others */
 	bool is_rotten;           /* something on its disk has changed: it may refuse to start */
@@ -89,6 +100,8 @@ struct host {
 	bool lacks_data;          /* ... was, and perhaps only others have what it needs */
 	bool has_begun_anew;      /* ... was, and has been noticed */
 	bool has_disk_fault;      /* an error was injected: it may stop */
+	bool has_moved_files;     /* see check_missing_files.h */
+	bool needs_recovery;      /* see check_recovery.h */
 	char why[1200];           /* why it stopped last */
 
 	struct synod *handle;
@@ -98,6 +111,7 @@ struct host {
 struct host *host_new(struct world *world, unsigned index, bool is_member);
 void host_free(struct host *host);
 
+void host_fill_options(struct host *host, struct member_options *options);
 void host_start(struct host *host);
 /* The process vanishes; with POWER the whole machine does. */
 void host_crash(struct host *host, bool is_power);

@@ -524,6 +524,7 @@ draw_hangs(struct options *options, struct random *random)
 	options->duration_ms = random_between(random, 25000, 40000);
 	options->think_us = 2000 * options->duration_ms / options->operations;
 	options->fault_every_ms = 6000;
+	options->f_move = random_below(random, 2) * 60;
 }
 
 /* Limits that a few clients can reach. */
@@ -771,7 +772,7 @@ options_draw_beyond(struct options *options, uint64_t seed)
 	options->f_rot = random_below(random, 8);
 	options->f_lose = random_below(random, 3);
 	options->f_misdirect = random_below(random, 8);
-	options->f_hang = 0;
+	options->f_hang = options->f_move = 0;
 	options->drills = 0;
 	options->placement = 0;
 	options->put_back = 0;

@@ -16,6 +16,7 @@
 #include "tests/sim/check/check_crash_loop.h"
 #include "tests/sim/check/check_divergence.h"
 #include "tests/sim/check/check_placement.h"
+#include "tests/sim/check/check_recovery.h"
 #include "tests/sim/check/check_restore.h"
 #include "tests/sim/check/check_upgrade.h"
 #include "tests/sim/disk.h"
@@ -200,6 +201,9 @@ advance(struct run *run)
 	bool is_late = world->now_us > run->until_us;
 	const char *why = NULL;
 
+	if (world->hosts[0]->needs_recovery ||
+	    (is_late && run->phase != PHASE_FAULTS && check_recovery_takes_over(world->hosts[0])))
+		return false;
 	if (is_late && world->options.beyond > 0 && run->phase != PHASE_FAULTS) {
 		world->statistics.quorums_lost++;
 		return false;
@@ -429,6 +433,38 @@ end_with_rejoins(struct run *run)
 	run->world.is_over = true;
 }
 
+/* The checks of the whole run, and the scenarios that follow it. */
+static void
+finish(struct run *run)
+{
+	struct world *world = &run->world;
+
+	if (!world->has_failed)
+		oracle_at_end(world->oracle);
+	if (!world->has_failed)
+		put_back_at_end(world->put_back);
+	if (!world->has_failed && !world->has_forgotten)
+		check_history(world);
+	if (!world->has_failed && world->options.ordered_reads)
+		check_ordered(world);
+	if (!world->has_failed && world->options.living > 0)
+		living_check(world->living);
+	if (!world->has_failed && !world->has_forgotten && world->seed % 16 == 0)
+		check_search(world);
+	if (!world->has_failed && world->backup != NULL && !world->living->chronicle->has_gap)
+		restore_backup(run);
+	if (!world->has_failed && sites_has_scenario(world))
+		run_sites(run);
+	if (!world->has_failed && world->restore == NULL)
+		change_addresses(run);
+	if (!world->has_failed && world->rejoin != NULL)
+		end_with_rejoins(run);
+	if (!world->has_failed && world->restore == NULL)
+		end_with_crash_loops(run);
+	if (!world->has_failed && world->restore == NULL)
+		end_with_divergence(run);
+}
+
 static void
 tell(struct world *world)
 {
@@ -469,30 +505,10 @@ run_seed(uint64_t seed, const struct options *options, bool is_tracing, bool rep
 	enter(run, PHASE_FAULTS, options->duration_ms * 1000);
 	go(run);
 	world->is_over = true;
-	if (!world->has_failed)
-		oracle_at_end(world->oracle);
-	if (!world->has_failed)
-		put_back_at_end(world->put_back);
-	if (!world->has_failed && !world->has_forgotten)
-		check_history(world);
-	if (!world->has_failed && world->options.ordered_reads)
-		check_ordered(world);
-	if (!world->has_failed && world->options.living > 0)
-		living_check(world->living);
-	if (!world->has_failed && !world->has_forgotten && seed % 16 == 0)
-		check_search(world);
-	if (!world->has_failed && world->backup != NULL && !world->living->chronicle->has_gap)
-		restore_backup(run);
-	if (!world->has_failed && sites_has_scenario(world))
-		run_sites(run);
-	if (!world->has_failed && world->restore == NULL)
-		change_addresses(run);
-	if (!world->has_failed && world->rejoin != NULL)
-		end_with_rejoins(run);
-	if (!world->has_failed && world->restore == NULL)
-		end_with_crash_loops(run);
-	if (!world->has_failed && world->restore == NULL)
-		end_with_divergence(run);
+	if (!world->has_failed && world->hosts[0]->needs_recovery)
+		check_recovery_run(world->hosts[0]);
+	else
+		finish(run);
 	if (world->has_failed && report)
 		tell(world);
 	memset(result, 0, sizeof *result);

@@ -149,6 +149,27 @@ memory_list(struct disk *base, const char *path, void (*each)(void *context, con
 	return SYNOD_OK;
 }
 
+/* Names are whole paths, so those below a directory change with it. */
+static void
+rename_below(struct memory_disk *disk, const char *from, const char *to)
+{
+	size_t size = strlen(from);
+
+	for (size_t i = 0; i < disk->visible.count;) {
+		const char *path = disk->visible.names[i].path;
+		char old[512], new[1024];
+
+		if (strncmp(path, from, size) != 0 || path[size] != '/') {
+			i++;
+			continue;
+		}
+		snprintf(old, sizeof old, "%s", path);
+		snprintf(new, sizeof new, "%s%s", to, old + size);
+		memory_change_names(disk, old, new, disk->visible.names[i].inode);
+		i = 0;
+	}
+}
+
 static int
 memory_rename(struct disk *base, const char *from, const char *to)
 {
@@ -161,6 +182,8 @@ memory_rename(struct disk *base, const char *from, const char *to)
 	if (disk_fate(disk, "rename", from, &error) == FATE_FAILED)
 		return error;
 	memory_change_names(disk, from, to, inode);
+	if (inode->is_directory)
+		rename_below(disk, from, to);
 	return error;
 }
 
@@ -184,6 +207,13 @@ memory_free_bytes(struct disk *base, const char *path, uint64_t *bytes)
 	(void)path;
 	*bytes = unused_bytes(memory(base));
 	return SYNOD_OK;
+}
+
+static int
+memory_identify(struct disk *base, const char *path, uint64_t *id)
+{
+	*id = (uintptr_t)memory_names_find(&memory(base)->visible, path);
+	return *id != 0 ? SYNOD_OK : SYNOD_NOT_FOUND;
 }
 
 /* The inode of PATH, made if FLAGS say so. */
@@ -435,6 +465,7 @@ memory_disk_new(uint64_t seed)
 		.rename = memory_rename,
 		.remove = memory_remove,
 		.free_bytes = memory_free_bytes,
+		.identify = memory_identify,
 		.lock = memory_lock,
 		.open = memory_open,
 		.why = memory_why,

@@ -180,6 +180,10 @@ fail_copy(const struct writing *writing, int error, const struct synod_copy *cop
 	if (error == SYNOD_LIMIT || error == SYNOD_BUSY)
 		return cli_refuse(writing->name, error, copy->message,
 		                  "try again later, or use a faster connection");
+	if (error == SYNOD_CORRUPT)
+		return cli_refuse(writing->name, error, copy->message,
+		                  "if this is the only member, stop it and run `synodd --recover`, "
+		                  "which saves intact nodes; see DAMAGE in synodd(8)");
 	if (copy->message[0])
 		return cli_refuse(writing->name, error, copy->message, error_hint(error));
 	return cli_fail(writing->cli, writing->name, error, NULL);

@@ -120,9 +120,9 @@ describe_problem(const struct member *member, char *text, size_t size)
 	bool is_hung = state == READINESS_JOURNAL_HUNG || state == READINESS_DATABASE_HUNG;
 	const char *problem = NULL;
 
-	if (is_hung)
+	if (is_hung || state == READINESS_MISSING_FILES)
 		problem = readiness_text(state);
-	else if (member->disk.is_full)
+	else if (member->disk.is_full && !member->disk.has_missing_files)
 		problem = "disk full: rejecting all writes";
 	else if (member->disk.is_low)
 		problem = "disk nearly full: rejecting writes that add data";

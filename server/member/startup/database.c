@@ -12,6 +12,8 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 
+#define EXTRACTED "namespace.db.extracted"
+
 static int
 install_snapshot(struct member *member, char *why)
 {
@@ -28,6 +30,46 @@ install_snapshot(struct member *member, char *why)
 	return error;
 }
 
+/* The database can be rebuilt from another member, or from a journal that was never trimmed. */
+static bool
+can_rebuild(struct member *member)
+{
+	char path[STARTUP_PATH_SIZE];
+
+	startup_path(&member->options, "journal", path);
+	return member->has_others || journal_begins_at_first(member->options.disk, path);
+}
+
+void
+startup_remove_extracted(const struct member_options *options)
+{
+	char path[STARTUP_PATH_SIZE];
+
+	startup_path(options, EXTRACTED "-wal", path);
+	options->disk->ops->remove(options->disk, path);
+	startup_path(options, EXTRACTED, path);
+	options->disk->ops->remove(options->disk, path);
+}
+
+/* Continue with a copy of the intact rows.  The damaged database stays as it is. */
+static int
+open_extracted(const struct member_options *options, struct opened *opened, char *why)
+{
+	char path[STARTUP_PATH_SIZE];
+	struct database *copy;
+	int error;
+
+	startup_remove_extracted(options);
+	startup_path(options, EXTRACTED, path);
+	error = database_open(path, options->vfs, &copy, why);
+	if (!error)
+		error = extract_rows(opened->database, copy, &opened->extraction, why);
+	database_close(error ? copy : opened->database);
+	if (!error)
+		opened->database = copy;
+	return error;
+}
+
 static int
 open_state(struct member *member, struct opened *opened, char *why)
 {
@@ -37,6 +79,9 @@ open_state(struct member *member, struct opened *opened, char *why)
 
 	startup_path(&member->options, "namespace.db", path);
 	error = database_open(path, member->options.vfs, &opened->database, why);
+	if (!error && opened->is_recovery && !can_rebuild(member) &&
+	    extract_is_needed(opened->database))
+		error = open_extracted(&member->options, opened, why);
 	if (error)
 		return error;
 	if (options.hold_bytes == 0)
@@ -46,16 +91,6 @@ open_state(struct member *member, struct opened *opened, char *why)
 	if (error == SYNOD_CORRUPT && damage_describe(database_handle(opened->database), damage))
 		snprintf(why, MEMBER_WHY_SIZE, "%.512s: %s", path, damage);
 	return error;
-}
-
-/* The database can be rebuilt from another member, or from a journal that was never trimmed. */
-static bool
-can_rebuild(struct member *member)
-{
-	char path[STARTUP_PATH_SIZE];
-
-	startup_path(&member->options, "journal", path);
-	return member->has_others || journal_begins_at_first(member->options.disk, path);
 }
 
 int
@@ -73,8 +108,9 @@ startup_open_database(struct member *member, struct opened *opened, char *why)
 		if (opened->database)
 			damage_log(database_handle(opened->database));
 		snprintf(why + used, MEMBER_WHY_SIZE - used,
-		         "; no other member has a copy and the journal has been trimmed: restore "
-		         "the newest backup, see synodd(8), DAMAGE");
+		         "; no other member has a copy and the journal has been trimmed: %s"
+		         "restore the newest backup, see synodd(8), DAMAGE",
+		         opened->is_recovery ? "" : "run `synodd --recover`, or ");
 		return error;
 	}
 	log_error("%s: moving the database aside and rebuilding it from the journal or from "

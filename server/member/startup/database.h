@@ -10,6 +10,9 @@ int startup_resume_snapshot(struct member *member, struct opened *opened, char *
 
 int startup_open_database(struct member *member, struct opened *opened, char *why);
 
+/* Remove the temporary database of a recovery, once it is closed. */
+void startup_remove_extracted(const struct member_options *options);
+
 /* The callbacks of struct executor_options.  CONTEXT is the member. */
 int startup_reopen(void *context, struct namespace **namespace, struct database **database);
 int startup_set_aside(void *context);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/member/pledges.h"
+#include "server/member/startup/database.h"
 #include "server/member/startup/recovery_replay.h"
 #include "server/member/startup/startup.h"
 #include "server/member/state.h"
@@ -114,6 +115,8 @@ static void
 close_member(struct member *member, struct opened *opened, const struct disk_file *lock)
 {
 	startup_undo(member, opened);
+	if (opened->extraction != EXTRACTION_NONE)
+		startup_remove_extracted(&member->options);
 	if (member->lock && member->lock != lock)
 		member->lock->ops->close(member->lock);
 	free(member);
@@ -146,6 +149,7 @@ open_member(const struct member_options *options, const struct identity *identit
 	member->options.restore = NULL;
 	why[0] = '\0';
 	refusal[0] = '\0';
+	opened->is_recovery = true;
 	int error = startup_open(member, opened, why);
 	if (error && !is_usable(error, opened)) {
 		close_member(member, opened, lock);
@@ -183,7 +187,9 @@ last_slot(const struct opened *opened)
 	uint64_t applied = namespace_applied(opened->namespace);
 	const struct journal_recovered *recovered = &opened->recovered;
 
-	if (!opened->journal || recovered->length < applied || recovered->first_slot > applied + 1)
+	if (!opened->journal || recovered->length < applied ||
+	    recovered->first_slot > applied + 1 ||
+	    opened->extraction == EXTRACTION_WITHOUT_SESSIONS)
 		return applied;
 	return recovered->length;
 }
@@ -220,6 +226,7 @@ recovery_look(const struct member_options *options, struct recovery *recovery, c
 	};
 	recovery->applied = namespace_applied(opened.namespace);
 	recovery->last = last_slot(&opened);
+	recovery->extraction = opened.extraction;
 	recovery->wall_ms = newest_ms(&opened.recovered);
 	recovery_find_crashes(options, &opened, recovery);
 	memcpy(recovery->known, pledges_of(member, 0), sizeof recovery->known);

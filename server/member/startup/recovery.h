@@ -27,6 +27,7 @@
 #include "server/executor/crash_loop.h"
 #include "server/member/member.h"
 #include "server/paxos/durable.h"
+#include "server/storage/backup/extract.h"
 
 #define RECOVERY_ASIDE "before-recovery"
 #define RECOVERY_SAVED "recovered.db"
@@ -35,10 +36,11 @@
 struct recovery {
 	bool is_interrupted; /* an earlier recovery was: go on, nothing else is filled in */
 	struct identity identity;
-	struct durable_state held; /* the log; of several directories, recovery_compare() */
-	uint64_t applied;          /* slots in the database: certainly chosen */
-	uint64_t last;             /* the last slot that can be kept */
-	uint64_t wall_ms;          /* when the newest value was proposed; 0: unknown */
+	struct durable_state held;  /* the log; of several directories, recovery_compare() */
+	uint64_t applied;           /* slots in the database: certainly chosen */
+	uint64_t last;              /* the last slot that can be kept */
+	uint64_t wall_ms;           /* when the newest value was proposed; 0: unknown */
+	enum extraction extraction; /* from a damaged database */
 	/* The most that each member's disk is known here to have held, as identity.members. */
 	struct durable_state known[MEMBERS_MAX];
 	/* A start would be refused, and why; "": it would not. */

@@ -3,6 +3,7 @@
 #define SERVER_MEMBER_STARTUP_STARTUP_H
 
 #include "server/member/member.h"
+#include "server/storage/backup/extract.h"
 #include "server/storage/database/database.h"
 #include "server/storage/journal/journal.h"
 #include "server/storage/space.h"
@@ -11,7 +12,9 @@
 
 /* What startup_open() has opened.  The journal writer and the executor take it over. */
 struct opened {
-	bool takes_part; /* input: other members can supply what the journal has lost */
+	bool takes_part;            /* input: other members can supply what the journal has lost */
+	bool is_recovery;           /* input: DATABASE may be a temporary copy of a damaged one */
+	enum extraction extraction; /* of that copy */
 	struct identity_store *identity_store;
 	struct journal *journal;
 	struct journal_recovered recovered;

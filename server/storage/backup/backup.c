@@ -291,6 +291,9 @@ backup_open(const char *path, const char *vfs, int flags, sqlite3 **db, char *wh
 {
 	int result = sqlite3_open_v2(path, db, flags | SQLITE_OPEN_NOMUTEX, vfs);
 
+	/* A recovery completes a file that still has a WAL, which then needs no shared memory. */
+	if (result == SQLITE_OK && (flags & SQLITE_OPEN_READWRITE) != 0)
+		result = sqlite3_exec(*db, "PRAGMA locking_mode=EXCLUSIVE", NULL, NULL, NULL);
 	if (result == SQLITE_OK)
 		result = sqlite3_exec(*db, BACKUP_SETTINGS, NULL, NULL, NULL);
 	return result == SQLITE_OK ? SYNOD_OK : backup_fault(*db, path, result, why);

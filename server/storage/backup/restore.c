@@ -121,8 +121,8 @@ move_to(sqlite3 *db, uint64_t slot, uint64_t revision_offset)
 	return run_sql(db, sql);
 }
 
-static int
-update_state_hash(sqlite3 *db, char *why)
+int
+restore_update_state_hash(sqlite3 *db, char *why)
 {
 	struct namespace *namespace;
 	struct state_hash hash = {0};
@@ -206,7 +206,7 @@ remove_old_ensemble(sqlite3 *db, const struct backup_facts *facts, char *why)
 	namespace_close(namespace);
 	if (!error)
 		error = move_to(db, applied, offset);
-	return error ? error : update_state_hash(db, why);
+	return error ? error : restore_update_state_hash(db, why);
 }
 
 static int
@@ -243,7 +243,7 @@ begin_new_ensemble(sqlite3 *db, uint64_t wall_ms, char *why)
 	         wall_ms, RECORD_RESTORED);
 	if (!error)
 		error = run_sql(db, sql);
-	return error ? error : update_state_hash(db, why);
+	return error ? error : restore_update_state_hash(db, why);
 }
 
 /* ---- copying ---- */

@@ -57,6 +57,9 @@ int restore_finish(const char *database, const char *vfs, uint64_t wall_ms, char
 /* Read the origin of DB.  Returns a result code of SQLite. */
 int restore_read_origin(sqlite3 *db, struct restore_origin *origin);
 
+/* Compute the state hash of DB from its rows, and store it. */
+int restore_update_state_hash(sqlite3 *db, char *why);
+
 /* Verify the backup at PATH, run both steps on a temporary copy, and check the result.  The copy
  * is a temporary database of SQLite, which leaves no file behind. */
 int restore_try(const char *path, uint64_t wall_ms, struct backup_facts *facts, char *why);

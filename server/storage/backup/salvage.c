@@ -135,7 +135,7 @@ salvage(struct disk *disk, struct database *database, const char *vfs, const cha
 	}
 	error = add_to(path, vfs, add, context, why);
 	if (error == SYNOD_OK)
-		error = backup_complete(path, facts, why);
+		error = backup_complete_in(path, vfs, facts, why);
 	if (error == SYNOD_OK)
 		error = sync_file(disk, path);
 	if (error && !why[0])

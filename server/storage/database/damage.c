@@ -190,6 +190,6 @@ damage_log(sqlite3 *db)
 		log_error(
 			"the write buffer is damaged: the latest changes of any node may be lost");
 	else if (count == 0)
-		log_warning("no node is affected: the damaged page holds history or sessions, or "
-		            "is unused");
+		log_warning("no node is affected, but backups fail: to save the nodes, stop the "
+		            "member and run `synodd --recover`; see DAMAGE in synodd(8)");
 }

@@ -234,6 +234,11 @@ bool journal_begins_at_first(struct disk *disk, const char *directory);
 /* Has it everything from the first slot on, as far as is known? */
 bool journal_is_whole(const struct journal *journal);
 
+/* Return true if a segment was deleted, moved or replaced, and write its PATH (1024 bytes).  Each
+ * call checks the current segment and one older one.  A missing one whose slots are all up to SLOT,
+ * and so in the database, only counts as damage: see journal_leave_damage(). */
+bool journal_find_missing(struct journal *journal, uint64_t slot, char *path);
+
 /*
  * Read committed entries FIRST .. FIRST+COUNT_MAX-1, at most BYTES_MAX bytes but
  * at least one entry.  *COUNT entries with one reference each; fewer at the end

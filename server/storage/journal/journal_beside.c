@@ -85,6 +85,8 @@ remove_files(struct journal *journal, struct journal_order *order)
 	while (order->removed < order->count && error == SYNOD_OK) {
 		journal_segment_path(journal, order->first + order->removed, path);
 		error = journal->disk->ops->remove(journal->disk, path);
+		if (error == SYNOD_NOT_FOUND) /* see journal_find_missing() */
+			error = SYNOD_OK;
 		order->removed += error == SYNOD_OK;
 	}
 	return error;

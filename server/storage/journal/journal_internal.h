@@ -16,6 +16,7 @@
 struct journal_segment {
 	struct disk_file *file;
 	uint32_t number;
+	uint64_t id;        /* see data_file_is_missing() */
 	uint64_t position;  /* of the next batch */
 	uint64_t allocated; /* zero-filled durably up to here */
 	uint64_t limit;     /* it may grow to this size */
@@ -57,8 +58,9 @@ struct journal {
 	uint32_t closed_count, closed_capacity;
 	uint32_t closed_first;
 	uint64_t closed_bytes;
-	uint32_t older;  /* so many of them, the oldest, have not been read yet */
-	uint64_t origin; /* and the log begins behind this slot with them */
+	uint32_t checked; /* counts those that journal_find_missing() has found in place */
+	uint32_t older;   /* so many of them, the oldest, have not been read yet */
+	uint64_t origin;  /* and the log begins behind this slot with them */
 	uint64_t damaged_first, damaged_last; /* slots that cannot be read; 0: none is known */
 	bool ends_with_mark;
 	bool has_failed;

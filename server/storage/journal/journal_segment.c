@@ -63,8 +63,9 @@ check_free(struct journal *journal, uint64_t size)
 	uint64_t bytes;
 	int error = journal->disk->ops->free_bytes(journal->disk, journal->directory, &bytes);
 
+	/* A directory that was moved may come back: see journal_find_missing(). */
 	if (error != SYNOD_OK)
-		return SYNOD_IO;
+		return error == SYNOD_NOT_FOUND ? SYNOD_NO_SPACE : SYNOD_IO;
 	bool has_room = bytes >= journal->options.space_reserve &&
 	                bytes - journal->options.space_reserve >= size;
 	return has_room ? SYNOD_OK : SYNOD_NO_SPACE;

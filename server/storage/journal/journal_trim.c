@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/storage/data_files.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -119,6 +120,29 @@ journal_trim(struct journal *journal, uint64_t slot, uint64_t keep_bytes)
 	forget_window(journal);
 	return journal_give_order(
 		journal, &(struct journal_order){.first = journal->closed_first, .count = count});
+}
+
+bool
+journal_find_missing(struct journal *journal, uint64_t slot, char *path)
+{
+	uint64_t any = 0;
+
+	journal_segment_path(journal, journal->current.number, path);
+	if (data_file_is_missing(journal->disk, path, &journal->current.id))
+		return true;
+	if (journal->closed_count == 0)
+		return false;
+	uint32_t number = journal->closed_first + journal->checked % journal->closed_count;
+	uint64_t last = last_before(journal, number + 1);
+
+	journal_segment_path(journal, number, path);
+	if (last > journal_base(journal) && data_file_is_missing(journal->disk, path, &any)) {
+		if (last > slot)
+			return true;
+		journal_note_damage(journal, journal_base(journal) + 1, last);
+	}
+	journal->checked++;
+	return false;
 }
 
 uint64_t

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A member that loses its journal while it runs stops with status 1, or with the one that its supervisor wishes.
+# A member that cannot extend its journal stops with status 1, or with the one that its supervisor wishes.
 set -u
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -12,7 +12,7 @@ stops_with() {
 	member_spawn "$name" env "$@" "$SYNOD_BIN/synodd" --name "$name" --data "$ENSEMBLE_DIR/$name" --peers "$ENSEMBLE_PEERS" \
 		--clients "${MEMBER_CLIENTS[$name]}" --segment-bytes 1M
 	ensemble_agrees 30 || { echo "no member: $(tail -n 3 "$ENSEMBLE_DIR/$name.log")"; exit 1; }
-	mv "$ENSEMBLE_DIR/$name/journal" "$ENSEMBLE_DIR/$name.gone"
+	mkdir "$ENSEMBLE_DIR/$name/journal/00000002.seg"
 	for _ in {1..20}; do # until the segment is full
 		member_runs "$name" || break
 		"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" --timeout 2 put /x <"$ENSEMBLE_DIR/much" >/dev/null 2>&1

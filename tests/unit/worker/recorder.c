@@ -48,6 +48,8 @@ struct fixture {
 	char why[512];
 };
 
+static uint64_t journal_keep = 1; /* of the next fixture */
+
 /* ---- the world around it ---- */
 
 static struct fixture *
@@ -152,7 +154,7 @@ open_recorder(struct fixture *fixture)
 		.mode = ACTOR_MANUAL,
 		.identity = first_identity(),
 		.clock = &fixture->clock,
-		.journal_keep = 1,
+		.journal_keep = journal_keep,
 		.member = fixture->member,
 		.fatal = on_fatal,
 		.context = fixture,
@@ -724,6 +726,67 @@ the_journal_is_trimmed_once_the_first_release_is_left_behind(void **state)
 }
 
 static void
+fill_segments(struct fixture *fixture)
+{
+	begin(fixture);
+	post_level(fixture);
+	for (unsigned i = 0; i < 20; i++) {
+		post_append_of_size(fixture, 60000);
+		run(fixture);
+		tick_after(fixture, 10);
+	}
+	fixture->durable_count = 0;
+}
+
+static void
+a_missing_segment_pauses_the_journal_until_it_is_back(void **state)
+{
+	static const char path[] = "data/journal/00000002.seg";
+	struct fixture *fixture = fixture_new();
+	struct disk *disk = fixture->disk;
+
+	(void)state;
+	fill_segments(fixture);
+	assert_int_equal(disk->ops->rename(disk, path, "data/away"), SYNOD_OK);
+	for (unsigned i = 0; i < 10; i++)
+		tick_after(fixture, 100);
+	post_append(fixture);
+	tick_after(fixture, 600);
+	assert_true(fixture->is_full);
+	assert_int_equal(fixture->durable_count, 0);
+
+	assert_int_equal(disk->ops->rename(disk, "data/away", path), SYNOD_OK);
+	tick_after(fixture, 100);
+	assert_false(fixture->is_full);
+	assert_int_equal(fixture->durable_count, 1);
+	assert_int_equal(fixture->fatal_count, 0);
+	fixture_free(fixture);
+}
+
+static void
+the_journal_starts_after_a_deleted_segment_that_the_database_has(void **state)
+{
+	(void)state;
+	/* With the small limit, trimming gets there first. */
+	for (journal_keep = PLENTY_BYTES; journal_keep > 0; journal_keep /= PLENTY_BYTES) {
+		struct fixture *fixture = fixture_new();
+		struct disk *disk = fixture->disk;
+
+		fill_segments(fixture);
+		recorder_trim(fixture->recorder, fixture->length);
+		assert_int_equal(disk->ops->remove(disk, "data/journal/00000003.seg"), SYNOD_OK);
+		for (unsigned i = 0; i < 10; i++)
+			tick_after(fixture, 100);
+		assert_int_equal(fixture->space_count, 0);
+		if (journal_keep == 1)
+			assert_null(memory_disk_content(disk, "data/journal/00000004.seg").bytes);
+		assert_int_equal(restart(fixture, CRASH_KEEP).length, fixture->length);
+		fixture_free(fixture);
+	}
+	journal_keep = 1;
+}
+
+static void
 a_journal_that_has_filled_the_disk_is_trimmed_and_resumes(void **state)
 {
 	struct fixture *fixture = fixture_new();
@@ -794,6 +857,8 @@ main(void)
 		cmocka_unit_test(tells_how_long_its_slowest_syncs_take),
 		cmocka_unit_test(the_journal_is_trimmed_once_the_first_release_is_left_behind),
 		cmocka_unit_test(the_journal_begins_behind_damage_that_the_database_has),
+		cmocka_unit_test(a_missing_segment_pauses_the_journal_until_it_is_back),
+		cmocka_unit_test(the_journal_starts_after_a_deleted_segment_that_the_database_has),
 	};
 
 	alarm(120);
