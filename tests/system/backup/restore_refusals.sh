@@ -100,7 +100,7 @@ mv "$data" "$out/restored"
 # The journal of a restored member begins after the backup, so it cannot replace the database.
 use_data "$out/restored"
 damage_table meta
-start_fails 'the journal has been trimmed: restore the newest backup'
+start_fails 'the journal has been trimmed: .*restore the newest backup'
 use_data "$out/restored"
 rm "$data"/namespace.db*
 start_fails 'the database ends at slot 0: put the current namespace.db back'
