@@ -1,4 +1,4 @@
-// Registration, lookup, an election and a lock. Run it with `make example-typescript`, or with synod-client installed:
+// Registration, lookup, an election and a lock. Run it with `make example-typescript`, or with the package installed:
 //
 //     tsc --target es2022 --module node16 --types node tour.mts && node tour.mjs
 import { once } from 'node:events';
