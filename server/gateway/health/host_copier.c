@@ -214,13 +214,16 @@ examine_all(struct host_copier *copier)
 	catalog_each_instance(copier->view, NULL, examine, copier);
 }
 
-/* Return the address of an alias or the name of a node if ENTRY is such a record, or else NULL. */
-static const char *
-host_of_record(const struct catalog_instance *entry)
+/* Return true if ENTRY, which may be NULL, is the record of a node or an alias. */
+static bool
+examine_host(struct host_copier *copier, const struct catalog_instance *entry)
 {
-	if (catalog_is_alias(entry))
-		return entry->instance.id + 1;
-	return entry != NULL && entry->is_node && entry->is_listed ? entry->node : NULL;
+	if (entry == NULL || !entry->is_node || !(entry->is_listed || catalog_is_alias(entry)))
+		return false;
+	catalog_each_on_host(copier->view,
+	                     catalog_is_alias(entry) ? entry->instance.id + 1 : entry->node,
+	                     examine, copier);
+	return true;
 }
 
 static void
@@ -235,12 +238,11 @@ on_update(void *context, const struct catalog_update *update)
 	for (size_t i = 0; i < update->transition_count; i++) {
 		const struct catalog_instance *before = update->transitions[i].before;
 		const struct catalog_instance *after = update->transitions[i].after;
-		const char *host = host_of_record(host_of_record(after) != NULL ? after : before);
 
-		if (host != NULL)
-			catalog_each_on_host(copier->view, host, examine, copier);
-		else if (after != NULL)
+		if (after != NULL && !after->is_node)
 			examine(copier, after);
+		else if (!examine_host(copier, after))
+			examine_host(copier, before);
 	}
 	if (update->is_reset)
 		examine_all(copier);
