@@ -228,7 +228,7 @@ def a_login_succeeds_soon(address, kind, name):
     deadline = time.monotonic() + 60
     while (result := outcome(address, mechanism_of(kind, name))) != wire.OK:
         assert result == "closed" and time.monotonic() < deadline, result
-        time.sleep(0.3)
+        time.sleep(1)  # each attempt counts as a failure
 
 
 @check
@@ -245,14 +245,14 @@ def a_change_ends_only_changed_logins(address):
     (DIRECTORY / "secrets").write_bytes(b'\xef\xbb\xbf# new\r\nkafka: "new secret"\r\nsuper:super-secret\r\n')
     users = DIRECTORY / "users"
     users.write_text(users.read_text().replace("SYNOD.TEST:hbase", "SYNOD.TEST:reader"))
-    a_login_succeeds_soon(address, "digest", "kafka:new secret")
+    assert outcome(address, digest("kafka", "new secret")) in ("closed", wire.OK)
     deadline = time.monotonic() + 60
     while not (is_closed_by(kafka, wire.ping()) and is_closed_by(hbase, wire.ping())):
         assert time.monotonic() < deadline and not is_closed_by(admin, wire.ping())
         time.sleep(0.1)
     assert is_closed_by(late, wire.sasl(token))
     admin.ok(wire.get_data("/apps"))
-    assert outcome(address, digest("kafka")) in (wire.AUTH_FAILED, "closed")  # the attempts above may be throttled
+    assert outcome(address, digest("kafka")) == wire.AUTH_FAILED
     connect(address, digest("kafka", "new secret")).ok(wire.set_data("/apps", b""))
     assert connect(address, kerberos("hbase")).call(wire.set_data("/apps", b"")).error == wire.NO_AUTH
 
