@@ -15,11 +15,13 @@
 #define REMEMBERED_MS     30000 /* an idle connection's state */
 
 /* Many flows in one queue lose packets, and some then starve.  So each has a minimum cost. */
-#define COST_BYTES_MIN (512U << 10)
-#define COST_BYTES_MAX (DATA_SIZE_MAX + BUDGET_ORDINARY)
-#define WINDOW_BYTES   (COST_BYTES_MAX + COST_BYTES_MIN)
-#define COUNTED_MS     5000 /* a message counts against the window for at most this long */
-#define ABSENT_MS      100  /* a waiter that has not asked for this long is skipped */
+#define COST_BYTES_MIN  (512U << 10)
+#define COST_BYTES_MAX  (DATA_SIZE_MAX + BUDGET_ORDINARY)
+#define WINDOW_BYTES    (COST_BYTES_MAX + COST_BYTES_MIN)
+#define COUNTED_MS      5000 /* a message counts against the window for at most this long */
+#define ABSENT_MS       100  /* a waiter that has not asked for this long is skipped */
+
+#define VALIDITY_FACTOR 8 /* see still_counts() */
 
 /* The bytes that were delivered in the last periods. */
 struct meter {
@@ -142,8 +144,7 @@ stop_waiting(struct transfer *transfer)
 }
 
 /* Packets pass through the queue of an idle interface too, and a connection that resends lost ones
- * has few in a full queue.  So a report stays valid for as long as the message had waited by then.
- */
+ * has few in a full queue.  So a report stays valid in proportion to the message's age by then. */
 static bool
 still_counts(struct transfer *transfer, uint64_t now_ms)
 {
@@ -156,7 +157,8 @@ still_counts(struct transfer *transfer, uint64_t now_ms)
 		transfer->queued_ms = now_ms;
 	else if (delay !=
 	         STREAM_DELAY_NONE) /* NONE: a filter has not passed it to the socket yet */
-		return now_ms - transfer->queued_ms < transfer->queued_ms - transfer->written_ms;
+		return now_ms - transfer->queued_ms <
+		       VALIDITY_FACTOR * (transfer->queued_ms - transfer->written_ms);
 	return true;
 }
 

@@ -222,7 +222,7 @@ the_interface_counts_as_full_while_lost_packets_are_resent(void **state)
 	shared_rate_bytes = 20 * MB / 8;
 	report(STREAM_DELAY_INTERFACE);
 	want(0, 10, 1, UNLIMITED);
-	while (peers[0].wanted > 0 || peers[0].queued_bytes > MB / 2)
+	while (peers[0].wanted > 0 || peers[0].queued_bytes > MB * 4 / 5)
 		step();
 	peers[0].delay = STREAM_DELAY_NETWORK;
 	while (peers[0].queued_bytes > MB / 5)
