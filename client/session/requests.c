@@ -603,7 +603,9 @@ reason_of(const struct session *session, const struct backlog *backlog, const st
 {
 	if (cancel_is_called(&call->cancel))
 		return SYNOD_CANCELLED;
-	if (backlog->trouble_error == SYNOD_OK || session->uplink.state != UPLINK_UP)
+	if (session->uplink.state != UPLINK_UP)
+		return session->trouble.error == SYNOD_BUSY ? SYNOD_BUSY : SYNOD_TIMEOUT;
+	if (backlog->trouble_error == SYNOD_OK)
 		return SYNOD_TIMEOUT;
 	return trouble_meaning(session, backlog->trouble_error);
 }

@@ -152,8 +152,11 @@ trouble_look(struct session *session)
 		session->log.has_absence = true;
 		session_log(session, SYNOD_LOG_WARNING, "no member is responding: %s", text);
 	}
-	session_note_trouble(session, uplink_is_rejected(uplink) ? uplink->error : SYNOD_TIMEOUT,
-	                     text);
+	/* Gateways take BUSY to mean that their watches are still connected. */
+	bool is_refused = uplink_is_rejected(uplink) ||
+	                  (uplink->error == SYNOD_BUSY && !session->options.is_shared);
+
+	session_note_trouble(session, is_refused ? uplink->error : SYNOD_TIMEOUT, text);
 }
 
 /* What is awaited may turn into trouble without anything happening. */

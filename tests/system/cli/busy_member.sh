@@ -32,7 +32,7 @@ is_full() {
 until_true is_full
 for command in status doctor upgrade 'resolve web' 'get /' 'host list'; do
 	# shellcheck disable=SC2086 # a command and its argument
-	! synod --timeout 1 $command >"$out/busy" 2>&1 || fail "$command succeeded"
-	! grep -i 'quorum\|cannot reach\|start .synodd' "$out/busy" || fail "$command blames the wrong cause"
+	exits 1 synod --timeout 2 $command >"$out/busy" 2>&1 # not 7, which means no quorum
+	! grep -i 'quorum\|cannot reach\|are running\|start .synodd' "$out/busy" || fail "$command blames the wrong cause"
 	grep -qi 'busy\|too many\|connection limit' "$out/busy" || fail "$command does not name the cause: $(cat "$out/busy")"
 done
