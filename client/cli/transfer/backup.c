@@ -111,12 +111,11 @@ open_temporary(struct writing *writing)
 	writing->part = backup_temporary_name();
 	writing->file = mkostemp(writing->part, O_CLOEXEC);
 	if (writing->file < 0) {
-		int code = cli_fail_system(writing->part, errno);
-
+		cli_fail_system(writing->part, errno);
 		fputs("  set TMPDIR to a directory with enough free space for the backup\n",
 		      stderr);
 		free(writing->part);
-		return code;
+		return EXIT_ERROR;
 	}
 	set_signals(writing);
 	return 0;
@@ -184,6 +183,10 @@ fail_copy(const struct writing *writing, int error, const struct synod_copy *cop
 		return cli_refuse(writing->name, error, copy->message,
 		                  "if this is the only member, stop it and run `synodd --recover`, "
 		                  "which saves intact nodes; see DAMAGE in synodd(8)");
+	if (error == SYNOD_RETRY || error == SYNOD_NO_QUORUM)
+		return cli_refuse(writing->name, error, copy->message,
+		                  "without a quorum, add --at-least with the highest revision in "
+		                  "`synod status`; that backup may lack the latest writes");
 	if (copy->message[0])
 		return cli_refuse(writing->name, error, copy->message, error_hint(error));
 	return cli_fail(writing->cli, writing->name, error, NULL);

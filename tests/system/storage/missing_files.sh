@@ -68,7 +68,16 @@ fi
 until_true has_no_leader
 synod backup --timeout 120 "$out/saved.db"
 
-for name in a b c l; do
+# With a voter down, no revision is known to be the last, and the error says how to save the data anyway.
+revision=$(awk '$1 ~ /^[abc]$/ { print $5 }' "$out/status" | sort -n | tail -n 1)
+member_kill "$first"
+advises_at_least() {
+	! synod backup --timeout 1 "$out/unconfirmed.db" 2>"$out/advice" && has "$out/advice" 'add --at-least'
+}
+until_true advises_at_least
+synod backup --timeout 120 --at-least "$revision" "$out/unconfirmed.db"
+
+for name in "${others[@]}" l; do
 	member_kill "$name"
 done
 for name in a b c; do
