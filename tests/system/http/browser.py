@@ -37,7 +37,7 @@ class Browser:
         os.close(to_browser)
         os.close(from_browser)
         self.number, self.session, self.rest = 0, None, b""
-        self.faults, self.password_dialogs, self.dialog_text = [], 0, ""
+        self.faults, self.password_dialogs, self.dialog_text, self.question = [], 0, "", ""
         target = self.ask("Target.createTarget", url="about:blank")["targetId"]
         self.session = self.ask("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         for part in "Page", "Runtime", "Log":
@@ -64,6 +64,7 @@ class Browser:
 
     def react(self, event, parameters):
         if event == "Page.javascriptDialogOpening":
+            self.question = parameters["message"]
             self.tell("Page.handleJavaScriptDialog", accept=True, promptText=self.dialog_text)
         elif event == "Fetch.requestPaused":
             self.tell("Fetch.continueRequest", requestId=parameters["requestId"])

@@ -163,6 +163,7 @@ def instances_say_why_they_fail():
     show("#/services/web/broken", "This instance is malformed")
     browser.press("Deregister")
     browser.see("This instance is not registered", "removed")
+    assert browser.question == "Deregister broken?"
     # Nothing listens on port 1 of the test's own loopback interface.
     ADMIN.ok("PUT", "/v1/services/probed/one", {"port": 1, "checks": [
         {"kind": "tcp", "target": "127.0.0.1:1", "interval_ms": 1000}, {"kind": "ttl", "ttl_ms": 600000}]})
@@ -213,6 +214,14 @@ def hosts_are_drained_and_do_not_look_like_an_outage() -> None:
     assert len(ADMIN.ok("GET", "/v1/health/service/sql?passing")) == 1
     ADMIN.ok("PUT", "/v1/catalog/deregister", {"Node": "db/1"})
     browser.see("No instance is on this host")
+
+
+def deregistering_warns_that_an_agent_undoes_it() -> None:
+    ADMIN.ok("PUT", "/v1/agent/service/register", {"Name": "owned", "Port": 80})
+    show("#/services/owned/" + ADMIN.ok("GET", "/v1/inventory/owned")["records"][0]["id"], "Consul ID")
+    browser.press("Deregister")
+    browser.see("This instance is not registered")
+    assert "it will return: drain it" in browser.question
 
 
 def hosts_with_cloud_names_fit_and_show_their_node_checks() -> None:
@@ -501,6 +510,7 @@ TESTS = (
     instances_say_why_they_fail,
     an_instance_of_a_program_is_drained_and_becomes_suspect,
     hosts_are_drained_and_do_not_look_like_an_outage,
+    deregistering_warns_that_an_agent_undoes_it,
     hosts_with_cloud_names_fit_and_show_their_node_checks,
     protection_says_what_lookups_return,
     large_values_are_shortened_and_compared_on_request,

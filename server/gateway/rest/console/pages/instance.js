@@ -49,7 +49,7 @@ const EVENTS_SHOWN = 30;
  * @param {string} path  /SERVICE/ID
  * @param {ServiceRecord} record
  */
-function actions(path, { id, instance }) {
+function actions(path, { id, instance, consul_id }) {
   const node = joinPath("/services", path);
   /** @type {(route: string, method: string, done: string, body?: string) => Promise<string>} */
   const send = (route, method, done, body) => request(apiUrl(route, path), { method, body }).then(() => done);
@@ -58,13 +58,14 @@ function actions(path, { id, instance }) {
     if (reason === null) return undefined;
     return send("/v1/drains", "PUT", "Drained.", JSON.stringify(reason ? { reason } : {}));
   };
+  const warning = " If a running agent registered it, it will return: drain it, or deregister it at that agent.";
+  const question = `Deregister ${id}?${consul_id ? warning : ""}`;
   const mayDrain = instance && may("write", node);
   const isDraining = instance?.state === "draining";
   return toolbar(
     mayDrain && !isDraining && actionButton("Drain", drain),
     mayDrain && isDraining && actionButton("Undrain", () => send("/v1/drains", "DELETE", "Undrained.")),
-    may("delete", node) &&
-      dangerButton("Deregister", `Deregister ${id}?`, () => send("/v1/services", "DELETE", "Deregistered.")),
+    may("delete", node) && dangerButton("Deregister", question, () => send("/v1/services", "DELETE", "Deregistered.")),
   );
 }
 
