@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "server/agent/forward/channel.h"
+#include "server/agent/forward/upstreams.h"
 #include "server/agent/registry/state.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
@@ -43,6 +44,7 @@ static struct {
 } client;
 
 static struct agent agent;
+static struct upstreams upstreams;
 static struct registry *registry;
 static char directory[256], state_path[300], why[AGENT_WHY_SIZE];
 static const char *generation, *node;
@@ -280,7 +282,8 @@ set_up(void **state)
 	clock_real()->ops = &ops;
 	contact = CONTACT_READY;
 	snprintf(directory, sizeof directory, "%s/registry-XXXXXX", scratch_root());
-	agent = (struct agent){.data = mkdtemp(directory), .credentials = strdup("own")};
+	agent = (struct agent){
+		.data = mkdtemp(directory), .credentials = strdup("own"), .upstreams = &upstreams};
 	snprintf(state_path, sizeof state_path, "%s/registrations.json", directory);
 	event_loop_init(&agent.loop, false);
 	generation = "first";

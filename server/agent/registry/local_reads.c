@@ -1,12 +1,14 @@
-/* Answers the reads of a token's own services and checks while no member does. */
+/* Answers the reads of a token's own services and checks, and of the node, while no member does. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/agent/forward/upstreams.h"
 #include "server/agent/registry/state.h"
 #include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/filter/filter.h"
+#include "server/gateway/consul/self.h"
 #include "shared/base/json_writer.h"
 
 #define HEAD_FORMAT "HTTP/1.1 200 OK\r\nContent-Type: %s\r\nX-Consul-KnownLeader: false\r\n\r\n"
@@ -240,6 +242,24 @@ write_rows(struct view *view, enum registry_action action, const char *name)
 	return worst;
 }
 
+/* The members tell this much to anyone.  Returns false while a value is unknown. */
+static bool
+write_self(struct json_writer *json, const struct agent *agent)
+{
+	json_open(json, "Config", '{');
+	json_string(json, "Datacenter", agent->upstreams->datacenter);
+	json_string(json, "NodeName", agent->identity.node);
+	json_string(json, "NodeID", agent->identity.id);
+	json_string(json, "Version", CONSUL_VERSION);
+	json_close(json, '}');
+	json_open(json, "Member", '{');
+	json_string(json, "Name", agent->identity.node);
+	json_string(json, "Addr", agent->identity.address);
+	json_close(json, '}');
+	write_copy(json, "Stats", NULL, "{}"); /* `consul info` requires it */
+	return agent->upstreams->datacenter[0] != '\0' && agent->identity.address[0] != '\0';
+}
+
 static void
 respond(struct agent_request *http, const struct view *view, enum aggregate worst)
 {
@@ -266,10 +286,10 @@ local_reads_respond(const struct registry_request *request)
 	enum registry_action action = request->route->action;
 	struct view view = {.registry = request->registry,
 	                    .credentials = request->credentials,
-	                    .has_keys = action == ACTION_SERVICES || action == ACTION_CHECKS};
+	                    .has_keys = action < ACTION_HEALTH_BY_ID};
 	char *filter = view.has_keys ? agent_request_parameter(request->http, "filter") : NULL;
 	char why[FILTER_ERROR_SIZE] = "";
-	enum aggregate worst;
+	enum aggregate worst = AGGREGATE_PASSING;
 
 	if (filter != NULL && filter[0] != '\0')
 		view.filter = consul_filter_new(
@@ -282,7 +302,10 @@ local_reads_respond(const struct registry_request *request)
 	}
 	if (action != ACTION_HEALTH_BY_ID)
 		json_open(&view.json, NULL, view.has_keys ? '{' : '[');
-	worst = write_rows(&view, action, request->id);
+	if (action == ACTION_SELF)
+		view.is_owner = write_self(&view.json, request->registry->agent);
+	else
+		worst = write_rows(&view, action, request->id);
 	if (action != ACTION_HEALTH_BY_ID)
 		json_close(&view.json, view.has_keys ? '}' : ']');
 	if (view.is_owner)

@@ -41,6 +41,7 @@ static const struct registry_route routes[] = {
 	{"check/update/", WRITE, true, ACTION_REPORT, ENTRY_CHECK, NULL},
 	{"services", READ, .action = ACTION_SERVICES},
 	{"checks", READ, .action = ACTION_CHECKS},
+	{"self", READ, .action = ACTION_SELF},
 	{"health/service/id/", READ, true, .action = ACTION_HEALTH_BY_ID},
 	{"health/service/name/", READ, true, .action = ACTION_HEALTH_BY_NAME},
 };

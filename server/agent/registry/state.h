@@ -35,6 +35,7 @@ enum registry_action {
 	ACTION_REPORT,
 	ACTION_SERVICES,
 	ACTION_CHECKS,
+	ACTION_SELF,
 	/* For these, status 503 is an answer. */
 	ACTION_HEALTH_BY_ID,
 	ACTION_HEALTH_BY_NAME,
@@ -215,7 +216,7 @@ void reports_note_drain(struct registry *registry, const char *id, const cJSON *
 
 /* ---- local_reads.c ---- */
 
-/* Respond, unless the token has registered nothing that REQUEST asks for. */
+/* Respond, unless REQUEST asks for something that is unknown, or not its token's. */
 bool local_reads_respond(const struct registry_request *request);
 
 /* ---- requests.c ---- */

@@ -2,7 +2,7 @@
  * Keeps the registry in the file registrations.json of the data directory:
  *
  *   {"format": 1, "generation": "...", "boot": "...", "identity": "...", "directory": "2049:17",
- *    "networks": "any", "drains": {"web": "..."},
+ *    "networks": "any", "datacenter": "dc1", "drains": {"web": "..."},
  *    "entries": [ENTRY...], "pending": [ENTRY...], "host": [ENTRY]}
  *
  *   ENTRY: {"kind": "check", "body": "{...}", "credentials": "...", "origin": "...", "lost": false,
@@ -25,6 +25,7 @@
 #include <sys/stat.h>
 
 #include "server/agent/forward/data_file.h"
+#include "server/agent/forward/upstreams.h"
 #include "server/agent/registry/state.h"
 #include "server/base/log.h"
 #include "server/gateway/consul/agent/fields.h"
@@ -125,6 +126,7 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 	cJSON *json = cJSON_Parse(text);
 	const cJSON *drains = definition_object(json, "drains", error), *item;
 	const char *networks = cJSON_GetStringValue(definition_field(json, "networks"));
+	struct upstreams *members = registry->agent->upstreams;
 	char directory[REGISTRY_TEXT_SIZE];
 
 	if (definition_integer(json, "format", error) != FORMAT)
@@ -132,6 +134,8 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s",
 	         definition_string(json, "generation", error));
 	snprintf(registry->boot, REGISTRY_TEXT_SIZE, "%s", definition_string(json, "boot", error));
+	snprintf(members->datacenter, sizeof members->datacenter, "%s",
+	         definition_string(json, "datacenter", error));
 	/* The lock on the directory shows that the writer has stopped, unless this is a copy. */
 	if (strcmp(registry->boot, registry->current_boot) == 0 &&
 	    strcmp(definition_string(json, "directory", error),
@@ -238,6 +242,7 @@ encode(const struct registry *registry)
 	cJSON_AddStringToObject(json, "boot", registry->boot);
 	cJSON_AddStringToObject(json, "identity", registry->identity);
 	cJSON_AddStringToObject(json, "directory", name_directory(registry, directory));
+	cJSON_AddStringToObject(json, "datacenter", registry->agent->upstreams->datacenter);
 	if (registry->networks != NULL)
 		cJSON_AddStringToObject(json, "networks", registry->networks);
 	cJSON_AddItemReferenceToObject(json, "drains", registry->drains);

@@ -18,6 +18,11 @@ def warning_of(*arguments: str) -> str:
     return subprocess.run([os.environ["ENSEMBLE_SYNOD"], *arguments], check=True, capture_output=True, text=True).stderr
 
 
+def describe_self(agent: Agent) -> list[str]:
+    own = agent.get("self", BOB)
+    return [*(own["Config"][name] for name in ("Datacenter", "NodeName", "NodeID", "Version")), own["Member"]["Addr"]]
+
+
 def a_node_check_uses_the_token_file(agent: Agent) -> None:
     token = agent.files / "agent.token"
     token.write_text(synod("user", "token", "host"))
@@ -62,7 +67,7 @@ def local_reads_equal_those_of_the_members(agent: Agent) -> None:
         found = [agent.get(path, ANN) for path in READS]
         found[0].pop("web", None)  # another token's
         found[1].pop("web", None)
-        return found
+        return [*found, describe_self(agent)]
 
     before = read_all()
     shell("member_kill a")
@@ -80,10 +85,12 @@ def changes_during_an_outage_arrive(agent: Agent) -> None:
     agent.put("check/update/late", {"Status": "warning", "Output": "slow"}, ANN)
     agent.put("service/maintenance/late?enable=true&reason=a%26b", token=ANN)
     agent.put("maintenance?enable=true")
+    own = describe_self(agent)
     agent.kill()
     agent.start()
     wait_until(lambda: agent.ask("GET", "/livez")[0] == 200)
     wait_until(lambda: agent.get("checks")["web"]["Status"] == "passing")
+    assert describe_self(agent) == own
     assert agent.ask("GET", "/v1/agent/health/service/id/late?format=text", token=ANN) == (503, "maintenance")
     shell("start_member a")
     expect(api="critical", late="warning", web="passing", forbidden=None, _node_maintenance="critical",
