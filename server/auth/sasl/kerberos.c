@@ -50,7 +50,8 @@ problem_of(const struct keytab *keytab, krb5_error_code code, const char *messag
 	switch (code) {
 	case KRB5KRB_AP_ERR_BADKEYVER:
 	case KRB5KRB_AP_ERR_NOKEY: return NO_KEY;
-	/* The message names the ticket's server.  A ticket for another service is wrong. */
+	/* Wrong unless the message names our service.  A recreated principal reuses versions. */
+	case KRB5KRB_AP_ERR_BAD_INTEGRITY:
 	case KRB5KRB_AP_ERR_NOT_US: return strstr(message, keytab->service) != NULL ? NO_KEY : NULL;
 	case KRB5KRB_AP_ERR_SKEW:
 	case KRB5KRB_AP_ERR_TKT_NYV: return SKEW;

@@ -82,6 +82,17 @@ rm "$ENSEMBLE_DIR/a/kerberos.rcache"
 check login kerberos hbase hbase
 until_true is_healthy
 
+# A principal that is created again has another key with the same version.
+echo "delprinc -force zookeeper/localhost
+addprinc -randkey zookeeper/localhost
+ktadd -k $SASL_DIR/recreated.keytab zookeeper/localhost" | sasl_kadmin SYNOD.TEST
+check login kerberos hbase closed
+until_true has "$log" 'kvno 2 .*cannot decrypt'
+until_true doctor_says '^FAIL  a: sasl: .*lacked the key'
+mv "$SASL_DIR/recreated.keytab" "$SASL_DIR/zookeeper.keytab"
+check login kerberos hbase hbase
+until_true is_healthy
+
 # The KDC has a new key before the member has.
 cp "$SASL_DIR/zookeeper.keytab" "$SASL_DIR/new.keytab"
 echo "ktadd -k $SASL_DIR/new.keytab zookeeper/localhost" | sasl_kadmin SYNOD.TEST
