@@ -19,11 +19,12 @@ all: programs libraries ## build synodd, synod, synod-agent and libsynod into bu
 programs: $(B)/synodd $(B)/synod $(B)/synod-agent ## only the programs
 
 # As many jobs as processors unless the command line says otherwise, each one's output in one piece.
+# The demo and the examples print as they run.
 ifeq ($(MAKELEVEL),0)
 ifeq ($(filter -j%,$(MAKEFLAGS)),)
 MAKEFLAGS += -j$(shell nproc 2>/dev/null || echo 2)
 endif
-MAKEFLAGS += --output-sync=target
+MAKEFLAGS += --output-sync=$(if $(filter demo example-%,$(MAKECMDGOALS)),none,target)
 endif
 MAKEFLAGS += --no-print-directory --no-builtin-rules
 
@@ -144,7 +145,7 @@ $(B)/synod-agent: $(B)/obj/server/agent/main.o $(call archives,agent gateway jso
 
 .PHONY: demo
 demo: deps-demo programs shared-library ## run a small system through failures; KEEP=1 leaves it running
-	+$(Q)SYNOD_BIN=$(B) KEEP=$(KEEP) bash examples/demo/run.sh
+	$(Q)SYNOD_BIN=$(B) KEEP=$(KEEP) bash examples/demo/run.sh
 
 .PHONY: clean
 clean: ## remove everything that was built
