@@ -103,6 +103,7 @@ class SpringCloudTest {
     @Test
     void switchesTurnRegistrationOff() {
         assertDoesNotRegister(Worker.class, "spring.cloud.service-registry.auto-registration.enabled=false");
+        assertDoesNotRegister(Worker.class, "spring.cloud.service-registry.enabled=false");
         assertDoesNotRegister(Worker.class, "spring.cloud.discovery.enabled=false");
         assertDoesNotRegister(Unregistered.class, AS_SHOP);
     }

@@ -90,7 +90,11 @@ public class SynodAutoConfiguration {
     static class DiscoveryConfiguration {
         @Bean
         @ConditionalOnProperty(
-                name = {"synod.registration.enabled", "spring.cloud.service-registry.auto-registration.enabled"},
+                name = {
+                    "synod.registration.enabled",
+                    "spring.cloud.service-registry.enabled",
+                    "spring.cloud.service-registry.auto-registration.enabled"
+                },
                 matchIfMissing = true)
         Registrar synodRegistrar(SynodClient client, SynodProperties properties, ApplicationContext context) {
             return new Registrar(client, properties.registration(), context);
