@@ -464,8 +464,8 @@ def test_a_child_leaves_the_parent_alone(ensemble, path):
         def is_forked(call):
             try:
                 call()
-            except synod.Forked:
-                return True
+            except synod.Forked as error:
+                return str(error).count("was forked") == 1
 
         def child():
             assert is_forked(lambda: parent.get("/")) and is_forked(lambda: parent.session)

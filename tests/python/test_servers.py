@@ -42,6 +42,14 @@ def report(lock=Depends(report_lock)):
     return client.put("/report", "done", guard=lock)
 """
 
+ENDLESS_STREAM = """
+from fastapi.responses import StreamingResponse
+
+@app.get("/stream")
+def stream(lock=Depends(report_lock)):
+    return StreamingResponse("line\\n" for _ in iter(int, 1))
+"""
+
 
 def block(heading, language):
     page = pathlib.Path("docs/using/python.md").read_text()
@@ -158,6 +166,17 @@ def test_overlapping_fastapi_requests_take_turns(start, client, tmp_path, progra
             fetch(port, "GET", "/")
         revisions = {request.result() for request in requests}
     assert len(revisions) == count
+
+
+def test_a_dependency_holds_its_lock_until_the_caller_of_a_stream_disconnects(start, client, tmp_path):
+    heading, request, path = FASTAPI
+    (tmp_path / "main.py").write_text(block(heading, "python") + ENDLESS_STREAM)
+    serve(start, client, heading, 8050)
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", 8050, timeout=WAIT)) as connection:
+        connection.request("GET", "/stream")
+        assert connection.getresponse().readline() == b"line\n"
+        assert len(children(client, path)) == 1
+    fetch(8050, *request)
 
 
 def connections(port):

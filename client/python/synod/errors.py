@@ -45,7 +45,7 @@ class Error(Exception):
         self.name = self.hint = text = ""
         if self.code is not None:
             self.name, self.hint, text = _name(self.code).decode(), _hint(self.code).decode(), _text(self.code).decode()
-        super().__init__(": ".join(part for part in (about, text, message) if part))
+        super().__init__(": ".join(part for part in (about, text, message != text and message) if part))
 
     def __reduce__(self) -> "tuple[object, ...]":
         return _restore, (type(self), self.args), vars(self)
