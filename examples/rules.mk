@@ -8,12 +8,13 @@ $(EXAMPLES): $(B)/examples/%: examples/c/%.c $(EXAMPLE_INPUTS)
 	$(call say,LD   $@)
 	$(Q)$(CC) -I$(B)/include $(REAL_CFLAGS) $(REAL_LDFLAGS) -o $@ $< $(B)/libsynod.a $(LIBS_client) $(LIBS_shared)
 
-# The C++ header, with warnings as strict as its users may have.
+# The C++ header, with warnings as strict as its users may have.  With ASan, g++ 12 takes std::optional for uninitialized.
 CXX_EXAMPLES := $(patsubst examples/cpp/%.cc,$(B)/examples/%,$(wildcard examples/cpp/*.cc))
 $(CXX_EXAMPLES): $(B)/examples/%: examples/cpp/%.cc $(EXAMPLE_INPUTS) | deps-test
 	@mkdir -p $(@D)
 	$(call say,LD   $@)
 	$(Q)$(CXX) -std=c++17 -Wall -Wextra $(if $(filter 1,$(WERROR)),-Werror) -isystem $(B)/include \
+		$(if $(filter asan,$(FLAVOUR)),-Wno-maybe-uninitialized) \
 		$(FLAVOUR_CFLAGS_$(FLAVOUR)) $(REAL_LDFLAGS) -o $@ $< $(B)/libsynod.a $(LIBS_client) $(LIBS_shared)
 
 .PHONY: examples
