@@ -1188,8 +1188,8 @@ struct synod_lock_options {
 };
 
 /*
- * Acquire the lock at PATH.  Waiters are served in order of arrival.  A lock needs one watch, and
- * fails with SYNOD_LIMIT if that is refused.  *LOCK is set on SYNOD_OK, with on_acquired before any
+ * Acquire the lock at PATH.  Waiters are served in order of arrival.  A lock that cannot share the
+ * session's watch may fail with SYNOD_LIMIT.  *LOCK is set on SYNOD_OK, with on_acquired before any
  * callback.  Free it with synod_lock_release(), which also stops waiting.
  *
  * Requests for one path on one handle are granted one at a time, in order, even for shared locks
