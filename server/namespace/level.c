@@ -11,7 +11,8 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-static const char *const releases[] = {"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"};
+static const char *const releases[] = {"0.1.0", "0.2.0", "0.3.0", "0.4.0",
+                                       "0.5.0", "0.6.0", "0.7.0"};
 static const uint8_t numbers[] = {0, 1, 2, 3, 4, 5, 6};
 
 _Static_assert(sizeof releases / sizeof releases[0] == LEVEL_NEWEST + 1, "a release for each");
