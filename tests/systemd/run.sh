@@ -154,15 +154,16 @@ run_agent() {
 	on "$ADMIN" sh -c 'sed -i s/^#SYNOD/SYNOD/ /etc/default/synod-agent && systemctl enable --now synod-agent'
 	eventually prints '^Not serving: .*tls_passwords' property "$ADMIN" synod-agent StatusText
 	on "$A" sh -c 'echo "tls_passwords = on" >>/etc/synod.conf && systemctl restart synodd'
-	eventually prints '^Serving as agent$' property "$ADMIN" synod-agent StatusText
+	eventually prints "^Serving as agent; .*the agent's token" property "$ADMIN" synod-agent StatusText # it has none yet
 	synod user add web <<<passphrase
 	synod access grant web all /services
 	token=$(synod user token web)
-	jq -n --arg token "$token" '{enable_local_script_checks: true, service: {name: "web", $token,
+	jq -n --arg token "$token" '{enable_local_script_checks: true, acl: {tokens: {agent: $token}}, service: {name: "web", $token,
 		check: {args: ["sh", "-c", "id -un | grep -x synod-agent && ping -c1 10.0.0.1"], interval: "1s"}}}' |
 		install -m 640 /dev/stdin "$root/etc/synod-agent.d/web.json"
 	on "$ADMIN" systemctl reload synod-agent
 	eventually has_passing_instance "$token"
+	eventually prints '^Serving as agent$' property "$ADMIN" synod-agent StatusText
 
 	step "a bad file fails a reload, is in the status, and does not let an upgrade stop the agent"
 	echo 'service {' >"$root/etc/synod-agent.d/bad.hcl"
