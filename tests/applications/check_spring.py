@@ -1,4 +1,4 @@
-"""Three instances of examples/compatibility/spring register themselves, call each other and follow their configuration."""
+"""Three instances of examples/compatibility/spring register, call each other and follow their configuration."""
 
 import itertools
 import os

@@ -1,4 +1,4 @@
-"""The programs in examples/compatibility/java and examples/compatibility/node, together with each other and with native clients.
+"""The Java and Node programs in examples/compatibility, together with each other and with native clients.
 
 On Synod their user has permissions on two subtrees only.
 """
