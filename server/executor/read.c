@@ -150,6 +150,9 @@ read_status(struct executor *executor, struct pending *pending)
 
 	if (executor_paused_slot(executor) != 0)
 		snprintf(half->problem, sizeof half->problem, "%s", executor->crash_loop.problem);
+	else if (executor->corruption_logged_ms != 0 && half->problem[0] == '\0')
+		snprintf(half->problem, sizeof half->problem,
+		         "the database is corrupt and cannot be repaired: see the log");
 	status_encode(&executor->result, half, executor->namespace, pending_user(pending),
 	              database_bytes(executor->database), watches_count(executor->watches));
 }

@@ -187,8 +187,10 @@ recover_reopen(struct executor *executor)
 	executor->scrub = (struct scrub){.interval_ms = executor->options.scrub_interval_ms};
 	executor->checkpointed = 0; /* it may be a different database */
 	executor->checkpoint_slot = 0;
-	if (executor->must_set_aside)
+	if (executor->must_set_aside) {
 		executor->is_corrupt = false;
+		executor->corruption_logged_ms = 0;
+	}
 	error = executor->must_set_aside ? executor->options.set_aside(executor->options.context)
 	                                 : SYNOD_OK;
 	if (!error) {
@@ -254,6 +256,7 @@ recover_install_snapshot(struct executor *executor, const struct snapshot_facts 
 		executor->promised = facts->promised;
 	executor->must_set_aside = false;
 	executor->is_corrupt = false;
+	executor->corruption_logged_ms = 0;
 	go_down(executor);
 	recover_reopen(executor);
 }

@@ -47,6 +47,7 @@ cp -a "$data" "$out/intact"
 damage node_era
 start
 refuses 1 'synodd --recover' backup --timeout 1 "$out/new.db"
+until_true eval 'synod doctor | grep "the database is corrupt"'
 setup_synod -q set /data/last acknowledged
 member_kill a
 recover --yes || fail "$(cat "$out/recover")"
