@@ -253,7 +253,7 @@ def test_the_released_programs_run(ensemble, client):
             assert threads.wait(WAIT) == 0
         finally:
             threads.kill()
-    for program in ("examples/python/quickstart.py", f"{RELEASED_PROGRAMS}/everything.py"):
+    for program in ("examples/quickstart.py", f"{RELEASED_PROGRAMS}/everything.py"):
         with start(ensemble, program) as process:
             try:
                 assert process.wait(WAIT) == 0, program
@@ -265,7 +265,7 @@ def test_the_released_module_works_with_this_library(ensemble, client, tmp_path)
     (tmp_path / "synod.py").write_text(released_file(RELEASED_MODULE))
     if client.exists("/quickstart"):
         client.delete("/quickstart", recursive=True)
-    with start(ensemble, "examples/python/quickstart.py", PYTHONPATH=os.fspath(tmp_path)) as process:
+    with start(ensemble, "examples/quickstart.py", PYTHONPATH=os.fspath(tmp_path)) as process:
         assert process.wait(WAIT) == 0
 
 
