@@ -83,7 +83,8 @@ returns web other
 [ "$(versions)" = "$(for version in $before; do echo $((version + 1)); done)" ] # the check names the new node
 synod host undrain c | grep -x 'undrained 10.0.0.3: 3 instances'
 returns web 'clients late other peers'
-until_true exits 3 synod get /services/@nodes/@10.5.0.3
+until_true eval '! synod ls /services/@nodes | grep -F @10.5.0.3'
+exits 3 synod get /services/@nodes/@10.5.0.3
 
 echo "Both interfaces refuse the same addresses."
 for address in 10.0.7 012.0.0.7 167772167 0xa.0.0.7 '10.0.0.7%20x' 'fe80::7%25lo'; do
