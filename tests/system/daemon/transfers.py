@@ -369,3 +369,6 @@ admin.put("/data/locks", parents=True)
 admin.put(SETTING)
 for each_point in options.points:
     measure(each_point)
+admin.close()
+for each_host in router, host, local_host:
+    each_host.close()  # the kernel would remove its link only after the next run may have begun
