@@ -86,12 +86,12 @@ tree = $(wildcard $(foreach folder,$(1),$(folder)/$(2) $(folder)/*/$(2) $(folder
 # Each layer is one archive.  tests/lint.sh checks which layers may include which.
 SERVER_FOLDERS := daemon config member executor worker auth watch network zookeeper storage namespace paxos base
 CLIENT_FOLDERS := cli json binding discovery record
-LAYERS         := agent gateway $(SERVER_FOLDERS) $(CLIENT_FOLDERS) client jute consul shared
+LAYERS         := agent gateway health $(SERVER_FOLDERS) $(CLIENT_FOLDERS) client jute consul shared
 SERVER_LAYERS  := $(SERVER_FOLDERS) jute consul shared
 LIBRARY_LAYERS := discovery record client
 
 sources = $(filter-out %/main.c,$(call tree,$(1),*.c))
-$(foreach layer,agent gateway $(SERVER_FOLDERS),$(eval SRC_$(layer) := $(call sources,server/$(layer))))
+$(foreach layer,agent gateway health $(SERVER_FOLDERS),$(eval SRC_$(layer) := $(call sources,server/$(layer))))
 $(foreach layer,$(CLIENT_FOLDERS),$(eval SRC_$(layer) := $(call sources,client/$(layer))))
 SRC_client := $(call sources,client/base client/session client/api client/recipes)
 SRC_jute   := $(call sources,shared/zookeeper)
@@ -129,7 +129,7 @@ $(B)/obj/client/cli/completion.o: $(wildcard etc/completions/*)
 # ---- programs ----
 
 # The gateways are clients of their own member, so the server contains the library.
-$(B)/synodd $(B)/synodd-crashing: $(B)/obj/server/daemon/main.o $(call archives,gateway json $(LIBRARY_LAYERS) $(SERVER_LAYERS))
+$(B)/synodd $(B)/synodd-crashing: $(B)/obj/server/daemon/main.o $(call archives,gateway health json $(LIBRARY_LAYERS) $(SERVER_LAYERS))
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_server) $(LIBS_client) $(LIBS_shared)
 
@@ -139,7 +139,7 @@ $(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli json $(LIBRARY_LAYERS
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_client) $(LIBS_cli) $(LIBS_shared)
 
 # It takes only what it uses from the archives, and needs few of the server's libraries.
-$(B)/synod-agent: $(B)/obj/server/agent/main.o $(call archives,agent gateway json $(LIBRARY_LAYERS) daemon namespace base consul shared)
+$(B)/synod-agent: $(B)/obj/server/agent/main.o $(call archives,agent gateway health json $(LIBRARY_LAYERS) daemon namespace base consul shared)
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) -Wl,--as-needed $(LIBS_server) $(LIBS_client) $(LIBS_shared)
 

@@ -23,7 +23,7 @@ includes() {
 
 # The layers that each layer may include, besides itself.  A subfolder that is not listed belongs to its parent.
 shared='shared/base shared/protocol shared/net shared/tls'
-library="client client/base $shared" # "client" itself: the public headers
+library="client client/internal client/base $shared" # "client" itself: the public headers
 storage="server/storage server/paxos server/namespace server/base $shared"
 network="server/network server/zookeeper shared/zookeeper $storage"
 gateway="server/gateway server/base client/json client/record $shared"
@@ -37,7 +37,8 @@ declare -A may_include=(
 	[shared/consul]='shared/base shared/protocol shared/net'
 	[shared/zookeeper]='shared/base shared/protocol'
 	[client]=''
-	[client/base]="client $shared"
+	[client/internal]="client $shared"
+	[client/base]="client client/internal $shared"
 	[client/json]="client $shared"
 	[client/session]=$library
 	[client/api]="client/session $library"
@@ -61,22 +62,22 @@ declare -A may_include=(
 	[server/gateway]=$gateway
 	[server/gateway/consul_format]="shared/consul $shared"
 	[server/gateway/catalog]="server/gateway/consul_format server/gateway/http $gateway"
-	[server/gateway/health]=$catalog
+	[server/health]=$catalog
 	[server/gateway/dns]=$catalog
 	[server/gateway/http]=$gateway
-	[server/gateway/rest]="server/gateway/http server/gateway/health $catalog"
-	[server/gateway/consul]="server/gateway/http server/gateway/health $catalog"
+	[server/gateway/rest]="server/gateway/http server/health $catalog"
+	[server/gateway/consul]="server/gateway/http server/health $catalog"
 	[server/daemon]="server/gateway/http server/gateway/rest server/gateway/consul server/gateway/dns server/gateway
-		server/gateway/catalog server/gateway/health server/config server/member server/auth server/zookeeper server/base $shared"
+		server/gateway/catalog server/health server/config server/member server/auth server/zookeeper server/base $shared"
 	[server/agent/config]="server/gateway/consul_format server/base $shared"
 	[server/agent/forward]="server/gateway/http server/gateway/dns server/gateway/consul_format $gateway"
-	[server/agent/registry]="server/agent/forward server/agent/config server/gateway/consul server/gateway/health server/gateway/http $catalog"
+	[server/agent/registry]="server/agent/forward server/agent/config server/gateway/consul server/health server/gateway/http $catalog"
 	[server/agent]="server/agent/registry server/agent/forward server/agent/config server/daemon server/gateway/consul_format $gateway"
 )
 
 # What the gateways may use of the client library, besides the layers above.
-gateway_headers='client/synod.h client/discovery.h client/local.h client/lease_grant.h client/lease_renew.h
-	client/watch_resume.h client/discovery/instance/instance_update.h client/discovery/health/http_transfer.h
+gateway_headers='client/synod.h client/discovery.h client/internal/local.h client/internal/lease_grant.h client/internal/lease_renew.h
+	client/internal/watch_resume.h client/discovery/instance/instance_update.h client/discovery/health/http_transfer.h
 	client/discovery/health/check_run.h'
 
 # tsort names the layers of a cycle, and ignores a layer that lists itself.
@@ -96,7 +97,7 @@ find_layer() {
 # There are thousands of includes: nothing here starts a process.
 check_layer() {
 	local file=$1 included=$2 own layer
-	[[ $file != server/@(gateway|agent)/* || " $gateway_headers " != *[[:space:]]"$included"[[:space:]]* ]] || return
+	[[ $file != server/@(gateway|health|agent)/* || " $gateway_headers " != *[[:space:]]"$included"[[:space:]]* ]] || return
 	case $included in
 	schema.sql.h | schema_*.sql.h) return ;; # generated
 	server/storage/backup/backup.h | server/storage/backup/restore.h)
@@ -108,7 +109,7 @@ check_layer() {
 	server/namespace/rule_set.h)
 		[[ $file != server/gateway/catalog/* ]] || return # it only evaluates access rules
 		;;
-	server/network/link_transport.h | server/network/listening.h | server/storage/sqlite_setup.h)
+	server/network/peer/link_transport.h | server/network/listening.h | server/storage/sqlite_setup.h)
 		[ "$file" != server/daemon/main.c ] || return # set-up of the whole process
 		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too
@@ -151,7 +152,7 @@ check_includes() {
 		'<sasl/'*) check_library "$file" "$included" server/auth/sasl/exchange.c client/cli/transfer/zookeeper_sasl.c ;;
 		'<gssapi/'*) check_library "$file" "$included" 'server/auth/sasl/keytab.[ch]' ;;
 		'<confuse.h>') check_library "$file" "$included" server/config/file.c ;;
-		'<cjson'*) check_library "$file" "$included" 'client/cli/*' 'client/discovery/*' 'client/record/*' 'server/gateway/*' 'server/agent/*' ;;
+		'<cjson'*) check_library "$file" "$included" 'client/cli/*' 'client/discovery/*' 'client/record/*' 'server/gateway/*' 'server/health/*' 'server/agent/*' ;;
 		'<synod/'*) check_library "$file" "$included" 'examples/*' ;;
 		'<'*) ;;
 		*) check_layer "$file" "$included" ;;

@@ -1,5 +1,5 @@
 /* Copies of results, for blocking functions that are built on callbacks. */
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "client/session/result.h"
 
 static const char *

@@ -4,7 +4,7 @@
 
 #include "client/api/identify.h"
 #include "client/base/preferences.h"
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "client/session/session.h"
 
 struct synod {

@@ -1,7 +1,7 @@
 /* Leases that the handle keeps alive, as the application has them. */
 #include "client/api/submit.h"
-#include "client/lease_renew.h"
-#include "client/recipe_support.h"
+#include "client/internal/lease_renew.h"
+#include "client/internal/recipe_support.h"
 #include "shared/base/error.h"
 
 void

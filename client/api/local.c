@@ -1,5 +1,5 @@
 /* Waiting on a handle whose loop has no descriptor. */
-#include "client/local.h"
+#include "client/internal/local.h"
 
 #include <limits.h>
 

@@ -1,6 +1,6 @@
 /* The calls on nodes.  Each encodes and checks its request in the calling thread. */
 #include "client/api/submit.h"
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "client/session/pages.h"
 #include "client/session/request.h"
 #include "shared/base/error.h"

@@ -1,6 +1,6 @@
 /* The calls on owners and locks: leases, other sessions, contending. */
 #include "client/api/submit.h"
-#include "client/lease_grant.h"
+#include "client/internal/lease_grant.h"
 #include "client/session/request.h"
 #include "shared/base/error.h"
 #include "shared/protocol/client_info.h"

@@ -5,7 +5,7 @@
  * the members' own addresses.  Resolving a name blocks, so a thread does that.  It may outlive the
  * handle, so it never calls it: a hook polls for its end.
  */
-#include "client/own_address.h"
+#include "client/internal/own_address.h"
 
 #include <arpa/inet.h>
 #include <signal.h>
@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "client/api/handle.h"
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "shared/net/address.h"
 #include "shared/net/source_address.h"
 #include "shared/net/wildcard.h"

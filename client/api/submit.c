@@ -1,7 +1,7 @@
 /* From the application's thread into the session's actor, and back. */
 #include "client/api/submit.h"
 
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "shared/base/error.h"
 
 int

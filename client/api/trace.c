@@ -1,7 +1,7 @@
 /* Traceparents as the application has them. */
 #include "client/session/trace.h"
 
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "client/synod.h"
 
 int

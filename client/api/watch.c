@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "client/api/handle.h"
-#include "client/recipe_support.h"
-#include "client/watch_resume.h"
+#include "client/internal/recipe_support.h"
+#include "client/internal/watch_resume.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
 

@@ -6,7 +6,7 @@
 #include "client/api/handle.h"
 #include "client/binding/encode.h"
 #include "client/binding/internal.h"
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "shared/base/clock.h"
 
 /* Log lines may fill only this much of the queue, so that they never displace other events. */

@@ -6,7 +6,7 @@
 #include "client/binding/call.h"
 #include "client/binding/client.h"
 #include "client/binding/encode.h"
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "client/recipes/recipes.h"
 
 #define WARNING_SIZE 1024

@@ -6,7 +6,7 @@
 
 #include "client/binding/binding.h"
 #include "client/binding/encode.h"
-#include "client/watch_listener.h"
+#include "client/internal/watch_listener.h"
 
 struct bound_watch {
 	struct binding_object object;

@@ -1,7 +1,7 @@
 /* The blocking queue, barrier and counter of synod.h: each starts a task and waits for it. */
 #include <stdlib.h>
 
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "client/recipes/monitor.h"
 #include "client/recipes/recipes.h"
 

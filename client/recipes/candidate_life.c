@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/local.h"
-#include "client/recipe_support.h"
+#include "client/internal/local.h"
+#include "client/internal/recipe_support.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 

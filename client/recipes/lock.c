@@ -7,7 +7,7 @@
 
 #include "client/base/cancel.h"
 #include "client/base/lock_path.h"
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "shared/base/descriptor.h"
 #include "shared/protocol/path.h"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "client/recipes/lock.h"
 #include "shared/base/clock.h"
 

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "client/base/cancel.h"
-#include "client/local.h"
+#include "client/internal/local.h"
 
 int
 monitor_init(struct monitor *monitor, struct synod *synod)

@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/local.h"
-#include "client/recipe_support.h"
+#include "client/internal/local.h"
+#include "client/internal/recipe_support.h"
 #include "client/recipes/children.h"
 #include "client/recipes/queue_item.h"
 #include "client/recipes/queue_scan.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "shared/base/clock.h"
 #include "shared/base/descriptor.h"
 

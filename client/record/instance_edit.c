@@ -456,7 +456,7 @@ instance_record_undrain(struct instance_record *record, char *why)
 			why, SYNOD_BAD_ARGUMENT,
 			"the instance's program is draining by itself, or its library is too old "
 			"to end a drain: restart the program instead");
-	/* A missing state would keep the drain: see server/namespace/drain.h. */
+	/* A missing state would keep the drain: see server/namespace/discovery/drain.h. */
 	record->has_null_state = record->is_draining && is_curator;
 	record->is_draining = false;
 	record->maintenance = NULL;

@@ -5,7 +5,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "client/session/session.h"
 
 struct synod_hook {

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <sys/eventfd.h>
 
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
 

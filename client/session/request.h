@@ -2,7 +2,7 @@
 #ifndef CLIENT_SESSION_REQUEST_H
 #define CLIENT_SESSION_REQUEST_H
 
-#include "client/register_call.h"
+#include "client/internal/register_call.h"
 #include "client/synod.h"
 #include "shared/protocol/protocol.h"
 

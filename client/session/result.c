@@ -77,7 +77,7 @@ result_stat(const struct node_stat *stat)
 		.token = stat->token,
 		.mode = stat->mode,
 		.acl_summary = stat->acl_summary,
-		/* See LOCAL_CZXID in client/local.h. */
+		/* See LOCAL_CZXID in client/internal/local.h. */
 		.reserved = {stat->imported.czxid, stat->imported.mzxid, stat->imported.pzxid},
 	};
 }

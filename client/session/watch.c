@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/internal/watch_listener.h"
 #include "client/session/session.h"
-#include "client/watch_listener.h"
 
 struct synod_watch *
 watch_new(struct session *session, const char *path, uint8_t scope,

@@ -8,7 +8,7 @@
 #define SERVER_AUTH_ALLOWANCES_H
 
 #include "server/namespace/namespace.h"
-#include "server/network/limits.h"
+#include "server/network/client/limits.h"
 #include "shared/base/actor.h"
 
 #define ALLOWANCES_ITEM    0x700

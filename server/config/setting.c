@@ -10,8 +10,8 @@
 
 #include "server/config/value.h"
 #include "server/namespace/namespace.h"
-#include "server/network/clients.h"
-#include "server/network/links.h"
+#include "server/network/client/clients.h"
+#include "server/network/peer/links.h"
 #include "server/storage/journal/journal.h"
 #include "server/storage/space.h"
 #include "shared/base/check.h"

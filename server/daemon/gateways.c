@@ -14,9 +14,9 @@
 #include "server/gateway/consul/legacy/legacy.h"
 #include "server/gateway/consul/session/monitor.h"
 #include "server/gateway/dns/dns.h"
-#include "server/gateway/health/checker.h"
 #include "server/gateway/http/server.h"
 #include "server/gateway/rest/rest.h"
+#include "server/health/checker.h"
 #include "shared/net/naming.h"
 
 static int

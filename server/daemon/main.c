@@ -34,7 +34,7 @@
 #include "server/member/startup/founding.h"
 #include "server/member/startup/joining.h"
 #include "server/member/startup/recovery.h"
-#include "server/network/link_transport.h"
+#include "server/network/peer/link_transport.h"
 #include "server/storage/sqlite_setup.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

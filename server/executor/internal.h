@@ -8,7 +8,7 @@
 #include "server/executor/ordered.h"
 #include "server/executor/readers.h"
 #include "server/namespace/history/holding.h"
-#include "server/network/flusher.h"
+#include "server/network/client/flusher.h"
 #include "server/storage/database/scrub.h"
 #include "server/watch/watches.h"
 

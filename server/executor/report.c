@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "server/executor/internal.h"
-#include "server/namespace/member.h"
+#include "server/namespace/membership/member.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/session/silence.h"
 #include "server/namespace/settings.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "client/synod.h"
 #include "server/base/log.h"
 #include "shared/base/check.h"

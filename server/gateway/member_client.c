@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "server/base/log.h"
 #include "shared/base/error.h"
 #include "shared/net/transport_local.h"

@@ -30,7 +30,7 @@ struct member_client {
 	struct client_identity identity;
 	struct event_loop *loop;     /* NULL after member_client_detach() */
 	unsigned session_timeout_ms; /* 0: the default */
-	bool wants_acl_changes;      /* see client/local.h */
+	bool wants_acl_changes;      /* see client/internal/local.h */
 	struct synod *synod;
 	struct event_loop *dispatcher; /* `loop` when the handle was opened; read by any thread */
 	TAILQ_ENTRY(member_client) scheduled_link;

@@ -11,7 +11,7 @@
 #include "server/member/peers.h"
 #include "server/member/proposals.h"
 #include "server/member/state.h"
-#include "server/namespace/readdress.h"
+#include "server/namespace/membership/readdress.h"
 #include "server/storage/used_peers.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -4,10 +4,11 @@
  * An entry of `peers` is an edit if it differs from the agreed address and has not had its effect
  * yet (server/storage/used_peers.h).  So an entry that `synod member move` has overtaken is none.
  *
- *   1. A member dials the others at their edited addresses (server/network/address_book.h).  If its
- *      own entry is an edit, it listens there and announces the move in FACTS.
- *   2. The leader records the announced moves (server/namespace/readdress.h).  A member's address
- *      changes only at its own request, and only if its certificate is valid for the new one.
+ *   1. A member dials the others at their edited addresses (server/network/peer/address_book.h). If
+ * its own entry is an edit, it listens there and announces the move in FACTS.
+ *   2. The leader records the announced moves (server/namespace/membership/readdress.h).  A
+ * member's address changes only at its own request, and only if its certificate is valid for the
+ * new one.
  *   3. An edit ends when the agreed address becomes the same, or is changed to another one.
  *
  * If `peers` keeps no address of the membership, either all members have moved, or this disk is a
@@ -29,8 +30,8 @@
 #ifndef SERVER_MEMBER_ADDRESSES_H
 #define SERVER_MEMBER_ADDRESSES_H
 
-#include "server/network/address_book.h"
-#include "server/network/links.h"
+#include "server/network/peer/address_book.h"
+#include "server/network/peer/links.h"
 #include "shared/protocol/fields.h"
 
 #define ADDRESSES_FACT_COUNT 2

@@ -3,7 +3,7 @@
 #define SERVER_MEMBER_CHANGES_H
 
 #include "server/namespace/namespace.h"
-#include "server/network/links.h"
+#include "server/network/peer/links.h"
 #include "server/paxos/paxos.h"
 
 struct member;

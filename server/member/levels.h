@@ -3,7 +3,7 @@
 #define SERVER_MEMBER_LEVELS_H
 
 #include "server/namespace/namespace.h"
-#include "server/network/links.h"
+#include "server/network/peer/links.h"
 
 struct member;
 

@@ -11,7 +11,7 @@
 
 #include <stdbool.h>
 
-#include "server/namespace/configuration.h"
+#include "server/namespace/membership/configuration.h"
 #include "shared/base/buffer.h"
 
 struct member;

@@ -3,7 +3,7 @@
 #define SERVER_MEMBER_PEERS_H
 
 #include "server/executor/executor.h"
-#include "server/network/links.h"
+#include "server/network/peer/links.h"
 #include "server/worker/recorder.h"
 
 struct member;

@@ -17,7 +17,7 @@
 #ifndef SERVER_MEMBER_PLACEMENT_H
 #define SERVER_MEMBER_PLACEMENT_H
 
-#include "server/network/clients.h"
+#include "server/network/client/clients.h"
 
 struct member;
 

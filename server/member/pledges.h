@@ -2,7 +2,7 @@
 #ifndef SERVER_MEMBER_PLEDGES_H
 #define SERVER_MEMBER_PLEDGES_H
 
-#include "server/network/links.h"
+#include "server/network/peer/links.h"
 #include "server/paxos/durable.h"
 #include "server/paxos/paxos.h"
 

@@ -30,7 +30,7 @@
 #include "server/member/request/about.h"
 #include "server/member/request/pending.h"
 #include "server/member/state.h"
-#include "server/network/copiers.h"
+#include "server/network/peer/copiers.h"
 #include "server/worker/fetcher.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

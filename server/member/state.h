@@ -20,7 +20,7 @@
 #include "server/member/startup/restoring.h"
 #include "server/member/starvation.h"
 #include "server/member/watchdog.h"
-#include "server/network/flusher.h"
+#include "server/network/client/flusher.h"
 #include "server/worker/keeper.h"
 #include "server/worker/recorder.h"
 

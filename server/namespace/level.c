@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "server/namespace/cache.h"
-#include "server/namespace/member.h"
-#include "server/namespace/node.h"
+#include "server/namespace/membership/member.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/cache.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

@@ -6,9 +6,9 @@
 #include <xxhash.h>
 
 #include "server/namespace/access/rules.h"
-#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 
 #define PATHS_MIN           32 /* a power of two */

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "server/namespace/member.h"
+#include "server/namespace/membership/member.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "server/namespace/node.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/upgrade_hold.h"

@@ -9,7 +9,7 @@
 #define SERVER_NETWORK_PENDING_H
 
 #include "server/namespace/namespace.h"
-#include "server/network/clients.h"
+#include "server/network/client/clients.h"
 #include "server/paxos/entry.h"
 #include "shared/protocol/trace.h"
 

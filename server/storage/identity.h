@@ -31,8 +31,8 @@
 #ifndef SERVER_STORAGE_IDENTITY_H
 #define SERVER_STORAGE_IDENTITY_H
 
-#include "server/namespace/configuration.h"
 #include "server/namespace/level.h"
+#include "server/namespace/membership/configuration.h"
 #include "server/paxos/ballot.h"
 #include "server/storage/disk.h"
 #include "shared/protocol/protocol.h"

@@ -1,5 +1,5 @@
 /* Sets, restores, removes and looks up path watches. */
-#include "server/namespace/node.h"
+#include "server/namespace/tree/node.h"
 #include "server/watch/path_table.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -28,7 +28,7 @@
 #define SERVER_WATCH_PATH_WATCHES_H
 
 #include "server/namespace/namespace.h"
-#include "server/network/flusher.h"
+#include "server/network/client/flusher.h"
 #include "server/network/pending.h"
 
 /* A watch is charged its path and this much, which covers the table's structures. */

@@ -14,7 +14,7 @@
  * meanwhile they get the present state, marked as compacted.
  *
  * A large state is sent in pieces from a spool (spool.h).  Large events and these pieces
- * take turns with other transfers (server/network/transfer_queue.h).
+ * take turns with other transfers (server/network/client/transfer_queue.h).
  *
  * On one connection an event precedes every answer that reflects it.  Publishing
  * comes before answering; and while a watch of a connection is catching up,
@@ -41,9 +41,9 @@
 #define SERVER_WATCH_WATCHES_H
 
 #include "server/namespace/namespace.h"
-#include "server/network/flusher.h"
+#include "server/network/client/flusher.h"
+#include "server/network/client/transfer_queue.h"
 #include "server/network/pending.h"
-#include "server/network/transfer_queue.h"
 #include "server/watch/path_watches.h"
 
 /* A connection with more output than this unsent is slow, unless another bound was set. */

@@ -3,7 +3,7 @@
  *
  * There are two implementations for real networks, with the same bytes on the wire:
  * sockets on epoll (shared/net/transport_epoll.h), for clients and for the port that
- * serves them, and nng's stream sockets (server/network/transport_nng.h), for links between
+ * serves them, and nng's stream sockets (server/network/peer/transport_nng.h), for links between
  * members.  The simulator has its own, and filters add TLS and in-process streams.
  *  A stream is an ordered, reliable pipe of bytes until it
  * closes; it says nothing of who is at the other end: HELLO does.

@@ -334,8 +334,8 @@ enum node_kind {
  * becomes suspect in that revision (a MODIFIED change with the cause EXPIRED and the
  * previous owner), and is judged when its owner's timeout has passed once more, at
  * most SUSPECT_MAX_MS later.  It is then deleted (EXPIRED), or kept for up to BRAKE_MS if it is
- * part of a mass expiry: see server/namespace/session/mass_expiry.h.  It is judged once.  Taking it
- * over with put ends the suspicion.
+ * part of a mass expiry: see server/namespace/discovery/mass_expiry.h.  It is judged once.  Taking
+ * it over with put ends the suspicion.
  */
 #define BRAKE_PERCENT  50
 #define BRAKE_MIN      3

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/health/address_rules.h"
-#include "server/gateway/health/grpc_health.h"
+#include "server/health/address_rules.h"
+#include "server/health/grpc_health.h"
 #include "shared/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-#include "server/namespace/configuration.h"
 #include "server/namespace/level.h"
+#include "server/namespace/membership/configuration.h"
 #include "shared/protocol/ensemble_settings.h"
 #include "shared/protocol/quota.h"
 

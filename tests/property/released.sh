@@ -20,6 +20,10 @@ for version in $(tested_releases "${RELEASED_VERSIONS[@]}"); do
 	# not this version's.
 	mkdir -p "$B/property-include"
 	ln -sfn "$RELEASES/$version"/{server,shared} "$B/property-include"
+	if [ "$level" -le 5 ]; then # these releases have the header in another folder
+		mkdir -p "$B/property-include/server/namespace/membership"
+		ln -sf ../configuration.h "$B/property-include/server/namespace/membership"
+	fi
 	# shellcheck disable=SC2086 # both variables hold several words
 	${CC:-cc} -std=c11 -D_GNU_SOURCE -O1 -fPIC -shared -I"$B/property-include" -I. -o "$library" \
 		tests/property/replica.c -Wl,-Bsymbolic,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free \

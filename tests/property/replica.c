@@ -3,11 +3,11 @@
 
 #include <stdlib.h>
 
-#include "server/namespace/configuration.h"
 #include "server/namespace/deferred/sweep.h"
 #include "server/namespace/history/holding.h"
 #include "server/namespace/history_limit.h"
 #include "server/namespace/level.h"
+#include "server/namespace/membership/configuration.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/hash_map.h"

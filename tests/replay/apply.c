@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "server/namespace/namespace.h"
-#if __has_include("server/namespace/hash.h")
-#include "server/namespace/hash.h"
+#if __has_include("server/namespace/tree/hash.h")
+#include "server/namespace/tree/hash.h"
 #include "shared/base/error.h"
 #else /* the layout of the first release */
 #include "server/namespace/internal.h"

@@ -7,7 +7,7 @@
 #include <xxhash.h>
 
 #include "server/member/state.h"
-#include "server/namespace/change.h"
+#include "server/namespace/history/change.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -6,7 +6,7 @@
 
 #include "server/namespace/access/quota_table.h"
 #include "server/namespace/access/quotas.h"
-#include "server/namespace/check_tree.h"
+#include "server/namespace/discovery/check_tree.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"

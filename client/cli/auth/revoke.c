@@ -19,7 +19,7 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/units.h"
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "shared/base/error.h"
 #include "shared/tls/tls_member.h"
 

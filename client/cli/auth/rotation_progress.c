@@ -8,7 +8,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/table.h"
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "shared/base/error.h"
 #include "shared/tls/tls_probe.h"
 

@@ -16,8 +16,8 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/table.h"
+#include "client/internal/local.h"
 #include "client/json/ensemble.h"
-#include "client/local.h"
 #include "shared/base/error.h"
 
 #define TOKEN_BYTES   16

@@ -5,7 +5,7 @@
 
 #include "client/cli/node/node_state.h"
 #include "client/cli/util/memory.h"
-#include "client/register_call.h"
+#include "client/internal/register_call.h"
 #include "shared/protocol/check_nodes.h"
 
 #define ATTEMPTS_MAX 5

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client/cli/service/discovery_words.h"
-#include "client/own_address.h"
+#include "client/internal/own_address.h"
 #include "shared/protocol/protocol.h"
 
 /* Checks of a program that has just been started should not take long to see it. */

@@ -5,7 +5,7 @@
 #include "client/cli/transfer/restore.h"
 #include "client/cli/util/acl_list.h"
 #include "client/cli/util/memory.h"
-#include "client/register_call.h"
+#include "client/internal/register_call.h"
 
 #define ATTEMPTS_MAX 5 /* for a node that other clients change meanwhile */
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client/cli/transfer/zookeeper_import.h"
-#include "client/local.h"
+#include "client/internal/local.h"
 
 const char *const zk_field_names[ZK_FIELD_COUNT] = {
 	"version", "cversion", "aversion", "ctime", "mtime", "czxid", "mzxid", "pzxid",

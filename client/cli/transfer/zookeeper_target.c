@@ -4,7 +4,7 @@
 
 #include "client/cli/transfer/zookeeper_import.h"
 #include "client/cli/util/memory.h"
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "shared/protocol/acl.h"
 
 #define ROOT_STEPS_AT_ONCE 500

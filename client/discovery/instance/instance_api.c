@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client/discovery/instance/instance_update.h"
-#include "client/own_address.h"
+#include "client/internal/own_address.h"
 #include "client/record/instance_error.h"
 #include "client/record/record.h"
 #include "shared/net/wildcard.h"

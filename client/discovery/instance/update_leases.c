@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "client/discovery/instance/update_state.h"
-#include "client/lease_grant.h"
-#include "client/lease_renew.h"
+#include "client/internal/lease_grant.h"
+#include "client/internal/lease_renew.h"
 #include "client/record/instance_error.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"

@@ -1,7 +1,7 @@
 /* Chooses and sends the write of an update, and handles its result. */
 #include "client/discovery/instance/update_state.h"
+#include "client/internal/register_call.h"
 #include "client/record/instance_error.h"
-#include "client/register_call.h"
 #include "shared/protocol/check_nodes.h"
 
 /* A lease of this attempt can expire before the write; that of the registration stays missing. */

@@ -1,6 +1,6 @@
 /* Translates the requests of a registration's state machine into calls of the library. */
 #include "client/discovery/register/shell.h"
-#include "client/own_address.h"
+#include "client/internal/own_address.h"
 
 static struct synod_write_options
 service_node_options(const struct synod_service *service, struct synod_call call)

@@ -4,7 +4,7 @@
 
 #include "client/base/cancel.h"
 #include "client/discovery/register/shell.h"
-#include "client/own_address.h"
+#include "client/internal/own_address.h"
 #include "shared/base/descriptor.h"
 #include "shared/net/wildcard.h"
 

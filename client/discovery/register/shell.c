@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/recipe_support.h"
+#include "client/internal/recipe_support.h"
 #include "shared/base/clock.h"
 
 #define DELETE_AT_CLOSE_MS 1000

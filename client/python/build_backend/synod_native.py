@@ -12,7 +12,7 @@ LIBRARY = "libsynod.so.1"
 _SOURCES = ("Makefile", "etc/dependencies.sh", "etc/dependencies.mk", "client/rules.mk", "client/libsynod.map",
             "client/*.h", "shared/**/*",
             *(f"client/{layer}/**/*"
-              for layer in ("api", "base", "binding", "discovery", "recipes", "record", "session")))
+              for layer in ("api", "base", "binding", "discovery", "internal", "recipes", "record", "session")))
 _DEBIAN_PACKAGES = {"make": "make", "strip": "binutils"}
 
 

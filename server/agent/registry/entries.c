@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "server/gateway/consul/agent/fields.h"
-#include "server/gateway/health/target.h"
+#include "server/health/target.h"
 #include "shared/base/check.h"
 #include "shared/base/text.h"
 

@@ -3,7 +3,7 @@
 #define SERVER_AGENT_REGISTRY_MONITOR_H
 
 #include "server/gateway/consul/agent/definition.h"
-#include "server/gateway/health/probe.h"
+#include "server/health/probe.h"
 #include "shared/base/deadlines.h"
 
 struct monitor;

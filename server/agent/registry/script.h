@@ -4,7 +4,7 @@
 
 #include <cjson/cJSON.h>
 
-#include "server/gateway/health/probe.h"
+#include "server/health/probe.h"
 
 struct script;
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "server/gateway/catalog/restrictions.h"
 #include "server/gateway/catalog/rules.h"
 #include "server/gateway/catalog/table_load.h"

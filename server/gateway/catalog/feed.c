@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/queue.h>
 
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "server/gateway/catalog/members.h"
 #include "shared/base/check.h"
 #include "shared/protocol/access.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "server/gateway/http/api.h"
 #include "shared/base/check.h"
 #include "shared/protocol/op.h"

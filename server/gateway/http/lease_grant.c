@@ -1,7 +1,7 @@
 /* Grants leases in the name of an HTTP client. */
 #include "server/gateway/http/lease_grant.h"
 
-#include "client/lease_grant.h"
+#include "client/internal/lease_grant.h"
 #include "server/gateway/http/user_context.h"
 #include "shared/protocol/client_info.h"
 

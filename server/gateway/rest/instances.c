@@ -5,9 +5,9 @@
 
 #include "client/discovery/instance/instance_update.h"
 #include "client/record/record.h"
-#include "server/gateway/health/admission.h"
 #include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"
+#include "server/health/admission.h"
 #include "shared/base/check.h"
 #include "shared/net/address.h"
 #include "shared/net/naming.h"

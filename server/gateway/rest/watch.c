@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/watch_resume.h"
+#include "client/internal/watch_resume.h"
 #include "server/gateway/http/link_slots.h"
 #include "server/gateway/http/memory_wait.h"
 #include "server/gateway/http/worker_pool.h"

@@ -12,7 +12,7 @@
 #include "server/member/request/pending.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/sasl_logins.h"
-#include "server/network/identities.h"
+#include "server/network/client/identities.h"
 #include "server/zookeeper/filter.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -2,7 +2,7 @@
 #ifndef SERVER_MEMBER_REQUEST_REQUESTS_H
 #define SERVER_MEMBER_REQUEST_REQUESTS_H
 
-#include "server/network/clients.h"
+#include "server/network/client/clients.h"
 #include "server/network/pending.h"
 
 struct member;

@@ -9,7 +9,7 @@
 #define SERVER_MEMBER_SESSION_BINDINGS_H
 
 #include "server/namespace/session/resume.h"
-#include "server/network/clients.h"
+#include "server/network/client/clients.h"
 #include "shared/base/hash_map.h"
 
 /* All zeros is an empty table.  It holds no memory once all connections are gone. */

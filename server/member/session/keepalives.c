@@ -30,7 +30,7 @@
 #include "server/member/leadership.h"
 #include "server/member/request/reads.h"
 #include "server/member/state.h"
-#include "server/network/progress.h"
+#include "server/network/client/progress.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

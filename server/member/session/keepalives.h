@@ -2,7 +2,7 @@
 #ifndef SERVER_MEMBER_SESSION_KEEPALIVES_H
 #define SERVER_MEMBER_SESSION_KEEPALIVES_H
 
-#include "server/network/clients.h"
+#include "server/network/client/clients.h"
 
 struct member;
 struct keepalive_batch;

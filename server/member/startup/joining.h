@@ -13,7 +13,7 @@
 #ifndef SERVER_MEMBER_JOINING_H
 #define SERVER_MEMBER_JOINING_H
 
-#include "server/namespace/configuration.h"
+#include "server/namespace/membership/configuration.h"
 #include "server/storage/disk.h"
 #include "shared/base/clock.h"
 #include "shared/net/transport.h"

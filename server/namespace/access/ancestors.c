@@ -1,7 +1,7 @@
 /* Reports whether a node above a granted subtree exists. */
 #include "server/namespace/access/ancestors.h"
 
-#include "server/namespace/node.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 

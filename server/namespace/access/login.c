@@ -5,10 +5,10 @@
  * removed, or the certificate revoked, is not executed, on whatever member it came in, and however
  * late.
  */
-#include "server/namespace/cache.h"
-#include "server/namespace/node.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/cache.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

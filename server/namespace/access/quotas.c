@@ -4,13 +4,13 @@
 
 #include "server/namespace/access/quota_table.h"
 #include "server/namespace/access/quotas.h"
-#include "server/namespace/cache.h"
-#include "server/namespace/cut.h"
-#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/op/undo.h"
 #include "server/namespace/safety.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/cache.h"
+#include "server/namespace/tree/cut.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

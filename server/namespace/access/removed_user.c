@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "server/namespace/access/rules.h"
-#include "server/namespace/node.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 #include "shared/protocol/revocation.h"
 

@@ -11,10 +11,10 @@
 #include <string.h>
 
 #include "server/namespace/access/access.h"
-#include "server/namespace/cache.h"
-#include "server/namespace/node.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/cache.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

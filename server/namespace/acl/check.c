@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "server/namespace/acl/table.h"
-#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

@@ -3,7 +3,7 @@
 #define SERVER_NAMESPACE_DEFERRED_ENTRY_H
 
 #include "server/namespace/deferred/sorted_set.h"
-#include "server/namespace/row.h"
+#include "server/namespace/tree/row.h"
 #include "shared/base/hash_map.h"
 
 #define ENTRY_OWNER_SIZE 8

@@ -2,8 +2,8 @@
 #include "server/namespace/deferred/sweep.h"
 
 #include "server/namespace/deferred/view.h"
-#include "server/namespace/node.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

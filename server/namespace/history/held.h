@@ -2,7 +2,7 @@
 #ifndef SERVER_NAMESPACE_HISTORY_HELD_H
 #define SERVER_NAMESPACE_HISTORY_HELD_H
 
-#include "server/namespace/change.h"
+#include "server/namespace/history/change.h"
 #include "server/namespace/history/outline.h"
 
 struct held_chunk {

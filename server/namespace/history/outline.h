@@ -11,7 +11,7 @@
 #ifndef SERVER_NAMESPACE_HISTORY_OUTLINE_H
 #define SERVER_NAMESPACE_HISTORY_OUTLINE_H
 
-#include "server/namespace/change.h"
+#include "server/namespace/history/change.h"
 #include "server/namespace/history/holding.h"
 
 struct value_source {

@@ -2,10 +2,10 @@
 #include "server/namespace/kv/exclusion.h"
 
 #include "server/namespace/collect.h"
-#include "server/namespace/node.h"
+#include "server/namespace/lock/lock_delays.h"
 #include "server/namespace/op/operation.h"
-#include "server/namespace/session/lock_delays.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 

@@ -6,9 +6,9 @@
 
 #include "server/namespace/access/consul_keys.h"
 #include "server/namespace/acl/check.h"
-#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -5,10 +5,10 @@
 #include "server/namespace/kv/scan.h"
 #include "server/namespace/kv/store.h"
 #include "server/namespace/kv/verbs.h"
-#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/op/undo.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 
 /* ---- get-tree ---- */

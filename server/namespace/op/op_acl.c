@@ -3,10 +3,10 @@
 #include "server/namespace/acl/table.h"
 #include "server/namespace/collect.h"
 #include "server/namespace/lifetime.h"
-#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

@@ -8,10 +8,10 @@
 #include "server/namespace/access/consul_keys.h"
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/rules.h"
-#include "server/namespace/cut.h"
-#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/cut.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
 

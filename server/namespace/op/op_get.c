@@ -1,10 +1,10 @@
 /* GET, STAT and CHECK: one node, as it is. */
 #include "server/namespace/access/access.h"
-#include "server/namespace/cache.h"
-#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/owner_view.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/cache.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 
 /* From feature level 2 on a stat counts the children that the user may read, also where rules hide

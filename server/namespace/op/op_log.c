@@ -9,7 +9,7 @@
 
 #include "server/namespace/access/access.h"
 #include "server/namespace/acl/check.h"
-#include "server/namespace/change.h"
+#include "server/namespace/history/change.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"

@@ -1,9 +1,9 @@
 /* RELEASE: give a lock back, or leave its queue. */
-#include "server/namespace/cache.h"
-#include "server/namespace/node.h"
+#include "server/namespace/lock/lock.h"
 #include "server/namespace/op/operation.h"
-#include "server/namespace/session/lock.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/cache.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

@@ -2,10 +2,10 @@
  * the same with reads, each of which may fail by itself. */
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/quotas.h"
-#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/op/undo.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

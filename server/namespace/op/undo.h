@@ -2,7 +2,7 @@
 #ifndef SERVER_NAMESPACE_UNDO_H
 #define SERVER_NAMESPACE_UNDO_H
 
-#include "server/namespace/change.h"
+#include "server/namespace/history/change.h"
 #include "server/namespace/namespace.h"
 #include "shared/base/hash_map.h"
 

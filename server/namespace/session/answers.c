@@ -4,10 +4,10 @@
  */
 #include <string.h>
 
-#include "server/namespace/hash.h"
 #include "server/namespace/session/answers.h"
 #include "server/namespace/session/error_messages.h"
 #include "server/namespace/session/session.h"
+#include "server/namespace/tree/hash.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/namespace/hash.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/hash.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

@@ -1,12 +1,12 @@
 /* Deletes the nodes of a session or lease that ends, in slices. */
 #include "server/namespace/session/ending.h"
 
+#include "server/namespace/discovery/brake.h"
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/kv/store.h"
-#include "server/namespace/node.h"
-#include "server/namespace/session/brake.h"
 #include "server/namespace/session/owned.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/kv_key.h"

@@ -1,8 +1,8 @@
 /* Counts the nodes that sessions and leases own. */
 #include "server/namespace/session/owned_count.h"
 
-#include "server/namespace/node.h"
 #include "server/namespace/sql/statement.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 
 int

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "server/namespace/access/access.h"
-#include "server/namespace/hash.h"
 #include "server/namespace/op/undo.h"
 #include "server/namespace/session/answers.h"
 #include "server/namespace/session/client_record.h"
@@ -12,6 +11,7 @@
 #include "server/namespace/session/silence.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/hash.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "server/namespace/change.h"
+#include "server/namespace/history/change.h"
 #include "server/namespace/session/ending.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/session/session_command.h"

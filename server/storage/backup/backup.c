@@ -20,7 +20,7 @@
 
 #define FORMAT 1
 
-/* Rows of a subtree that was deleted may still be there: see server/namespace/cut.c. */
+/* Rows of a subtree that was deleted may still be there: see server/namespace/tree/cut.c. */
 #define IS_THERE                                                                                   \
 	"NOT EXISTS (SELECT 1 FROM cut WHERE node.era < cut.id AND (node.parent = cut.path"        \
 	" OR substr(node.parent, 1, length(cut.path) + 1) = cut.path || '/'))"

@@ -5,8 +5,8 @@
 #include <sodium.h>
 #include <stdio.h>
 
-#include "server/namespace/configuration.h"
 #include "server/namespace/level.h"
+#include "server/namespace/membership/configuration.h"
 #include "server/namespace/namespace.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/session/sessions_end.h"

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "server/member/state.h"
-#include "server/namespace/change.h"
 #include "server/namespace/deferred/sweep.h"
+#include "server/namespace/history/change.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/check/check_holding.h"

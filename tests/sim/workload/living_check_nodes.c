@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/register_call.h"
+#include "client/internal/register_call.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/check_nodes.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/kv_key.h"

@@ -8,8 +8,8 @@
 #include <sys/queue.h>
 #include <unistd.h>
 
-#include "client/local.h"
-#include "client/recipe_support.h"
+#include "client/internal/local.h"
+#include "client/internal/recipe_support.h"
 #include "client/recipes/recipes.h"
 #include "tests/unit/client/fake_nodes.h"
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "client/lease_renew.h"
+#include "client/internal/lease_renew.h"
 #include "shared/base/error.h"
 #include "tests/support/fake_client.h"
 

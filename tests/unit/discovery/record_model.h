@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/local.h"
-#include "client/own_address.h"
-#include "client/recipe_support.h"
+#include "client/internal/local.h"
+#include "client/internal/own_address.h"
+#include "client/internal/recipe_support.h"
 
 #define MODEL_HANDLES     3
 #define MODEL_SLOTS       32 /* of each kind, in a handle */

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "client/discovery/health/check.h"
-#include "client/own_address.h"
+#include "client/internal/own_address.h"
 #include "client/record/record.h"
 
 /* Time passes at once if a test wants it to. */

@@ -9,8 +9,8 @@
 #include <cmocka.h>
 
 #include "server/base/checker_metrics.h"
-#include "server/gateway/health/address_rules.h"
-#include "server/gateway/health/admission.h"
+#include "server/health/address_rules.h"
+#include "server/health/admission.h"
 
 static const struct address_rules remote = {.origin = "10.1.2.3"};
 static const struct address_rules local = {.origin = "10.9.9.9", .is_origin_local = true};

@@ -9,10 +9,10 @@
 
 #include <cmocka.h>
 
-#include "server/gateway/health/assignment.h"
-#include "server/gateway/health/decision.h"
-#include "server/gateway/health/dormancy.h"
-#include "server/gateway/health/protection.h"
+#include "server/health/assignment.h"
+#include "server/health/decision.h"
+#include "server/health/dormancy.h"
+#include "server/health/protection.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/protocol.h"
 

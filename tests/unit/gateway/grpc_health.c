@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "server/gateway/health/grpc_health.h"
+#include "server/health/grpc_health.h"
 
 #define BYTES(text) ((struct slice){(const uint8_t *)(text), sizeof(text) - 1})
 

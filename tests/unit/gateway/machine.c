@@ -10,7 +10,7 @@
 
 #include "server/base/member_hosts.h"
 #include "server/gateway/catalog/heartbeats.h"
-#include "server/gateway/health/machine_record.h"
+#include "server/health/machine_record.h"
 
 #define MACHINE(text) (&(struct machine[]){machine_parse(slice_of(text))}[0])
 

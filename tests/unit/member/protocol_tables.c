@@ -8,7 +8,7 @@
 
 #include "client/session/session.h"
 #include "server/namespace/namespace.h"
-#include "server/network/clients.h"
+#include "server/network/client/clients.h"
 #include "server/watch/watches.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"

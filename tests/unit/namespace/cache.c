@@ -1,5 +1,5 @@
 /* The cache of nodes. */
-#include "server/namespace/cache.h"
+#include "server/namespace/tree/cache.h"
 #include "tests/unit/namespace/fixture.h"
 
 #define NODES      64

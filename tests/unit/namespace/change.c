@@ -1,7 +1,7 @@
 /* The history. */
 #include "tests/unit/namespace/living.h"
 
-#include "server/namespace/change.h"
+#include "server/namespace/history/change.h"
 #include "server/namespace/history_limit.h"
 
 struct seen {

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/namespace/configuration.h"
+#include "server/namespace/membership/configuration.h"
 #include "shared/base/error.h"
 
 static const uint8_t token[TOKEN_HASH_SIZE] = {7};

@@ -1,6 +1,6 @@
 /* The configuration in the state: recorded once, kept across restarts, changed by requests and by
  * STOP. */
-#include "server/namespace/readdress.h"
+#include "server/namespace/membership/readdress.h"
 #include "tests/unit/namespace/batch.h"
 
 static const uint8_t secret[TOKEN_HASH_SIZE] = {5};

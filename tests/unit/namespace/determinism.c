@@ -4,8 +4,8 @@
  * deleted at once or in slices, and whether rows are deferred.
  */
 #include "server/namespace/deferred/sweep.h"
-#include "server/namespace/hash.h"
 #include "server/namespace/level.h"
+#include "server/namespace/tree/hash.h"
 #include "tests/unit/namespace/random.h"
 
 #define COMMANDS 3000

@@ -1,5 +1,5 @@
 /* The state hash. */
-#include "server/namespace/hash.h"
+#include "server/namespace/tree/hash.h"
 #include "tests/unit/namespace/fixture.h"
 
 static void

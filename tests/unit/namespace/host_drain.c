@@ -1,5 +1,5 @@
 /* A host's drain applies within each write of an instance, and no quota refuses it. */
-#include "server/namespace/record_scan.h"
+#include "server/namespace/discovery/record_scan.h"
 #include "shared/consul/names.h"
 #include "shared/protocol/quota.h"
 #include "tests/unit/namespace/living.h"

@@ -1,7 +1,7 @@
 /* Feature levels: recorded in the state, kept across restarts, and never taken on trust. */
 #include "server/namespace/level.h"
-#include "server/namespace/cache.h"
-#include "server/namespace/node.h"
+#include "server/namespace/tree/cache.h"
+#include "server/namespace/tree/node.h"
 #include "tests/unit/namespace/batch.h"
 
 static int

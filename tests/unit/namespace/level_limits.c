@@ -1,6 +1,6 @@
 /* What feature level 2 allows, and that earlier levels refuse it as the released versions do. */
 #include "server/namespace/collect.h"
-#include "server/namespace/node.h"
+#include "server/namespace/tree/node.h"
 #include "tests/unit/namespace/living.h"
 #include "tests/unit/namespace/rules.h"
 

@@ -1,6 +1,6 @@
 /* Opening, committing and the facts of the whole. */
-#include "server/namespace/cache.h"
-#include "server/namespace/node.h"
+#include "server/namespace/tree/cache.h"
+#include "server/namespace/tree/node.h"
 #include "tests/unit/namespace/fixture.h"
 
 static void

@@ -1,6 +1,6 @@
 /* ACQUIRE. */
-#include "server/namespace/hash.h"
 #include "server/namespace/session/session.h"
+#include "server/namespace/tree/hash.h"
 #include "tests/unit/namespace/living.h"
 
 static void

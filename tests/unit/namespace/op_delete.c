@@ -1,5 +1,5 @@
 /* DELETE. */
-#include "server/namespace/change.h"
+#include "server/namespace/history/change.h"
 #include "server/namespace/session/session.h"
 #include "tests/unit/namespace/living.h"
 

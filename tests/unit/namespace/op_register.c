@@ -1,7 +1,7 @@
 /* REGISTER: check nodes, their lifetime, permissions, limits, quotas and a full disk. */
-#include "server/namespace/check_tree.h"
-#include "server/namespace/node.h"
+#include "server/namespace/discovery/check_tree.h"
 #include "server/namespace/safety.h"
+#include "server/namespace/tree/node.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/quota.h"
 #include "tests/unit/namespace/batch.h"

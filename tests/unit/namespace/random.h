@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_NAMESPACE_RANDOM_H
 #define TESTS_UNIT_NAMESPACE_RANDOM_H
 
-#include "server/namespace/hash.h"
+#include "server/namespace/tree/hash.h"
 #include "tests/support/random.h"
 #include "tests/unit/namespace/batch.h"
 

@@ -1,7 +1,7 @@
 /* A transaction that fails leaves nothing behind. */
-#include "server/namespace/change.h"
-#include "server/namespace/node.h"
+#include "server/namespace/history/change.h"
 #include "server/namespace/session/session.h"
+#include "server/namespace/tree/node.h"
 #include "tests/unit/namespace/living.h"
 #include "tests/unit/namespace/random.h"
 

@@ -1,6 +1,6 @@
 /* Writes that stop, stall or split members of 0.3.0, at that release's level and the newest. */
-#include "server/namespace/node.h"
 #include "server/namespace/screen.h"
+#include "server/namespace/tree/node.h"
 #include "tests/unit/namespace/acls.h"
 
 static const char *

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
-#include "server/network/clients.h"
+#include "server/network/client/clients.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
 #include "tests/support/visitor.h"

@@ -20,7 +20,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "server/network/link_transport.h"
+#include "server/network/peer/link_transport.h"
 #include "shared/base/error.h"
 #include "shared/net/poller.h"
 

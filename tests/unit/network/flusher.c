@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "server/network/flusher.h"
+#include "server/network/client/flusher.h"
 #include "tests/support/sink.h"
 
 static void

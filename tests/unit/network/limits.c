@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/network/limits.h"
+#include "server/network/client/limits.h"
 #include "shared/protocol/pack.h"
 
 #define ALL 100

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
-#include "server/network/copiers.h"
-#include "server/network/links.h"
+#include "server/network/peer/copiers.h"
+#include "server/network/peer/links.h"
 #include "shared/base/error.h"
 #include "tests/support/visitor.h"
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/network/throttle.h"
+#include "server/network/client/throttle.h"
 
 #define RATE    100
 #define TICK_MS 20

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "server/network/transfer_queue.h"
+#include "server/network/client/transfer_queue.h"
 #include "shared/net/budget.h"
 #include "tests/support/sink.h"
 

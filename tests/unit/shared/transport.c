@@ -18,7 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "server/network/link_transport.h"
+#include "server/network/peer/link_transport.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
 #include "shared/net/poller.h"

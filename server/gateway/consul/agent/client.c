@@ -8,7 +8,7 @@
 
 #include "server/gateway/consul/agent/definition.h"
 #include "server/gateway/consul/consul.h"
-#include "server/gateway/health/address_rules.h"
+#include "server/health/address_rules.h"
 #include "shared/net/naming.h"
 
 /* Begins the "host" of a client on loopback whose member has no specific address. */

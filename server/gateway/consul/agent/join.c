@@ -10,7 +10,7 @@
 #include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/agent/steps.h"
-#include "server/gateway/health/machine_record.h"
+#include "server/health/machine_record.h"
 #include "shared/net/wildcard.h"
 
 #define NODE_RIGHTS (ACCESS_READ | ACCESS_WRITE | ACCESS_CREATE | ACCESS_DELETE)

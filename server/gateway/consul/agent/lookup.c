@@ -7,7 +7,7 @@
 #include "server/gateway/catalog/members.h"
 #include "server/gateway/consul/agent/supersession.h"
 #include "server/gateway/consul/legacy/legacy.h"
-#include "server/gateway/health/address_rules.h"
+#include "server/health/address_rules.h"
 
 /* What speaks for an instance, from the weakest to the strongest. */
 enum {

@@ -9,7 +9,7 @@
 #include "server/gateway/consul/catalog/json.h"
 #include "server/gateway/consul/catalog/topic.h"
 #include "server/gateway/consul/legacy/legacy.h"
-#include "server/gateway/health/machine_record.h"
+#include "server/health/machine_record.h"
 #include "shared/base/array.h"
 
 /* ---- the services of a client's agent ---- */

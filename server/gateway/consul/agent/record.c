@@ -9,8 +9,8 @@
 #include "client/record/record.h"
 #include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/consul.h"
-#include "server/gateway/health/admission.h"
-#include "server/gateway/health/machine_record.h"
+#include "server/health/admission.h"
+#include "server/health/machine_record.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

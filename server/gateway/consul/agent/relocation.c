@@ -16,7 +16,7 @@
 #include <time.h>
 
 #include "client/discovery/instance/instance_update.h"
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "server/base/log.h"
 #include "server/gateway/consul/agent/request.h"
 #include "server/gateway/consul/legacy/legacy.h"

@@ -11,8 +11,8 @@
 #include "server/gateway/catalog/members.h"
 #include "server/gateway/catalog/request.h"
 #include "server/gateway/consul/legacy/legacy.h"
-#include "server/gateway/health/admission.h"
 #include "server/gateway/http/connection.h"
+#include "server/health/admission.h"
 #include "shared/base/array.h"
 #include "shared/base/error.h"
 

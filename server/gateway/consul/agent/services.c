@@ -6,7 +6,7 @@
 #include "server/gateway/consul/agent/steps.h"
 #include "server/gateway/consul/agent/supersession.h"
 #include "server/gateway/consul/legacy/legacy.h"
-#include "server/gateway/health/address_rules.h"
+#include "server/health/address_rules.h"
 #include "shared/base/error.h"
 
 #define UNKNOWN_SERVICE_FORMAT "No service registered with ID \"%.512s\""

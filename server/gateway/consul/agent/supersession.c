@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/gateway/health/admission.h"
+#include "server/health/admission.h"
 #include "shared/base/error.h"
 
 #define TARGET_SIZE (ADDRESS_HOST_MAX + 16)

@@ -1,7 +1,7 @@
 /* Sends KV operations to the member, and collects the pages of their result. */
 #include <stdlib.h>
 
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "server/gateway/consul/legacy/kv.h"
 #include "server/gateway/http/worker_pool.h"
 #include "shared/base/check.h"

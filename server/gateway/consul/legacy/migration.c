@@ -12,7 +12,7 @@
 #include <time.h>
 
 #include "client/discovery/instance/instance_update.h"
-#include "client/local.h"
+#include "client/internal/local.h"
 #include "client/record/record.h"
 #include "server/base/log.h"
 #include "server/gateway/consul/agent/record.h"

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
-#include "client/lease_renew.h"
-#include "client/local.h"
+#include "client/internal/lease_renew.h"
+#include "client/internal/local.h"
 #include "server/base/log.h"
 #include "server/gateway/catalog/heartbeats.h"
 #include "server/gateway/catalog/members.h"

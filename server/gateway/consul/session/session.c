@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "client/lease_renew.h"
-#include "client/local.h"
+#include "client/internal/lease_renew.h"
+#include "client/internal/local.h"
 #include "server/gateway/catalog/sender.h"
 #include "shared/base/check.h"
 #include "shared/protocol/op.h"

@@ -1,0 +1,69 @@
+/* What recipes need from the library besides its public interface.  This header is not installed,
+ * and libsynod does not export the functions. */
+#ifndef CLIENT_INTERNAL_RECIPE_SUPPORT_H
+#define CLIENT_INTERNAL_RECIPE_SUPPORT_H
+
+#include <stdbool.h>
+
+struct synod;
+struct synod_hook;
+struct synod_result;
+struct synod_watch;
+struct synod_watch_options;
+
+/* Return the session timeout that the handle asks for. */
+unsigned handle_session_timeout_ms(struct synod *synod);
+
+/* Return how long before its session can expire a holder that is cut off is told of its loss. */
+unsigned handle_margin_ms(struct synod *synod);
+
+/*
+ * While a hook has work, synod_close() first calls each ON_STOP and waits for that work, and the
+ * handle stays usable.  Like on_close, ON_STOP runs in the closing thread; it must not block.  The
+ * first two functions return false once synod_close() has been called.  Each hook bounds the wait
+ * for its own work: if it gives up, HAS_STOPPED is false, and the session is left to expire.
+ */
+bool hook_set_on_stop(struct synod_hook *hook, void (*on_stop)(void *context));
+bool hook_begin_work(struct synod_hook *hook);
+void hook_end_work(struct synod_hook *hook, bool has_stopped);
+
+/* In on_close: return true if the session is not going to be ended. */
+bool handle_is_left_to_expire(struct synod *synod);
+
+/* In a callback: return false if the member runs 0.1.0, which ignores the lease of a contender. */
+bool handle_has_lease_contenders(struct synod *synod);
+
+/* Like synod_watch_open() with on_event and `from`, but deliver a MARK once it has started. */
+int watch_open_confirmed(struct synod *synod, const char *path,
+                         const struct synod_watch_options *options, struct synod_watch **watch);
+
+/*
+ * For a blocking function, around its non-blocking calls: the calling thread sends them at the end,
+ * which saves waking the library's thread.  It must not wait in between, and at the end must hold
+ * no mutex that a callback takes.
+ */
+void handle_begin_batch(struct synod *synod);
+void handle_end_batch(struct synod *synod);
+
+/* Open the session together with the next read, because a write is going to follow that. */
+void handle_expect_write(struct synod *synod);
+
+/* Call this before synod_contend() for the session, so that watch_open_shared() can succeed. */
+void handle_expect_contender(struct synod *synod);
+
+/* In the callback of that call: open a watch of CONTENDER that needs no request, and has started.
+ * Returns false if the session's lock watch cannot serve it. */
+bool watch_open_shared(struct synod *synod, const char *contender,
+                       const struct synod_watch_options *options, struct synod_watch **watch);
+
+/* Like synod_watch_close(), but do not wait for a callback that is running. */
+void watch_close_async(struct synod_watch *watch);
+
+/* Return the value of synod_trace_use() in this thread, or "".  It is valid until the next call. */
+const char *traceparent_of_thread(void);
+
+/* Copy a result that has no lists, so that it outlives its callback.  Free the copy with
+ * synod_result_free().  Returns NULL if memory ran out. */
+struct synod_result *result_duplicate(const struct synod_result *result);
+
+#endif

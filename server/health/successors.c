@@ -1,0 +1,142 @@
+/* Tells a new registration at an address and port from a session that has returned. */
+#include "server/health/successors.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "shared/base/check.h"
+
+#define EXPIRED_MAX 100000
+
+struct expired_record {
+	struct hash_entry by_identity;
+	STAILQ_ENTRY(expired_record) link;
+	uint64_t created, expired; /* revisions, of the first time */
+};
+
+static uint64_t
+identity_of(const struct catalog_instance *entry)
+{
+	const char *const texts[] = {entry->service, entry->instance.id, entry->instance.address};
+	uint64_t hash = entry->instance.port;
+
+	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+		hash = hash_integer(hash) ^ hash_bytes(slice_of(texts[i]));
+	return hash;
+}
+
+static const struct expired_record *
+find_expired(const struct successors *successors, const struct catalog_instance *entry)
+{
+	return HASH_ITEM(hash_map_find(&successors->expired, identity_of(entry)),
+	                 struct expired_record, by_identity);
+}
+
+static void
+forget_oldest(struct successors *successors)
+{
+	struct expired_record *record = STAILQ_FIRST(&successors->oldest_first);
+
+	if (record->expired > successors->known_from)
+		successors->known_from = record->expired;
+	STAILQ_REMOVE_HEAD(&successors->oldest_first, link);
+	hash_map_remove(&successors->expired, &record->by_identity);
+	free(record);
+}
+
+void
+successors_fini(struct successors *successors)
+{
+	while (successors->expired.count > 0)
+		forget_oldest(successors);
+	hash_map_fini(&successors->expired);
+}
+
+void
+successors_on_record(struct successors *successors, const struct catalog_instance *entry)
+{
+	struct expired_record *record;
+
+	if (!entry->instance.is_suspect || find_expired(successors, entry) != NULL)
+		return;
+	if (successors->expired.count == EXPIRED_MAX)
+		forget_oldest(successors);
+	if (successors->expired.count == 0)
+		STAILQ_INIT(&successors->oldest_first);
+	record = check_calloc(1, sizeof *record);
+	record->created = entry->instance.created;
+	record->expired = entry->instance.modified;
+	STAILQ_INSERT_TAIL(&successors->oldest_first, record, link);
+	hash_map_insert(&successors->expired, &record->by_identity, identity_of(entry));
+}
+
+struct search {
+	const struct successors *successors;
+	const struct check_table *table;
+	const struct catalog_instance *silent;
+	uint64_t silent_revision;
+	bool is_found;
+};
+
+/* An instance that moves to another address keeps its record, but gets new definitions.  If it is
+ * unknown whether a session has returned, assume so: a deleted instance could never come back. */
+static uint64_t
+registration_revision(const struct search *search, const struct catalog_instance *entry)
+{
+	const struct tracked_instance *tracked =
+		check_table_find(search->table, entry->service, entry->instance.id);
+	uint64_t revision = entry->instance.created;
+
+	if (entry->instance.owner != 0 || entry->instance.is_suspect) {
+		const struct expired_record *earlier = find_expired(search->successors, entry);
+
+		if (search->silent_revision <= search->successors->known_from)
+			return 0;
+		if (earlier != NULL)
+			return earlier->created;
+	}
+	for (const struct tracked_check *check = tracked != NULL ? LIST_FIRST(&tracked->checks)
+	                                                         : NULL;
+	     check != NULL; check = LIST_NEXT(check, link))
+		if (check->definition != NULL && check->node_modified > revision)
+			revision = check->node_modified;
+	return revision;
+}
+
+static bool
+find_successor(void *context, const struct catalog_instance *other)
+{
+	struct search *search = context;
+	const struct catalog_instance *silent = search->silent;
+
+	search->is_found = other != silent && other->instance.port == silent->instance.port &&
+	                   (silent->has_ip ||
+	                    strcmp(other->instance.address, silent->instance.address) == 0) &&
+	                   registration_revision(search, other) > search->silent_revision;
+	return !search->is_found;
+}
+
+bool
+successors_exist(const struct successors *successors, const struct catalog_view *view,
+                 const struct tracked_instance *instance)
+{
+	const struct catalog_instance *silent =
+		catalog_get_instance(view, instance->service->name, instance->name);
+	struct search search = {successors, instance->service->table, silent,
+	                        instance->silent_revision, false};
+
+	if (silent == NULL || silent->instance.port == 0)
+		return false;
+	if (instance->absent_revision != 0)
+		search.silent_revision = MIN(search.silent_revision, instance->absent_revision);
+	/* The instance itself may have been registered again since. */
+	search.silent_revision =
+		MAX(search.silent_revision, registration_revision(&search, silent));
+	if (silent->has_ip)
+		catalog_each_at_endpoint(view, &silent->ip, silent->instance.port, find_successor,
+		                         &search);
+	else
+		catalog_each_on_node(view, silent->node, NULL, find_successor, &search);
+	return search.is_found;
+}

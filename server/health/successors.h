@@ -1,0 +1,29 @@
+/*
+ * Finds out whether the address and port of a silent instance have been registered again.
+ *
+ * One process can register several services at one port, so only a later registration counts.  A
+ * session that returns from a partition creates its record again, which is no new registration.
+ * The checker therefore remembers the records of expired sessions.
+ */
+#ifndef SERVER_HEALTH_SUCCESSORS_H
+#define SERVER_HEALTH_SUCCESSORS_H
+
+#include "server/gateway/catalog/view.h"
+#include "server/health/check_table.h"
+
+/* All zero is empty. */
+struct successors {
+	struct hash_map expired;
+	STAILQ_HEAD(, expired_record) oldest_first;
+	uint64_t known_from; /* expiries before this revision may be missing */
+};
+
+void successors_fini(struct successors *successors);
+
+/* ENTRY has been written, or has become suspect. */
+void successors_on_record(struct successors *successors, const struct catalog_instance *entry);
+
+bool successors_exist(const struct successors *successors, const struct catalog_view *view,
+                      const struct tracked_instance *instance);
+
+#endif

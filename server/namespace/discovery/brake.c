@@ -1,0 +1,180 @@
+/*
+ * The brake: children of a service whose owner's time ran out become suspect
+ * before they go, and stay when they are too many.
+ *
+ * A suspect is due twice at most.  Its stat.suspect_ms is the time from its owner's end
+ * until then, so that the end itself is expires_ms - suspect_ms: first that of the
+ * owner, when it is judged, and if the brake holds it BRAKE_MS, when it goes.  From feature
+ * level 3 on, mass_expiry.c or outage.c judges and sets the second time.
+ */
+#include <stdlib.h>
+
+#include "server/namespace/collect.h"
+#include "server/namespace/discovery/brake.h"
+#include "server/namespace/history/change.h"
+#include "server/namespace/revision.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
+#include "server/namespace/tree/cache.h"
+#include "server/namespace/tree/cut.h"
+#include "server/namespace/tree/node.h"
+#include "shared/base/array.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/path.h"
+
+struct node_life
+brake_service_life(const struct namespace *namespace, const struct operation *operation)
+{
+	uint64_t percent = operation->brake_percent;
+
+	return (struct node_life){
+		.kind = NODE_SERVICE,
+		.brake_percent = percent > 0 ? percent : BRAKE_PERCENT,
+		.brake_mark = namespace->level >= 3 && percent == BRAKE_PERCENT,
+	};
+}
+
+/* ---- becoming suspect ---- */
+
+static bool
+is_instance(const struct namespace *namespace, const struct node *parent, const struct node *node)
+{
+	uint8_t kind = node->stat.kind;
+
+	if (PLANTED(BRAKE_ON_LOCKS) && kind == NODE_CONTENDER)
+		return true;
+	if (kind == NODE_EPHEMERAL && node->stat.mode == BRAKE_EXEMPT)
+		return false;
+	return (kind == NODE_EPHEMERAL || kind == NODE_LEASED) &&
+	       (parent->stat.kind == NODE_SERVICE || outage_is_instance(namespace, node));
+}
+
+bool
+brake_spares(const struct namespace *namespace, const struct node *parent, const struct node *node)
+{
+	return namespace->cause == CAUSE_EXPIRED && is_instance(namespace, parent, node);
+}
+
+/* What has become of it is told by a change, but none of its data: the version stays. */
+void
+brake_suspect(struct namespace *namespace, struct node *node, uint64_t timeout_ms)
+{
+	uint64_t previous_owner = node->stat.owner;
+
+	CHECK(node->stat.children == 0);
+	CHECK(previous_owner != 0);
+
+	node_begin_change(namespace, node);
+	node->stat.kind = NODE_SUSPECT;
+	node->stat.owner = PLANTED(SUSPECT_KEEPS_OWNER) ? previous_owner : 0;
+	node->stat.suspect_ms = timeout_ms < SUSPECT_MAX_MS ? timeout_ms : SUSPECT_MAX_MS;
+	node->stat.expires_ms = due_after(namespace->uptime_ms, node->stat.suspect_ms);
+	node->stat.modified = revision_of_command(namespace);
+	node->stat.modified_ms = namespace->wall_ms;
+	node_set_due(namespace, node);
+	node_end_change(namespace, node);
+	outage_note_suspect(namespace, node);
+	namespace->previous_owner = previous_owner;
+	history_append(namespace, CHANGE_MODIFIED, node_path(node), &node->stat, node_data(node));
+	namespace->previous_owner = 0;
+}
+
+/* ---- judging ---- */
+
+static int
+count_suspects(struct namespace *namespace, struct slice service, uint64_t *count)
+{
+	uint64_t horizon = cuts_horizon(namespace, service);
+	enum statement which = horizon != 0 ? STATEMENT_SUSPECTS_OF_ERA : STATEMENT_SUSPECTS;
+	sqlite3_stmt *statement = statement_of(namespace, which);
+	bool has_row;
+	int error;
+
+	bind_text(statement, 1, service);
+	if (horizon != 0)
+		bind_u64(statement, 2, horizon);
+	error = statement_step(namespace, which, &has_row);
+	if (error != SYNOD_OK)
+		return error;
+	CHECK(has_row);
+	*count = column_u64(statement, 0);
+	statement_reset(namespace, which);
+	return SYNOD_OK;
+}
+
+static int
+look_at(struct namespace *namespace, const struct node *parent, bool *holds)
+{
+	uint64_t suspects;
+	int error;
+
+	*holds = false;
+	if (parent->stat.kind != NODE_SERVICE || PLANTED(BRAKE_NEVER_HOLDS))
+		return SYNOD_OK;
+	error = count_suspects(namespace, node_path(parent), &suspects);
+	if (error == SYNOD_OK)
+		*holds = brake_holds(suspects, parent->stat.children, parent->stat.brake_percent);
+	return error;
+}
+
+static struct brake_verdict *
+find_verdict(const struct brake *brake, struct slice service)
+{
+	for (size_t i = brake->count; i > 0; i--)
+		if (slice_equal(brake->verdicts[i - 1].service, service))
+			return &brake->verdicts[i - 1];
+	return NULL;
+}
+
+/* All suspects of one service are judged by how many there were at the first of them: so it does
+ * not matter which of them comes first, and their siblings are counted once. */
+static int
+verdict_on(struct namespace *namespace, struct brake *brake, const struct node *parent,
+           struct slice service, struct brake_verdict **verdict)
+{
+	*verdict = find_verdict(brake, service);
+	if (*verdict != NULL)
+		return SYNOD_OK;
+	ARRAY_RESERVE(brake->verdicts, brake->capacity, brake->count + 1);
+	*verdict = &brake->verdicts[brake->count++];
+	**verdict = (struct brake_verdict){.service = service};
+	return namespace->level >= 3 ? SYNOD_OK : look_at(namespace, parent, &(*verdict)->holds);
+}
+
+int
+brake_judge(struct namespace *namespace, struct brake *brake, struct slice path,
+            struct node *parent, struct node *node, bool *stays)
+{
+	struct brake_verdict *verdict;
+	uint64_t limit_ms;
+	int error;
+
+	CHECK(node->stat.kind == NODE_SUSPECT);
+
+	error = verdict_on(namespace, brake, parent, path_parent(path), &verdict);
+	if (error != SYNOD_OK)
+		return error;
+	if (outage_applies(namespace, parent))
+		return outage_judge(namespace, &verdict->outage, node, stays);
+	if (namespace->level >= 3)
+		return mass_expiry_judge(namespace, &verdict->event, parent, node, stays);
+	CHECK(node->stat.expires_ms >= node->stat.suspect_ms);
+	limit_ms = due_after(node->stat.expires_ms - node->stat.suspect_ms, BRAKE_MS);
+	*stays = verdict->holds && limit_ms > namespace->uptime_ms;
+	if (!*stays)
+		return SYNOD_OK;
+	node_begin_change(namespace, node);
+	node->stat.suspect_ms = BRAKE_MS;
+	node->stat.expires_ms = limit_ms;
+	node_set_due(namespace, node);
+	node_end_change(namespace, node);
+	return SYNOD_OK;
+}
+
+void
+brake_fini(struct brake *brake)
+{
+	free(brake->verdicts);
+}

@@ -1,0 +1,95 @@
+/* Finding, creating, changing and deleting nodes, through the cache. */
+#ifndef SERVER_NAMESPACE_TREE_NODE_H
+#define SERVER_NAMESPACE_TREE_NODE_H
+
+#include "server/namespace/namespace.h"
+#include "server/namespace/tree/cache.h"
+
+/*
+ * Find the node at PATH, reading its row on a cache miss.  *NODE is NULL if the node does not
+ * exist.  The pointer is valid until nodes_trim() or nodes_write_back().  The lookup is charged:
+ * see meter.h.
+ */
+int node_find(struct namespace *namespace, struct slice path, struct node **node);
+/* The same, but return a cache entry with `exists` false for a missing node, and charge nothing. */
+int node_find_entry(struct namespace *namespace, struct slice path, struct node **node);
+/* Find a node that is known to exist, and is not the root, with its parent. */
+int node_find_with_parent(struct namespace *namespace, struct slice path, struct node **node,
+                          struct node **parent);
+
+/* The kind and lifetime that a write gives a node.  All zero means persistent. */
+struct node_life {
+	uint8_t kind;
+	uint64_t owner;
+	/* As in struct node_stat: */
+	union {
+		uint64_t ttl_ms;
+		uint64_t delay_ms;
+		uint64_t brake_mark;
+	};
+	union {
+		uint64_t mode;
+		uint64_t holders;
+		uint64_t brake_percent;
+	};
+	uint64_t acl; /* of a new node; the caller has retained it: acl/table.h */
+};
+
+/*
+ * Change a node and all that derives from it: the counters of its PARENT, the history, the state
+ * hash, the undo image, its expiry time and its owner's number of contenders.
+ */
+void node_create(struct namespace *namespace, struct node *parent, struct slice path,
+                 struct slice data, const struct node_life *life, struct node **result);
+int node_write(struct namespace *namespace, struct node *node, struct slice data);
+/* Set the size of the check nodes of a record, and charge the difference: see check_tree.h. */
+int node_set_check_bytes(struct namespace *namespace, struct node *node, uint64_t bytes);
+/* Write DATA and give NODE the kind and owner in LIFE, regardless of its previous owner. */
+int node_take_over(struct namespace *namespace, struct node *node, struct slice data,
+                   const struct node_life *life);
+/*
+ * Delete NODE with namespace->cause.  NODE and PARENT may be written back, but stay in the cache
+ * until the function is about to return.
+ */
+int node_delete(struct namespace *namespace, struct node *parent, struct node *node);
+/* Call these before and after every change to a node's fields. */
+void node_begin_change(struct namespace *namespace, struct node *node);
+void node_end_change(struct namespace *namespace, struct node *node);
+
+/* Offsets of some columns within NODE_COLUMNS. */
+enum {
+	NODE_VERSION = 3,
+	NODE_OWNER = 8,
+	NODE_KIND = 11,
+	NODE_DATA = 16,
+	NODE_ERA = 17,
+	NODE_CHILD_BYTES = 18,
+	NODE_ACL = 19,
+	NODE_ZXIDS = 20,
+	NODE_LARGE = 21, /* of STATEMENT_NODE_READ only */
+};
+
+/* Decode a row that has NODE_COLUMNS from column FIRST on.  DATA is valid until the next step. */
+void node_of_row(sqlite3_stmt *statement, int first, struct node_stat *stat, struct slice *data);
+/* Append the path of a row whose first columns are the parent and the name. */
+void path_of_row(struct buffer *out, sqlite3_stmt *statement);
+struct state_hash node_hash_of(struct slice path, const struct node_stat *stat,
+                               struct state_hash data_hash);
+
+int nodes_write_back(struct namespace *namespace);
+/* The same for a query that reads only the children of PARENT. */
+int nodes_write_back_children(struct namespace *namespace, struct slice parent);
+/* Evict nodes until the cache is within its limits.  This invalidates all node pointers. */
+int nodes_trim(struct namespace *namespace);
+/* Drop the node at PATH from the cache, which must have been written back. */
+void node_evict(struct namespace *namespace, struct slice path);
+/* Have NODE written back after a change that the state hash does not cover. */
+void node_mark_dirty(struct namespace *namespace, struct node *node);
+/* Update NODE after one of its children was deleted. */
+void node_lose_child(struct namespace *namespace, struct node *node);
+/* Raise the sequence counter of NODE to SEQUENCE.  The counter never decreases. */
+void node_count_from(struct namespace *namespace, struct node *node, uint64_t sequence);
+/* Create the root and /synod in an empty database. */
+void nodes_plant(struct namespace *namespace);
+
+#endif
