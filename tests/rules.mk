@@ -86,4 +86,4 @@ $(B)/abi/interface.so: $(B)/libsynod.so.$(SOVERSION) $(PUBLIC_HEADERS:client/%=$
 abi: deps-all $(B)/abi/interface.so ## regenerate client/libsynod.abi after an intended change to the interface
 	$(Q)abidw --no-show-locs --no-corpus-path --no-comp-dir-path --out-file client/libsynod.abi $(B)/abi/interface.so
 
-include tests/suites.mk tests/gate.mk tests/subjects.mk tests/lint.mk $(wildcard tests/*/rules.mk) tests/sim/exhaustive/exhaustive.mk
+include tests/suites.mk tests/gate.mk tests/subjects.mk tests/lint.mk $(wildcard tests/*/rules.mk tests/*/*/rules.mk)

@@ -9,7 +9,7 @@
   <artifactId>synod-spring-boot-starter</artifactId>
   <description>Spring Boot auto-configuration for Synod</description>
 
-  <!-- The tests in src/it run in applications with several versions of Spring Boot: see tests/java/spring.mk. -->
+  <!-- The tests in src/it run in applications with several versions of Spring Boot: see tests/system/java/spring.mk. -->
   <properties>
     <checkout>${project.basedir}/../../..</checkout>
     <module.name>synod.spring</module.name>

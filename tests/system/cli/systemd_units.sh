@@ -3,8 +3,8 @@
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-# shellcheck source=tests/systemd/hosts.sh
-. tests/systemd/hosts.sh
+# shellcheck source=tests/packaging/systemd/hosts.sh
+. tests/packaging/systemd/hosts.sh
 if ! hosts_are_isolated; then
 	need_tool /lib/systemd/systemd systemd
 	hosts_isolate bash "$0"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The messages of synodd to a service manager.  tests/systemd/run.sh has a real one.
+# The messages of synodd to a service manager.  tests/packaging/systemd/run.sh has a real one.
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
@@ -13,4 +13,4 @@ NOTIFY_SOCKET=relative "$SYNOD_BIN/synodd" --data "$place/unused" 2>"$place/log"
 [ "$status" = 1 ]
 grep -q 'NOTIFY_SOCKET is not the address of a Unix socket' "$place/log"
 
-python3 tests/systemd/notify.py "$SYNOD_BIN/synodd" "$place"
+python3 tests/packaging/systemd/notify.py "$SYNOD_BIN/synodd" "$place"

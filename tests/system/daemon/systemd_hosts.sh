@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The hosts of tests/systemd/run.sh leave nothing behind, and a machine that cannot boot them skips that test.
+# The hosts of tests/packaging/systemd/run.sh leave nothing behind, and a machine that cannot boot them skips that test.
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
@@ -15,7 +15,7 @@ export TMPDIR=$place/tmp
 cat >"$place/script" <<'END'
 set -eu
 . tests/support/skip.sh
-. tests/systemd/hosts.sh
+. tests/packaging/systemd/hosts.sh
 hosts_are_isolated || hosts_isolate bash "$0"
 echo "$HOSTS_CGROUP" >"$0.cgroup"
 hosts_init

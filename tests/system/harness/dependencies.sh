@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What `make demo` and `make check` do about missing packages, on systems that are simulated with PATH.
-# tests/install/minimal.sh uses the real apt and sudo.
+# tests/packaging/install/minimal.sh uses the real apt and sudo.
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

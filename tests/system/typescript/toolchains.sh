@@ -15,7 +15,7 @@ project=$ENSEMBLE_DIR/project
 mkdir -p "$project/node_modules/$NPM_NAME"
 tar -xzf "$TYPESCRIPT_BUILD"/*.tgz --strip-components 1 -C "$project/node_modules/$NPM_NAME"
 cp -r "$TYPESCRIPT_PACKAGE"/node_modules/{undici,@msgpack} "$project/node_modules"
-cp tests/typescript/toolchains/{package.json,*js} "$project"
+cp tests/system/typescript/toolchains/{package.json,*js} "$project"
 cd "$project"
 
 jest --runInBand --no-watchman

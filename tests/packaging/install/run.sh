@@ -2,7 +2,7 @@
 # Install into a temporary place, build an example with nothing but what was
 # installed, run it against the installed member, and uninstall again.
 set -eu
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
@@ -52,7 +52,7 @@ $CC examples/c/quickstart.c $(pkg-config --cflags synod) "$root/lib/libsynod.a" 
 $CC examples/c/caller.c $(pkg-config --cflags --libs synod) -o "$place/caller"
 ldd "$place/shared" | grep -q "$root/lib/libsynod.so" || { echo "not linked with the installed library"; exit 1; }
 
-! have_tool cmake || bash tests/install/cmake.sh "$root"
+! have_tool cmake || bash tests/packaging/install/cmake.sh "$root"
 
 if have_tool man man-db; then
 	for page in synod_put synod_watch_options synod_resolver_pick; do
@@ -142,9 +142,9 @@ PYTHONPATH=$(dirname "$(find "$place/home" -path '*-packages/synod')") python3 -
 with synod.testing.Ensemble() as ensemble:
     ensemble.client().put("/a")' || { echo "Python does not find the library or the server"; exit 1; }
 
-[ "${INSTALL_TESTS:-}" = sources ] || bash tests/install/packages.sh
+[ "${INSTALL_TESTS:-}" = sources ] || bash tests/packaging/install/packages.sh
 if [ "${INSTALL_TESTS:-}" != packages ]; then
-	bash tests/install/from_git.sh
-	bash tests/pip/run.sh
+	bash tests/packaging/install/from_git.sh
+	bash tests/packaging/pip/run.sh
 fi
 echo "installcheck: passed"

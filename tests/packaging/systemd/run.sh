@@ -2,18 +2,18 @@
 # The Debian packages in PACKAGES under a real systemd, on six hosts (hosts.sh).  The commands that set up, back up
 # and restore the ensemble are the code blocks of the installed manual.
 #
-#     tests/systemd/run.sh PACKAGES
+#     tests/packaging/systemd/run.sh PACKAGES
 set -eu -o pipefail
 [ $# = 1 ] || { echo "usage: $0 DIRECTORY-OF-PACKAGES" >&2; exit 2; }
 PACKAGES=$(realpath "$1")
 SCRIPT=$(realpath "$0")
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-# shellcheck source=tests/systemd/hosts.sh
-. tests/systemd/hosts.sh
+# shellcheck source=tests/packaging/systemd/hosts.sh
+. tests/packaging/systemd/hosts.sh
 
 if ! hosts_are_isolated; then
 	need_tool /lib/systemd/systemd systemd

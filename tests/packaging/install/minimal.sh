@@ -8,7 +8,7 @@
 #
 # DEBIAN_MIRROR replaces debootstrap's default mirror.
 set -eu -o pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
@@ -22,7 +22,7 @@ if [ $# = 2 ]; then
 	"${namespaces[@]}" true 2>/dev/null || skip "debootstrap needs root and namespaces"
 	place=$(mktemp -d)
 	trap 'rm -rf --one-file-system "$place"' EXIT
-	"${namespaces[@]}" bash tests/install/minimal.sh "$@" "$place"
+	"${namespaces[@]}" bash tests/packaging/install/minimal.sh "$@" "$place"
 	exit
 fi
 place=$3 password=$SRANDOM$SRANDOM

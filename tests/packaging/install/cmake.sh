@@ -5,7 +5,7 @@
 #     cmake.sh PREFIX
 set -eu
 prefix=$(realpath "${1:?usage: $0 PREFIX}")
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 work=$(mktemp -d)

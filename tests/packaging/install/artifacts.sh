@@ -2,7 +2,7 @@
 # Installs the files of `make artifacts` with the commands of docs/using/downloads.md, and runs examples of the guides with them.
 # Podman imports the image, which then runs in a chroot.  The Debian packages are only unpacked: packages.sh installs them.
 set -eu -o pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 top=$PWD version=$(sed -n 's/^VERSION *:= *//p' Makefile)
@@ -100,5 +100,5 @@ cd "$place"
 install_files
 resolve_with_maven
 build_programs
-unshare --net --pid --mount-proc --fork --kill-child bash "$top/tests/install/artifacts.sh" "$place"
+unshare --net --pid --mount-proc --fork --kill-child bash "$top/tests/packaging/install/artifacts.sh" "$place"
 echo "artifacts: passed"

@@ -1,4 +1,4 @@
-"""An application's tests, which tests/pip/run.sh runs and type-checks against each installation."""
+"""An application's tests, which tests/packaging/pip/run.sh runs and type-checks against each installation."""
 
 import asyncio
 import importlib.metadata

@@ -21,7 +21,7 @@ $(JAVA_BUILD)/complete: $(JAVA_SOURCES) | deps-java
 	$(Q)cp $(@D)/synod-junit/synod-junit-$(VERSION).jar $(@D)/jars
 	$(Q)touch $@
 
-$(JAVA_BUILD)/runner/complete: tests/java/rules.mk | $(JAVA_BUILD)/complete
+$(JAVA_BUILD)/runner/complete: tests/system/java/rules.mk | $(JAVA_BUILD)/complete
 	$(Q)rm -rf $(@D)
 	$(Q)$(MAVEN) -N dependency:copy -Dartifact=$(JAVA_RUNNER) -DoutputDirectory=$(@D)
 	$(Q)$(MAVEN) -N dependency:copy -Dartifact=$(JAVA_JACKSON) -DoutputDirectory=$(@D)/oldest
@@ -51,4 +51,4 @@ lint-java: java-client ## check the Java library's formatting, and run Checkstyl
 format-java: deps-java ## format the Java library
 	$(Q)$(MAVEN) -N -Plint spotless:apply
 
-include tests/java/spring.mk
+include tests/system/java/spring.mk

@@ -3,7 +3,7 @@
 # Only `make wheel` uses one, for auditwheel.
 # Only the sdist compiles the library; a checkout is built from the same list of files.  Part of `make installcheck`.
 set -eu
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
@@ -47,7 +47,7 @@ check_native() {
 	! readelf -r "$file" | grep 'JUMP_SLO.* synod_' || fail "another libsynod could replace these functions"
 }
 
-cp tests/pip/test_*.py "$place"
+cp tests/packaging/pip/test_*.py "$place"
 before=$(find client/python "$BUILD/release" -type f | sort)
 
 quietly "$MAKE_PROGRAM" "BUILD=$BUILD" wheel
@@ -56,7 +56,7 @@ export PIP_CONFIG_FILE=/dev/null PIP_NO_INDEX=1 PIP_NO_CACHE_DIR=1 PIP_DISABLE_P
 auditwheel=(env "PATH=$BUILD/auditwheel/bin:$PATH" python -m auditwheel)
 wheel=$(echo "$BUILD"/wheel/*.whl)
 sdist=$(echo "$BUILD"/wheel/*.tar.gz)
-/usr/bin/python3 tests/pip/check_wheel.py "$wheel" "$place/unpacked"
+/usr/bin/python3 tests/packaging/pip/check_wheel.py "$wheel" "$place/unpacked"
 check_native "$place/unpacked/synod/_native"
 tag=$(basename "${wheel##*-}" .whl)
 quietly "${auditwheel[@]}" show "$wheel"

@@ -2,7 +2,7 @@
 
 ARM64          := $(abspath $(BUILD))/arm64
 ARM64_PACKAGES  = $(shell etc/dependencies.sh packages libc libcurl cmocka $(LIBRARIES_shared) $(LIBRARIES_client) $(LIBRARIES_server))
-ARM64_TESTS     = $(filter $(or $(ONLY),%),tests/arm64/mixed.sh $(filter-out %.sh,$(IN_PROCESS)))
+ARM64_TESTS     = $(filter $(or $(ONLY),%),tests/packaging/arm64/mixed.sh $(filter-out %.sh,$(IN_PROCESS)))
 ARM64_PC        = $(ARM64)/root/usr/lib/aarch64-linux-gnu/pkgconfig:$(ARM64)/root/usr/share/pkgconfig
 
 NEEDS_arm64 := gcc-aarch64-linux-gnu=aarch64-linux-gnu-gcc qemu-user=qemu-aarch64 pkg-config=pkg-config \
@@ -10,7 +10,7 @@ NEEDS_arm64 := gcc-aarch64-linux-gnu=aarch64-linux-gnu-gcc qemu-user=qemu-aarch6
 $(eval $(call dependency_rule,arm64,deps-test))
 
 $(ARM64)/root/complete:
-	$(Q)tests/arm64/sysroot.sh $(@D) $(ARM64_PACKAGES)
+	$(Q)tests/packaging/arm64/sysroot.sh $(@D) $(ARM64_PACKAGES)
 	$(Q)touch $@
 
 .PHONY: check-arm64

@@ -4,7 +4,7 @@ import re
 import subprocess
 import time
 
-SOURCE = pathlib.Path(__file__).resolve().parents[2]
+SOURCE = pathlib.Path(__file__).resolve().parents[3]
 TIMEOUT = 300
 
 

@@ -15,7 +15,7 @@ $(JAVA_BUILD)/spring/starter: $(shell command find $(SPRING_STARTER)/pom.xml $(S
 # Maven's local repository does not support concurrent downloads.
 spring_maven = flock $(JAVA_BUILD)/spring/starter env $(subst -f client/java,-f $(1),$(MAVEN))
 
-$(addsuffix /pom.xml,$(SPRING_PROJECTS) $(SPRING_GATEWAYS)): %/pom.xml: tests/java/spring_project.py $(SPRING_PAGE) \
+$(addsuffix /pom.xml,$(SPRING_PROJECTS) $(SPRING_GATEWAYS)): %/pom.xml: tests/system/java/spring_project.py $(SPRING_PAGE) \
                                                                         $(JAVA_BUILD)/spring/starter
 	@echo "  MVN  Spring Boot $(*:$(JAVA_BUILD)/spring/%=%)"
 	$(Q)rm -rf $*/jars && mkdir -p $*

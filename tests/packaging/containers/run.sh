@@ -30,9 +30,9 @@ start() {
 	runs[$1]=$!
 }
 
-start 4 tests/containers --ignore=tests/containers/test_{ipv6,dual_stack}.py
-start 6 tests/containers/test_ipv6.py
-start 4,6 tests/containers/test_dual_stack.py
+start 4 tests/packaging/containers --ignore=tests/packaging/containers/test_{ipv6,dual_stack}.py
+start 6 tests/packaging/containers/test_ipv6.py
+start 4,6 tests/packaging/containers/test_dual_stack.py
 for versions in "${!runs[@]}"; do
 	wait "${runs[$versions]}" || status=$?
 	cat "$place/$versions.log"

@@ -2,7 +2,7 @@
 # A project that carries Synod as a git dependency, built as docs/using/libraries.md says: its commands are run as they
 # stand there, only from this repository.
 set -eu
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh

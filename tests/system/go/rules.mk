@@ -1,4 +1,4 @@
-# The Go module, beyond the system tests in tests/system/go.
+# The Go module, beyond the tests in this folder.
 
 NEWEST_GO := $(abspath $(BUILD))/newest-go
 $(NEWEST_GO)/complete:

@@ -9,14 +9,14 @@ TS_PINS    := $(addprefix client/typescript/,package.json package-lock.json .npm
 TS_ENV     := export PATH="$(TS_BUILD)/node/bin:$(TS_PACKAGE)/node_modules/.bin:$$PATH" npm_config_cache=$(TS_BUILD)/cache \
               npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false npm_config_loglevel=error;
 TS_FORMAT   = $(TS_ENV) prettier --config client/typescript/.prettierrc.json --log-level warn $(1) $(TS_SOURCES) $(TS_ADAPTER) $(TS_BENCH) \
-              tests/typescript/toolchains/*js
+              tests/system/typescript/toolchains/*js
 
 # The linter needs Node 20.19.  Debian 12 has 18, and no npm beside it.
 $(TS_BUILD)/node/complete:
 	$(call conda_install,nodejs=20)
 	$(Q)touch $@
 
-$(TS_PACKAGE)/installed: $(TS_PINS) tests/typescript/rules.mk
+$(TS_PACKAGE)/installed: $(TS_PINS) tests/system/typescript/rules.mk
 	+$(Q)$(TS_ENV) { command -v npm && node --version | { echo v20.19; cat; } | sort -CV; } >/dev/null 2>&1 || \
 		$(MAKE) $(TS_BUILD)/node/complete
 	@echo "  NPM  client/typescript"
@@ -36,8 +36,8 @@ $(TS_PACKAGE)/built: $(TS_PACKAGE)/installed $(TS_SOURCES) $(wildcard client/typ
 	$(Q)touch $@
 
 # Jest and esbuild, for tests/system/typescript/toolchains.sh.  They are not among the package's own tools, which users install.
-$(TS_BUILD)/toolchains/installed: $(addprefix tests/typescript/toolchains/,package.json package-lock.json) | $(TS_PACKAGE)/installed
-	@echo "  NPM  tests/typescript/toolchains"
+$(TS_BUILD)/toolchains/installed: $(addprefix tests/system/typescript/toolchains/,package.json package-lock.json) | $(TS_PACKAGE)/installed
+	@echo "  NPM  tests/system/typescript/toolchains"
 	$(Q)mkdir -p $(@D) && cp $^ $(@D)
 	$(Q)$(TS_ENV) cd $(@D) && npm ci --ignore-scripts >/dev/null
 	$(Q)touch $@
@@ -55,7 +55,7 @@ lint-typescript: typescript-client ## check the TypeScript client with Prettier 
 	$(Q)$(call TS_FORMAT,--check)
 	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && eslint --max-warnings 0 src test
 	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && eslint --max-warnings 0 --stdin --stdin-filename load.mjs <$(CURDIR)/$(TS_BENCH)
-	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && mkdir -p toolchains && cp $(CURDIR)/tests/typescript/toolchains/*js toolchains && eslint --max-warnings 0 toolchains
+	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && mkdir -p toolchains && cp $(CURDIR)/tests/system/typescript/toolchains/*js toolchains && eslint --max-warnings 0 toolchains
 
 format-typescript: $(TS_PACKAGE)/installed ## format the TypeScript client
 	$(Q)$(call TS_FORMAT,--write)

@@ -3,7 +3,7 @@
 # against them, run the server, remove everything.  The machine is this one under an overlay, which nothing
 # gets through to, in a network of its own.
 set -eu
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 : "${MAKE_PROGRAM:=make}" "${BUILD:=$PWD/build}"
 unset MAKEFLAGS MAKELEVEL MFLAGS
 place=$(mktemp -d)
@@ -104,4 +104,4 @@ export -f make_machine
 unshare -mn bash -euc make_machine >"$place/log" 2>&1 || { cat "$place/log"; exit 1; }
 [ "$(cat "$place/left")" = /var/lib/synod ] || fail "removal left: $(cat "$place/left")"
 echo "packages: passed"
-bash tests/systemd/run.sh "$BUILD/package" || [ $? = 77 ]
+bash tests/packaging/systemd/run.sh "$BUILD/package" || [ $? = 77 ]

@@ -11,4 +11,4 @@ $(CONTAINER_TOOLS)/complete: | deps-containers
 	$(Q)touch $@
 .PHONY: check-containers
 check-containers: deps-containers image-root $(CONTAINER_TOOLS)/complete ## test the image, the Compose file and the Kubernetes manifests (as root)
-	+$(Q)$(RUN_ENV) PATH="$(CONTAINER_TOOLS)/bin:$(CONTAINER_TOOLS)/usr/bin:$$PATH" tests/containers/run.sh
+	+$(Q)$(RUN_ENV) PATH="$(CONTAINER_TOOLS)/bin:$(CONTAINER_TOOLS)/usr/bin:$$PATH" tests/packaging/containers/run.sh

@@ -1,1 +1,0 @@
-/* Keeps the archive of test helpers from being empty. */
