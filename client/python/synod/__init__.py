@@ -15,14 +15,35 @@ This package wraps libsynod; `man libsynod` describes the guarantees of each cal
 Errors are exceptions named after the library's codes: SYNOD_NOT_FOUND is synod.NotFound.  After Unknown, the
 write may or may not have been applied; a read by the same client settles which.
 
-Times are in seconds.  Data is bytes; a str is written as UTF-8.
+Arguments.  Times are in seconds; a request's timeout of 0 means 1 ms, and math.inf for ever.  Data is bytes, a
+bytearray or a memoryview; a str is written as UTF-8.  A wrong type raises TypeError, and a number out of range
+ValueError.  For None and such numbers, the exception is also a synod.Error, usually BadArgument.  Exceptions and
+results can be pickled.
 
 Threads.  A client is thread-safe, releases the GIL while it waits, and may be closed at any time.  Its callbacks run
 one at a time in its own daemon thread, and may make blocking calls.  Their exceptions are logged.  Only a
-candidate's on_deposed can overlap another callback: the on_elected of the same term.
+candidate's on_deposed can overlap another callback: the on_elected of the same term.  A request waits up to 0.25 s
+for the state listeners, so they normally see "connected" before it returns.  state, session, session_remaining,
+statistics() and problem() never block.  Under gevent, waits poll every 1 to 20 ms; apply its monkey patches before
+opening a client.
 
 Signals.  Ctrl-C, or any signal whose handler raises, interrupts the main thread's call.  A write that was
 already sent may still be applied.  Cancel interrupts the calls of other threads.
+
+Leaving a block.  A `with` block that ends by Ctrl-C, SystemExit or cancellation waits at most a second for its
+clean-up.  That of a client or candidate also waits for the work of other threads and tasks; a further Ctrl-C ends that
+wait without releasing.  In an outage, closing a client waits up to a second for the ensemble, and the block of a lock,
+candidate, registration, lease or claim ends after about two seconds, without an error.  The client completes the
+clean-up when it reconnects, or the lease or session expires.
+
+Exit.  Open clients are closed at exit, and daemon threads inside calls end silently.  Their work gets only a tenth of
+the session timeout (0.1 to 5 s) to stop.  os._exit() and the children of multiprocessing skip that, so use `with`.
+A collected client is closed, with a ResourceWarning if it held locks, leases, registrations or ephemeral nodes.
+
+Limits.  Calls raise Busy beyond 65,536 requests, takes, additions and barrier waits of a client, and beyond 8 running
+and 4,096 waiting administrative calls of a process.  When 16 MiB of events of one client, cache or observer wait for
+callbacks, states and updates are merged, and lost nodes are only counted in the log.  Log lines beyond 1 MiB are
+dropped and counted.
 
 The library logs reconnections and similar events to the logger "synod".
 

@@ -35,7 +35,8 @@ class LocalCheck(NamedTuple):
     LocalCheck("function", pool.ping)                    True or None passes; False or an exception fails
 
     A function may also return "passing", "warning" or "critical".  synod.Client calls it in a thread of its own.
-    synod.aio.Client calls it in the event loop, awaits its result if necessary, and cancels it at the timeout."""
+    synod.aio.Client calls it in the event loop, awaits its result if necessary, and cancels it at the timeout.
+    The check also fails if a busy interpreter or event loop delays it that long."""
     kind: str
     target: Union[str, Callable[[], object]]
     interval: Optional[float] = None  # from the end of one run to the next; default 10

@@ -227,7 +227,8 @@ class Cache(CacheCore):
     """A local copy of a subtree that always holds the state of exactly one revision.
 
     While the ensemble is unavailable, reads return the last state, and `status` says that it is stale.  A cache that
-    has lost its permission or exceeded its limit has no data, and its reads raise that error."""
+    has lost its permission or exceeded its limit has no data, and its reads raise that error.  While it is still
+    loading, they raise Retry."""
 
     def __init__(self, client: BlockingBase, path: Text, on_change: Optional[Callable[[CacheUpdate], object]],
                  on_status: Optional[Callable[[CacheStatus], object]], bytes_max: Optional[int],

@@ -188,6 +188,7 @@ class ElectionsMixin(BlockingBase):
         and passed to on_error or else logged.
 
         If the term ends while on_elected runs, on_deposed is called in another thread, but not in its first 0.25 s.
+        So check term.held after starting work.  Both are skipped if the term ends before on_elected could start.
         All other callbacks of the client wait for both, so do long work in a loop over the candidate or in a thread."""
         candidate = Candidate(self, path, value, delay, on_elected, on_deposed, on_error)
         candidate._client = self

@@ -36,7 +36,8 @@ class Lock(LockBase):
     """A lock, held until the end of the `with` block or release(), or else until its client closes.
 
     A write with guard=lock raises Fenced once the lock is lost.  Leaving the block after the lock was lost raises
-    NotHeld.  `contender` is the path of the holder's node.  In a forked child the lock is not held."""
+    NotHeld.  `contender` is the path of the holder's node.  In a forked child the lock is not held.  Another process
+    can use the lock's `guard`."""
 
     _client: BlockingBase
     _generator: Optional[FrameType] = None
@@ -139,8 +140,11 @@ class LocksMixin(BlockingBase):
 
         Each thread counts as one holder.  Locks are not reentrant: a thread that asks for a lock inside that lock's
         `with` block gets Exists, and so does the main thread if it has acquired the lock without `with`.  While a
-        block is suspended at a `yield`, other requests on its pool thread wait.
-        After any exception the lock is neither held nor awaited."""
+        block is suspended at a `yield`, other requests on its pool thread wait, if each has its own contextvars
+        context.  After any exception the lock is neither held nor awaited.
+
+        Up to 512 threads or tasks of a client hold one semaphore or shared lock together.  All but one use a lease,
+        which costs two more writes.  If the lease is refused, they take turns."""
         return Lock(self, path, value, shared, holders, wait, try_only, on_lost, delay)._acquire(self)
 
     def lead(self, path: Text, value: Data = "", wait: Optional[float] = None,

@@ -266,7 +266,8 @@ class Barrier(BarrierBase):
     def enter(self, wait: Optional[float] = None) -> None:
         """Wait until `count` clients have entered.  Raises Timeout after WAIT seconds, or Exists if this one is inside.
 
-        A participant that times out, is cancelled or is interrupted is removed, and is no longer counted."""
+        A participant that times out, is cancelled or is interrupted is removed, and is no longer counted.  That happens
+        in the background, so an immediate retry can raise Exists."""
         attempt = self._entry(self._client, wait)
         try:
             attempt.start()
@@ -298,7 +299,10 @@ class Counter(CounterBase):
         self._client = client
 
     def add(self, delta: int = 1, timeout: Optional[float] = None) -> int:
-        """Add DELTA atomically, and return the sum.  Raises BadArgument if the data is no number or it overflows."""
+        """Add DELTA atomically, and return the sum.  Raises BadArgument if the data is no number or it overflows.
+
+        One client's concurrent additions share writes, so a watch misses intermediate values.
+        """
         return self._client._run_request(self._add_request(delta, timeout))
 
     def get(self, timeout: Optional[float] = None) -> int:

@@ -71,7 +71,8 @@ class Pick(Resource):
 
     A `with` block gives the instance and reports the outcome.  An Exception is the instance's failure.  So is the
     cancellation of a task after twice the time of the slowest recent success, as by asyncio.wait_for().  An earlier
-    cancellation, synod.Cancelled, KeyboardInterrupt and SystemExit abandon the pick."""
+    cancellation, synod.Cancelled, KeyboardInterrupt and SystemExit abandon the pick.  A cancellation counts only after
+    50 ms, and once for tasks that are cancelled together.  An asyncio.timeout() inside the block always counts."""
 
     instance: Instance
 

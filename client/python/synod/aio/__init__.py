@@ -10,7 +10,10 @@
             print(event)
 
 Values and exceptions are those of `synod`.  Cancelling a task cancels its call; a write that was already sent may
-still be applied.
+still be applied.  Before Python 3.12, prefer the argument `wait` to asyncio.wait_for(), which can discard a taken queue
+item, and whose extra task makes a nested lock wait.  A task that asks twice for a lock gets Exists.
+
+A client uses one descriptor, and a Python thread only while closing waits for work.  Any thread may read its `state`.
 """
 
 from .caches import *  # noqa: F401, F403
