@@ -193,9 +193,9 @@ check_version() {
 	grep -qx "#define SYNOD_VERSION_NUMBER $((major * 1000000 + minor * 1000 + patch))" client/synod.h ||
 		complain "client/synod.h: SYNOD_VERSION_NUMBER is not that of $VERSION"
 	# Members that are refused are told to start the release that brings a feature level.
-	newest=$(sed -n 's/.* releases\[\] = .*"\([0-9.]*\)"};/\1/p' server/namespace/level.c)
+	newest=$(sed -n 's/^LEVEL(.*"\(.*\)")$/\1/p' shared/protocol/levels.def | tail -n 1)
 	[ "$(printf '%s\n' "$newest" "$VERSION" | sort -V | tail -n 1)" = "$VERSION" ] ||
-		complain "server/namespace/level.c names release $newest, but this is $VERSION"
+		complain "shared/protocol/levels.def names release $newest, but this is $VERSION"
 	! grep -rE '(synod:|newTag: |image.version=")[0-9]+\.' etc/container etc/kubernetes docs/operating/containers.md docs/using/downloads.md | grep -vF "$VERSION" ||
 		complain "these lines name an image that is not of version $VERSION"
 	for file in client/java/pom.xml client/java/*/pom.xml client/typescript/package{,-lock}.json; do

@@ -31,7 +31,7 @@ handle_is_left_to_expire(struct synod *synod)
 bool
 handle_has_lease_contenders(struct synod *synod)
 {
-	return synod->session->uplink.level >= 1;
+	return level_has(synod->session->uplink.level, RULE_LEASE_CONTENDERS);
 }
 
 int

@@ -17,8 +17,6 @@
 
 #include "client/record/instance_record.h"
 
-#define HOST_CHECK_LEVEL 4 /* the feature level from which the leader writes it */
-
 struct host_check {
 	enum synod_health status; /* passing: the instance has no such check */
 	bool is_silent;

@@ -6,10 +6,7 @@
 
 #include "client/session/session.h"
 
-/* Members of earlier releases refuse WATCH_LOCKS. */
-#define LOCK_WATCH_LEVEL 5
-
-#define RECENT_MAX       512
+#define RECENT_MAX 512
 
 struct recent_change {
 	uint64_t path_hash;
@@ -125,7 +122,7 @@ lock_watch_pump(struct session *session)
 	if (watch != NULL && watch->life == WATCH_ASKING && !watch->is_in_backlog)
 		resume(session, watch);
 	if (atomic_exchange(&locks->is_wanted, false) &&
-	    session->uplink.level >= LOCK_WATCH_LEVEL &&
+	    level_has(session->uplink.level, RULE_LOCK_WATCHES) &&
 	    (locks->watch == NULL || locks->watch->life == WATCH_ENDED))
 		open_watch(session);
 }

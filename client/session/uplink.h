@@ -173,14 +173,6 @@ struct uplink {
 	uint64_t mismatches; /* bit i: endpoint i failed for a reason that retrying cannot fix */
 };
 
-/* Return true if the member is of 0.3.0 or later.  It then reports a lost leader unasked, and
- * answers a session's keepalive however long that takes. */
-static inline bool
-uplink_has_level_2(const struct uplink *uplink)
-{
-	return uplink->level >= 2;
-}
-
 /* Everything above the blank line is set by the owner before. */
 void uplink_start(struct uplink *uplink, uint64_t now_us);
 

@@ -14,6 +14,7 @@
 #include "server/base/readiness.h"
 #include "server/base/tally.h"
 #include "shared/base/buffer.h"
+#include "shared/protocol/level.h"
 
 struct catalog_index;
 struct config;
@@ -64,6 +65,13 @@ struct gateway_options {
 	const struct readiness *readiness;        /* NULL: the member is assumed to be ready */
 	struct catalog_index *catalog;            /* see catalog/index.h */
 };
+
+static inline bool
+gateway_has_rule(const struct gateway_options *options, enum level_rule rule)
+{
+	return options->feature_level == NULL ||
+	       level_has(atomic_load(options->feature_level), rule);
+}
 
 #define GATEWAY_COUNTERS_MAX 2
 

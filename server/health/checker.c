@@ -30,8 +30,6 @@
 #define LEAVE_MS         1000  /* without a quorum; longer than an election */
 #define PROBLEM_AFTER_MS 10000
 #define PROBE_COST       1000 /* in `credit` */
-#define FEATURE_LEVEL    2
-#define DORMANCY_LEVEL   3
 #define FILES_RESERVED   512
 
 /* ---- probes ---- */
@@ -219,14 +217,6 @@ may_take_part(const struct checker *checker)
 	return inputs_are_current(checker) && checker->loop.now_ms - checker->quorum_ms <= limit_ms;
 }
 
-static bool
-has_feature_level(const struct checker *checker, unsigned needed)
-{
-	const atomic_uint *level = checker->reader.options.feature_level;
-
-	return level == NULL || atomic_load(level) >= needed;
-}
-
 static void
 follow_leader(struct checker *checker)
 {
@@ -245,7 +235,8 @@ turn(struct checker *checker)
 
 	advance_time(checker);
 	follow_leader(checker);
-	checker->table.allows_dormancy = has_feature_level(checker, DORMANCY_LEVEL);
+	checker->table.allows_dormancy =
+		gateway_has_rule(&checker->reader.options, RULE_DORMANT_CHECKS);
 	idle_scan_turn(checker);
 	is_needed =
 		checker->needed_ms != 0 && checker->loop.now_ms < checker->needed_ms + LINGER_MS;
@@ -275,7 +266,7 @@ run(void *context)
 	/* Do not preempt the threads that serve requests.  The share of CPU time stays the same. */
 	pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
 	while (!atomic_load(&checker->loop.is_closing)) {
-		if (has_feature_level(checker, FEATURE_LEVEL) &&
+		if (gateway_has_rule(&checker->reader.options, RULE_CHECK_NODES) &&
 		    member_client_synod(&checker->reader) != NULL)
 			turn(checker);
 		event_loop_turn(&checker->loop, wait_ms(checker));

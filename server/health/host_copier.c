@@ -48,7 +48,7 @@ struct host_copier {
 	struct catalog_subscription *subscription;
 	const struct catalog_view *view; /* NULL while the index is loading */
 	unsigned hosts_version;
-	bool separates_agents; /* the instances were examined at AGENT_DRAIN_LEVEL */
+	bool separates_agents; /* the instances were examined with RULE_DRAINS_PER_AGENT */
 	struct hash_map jobs;
 	struct deadlines queue;
 	unsigned writes; /* in flight */
@@ -200,17 +200,12 @@ run_job(struct job *job)
 
 /* ---- inputs ---- */
 
-static bool
-has_level(const struct gateway_options *options, unsigned level)
-{
-	return options->feature_level == NULL || atomic_load(options->feature_level) >= level;
-}
-
 static void
 examine_all(struct host_copier *copier)
 {
 	copier->hosts_version = member_hosts_version();
-	copier->separates_agents = has_level(&copier->client->options, AGENT_DRAIN_LEVEL);
+	copier->separates_agents =
+		gateway_has_rule(&copier->client->options, RULE_DRAINS_PER_AGENT);
 	catalog_each_instance(copier->view, NULL, examine, copier);
 }
 
@@ -288,7 +283,8 @@ is_responsible(const struct gateway_options *options)
 	const char *role =
 		options->readiness != NULL ? atomic_load(&options->readiness->role) : "leader";
 
-	return role != NULL && strcmp(role, "leader") == 0 && has_level(options, HOST_CHECK_LEVEL);
+	return role != NULL && strcmp(role, "leader") == 0 &&
+	       gateway_has_rule(options, RULE_HOST_CHECKS);
 }
 
 void
@@ -307,7 +303,7 @@ host_copier_turn(struct host_copier *copier, bool has_checks)
 		return;
 	}
 	if (now_ms(copier) < copier->needed_until_ms &&
-	    has_level(&copier->client->options, HOST_DRAIN_LEVEL))
+	    gateway_has_rule(&copier->client->options, RULE_ATOMIC_HOST_DRAINS))
 		stored_addresses_turn(&copier->addresses, copier->client->synod, now_ms(copier));
 	if (copier->subscription == NULL)
 		copier->subscription = catalog_subscribe(copier->client->options.catalog, &options);
@@ -315,7 +311,8 @@ host_copier_turn(struct host_copier *copier, bool has_checks)
 		return;
 	node_machines_turn(&copier->machines, copier->view, copier->client->synod, now_ms(copier));
 	if (copier->hosts_version != member_hosts_version() ||
-	    copier->separates_agents != has_level(&copier->client->options, AGENT_DRAIN_LEVEL))
+	    copier->separates_agents !=
+	            gateway_has_rule(&copier->client->options, RULE_DRAINS_PER_AGENT))
 		examine_all(copier);
 	while (copier->writes < WRITES_MAX &&
 	       (due = deadlines_take(&copier->queue, now_ms(copier))) != NULL)

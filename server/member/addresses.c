@@ -18,7 +18,6 @@
 #include "shared/base/planted.h"
 #include "shared/net/address.h"
 
-#define READDRESS_LEVEL  2
 #define PROPOSE_AGAIN_MS 500
 /* Until a member has had a leader for this long, the changes that it applies may be older than its
  * edits. */
@@ -608,7 +607,7 @@ undo_conflict(const struct configuration *present, struct configuration *next)
 static bool
 wanted_mark(const struct member *member, uint64_t id)
 {
-	return member->level >= READDRESS_FORMER_LEVEL &&
+	return level_has(member->level, RULE_FORMER_ADDRESSES) &&
 	       address_book_is_former(addresses_book(member), id);
 }
 
@@ -681,7 +680,9 @@ addresses_allow_join(const struct member *member, char *why, size_t size)
 		         "the membership has an old address for %s: use `synod member move` or "
 		         "`synod member remove`%s",
 		         known->name,
-		         member->level < READDRESS_FORMER_LEVEL ? ", or finish the upgrade" : "");
+		         !level_has(member->level, RULE_FORMER_ADDRESSES)
+		                 ? ", or finish the upgrade"
+		                 : "");
 		return false;
 	}
 	return true;
@@ -690,7 +691,7 @@ addresses_allow_join(const struct member *member, char *why, size_t size)
 static bool
 may_propose(const struct member *member)
 {
-	return member_leads(member) && member->level >= READDRESS_LEVEL &&
+	return member_leads(member) && level_has(member->level, RULE_READDRESS) &&
 	       member->now_ms >= member->addresses->propose_ms && changes_are_recorded(member) &&
 	       changes_configuration(member)->version == member->identity.version &&
 	       !PLANTED(MOVES_UNRECORDED);
@@ -701,7 +702,7 @@ may_propose(const struct member *member)
 static const char *
 obstacle(const struct member *member)
 {
-	if (member->level < READDRESS_LEVEL)
+	if (!level_has(member->level, RULE_READDRESS))
 		return "that needs feature level 2; finish the upgrade, or run `synod member move`";
 	if (!is_own_move_certified(member))
 		return "this member's certificate is not valid for the new host name; replace it";

@@ -503,7 +503,8 @@ changes_tick(struct member *member)
 		         error_hint(SYNOD_REMOVED));
 		member_fatal(member, SYNOD_REMOVED, why);
 	}
-	if (!member_leads(member) || member->now_ms < changes->again_ms || member->level == 0 ||
+	if (!member_leads(member) || member->now_ms < changes->again_ms ||
+	    !level_has(member->level, RULE_MEMBERSHIP_CHANGES) ||
 	    member->applied < member->view.applied)
 		return;
 	if (changes->configuration.version == 0) {

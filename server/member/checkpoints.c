@@ -17,11 +17,6 @@
 
 #define SEND_MS 1000
 
-/* A member that does not support this level stops on any mismatch with its leader. */
-#define MAJORITY_RULE_LEVEL 4
-/* A member that does not support this level does not report that it has no database. */
-#define EMPTY_REPORT_LEVEL 5
-
 static const struct pair_file disputes_file = {"disputes", "SYNODDSP"};
 
 _Static_assert(MEMBERS_MAX < PAIR_FILE_COUNT, "the file has room for a dispute with each member");
@@ -190,7 +185,7 @@ on_database_discarded(struct member *member, uint64_t id)
 void
 checkpoints_on_snapshot_request(struct member *member, uint64_t id)
 {
-	if (levels_of(member, member_index(member, id)) < EMPTY_REPORT_LEVEL)
+	if (!level_has(levels_of(member, member_index(member, id)), RULE_EMPTY_DATABASE_REPORT))
 		on_database_discarded(member, id);
 }
 
@@ -206,7 +201,7 @@ send_report(struct member *member, const struct checkpoint *own, bool is_for_old
 	pack_u64(&member->scratch, own->hash.high);
 	for (unsigned i = 0; i < member->identity.member_count; i++) {
 		uint64_t id = member->identity.members[i].id;
-		bool is_older = levels_of(member, i) < MAJORITY_RULE_LEVEL;
+		bool is_older = !level_has(levels_of(member, i), RULE_MAJORITY_STATE_HASH);
 
 		if (id != member->identity.self && is_older == is_for_older)
 			links_send(member->links, id, FRAME_CHECKPOINT,

@@ -394,12 +394,12 @@ is_valid_only_at_level_2(const struct request *request)
 int
 levels_check(struct member *member, const struct request *request)
 {
-	bool needs_level = (op_row(request->op)->traits & OP_OF_LEVEL_1) != 0;
+	bool needs_level = op_row(request->op)->level == 1;
 
 	note_hold_write(member, request);
-	if ((op_row(request->op)->traits & OP_OF_LEVEL_3) != 0 && member->level < 3)
+	if (op_row(request->op)->level == 3 && member->level < 3)
 		return SYNOD_UNSUPPORTED;
-	if ((op_row(request->op)->traits & OP_OF_LEVEL_2) != 0 && member->level < 2)
+	if (op_row(request->op)->level == 2 && member->level < 2)
 		return check_below_level_2(member);
 	/* A new ensemble is about to reach level 2: do not refuse what it will accept then. */
 	if (member->level < 2 && member_leads(member) &&
@@ -425,9 +425,9 @@ levels_check(struct member *member, const struct request *request)
 const char *
 levels_refusal(const struct member *member, const struct request *request)
 {
-	bool needs_level_2 = (op_row(request->op)->traits & OP_OF_LEVEL_2) != 0;
+	bool needs_level_2 = op_row(request->op)->level == 2;
 
-	if ((op_row(request->op)->traits & OP_OF_LEVEL_3) != 0)
+	if (op_row(request->op)->level == 3)
 		return "this needs feature level 3 (synod 0.4.0)";
 	if (!levels_is_held(member))
 		return needs_level_2

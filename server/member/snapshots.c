@@ -173,7 +173,8 @@ snapshots_lacks_slots(const struct member *member)
 bool
 snapshots_note_damage(struct member *member, uint64_t slot)
 {
-	if (!member->has_others || (member->level == 0 && member->identity.level == 0))
+	if (!member->has_others || (!level_has(member->level, RULE_SNAPSHOTS) &&
+	                            !level_has(member->identity.level, RULE_SNAPSHOTS)))
 		return false;
 	if (slot > member->disk.corrupt_slot) {
 		member->disk.corrupt_slot = slot;
@@ -239,7 +240,7 @@ may_send(const struct member *member, unsigned index)
 {
 	uint64_t id = member->identity.members[index].id;
 
-	return id != member->identity.self && levels_of(member, index) > 0 &&
+	return id != member->identity.self && level_has(levels_of(member, index), RULE_SNAPSHOTS) &&
 	       links_is_up(member->links, id) && address_of(member, index)[0] != '\0' &&
 	       !checkpoints_is_disputed_by(member, index);
 }
@@ -394,7 +395,7 @@ may_announce(const struct member *member)
 {
 	const struct snapshot_facts *facts = &member->snapshots->facts;
 
-	return facts->level > 0 && !ballot_is_none(facts->promised);
+	return level_has(facts->level, RULE_SNAPSHOTS) && !ballot_is_none(facts->promised);
 }
 
 /* A journal that begins anew has nothing for others who lag: only where it would take long, or for

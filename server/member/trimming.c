@@ -95,8 +95,8 @@ trimming_tick(struct member *member)
 	executor_set_journal_damaged(member->executor, is_damaged(member));
 	/* Members of the first release can neither read a journal that was trimmed nor take a
 	 * snapshot. */
-	if (member->level == 0 || is_awaited(member) || is_epoch_unconfirmed(member) ||
-	    is_held_for_dispute(member))
+	if (!level_has(member->level, RULE_SNAPSHOTS) || is_awaited(member) ||
+	    is_epoch_unconfirmed(member) || is_held_for_dispute(member))
 		return;
 	if (PLANTED(TRIMMED_TOO_EARLY))
 		settled = member->applied;

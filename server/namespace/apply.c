@@ -136,7 +136,8 @@ run_and_keep(struct namespace *namespace, struct session *session, const struct 
 	session_begin_change(namespace, session);
 	if (command->acknowledged > session->acknowledged)
 		answers_drop(session, command->acknowledged);
-	if (kept.error != SYNOD_OK && namespace->level >= 4 && !PLANTED(ERROR_TEXT_REPLICATED))
+	if (kept.error != SYNOD_OK && level_has(namespace->level, RULE_LOCAL_ERROR_TEXTS) &&
+	    !PLANTED(ERROR_TEXT_REPLICATED))
 		error_messages_append(session, command->op, &kept);
 	else
 		answers_append(session, &kept);
@@ -163,7 +164,7 @@ writer_of(const struct namespace *namespace, const struct session *session,
 {
 	struct slice user;
 
-	if (namespace->level >= ACL_SASL_LEVEL &&
+	if (level_has(namespace->level, RULE_SASL) &&
 	    acl_identities_find(command->identities, ACL_USER, &user) &&
 	    access_name_is_good(user, NULL))
 		return user;
@@ -217,11 +218,12 @@ apply_client(struct namespace *namespace, const struct command *command, struct 
 {
 	if (command->op == OP_SESSION_OPEN)
 		return session_command_open(namespace, command, answer, applied);
-	if (command->op == OP_SESSION_RESUME && namespace_level(namespace) >= 2)
+	if (command->op == OP_SESSION_RESUME && level_has_op(namespace->level, OP_SESSION_RESUME))
 		return session_command_resume(namespace, command, answer, applied);
-	if (command->op == OP_SESSION_LOCATE && namespace_level(namespace) >= 2)
+	if (command->op == OP_SESSION_LOCATE && level_has_op(namespace->level, OP_SESSION_LOCATE))
 		return session_command_locate(namespace, command, answer);
-	if (command->op == OP_JOIN || (command->op == OP_REJOIN && namespace_level(namespace) >= 2))
+	if (command->op == OP_JOIN ||
+	    (command->op == OP_REJOIN && level_has_op(namespace->level, OP_REJOIN)))
 		return configuration_run(namespace, command, answer);
 	if (op_class(command->op) != OP_CLASS_WRITE && command->op != OP_REFUSED)
 		return answer_error(answer, SYNOD_UNSUPPORTED, "not a write");
@@ -319,7 +321,7 @@ namespace_apply(struct namespace *namespace, uint64_t slot, struct slice value,
 	struct answer answer = {.result = result};
 	struct command command;
 	size_t start = result->size;
-	int error = meter_begin(namespace, namespace->level >= 3);
+	int error = meter_begin(namespace, level_has(namespace->level, RULE_METERED_WRITES));
 
 	if (error != SYNOD_OK)
 		return meter_end(namespace, error);

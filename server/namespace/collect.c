@@ -101,7 +101,8 @@ node_set_due(struct namespace *namespace, struct node *node)
 	case NODE_SERVICE: set_linger(namespace, stat); break;
 	case NODE_SUSPECT: break;
 	case NODE_LOCK:
-		if (stat->delay_ms == 0 && (stat->children == 0 || namespace->level < 3))
+		if (stat->delay_ms == 0 &&
+		    (stat->children == 0 || !level_has(namespace->level, RULE_AUTOMATIC_LIFETIMES)))
 			set_linger(namespace, stat);
 		break;
 	default: return;
@@ -139,7 +140,8 @@ static int
 gather_due(struct namespace *namespace, struct buffer *paths, uint32_t *count)
 {
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_DUE);
-	uint32_t slice = namespace->level >= 1 ? COLLECT_SLICE : COLLECT_MAX;
+	uint32_t slice =
+		level_has(namespace->level, RULE_SMALL_COLLECTIONS) ? COLLECT_SLICE : COLLECT_MAX;
 	struct buffer *path = &namespace->name;
 	bool has_row;
 	int error = SYNOD_OK;

@@ -11,19 +11,25 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-static const char *const releases[] = {"0.1.0", "0.2.0", "0.3.0", "0.4.0",
-                                       "0.5.0", "0.6.0", "0.7.0"};
-static const uint8_t numbers[] = {0, 1, 2, 3, 4, 5, 6};
+static const struct {
+	uint8_t number;
+	const char *release;
+} levels[] = {
+#define LEVEL(number, release) [number] = {number, release},
+#include "shared/protocol/levels.def"
+};
 
-_Static_assert(sizeof releases / sizeof releases[0] == LEVEL_NEWEST + 1, "a release for each");
-_Static_assert(sizeof numbers == LEVEL_NEWEST + 1, "a number for each");
+_Static_assert(sizeof levels / sizeof levels[0] == LEVEL_NEWEST + 1, "a row for each level");
+
+#define RULE(name, level, reason) _Static_assert((level) <= LEVEL_NEWEST, #name " needs a level");
+#include "shared/protocol/levels.def"
 
 const char *
 level_release(unsigned level)
 {
 	CHECK(level <= LEVEL_NEWEST);
 
-	return releases[level];
+	return levels[level].release;
 }
 
 struct command
@@ -37,7 +43,7 @@ level_command(unsigned level)
 		.name = slice_of(level_release(level)),
 		.peer_address = slice_of(""),
 		.client_address = slice_of(""),
-		.disk_id = {&numbers[level], 1},
+		.disk_id = {&levels[level].number, 1},
 	};
 }
 
@@ -115,7 +121,7 @@ level_write_guard(struct namespace *namespace)
 		" SELECT \"this backup needs synod 0.4.0 or later\"; END";
 	int code;
 
-	if (namespace->level < 3)
+	if (!level_has(namespace->level, RULE_LATER_LEVEL_RECORD))
 		return SYNOD_OK;
 	code = sqlite3_exec(namespace->db, sql, NULL, NULL, NULL);
 	return code == SQLITE_OK ? SYNOD_OK : fault(namespace, "extending the schema", code);
@@ -126,14 +132,17 @@ write_level(struct namespace *namespace, const struct command *record)
 {
 	int error = records_write(namespace, record);
 
-	return error == SYNOD_OK && namespace->level == 2 ? reset_root_counter(namespace) : error;
+	return error == SYNOD_OK && level_has(namespace->level, RULE_ROOT_COUNTS_FROM_ZERO)
+	               ? reset_root_counter(namespace)
+	               : error;
 }
 
 static int
 write_later_level(struct namespace *namespace, const struct command *record)
 {
-	struct command second = level_command(2), later = *record;
-	int error = namespace->level < 2 ? write_level(namespace, &second) : SYNOD_OK;
+	struct command second = level_command(RULE_LATER_LEVEL_RECORD - 1), later = *record;
+	int error = namespace->level < level_of_record(&second) ? write_level(namespace, &second)
+	                                                        : SYNOD_OK;
 
 	later.member = RECORD_LATER_LEVEL;
 	if (error == SYNOD_OK)
@@ -146,10 +155,11 @@ level_apply(struct namespace *namespace, const struct command *record)
 {
 	unsigned level = level_of_record(record);
 
-	if (namespace->level >= 2 && level < namespace->level)
+	if (level_has(namespace->level, RULE_LEVEL_ONLY_RISES) && level < namespace->level)
 		return SYNOD_OK;
-	namespace->outages.reviews_all = namespace->level < OUTAGE_LEVEL;
-	return level <= 2 ? write_level(namespace, record) : write_later_level(namespace, record);
+	namespace->outages.reviews_all = !level_has(namespace->level, RULE_SERVICE_OUTAGES);
+	return level_has(level, RULE_LATER_LEVEL_RECORD) ? write_later_level(namespace, record)
+	                                                 : write_level(namespace, record);
 }
 
 unsigned

@@ -5,21 +5,7 @@
  * a command than the one before must not do so while a member of that one takes
  * part.  Every command's effect is a function of (state, command, level), and the
  * level is a part of the state: 0 in everything that the first release wrote.
- *
- *   level  release
- *     0    0.1.0
- *     1    0.2.0   a sequential node takes the next free number; sequence_min counts;
- *                  what goes in masses goes in smaller slices, large subtrees too (cut.c);
- *                  leases contend for locks
- *     2    0.3.0   leases obey permissions; writes that only remove or revoke pass a full quota
- *     3    0.4.0   every command has a budget; one rule for lifetimes; one holder per path;
- *                  indirect deletion needs the permission to delete
- *     4    0.5.0   error messages are not replicated state; the lock delay follows every grant
- *                  that the holder did not end; a released lock blocks no other path;
- *                  suspects are kept only in an outage of their whole service
- *     5    0.6.0   the lock delay holds at every path; former addresses are in the membership;
- *                  sasl entries in ACLs; a write runs as the user of its SASL login
- *     6    0.7.0   the drain of an agent's host does not cover another agent's registrations
+ * shared/protocol/levels.def lists the levels and their rules.
  *
  * The leader proposes a higher level (RECORD_LEVEL in command.h) once every voter
  * is linked with it and has said in its HELLO that it knows that level.  Whoever
@@ -32,7 +18,7 @@
  * run this version at an earlier level for a long time and then go back.  Nothing that
  * a member stores at a level may be unreadable for the release of that level.
  *
- * Whatever depends on the level asks namespace->level when the command is applied.
+ * Whatever depends on the level asks for a rule of namespace->level when the command is applied.
  * One level is enough for all that is new in a release.
  *
  * The `synod backup` of 0.3.0 refuses a database whose row RECORD_LEVEL is above 2, although it
@@ -43,8 +29,8 @@
 #define SERVER_NAMESPACE_LEVEL_H
 
 #include "server/namespace/command.h"
+#include "shared/protocol/level.h"
 
-#define LEVEL_NEWEST       6 /* that this version knows */
 #define LEVEL_RELEASE_SIZE 16
 #define RECORD_LATER_LEVEL (RECORD_LEVEL + 24) /* has the fields of RECORD_LEVEL */
 

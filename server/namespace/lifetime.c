@@ -13,7 +13,7 @@
 bool
 lifetime_is_automatic(const struct namespace *namespace, const struct node_stat *stat)
 {
-	if (namespace->level < 3)
+	if (!level_has(namespace->level, RULE_AUTOMATIC_LIFETIMES))
 		return false;
 	switch (stat->kind) {
 	case NODE_SERVICE: return true;
@@ -41,7 +41,7 @@ is_internal(struct slice path)
 bool
 lifetime_has_implicit_parents(const struct namespace *namespace, struct slice path)
 {
-	return namespace->level >= 3 && !is_internal(path);
+	return level_has(namespace->level, RULE_AUTOMATIC_LIFETIMES) && !is_internal(path);
 }
 
 bool
@@ -50,12 +50,14 @@ lifetime_can_become_lock(const struct namespace *namespace, const struct node *n
 	const struct node_stat *stat = &node->stat;
 	struct slice path = node_path(node);
 
-	if (namespace->level < 3 || stat->kind != NODE_PERSISTENT || stat->children > 0)
+	if (!level_has(namespace->level, RULE_AUTOMATIC_LIFETIMES) ||
+	    stat->kind != NODE_PERSISTENT || stat->children > 0)
 		return false;
 	/* Success would reveal that there is no hidden child.  A disposable node reveals that
 	 * anyway, by disappearing. */
 	if (!access_sees_children(namespace, path) &&
-	    !(namespace->level >= 4 && lifetime_is_disposable(namespace, stat)))
+	    !(level_has(namespace->level, RULE_UNUSED_LOCKS_YIELD) &&
+	      lifetime_is_disposable(namespace, stat)))
 		return false;
 	/* The record of an instance has another use for stat.token: see check_tree.h. */
 	if (stat->mode == NODE_IMPLICIT)
@@ -66,7 +68,8 @@ lifetime_can_become_lock(const struct namespace *namespace, const struct node *n
 bool
 lifetime_is_unused_lock(const struct namespace *namespace, const struct node_stat *stat)
 {
-	return namespace->level >= 4 && stat->kind == NODE_LOCK && stat->children == 0 &&
+	return level_has(namespace->level, RULE_UNUSED_LOCKS_YIELD) && stat->kind == NODE_LOCK &&
+	       stat->children == 0 &&
 	       (stat->delay_ms == 0 || stat->expires_ms <= namespace->uptime_ms ||
 	        PLANTED(DELAYED_LOCK_IS_UNUSED));
 }
@@ -98,8 +101,8 @@ lifetime_end_lock(struct node_stat *stat)
 void
 lifetime_end_lock_if_idle(const struct namespace *namespace, struct node_stat *stat)
 {
-	if (namespace->level >= 3 && stat->kind == NODE_LOCK && stat->children == 0 &&
-	    stat->delay_ms == 0 &&
+	if (level_has(namespace->level, RULE_AUTOMATIC_LIFETIMES) && stat->kind == NODE_LOCK &&
+	    stat->children == 0 && stat->delay_ms == 0 &&
 	    (stat->token == LOCK_WAS_PERSISTENT || lifetime_has_content(stat)))
 		lifetime_end_lock(stat);
 }

@@ -210,7 +210,8 @@ format_of(const struct namespace *namespace)
 {
 	if (namespace_has_deferred(namespace))
 		return SCHEMA_FORMAT_DEFERRED;
-	return namespace->level > 0 ? SCHEMA_FORMAT_LARGE : SCHEMA_FORMAT;
+	return level_has(namespace->level, RULE_LARGE_VALUE_TABLE) ? SCHEMA_FORMAT_LARGE
+	                                                           : SCHEMA_FORMAT;
 }
 
 static int

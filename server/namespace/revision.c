@@ -76,7 +76,7 @@ revision_raise(struct namespace *namespace, const struct command *command, struc
 	const char *why = NULL;
 	int error = request_body_decode(OP_REVISION_RAISE, command->body, &raise, &why);
 
-	if (namespace->level < 2)
+	if (!level_has_op(namespace->level, OP_REVISION_RAISE))
 		return answer_error(answer, SYNOD_UNSUPPORTED, NULL);
 	if (error != SYNOD_OK)
 		return answer_error(answer, error, why);

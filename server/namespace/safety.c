@@ -47,7 +47,7 @@ safety_record_deregisters(struct slice record)
 		if (letter != ':')
 			continue;
 		/* Escapes could spell the same name. */
-		if (depth == CHECK_FIELD_LEVEL && name.size > 0 &&
+		if (depth == CHECK_FIELD_DEPTH && name.size > 0 &&
 		    (slice_equal(name, slice_of("deregister_after_ms")) ||
 		     memchr(name.bytes, '\\', name.size) != NULL))
 			return true;
@@ -319,7 +319,7 @@ note_new_host(struct namespace *namespace, const struct operation *operation, bo
 	int error;
 
 	*is_noted = false;
-	if (namespace->level < HOST_DRAIN_LEVEL || PLANTED(QUOTA_REFUSES_DRAIN) ||
+	if (!level_has(namespace->level, RULE_ATOMIC_HOST_DRAINS) || PLANTED(QUOTA_REFUSES_DRAIN) ||
 	    (!creates_hosts_directory(operation) && !creates_drained_host(operation)))
 		return SYNOD_OK;
 	error = node_find(namespace, slice_of(HOSTS_PATH), &hosts);
@@ -342,7 +342,8 @@ safety_note(struct namespace *namespace, const struct operation *operation)
 	bool is_record, is_check_result, is_noted;
 	int error;
 
-	if (namespace->level < 2 || op_class(operation->op) != OP_CLASS_WRITE ||
+	if (!level_has(namespace->level, RULE_SAFETY_WRITES) ||
+	    op_class(operation->op) != OP_CLASS_WRITE ||
 	    (safety->space == COMMAND_SPACE_AMPLE && namespace->quotas.count == 0))
 		return SYNOD_OK;
 	if (operation->op == OP_CREATE_ONCE) /* on a low disk it only repeats a result */
@@ -434,7 +435,7 @@ void
 safety_begin(struct namespace *namespace, uint8_t space)
 {
 	namespace->safety = (struct safety){0};
-	if (namespace->level < 2 || space == COMMAND_SPACE_AMPLE)
+	if (!level_has(namespace->level, RULE_SAFETY_WRITES) || space == COMMAND_SPACE_AMPLE)
 		return;
 	namespace->safety.space = space;
 	namespace->safety.is_by_administrator =

@@ -13,7 +13,7 @@
 static int
 load_holds(struct namespace *namespace)
 {
-	for (unsigned level = 0; level < 2; level++) {
+	for (unsigned level = 0; level <= RULE_RESERVED_WRITES; level++) {
 		struct node *node;
 		int error = node_find(namespace, slice_of(upgrade_hold_path(level)), &node);
 
@@ -80,5 +80,5 @@ settings_leader_site(const struct namespace *namespace)
 bool
 settings_is_level_held(const struct namespace *namespace)
 {
-	return namespace->settings.has_hold[namespace->level > 0];
+	return namespace->settings.has_hold[level_has(namespace->level, RULE_RESERVED_WRITES)];
 }

@@ -256,7 +256,8 @@ write_copy(struct identity_store *store, struct disk_file *file)
 	CHECK(packed->size <= FILE_SIZE - HEADER_SIZE);
 
 	memcpy(bytes, magic, sizeof magic);
-	put_u32(bytes + 8, store->saved.level > 0 ? FORMAT_MAX : FORMAT);
+	put_u32(bytes + 8,
+	        level_has(store->saved.level, RULE_IDENTITY_HAS_LEVEL) ? FORMAT_MAX : FORMAT);
 	put_u32(bytes + 12, (uint32_t)packed->size);
 	put_u64(bytes + 16, store->generation);
 	memcpy(bytes + HEADER_SIZE, packed->bytes, packed->size);

@@ -491,7 +491,7 @@ trim(struct recorder *recorder)
 	uint64_t base = journal_base(journal);
 	int error;
 
-	if (slot <= base || recorder->identity.level == 0)
+	if (slot <= base || !level_has(recorder->identity.level, RULE_SNAPSHOTS))
 		return;
 	leave_damage(recorder);
 	if (recorder->has_missing_files)

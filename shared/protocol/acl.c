@@ -6,6 +6,7 @@
 
 #include "shared/base/error.h"
 #include "shared/protocol/fields.h"
+#include "shared/protocol/level.h"
 
 static bool
 is_text(struct slice slice, const char *text)
@@ -240,13 +241,13 @@ entry_problem(const struct acl_entry *entry, unsigned level)
 		               : "an id of the scheme ip must be a numeric ADDRESS or ADDRESS/BITS";
 	if (is_text(entry->scheme, ACL_AUTH))
 		return NULL;
-	if (level < ACL_X509_LEVEL)
+	if (!level_has(level, RULE_X509_ACLS))
 		return "the scheme of an ACL entry must be world, auth, digest or ip";
 	if (is_text(entry->scheme, ACL_X509))
 		return is_subject(entry->id)
 		               ? NULL
 		               : "an id of the scheme x509 must be a subject, such as CN=app";
-	if (level < ACL_SASL_LEVEL)
+	if (!level_has(level, RULE_SASL))
 		return "the scheme of an ACL entry must be world, auth, digest, ip or x509";
 	if (is_text(entry->scheme, ACL_SASL))
 		return is_sasl_id(entry->id) ? NULL
@@ -258,7 +259,7 @@ entry_problem(const struct acl_entry *entry, unsigned level)
 const char *
 acl_entry_problem(const struct acl_entry *entry)
 {
-	return entry_problem(entry, ACL_SASL_LEVEL);
+	return entry_problem(entry, LEVEL_NEWEST);
 }
 
 static bool
@@ -307,7 +308,7 @@ expand(struct buffer *out, const struct acl_entry *entry, struct slice identitie
 	struct acl_identity identity;
 	struct cursor cursor;
 	uint32_t count = 0;
-	bool takes_x509 = level >= ACL_X509_LEVEL && is_text(entry->id, ACL_X509);
+	bool takes_x509 = level_has(level, RULE_X509_ACLS) && is_text(entry->id, ACL_X509);
 
 	if (!is_text(entry->scheme, ACL_AUTH)) {
 		if (out != NULL)
@@ -316,7 +317,7 @@ expand(struct buffer *out, const struct acl_entry *entry, struct slice identitie
 	}
 	for (cursor_init(&cursor, identities); acl_identity_next(&cursor, &identity);) {
 		if (!is_text(identity.scheme, ACL_DIGEST) &&
-		    !(level >= ACL_SASL_LEVEL && is_text(identity.scheme, ACL_SASL)) &&
+		    !(level_has(level, RULE_SASL) && is_text(identity.scheme, ACL_SASL)) &&
 		    !(takes_x509 && is_text(identity.scheme, ACL_X509)))
 			continue;
 		if (out != NULL)

@@ -40,10 +40,6 @@
  * that user instead of its session's. */
 #define ACL_USER "user"
 
-/* The feature levels that bring schemes. */
-#define ACL_X509_LEVEL 3
-#define ACL_SASL_LEVEL 5 /* and ACL_USER */
-
 enum acl_permission {
 	ACL_READ = 1 << 0,  /* the data, the children's names, and the ACL with its hashes masked */
 	ACL_WRITE = 1 << 1, /* the data */

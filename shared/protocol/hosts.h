@@ -8,7 +8,7 @@
  *
  * An agent's node is named after its host.  For each of the host's addresses it has an alias: the
  * record @ADDRESS, which has that "address" and names the node.  An instance that is on the node
- * ADDRESS is also on the node that the alias names.  From AGENT_DRAIN_LEVEL on, a registration of
+ * ADDRESS is also on the node that the alias names.  With RULE_DRAINS_PER_AGENT, a registration of
  * an agent is on no other agent's node, whichever address it publishes.
  *
  * The state machine uses this rule, so it must not change for a released feature level.
@@ -27,12 +27,10 @@
 #define HOST_CHECK_ID          "_host" /* reserved: see client/record/host_check.h */
 #define HOST_DRAINED_OUTPUT    "host %.63s is drained" /* with the name of the node record */
 
-/* From this feature level on, a drain applies within the write of an instance.  The leader then
+/* With RULE_ATOMIC_HOST_DRAINS, a drain applies within the write of an instance.  The leader then
  * stores {"IP": "MEMBER", ...} at this path, for the members whose addresses are host names. */
-#define HOST_DRAIN_LEVEL      5
 #define MEMBER_ADDRESSES_PATH "/synod/checkers/addresses"
 
-#define AGENT_DRAIN_LEVEL     6
 #define HOST_IP_SIZE          46
 #define HOST_NAMES_MAX        6
 

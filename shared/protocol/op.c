@@ -22,10 +22,10 @@
 
 /* clang-format off */
 static const struct op_row rows[] = {
-#define OPERATION(name, word, number, class, right, traits, flags, arguments, result, text) \
-	[number] = {#name, #word, text, OP_CLASS_##class, RIGHT_##right, traits, RESULT_##result, flags, {arguments {0}}},
-#define REQUEST(name, number, class, right, traits, arguments, result, text) \
-	[number] = {#name, NULL, text, OP_CLASS_##class, RIGHT_##right, traits, RESULT_##result, 0, {arguments {0}}},
+#define OPERATION(name, word, number, level, class, right, traits, flags, arguments, result, text) \
+	[number] = {#name, #word, text, level, OP_CLASS_##class, RIGHT_##right, traits, RESULT_##result, flags, {arguments {0}}},
+#define REQUEST(name, number, level, class, right, traits, arguments, result, text) \
+	[number] = {#name, NULL, text, level, OP_CLASS_##class, RIGHT_##right, traits, RESULT_##result, 0, {arguments {0}}},
 #include "shared/protocol/ops.def"
 };
 /* clang-format on */

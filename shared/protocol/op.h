@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "shared/protocol/access.h"
+#include "shared/protocol/level.h"
 
 enum op {
 #define OP(name, number, class, text) OP_##name = (number),
@@ -42,10 +43,7 @@ enum op_trait {
 	OP_TAKES_ROOT = 1 << 3,  /* a write that may be about the root */
 	OP_WHEN_FULL = 1 << 4,   /* a write that is taken while the disk is nearly full */
 	OP_OWN_BODY = 1 << 5,    /* has a codec of its own: transaction_decode() and others */
-	OP_OF_LEVEL_1 = 1 << 6,  /* a write that members of 0.1.0 do not know */
-	OP_OF_LEVEL_2 = 1 << 7,  /* the same for 0.2.0 */
-	OP_INSIDE_READ = 1 << 8, /* allowed in a READ_TXN, though not in a TXN */
-	OP_OF_LEVEL_3 = 1 << 9,  /* a write that members of 0.3.0 do not know */
+	OP_INSIDE_READ = 1 << 6, /* allowed in a READ_TXN, though not in a TXN */
 };
 
 enum op_flags {
@@ -101,6 +99,7 @@ struct op_row {
 	const char *name; /* "CREATE" */
 	const char *word; /* "create"; NULL: not about a node */
 	const char *text;
+	uint8_t level;                                   /* the lowest feature level that has it */
 	uint8_t class;                                   /* enum op_class */
 	uint8_t right;                                   /* enum op_right */
 	uint16_t traits;                                 /* enum op_trait */
@@ -115,5 +114,11 @@ const struct op_row *op_row(unsigned op);
 enum op_class op_class(unsigned op);
 const char *op_name(unsigned op); /* "CREATE", or "?" */
 bool op_is_logged(unsigned op);   /* the leader proposes it; others send it there */
+
+static inline bool
+level_has_op(unsigned level, unsigned op)
+{
+	return level >= op_row(op)->level;
+}
 
 #endif

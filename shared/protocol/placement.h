@@ -11,7 +11,6 @@
 
 #include "shared/protocol/pack.h"
 
-#define PLACEMENT_LEVEL    2 /* in the HELLO of a member that sends MOVE */
 #define PLACEMENT_SITE_MAX 63
 
 struct placement_profile {

@@ -57,7 +57,7 @@ static const struct dialect legacy = {
 static const struct dialect *
 dialect_of(unsigned level)
 {
-	return level >= 2 ? &newest : &legacy;
+	return level_has(level, RULE_EXTENDED_REQUESTS) ? &newest : &legacy;
 }
 
 /* Return OP, or 0 (an unknown operation) if DIALECT does not have it. */
@@ -155,13 +155,13 @@ condition_next(struct cursor *conditions, struct condition *condition)
 }
 
 static void
-pair_read(const struct dialect *dialect, uint16_t unknown_traits, struct cursor *cursor,
+pair_read(const struct dialect *dialect, unsigned level, struct cursor *cursor,
           struct operation *operation)
 {
 	struct fields fields = fields_enter(cursor, 2);
 	uint8_t op = known_op(dialect, (uint8_t)field_number(&fields, UINT8_MAX));
 
-	if (unknown_traits != 0 && (op_row(op)->traits & unknown_traits) != 0)
+	if (level < LEVEL_NEWEST && !dialect->is_legacy && !level_has_op(level, op))
 		op = 0;
 	fields_next(&fields);
 	operation_read(cursor, op, operation);
@@ -171,7 +171,7 @@ pair_read(const struct dialect *dialect, uint16_t unknown_traits, struct cursor 
 void
 operation_next(struct cursor *operations, struct operation *operation)
 {
-	pair_read(&newest, 0, operations, operation);
+	pair_read(&newest, LEVEL_NEWEST, operations, operation);
 	CHECK(!operations->failed);
 }
 
@@ -182,8 +182,8 @@ struct verdict {
 	const struct dialect *dialect;
 	int error;
 	const char *why;
-	bool refuses_as_of;      /* its outcome would depend on the member's history */
-	uint16_t unknown_traits; /* of the operations that the feature level lacks */
+	bool refuses_as_of; /* its outcome would depend on the member's history */
+	unsigned level;     /* of a transaction: later operations are unknown in it */
 };
 
 static void
@@ -547,7 +547,7 @@ branch_read(struct verdict *verdict, inside_check *check, struct cursor *cursor,
 		return 0;
 	}
 	for (uint32_t i = 0; i < count && !cursor->failed; i++) {
-		pair_read(dialect, verdict->unknown_traits, cursor, &operation);
+		pair_read(dialect, verdict->level, cursor, &operation);
 		if (cursor->failed)
 			break;
 		check(verdict, operation.op);
@@ -595,8 +595,8 @@ decode_transaction(struct verdict verdict, inside_check *check, struct slice bod
 int
 transaction_decode(struct slice body, struct transaction *transaction, const char **why)
 {
-	return decode_transaction((struct verdict){.dialect = &newest}, check_inside, body,
-	                          transaction, why);
+	return decode_transaction((struct verdict){.dialect = &newest, .level = LEVEL_NEWEST},
+	                          check_inside, body, transaction, why);
 }
 
 int
@@ -604,8 +604,8 @@ transaction_decode_at(unsigned level, struct slice body, struct transaction *tra
                       const char **why)
 {
 	const struct verdict verdict = {.dialect = dialect_of(level),
-	                                .refuses_as_of = level >= 3,
-	                                .unknown_traits = level < 3 ? OP_OF_LEVEL_3 : 0};
+	                                .refuses_as_of = level_has(level, RULE_TXN_REFUSES_AS_OF),
+	                                .level = level};
 
 	return decode_transaction(verdict, check_inside, body, transaction, why);
 }
@@ -613,6 +613,6 @@ transaction_decode_at(unsigned level, struct slice body, struct transaction *tra
 int
 read_transaction_decode(struct slice body, struct transaction *transaction, const char **why)
 {
-	return decode_transaction((struct verdict){.dialect = &newest}, check_inside_read, body,
-	                          transaction, why);
+	return decode_transaction((struct verdict){.dialect = &newest, .level = LEVEL_NEWEST},
+	                          check_inside_read, body, transaction, why);
 }

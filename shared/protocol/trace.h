@@ -11,8 +11,7 @@
 
 #include "shared/base/buffer.h"
 
-#define TRACE_SIZE  55
-#define TRACE_LEVEL 1 /* of features, from which on members know what it is */
+#define TRACE_SIZE 55
 
 struct trace {
 	char text[TRACE_SIZE + 1]; /* "": none */

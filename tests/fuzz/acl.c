@@ -2,6 +2,7 @@
 #include "shared/protocol/acl.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/level.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
@@ -39,7 +40,7 @@ check_request(struct slice acl)
 	const char *why = NULL;
 
 	CHECK(acl_identities_are_valid(identities));
-	if (acl_resolve(&stored, acl, identities, ACL_SASL_LEVEL, &why) == SYNOD_OK)
+	if (acl_resolve(&stored, acl, identities, LEVEL_NEWEST, &why) == SYNOD_OK)
 		check_stored(buffer_slice(&stored), identities);
 	else
 		CHECK(why != NULL && stored.size == 0);

@@ -163,11 +163,10 @@ reaches_namespace(unsigned op)
 static unsigned
 count_unsuccessful(const struct run_totals *totals, const struct replica_ops *released)
 {
-	bool has_level_3 = released == NULL || released->level >= 3;
 	unsigned count = 0;
 
 	for (unsigned op = 0; op < COUNT_OF(totals->successes); op++) {
-		if (!has_level_3 && (op_row(op)->traits & OP_OF_LEVEL_3) != 0)
+		if (released != NULL && !level_has_op(released->level, op))
 			continue;
 		if (reaches_namespace(op) && totals->successes[op] == 0) {
 			printf("%s never succeeded: extend the generator\n", op_name(op));

@@ -62,11 +62,9 @@ is_of_later_level(unsigned level, uint8_t op, struct slice body)
 {
 	struct operation operation;
 
-	if (level > 0)
-		return level < 2 && (op_row(op)->traits & OP_OF_LEVEL_2) != 0;
-	if ((op_row(op)->traits & (OP_OF_LEVEL_1 | OP_OF_LEVEL_2)) != 0)
+	if (!level_has_op(level, op))
 		return true;
-	return (op == OP_ACQUIRE || op == OP_RELEASE) &&
+	return !level_has(level, RULE_LEASE_CONTENDERS) && (op == OP_ACQUIRE || op == OP_RELEASE) &&
 	       operation_decode(op, body, &operation, NULL) == 0 && operation.lease != 0;
 }
 
@@ -85,9 +83,6 @@ write_operation(struct author *author, unsigned which)
 	if (command.op == OP_SESSION_CLOSE ||
 	    (command.op == OP_REVOKE && random_below(&author->random, 10) > 0))
 		command.op = OP_TXN;
-	/* Below its level, such a write reaches no log: see levels_check(). */
-	if (author->level < 3 && (op_row(command.op)->traits & OP_OF_LEVEL_3) != 0)
-		command.op = OP_PUT;
 	invent_body(&choices, command.op, &body);
 	command.body = buffer_slice(&body);
 	if (!is_of_later_level(author->level, command.op, command.body)) {

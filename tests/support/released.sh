@@ -14,7 +14,7 @@
 : "${B:?names the build directory}"
 
 RELEASES=${SYNOD_RELEASES:-$(realpath -m "$B/../released")}
-CURRENT_LEVEL=$(sed -n 's/^#define LEVEL_NEWEST *\([0-9]*\).*/\1/p' server/namespace/level.h)
+CURRENT_LEVEL=$(sed -n 's/^#define LEVEL_NEWEST *\([0-9]*\).*/\1/p' shared/protocol/level.h)
 RELEASED_VERSIONS=()
 declare -A RELEASED_LEVEL=() RELEASED_COMMITS=() RELEASED_BIN=()
 

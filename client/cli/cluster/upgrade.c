@@ -299,7 +299,7 @@ remove_hold(struct cli *cli, uint64_t level)
 	static const char *const paths[] = {UPGRADE_HOLD_LEVEL_0_PATH, UPGRADE_HOLD_PATH};
 	int code = 0;
 
-	for (int i = level > 0; i >= 0 && code == 0; i--) {
+	for (int i = level_has(level, RULE_RESERVED_WRITES); i >= 0 && code == 0; i--) {
 		struct synod_result *result = NULL;
 		int error = synod_delete(cli->synod, paths[i], NULL, &result);
 

@@ -12,6 +12,7 @@
 #include "client/discovery/instance/instance_update.h"
 #include "client/record/service_tally.h"
 #include "shared/consul/names.h"
+#include "shared/protocol/level.h"
 
 #define PAUSE_MIN_MS 20
 #define PAUSE_MAX_MS 1000
@@ -146,7 +147,7 @@ require_level(struct cli *cli, const char *subject)
 	uint64_t level;
 	int code = host_reader_level(cli, &level);
 
-	if (code != 0 || level >= HOST_CHECK_LEVEL)
+	if (code != 0 || level_has(level, RULE_HOST_CHECKS))
 		return code;
 	return cli_refuse(subject, SYNOD_UNSUPPORTED,
 	                  "draining a host needs the feature level of version 0.5.0",

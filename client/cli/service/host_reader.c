@@ -11,6 +11,7 @@
 #include "shared/consul/names.h"
 #include "shared/net/address.h"
 #include "shared/net/naming.h"
+#include "shared/protocol/level.h"
 
 #define PAGE_SIZE   500
 #define NUMBERS_MAX 8 /* addresses of one member's name */
@@ -318,7 +319,7 @@ exclude_other_agents(struct cli *cli, struct host_reader *reader, struct host_pl
 	host_names_of(placement, &own);
 	if (own.count < all.count && reader->level == 0)
 		code = host_reader_level(cli, &reader->level);
-	if (reader->level < AGENT_DRAIN_LEVEL)
+	if (!level_has(reader->level, RULE_DRAINS_PER_AGENT))
 		placement->excludes = NULL;
 	return code;
 }

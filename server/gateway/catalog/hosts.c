@@ -8,6 +8,7 @@
 #include "server/gateway/catalog/tables.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "shared/base/json_span.h"
+#include "shared/protocol/level.h"
 
 /* ---- the addresses of agents ---- */
 
@@ -106,7 +107,7 @@ catalog_placement_of(const struct catalog_view *view, const struct catalog_insta
                      struct host_node *home)
 {
 	bool has_level = view->feature_level == NULL ||
-	                 atomic_load(view->feature_level) >= AGENT_DRAIN_LEVEL;
+	                 level_has(atomic_load(view->feature_level), RULE_DRAINS_PER_AGENT);
 
 	return (struct host_placement){
 		.address = entry->instance.address,

@@ -30,13 +30,13 @@ refuse(struct exchange *exchange, unsigned status, const char *why)
 bool
 sender_admit(struct exchange *exchange)
 {
-	const atomic_uint *level = exchange->user->client.options.feature_level;
+	const struct gateway_options *member = &exchange->user->client.options;
 	struct agent_identity agent;
 	struct machine machine;
 
 	if (head_field(&exchange->head, AGENT_HEADER).bytes == NULL)
 		return true;
-	if (level != NULL && atomic_load(level) < AGENT_LEVEL)
+	if (!gateway_has_rule(member, RULE_AGENTS))
 		return refuse(exchange, 501,
 		              "agents need version 0.6.0 on every member, and a finalized upgrade: "
 		              "see `synod upgrade status`");

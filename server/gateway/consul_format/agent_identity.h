@@ -11,7 +11,6 @@
 #define AGENT_KEY_HEADER      "X-Synod-Agent-Key"
 #define AGENT_PROTOCOL_HEADER "X-Synod-Agent-Protocol"
 
-#define AGENT_LEVEL           5  /* the feature level from which members serve agents */
 #define AGENT_ID_SIZE         37 /* a UUID, as Consul's node IDs are */
 #define AGENT_NODE_SIZE       129
 #define AGENT_IDENTITY_SIZE   (AGENT_ID_SIZE + AGENT_NODE_SIZE + HOST_IP_SIZE)

@@ -12,7 +12,6 @@
 #include "shared/base/buffer.h"
 
 #define MACHINE_HEADER    "X-Synod-Machine"
-#define MACHINE_LEVEL     4 /* the feature level from which machines are stored */
 #define MACHINE_PART_SIZE 65
 #define MACHINE_TEXT_SIZE (2 * (size_t)MACHINE_PART_SIZE)
 

@@ -316,7 +316,7 @@ on_access(struct exchange *exchange, const struct catalog_access *access, void *
 static void
 start(struct exchange *exchange, bool is_drain)
 {
-	const atomic_uint *level = exchange->user->client.options.feature_level;
+	const struct gateway_options *member = &exchange->user->client.options;
 	struct host_drain *drain = check_calloc(1, sizeof *drain);
 	const char *name = request_host(exchange, &drain->node);
 	char why[BODY_WHY_SIZE];
@@ -333,7 +333,7 @@ start(struct exchange *exchange, bool is_drain)
 	else if (name[0] == '\0' || name != drain->node.name)
 		fail(drain, SYNOD_BAD_PATH,
 		     "the path must end with the address or the node name of a host");
-	else if (level != NULL && atomic_load(level) < HOST_CHECK_LEVEL)
+	else if (!gateway_has_rule(member, RULE_HOST_CHECKS))
 		fail(drain, SYNOD_UNSUPPORTED,
 		     "draining a host needs the feature level of version 0.5.0: finish the "
 		     "upgrade");

@@ -144,7 +144,7 @@ forward_write(struct member *member, struct pending *pending, const struct reque
 	struct request forwarded = *request;
 	struct buffer encoded;
 
-	if (member->level < TRACE_LEVEL)
+	if (!level_has(member->level, RULE_TRACE_CONTEXT))
 		forwarded.trace = (struct slice){NULL, 0};
 	buffer_clear(&member->scratch);
 	CHECK(request->body.size > 0);

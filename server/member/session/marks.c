@@ -107,7 +107,7 @@ marks_tick(struct member *member)
 		marks->led_ms +=
 			MIN(member->now_ms - marks->ticked_ms, MARK_AFTER_MS); /* not a pause */
 	marks->ticked_ms = member->now_ms;
-	if (!member_leads(member) || member->level < 3)
+	if (!member_leads(member) || !level_has(member->level, RULE_SILENCE_MARKS))
 		return;
 	if (member->disk.is_low)
 		clear_while_possible(member);

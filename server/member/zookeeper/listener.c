@@ -15,8 +15,6 @@
 #include "shared/base/error.h"
 #include "shared/tls/transport_tls.h"
 
-#define REQUIRED_LEVEL 2
-
 static const char *
 level_too_low(const struct member *member)
 {
@@ -39,7 +37,7 @@ zookeeper_listener_refusal(const struct member *member)
 		return readiness_text(READINESS_NO_ACCESS_CONTROL);
 	if (catch_up_is_replaying(member))
 		return CATCHING_UP;
-	return member->level < REQUIRED_LEVEL ? level_too_low(member) : NULL;
+	return !level_has(member->level, RULE_ZOOKEEPER_PORT) ? level_too_low(member) : NULL;
 }
 
 bool
@@ -57,7 +55,7 @@ zookeeper_listener_problem(const struct member *member)
 
 	if (member->zookeeper == NULL || catch_up_is_replaying(member))
 		return NULL;
-	if (member->level < REQUIRED_LEVEL)
+	if (!level_has(member->level, RULE_ZOOKEEPER_PORT))
 		return level_too_low(member);
 	if (member->access.is_enabled && options->user == NULL && !options->verifies_certificates &&
 	    !zookeeper_listener_maps_users(member))

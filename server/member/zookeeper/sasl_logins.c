@@ -173,7 +173,7 @@ sasl_logins_take(struct member *member, struct pending *pending, struct slice to
 	if (logins == NULL)
 		pending_fail(member, pending, SYNOD_DENIED,
 		             "SASL is off: set zookeeper_sasl_keytab or zookeeper_sasl_secrets");
-	else if (member->level < ACL_SASL_LEVEL)
+	else if (!level_has(member->level, RULE_SASL))
 		pending_fail(member, pending, SYNOD_UNSUPPORTED, LEVEL_TOO_LOW);
 	else if (pending->client->in_progress > 1 || member->shutdown.is_closing)
 		pending_fail(member, pending, SYNOD_RETRY, NULL);
@@ -377,7 +377,8 @@ sasl_logins_problem(const struct member *member)
 
 	if (logins == NULL)
 		return NULL;
-	return member->level < ACL_SASL_LEVEL ? LEVEL_TOO_LOW : sasl_store_problem(logins->store);
+	return !level_has(member->level, RULE_SASL) ? LEVEL_TOO_LOW
+	                                            : sasl_store_problem(logins->store);
 }
 
 /* ---- lifetime ---- */

@@ -307,7 +307,8 @@ access_permits_below(const struct namespace *namespace, unsigned rights, struct 
 
 	if (consul_key_of(namespace, path, &key))
 		return rules_permit_below(namespace, consul_rights_needed(rights), key);
-	if (namespace->level >= 2 && slice_equal(path, path_parent(slice_of(KV_METADATA_PATH))) &&
+	if (level_has(namespace->level, RULE_KV_PERMISSIONS) &&
+	    slice_equal(path, path_parent(slice_of(KV_METADATA_PATH))) &&
 	    !access_permits(namespace, rights, slice_of(KV_METADATA_PATH)))
 		return false;
 	return rules_permit_below(namespace, rights, path);
@@ -545,8 +546,8 @@ creates_consul_session(const struct namespace *namespace, const struct operation
 {
 	struct kv_text path;
 
-	if (namespace->level < 2 || operation->op != OP_CREATE || operation->kind != NODE_LEASED ||
-	    operation->data.size > CONSUL_SESSION_SIZE_MAX)
+	if (!level_has(namespace->level, RULE_KV_PERMISSIONS) || operation->op != OP_CREATE ||
+	    operation->kind != NODE_LEASED || operation->data.size > CONSUL_SESSION_SIZE_MAX)
 		return false;
 	kv_session_node(operation->lease, &path);
 	return slice_equal(kv_slice(&path), operation->path);
@@ -572,7 +573,8 @@ check_path(struct namespace *namespace, const struct operation *operation, unsig
 
 	if (!is_permitted && creates_consul_session(namespace, operation))
 		return check_consul_session(namespace, answer);
-	if (!is_permitted && operation->op == OP_RELEASE && namespace->level >= 2)
+	if (!is_permitted && operation->op == OP_RELEASE &&
+	    level_has(namespace->level, RULE_RELEASE_OWN_CONTENDER))
 		error = releases_own_contender(namespace, operation, &is_permitted);
 	if (error != SYNOD_OK)
 		return error;

@@ -23,7 +23,7 @@ struct answer;
 static inline bool
 consul_key_of(const struct namespace *namespace, struct slice path, struct slice *key)
 {
-	if (namespace->level < 2 || !kv_path_is_internal(path))
+	if (!level_has(namespace->level, RULE_KV_PERMISSIONS) || !kv_path_is_internal(path))
 		return false;
 	*key = kv_governing_path(path);
 	return true;
@@ -32,7 +32,8 @@ consul_key_of(const struct namespace *namespace, struct slice path, struct slice
 static inline bool
 consul_is_session_path(const struct namespace *namespace, struct slice path)
 {
-	return namespace->level >= 2 && path_is_within(path, slice_of(KV_SESSIONS_PATH));
+	return level_has(namespace->level, RULE_KV_PERMISSIONS) &&
+	       path_is_within(path, slice_of(KV_SESSIONS_PATH));
 }
 
 /* Return the permissions that RIGHTS on an internal node of a key or a session require. */

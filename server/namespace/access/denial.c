@@ -94,7 +94,8 @@ static struct buffer *
 begin(struct namespace *namespace)
 {
 	buffer_clear(&namespace->access.denial);
-	return namespace->level >= 2 ? &namespace->access.denial : NULL;
+	return level_has(namespace->level, RULE_DETAILED_REFUSALS) ? &namespace->access.denial
+	                                                           : NULL;
 }
 
 static const char *

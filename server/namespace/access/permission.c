@@ -19,7 +19,8 @@
 static bool
 checks_indirect_deletion(const struct namespace *namespace)
 {
-	return namespace->level >= 3 && !PLANTED(LIFETIME_WITHOUT_DELETE);
+	return level_has(namespace->level, RULE_INDIRECT_DELETION) &&
+	       !PLANTED(LIFETIME_WITHOUT_DELETE);
 }
 
 static bool
@@ -345,7 +346,7 @@ permission_precheck_prefix(struct namespace *namespace, struct slice prefix, str
 		child = range.parent;
 	/* The scan finds only readable keys, and others must not remain unnoticed. */
 	return access_require_keys_below(namespace, ACCESS_DELETE, kv_slice(&child), answer) &&
-	       (namespace->level < 3 ||
+	       (!level_has(namespace->level, RULE_KV_DELETE_NEEDS_READ) ||
 	        access_require_keys_below(namespace, ACCESS_READ, kv_slice(&child), answer));
 }
 

@@ -115,7 +115,7 @@ int
 quotas_settle(struct namespace *namespace)
 {
 	struct quota_table *quotas = &namespace->quotas;
-	bool is_new = quotas->is_outdated && namespace->level >= 1;
+	bool is_new = quotas->is_outdated && level_has(namespace->level, RULE_QUOTAS);
 	int error = is_new ? quotas_reload_definitions(namespace) : SYNOD_OK;
 
 	quotas->is_outdated = false;
@@ -183,7 +183,7 @@ quotas_judge(struct namespace *namespace, struct answer *answer)
 	safety_judge(namespace, answer);
 	if (answer->error != SYNOD_OK)
 		return SYNOD_OK;
-	if (quotas->is_outdated && namespace->level >= 1) {
+	if (quotas->is_outdated && level_has(namespace->level, RULE_QUOTAS)) {
 		int error = quotas_check_definitions(namespace, answer);
 
 		if (error != SYNOD_OK || answer->error != SYNOD_OK)
@@ -252,7 +252,8 @@ quotas_run(struct namespace *namespace, const struct operation *operation, struc
 
 	/* KV_WRITE is a transaction, and judges itself.  From level 3 on the meter may refuse any
 	 * write. */
-	if (operation->op == OP_KV_WRITE || (!may_exceed_quota && namespace->level < 3))
+	if (operation->op == OP_KV_WRITE ||
+	    (!may_exceed_quota && !level_has(namespace->level, RULE_METERED_WRITES)))
 		return operation_run(namespace, operation, answer);
 	undo_begin(namespace);
 	error = operation_run(namespace, operation, answer);

@@ -32,7 +32,8 @@ brake_service_life(const struct namespace *namespace, const struct operation *op
 	return (struct node_life){
 		.kind = NODE_SERVICE,
 		.brake_percent = percent > 0 ? percent : BRAKE_PERCENT,
-		.brake_mark = namespace->level >= 3 && percent == BRAKE_PERCENT,
+		.brake_mark = level_has(namespace->level, RULE_MASS_EXPIRY_EVENTS) &&
+	                      percent == BRAKE_PERCENT,
 	};
 }
 
@@ -140,7 +141,9 @@ verdict_on(struct namespace *namespace, struct brake *brake, const struct node *
 	ARRAY_RESERVE(brake->verdicts, brake->capacity, brake->count + 1);
 	*verdict = &brake->verdicts[brake->count++];
 	**verdict = (struct brake_verdict){.service = service};
-	return namespace->level >= 3 ? SYNOD_OK : look_at(namespace, parent, &(*verdict)->holds);
+	return level_has(namespace->level, RULE_MASS_EXPIRY_EVENTS)
+	               ? SYNOD_OK
+	               : look_at(namespace, parent, &(*verdict)->holds);
 }
 
 int
@@ -158,7 +161,7 @@ brake_judge(struct namespace *namespace, struct brake *brake, struct slice path,
 		return error;
 	if (outage_applies(namespace, parent))
 		return outage_judge(namespace, &verdict->outage, node, stays);
-	if (namespace->level >= 3)
+	if (level_has(namespace->level, RULE_MASS_EXPIRY_EVENTS))
 		return mass_expiry_judge(namespace, &verdict->event, parent, node, stays);
 	CHECK(node->stat.expires_ms >= node->stat.suspect_ms);
 	limit_ms = due_after(node->stat.expires_ms - node->stat.suspect_ms, BRAKE_MS);

@@ -111,7 +111,8 @@ check_tree_note_deletion(struct namespace *namespace, const struct node *node)
 {
 	struct slice path = node_path(node);
 
-	if (namespace->level < 2 || !path_is_within(path, slice_of(SERVICES_PATH)))
+	if (!level_has(namespace->level, RULE_CHECK_NODES) ||
+	    !path_is_within(path, slice_of(SERVICES_PATH)))
 		return;
 	if (path_depth(path) > 2 && check_tree_bytes(path, &node->stat) == 0)
 		return;

@@ -29,8 +29,8 @@
 static bool
 is_curator_record(const struct namespace *namespace, struct slice path, struct slice text)
 {
-	return namespace->level >= 4 && check_is_record_path(path) && text.size > 0 &&
-	       text.size <= RECORD_SIZE_MAX && text.bytes[0] == '{' &&
+	return level_has(namespace->level, RULE_CURATOR_DRAINS) && check_is_record_path(path) &&
+	       text.size > 0 && text.size <= RECORD_SIZE_MAX && text.bytes[0] == '{' &&
 	       record_scan_field(text, 1, "serviceType").bytes != NULL &&
 	       !PLANTED(CURATOR_UNDOES_DRAIN);
 }

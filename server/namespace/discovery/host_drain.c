@@ -166,7 +166,7 @@ host_drain_pack(const struct namespace *namespace, struct buffer *packed, struct
 {
 	pack_binary(packed, json_span_string(text, "address"));
 	pack_binary(packed, node_of(text));
-	if (namespace->level >= AGENT_DRAIN_LEVEL)
+	if (level_has(namespace->level, RULE_DRAINS_PER_AGENT))
 		pack_bool(packed,
 		          host_record_is_of_agent(text) && !PLANTED(DRAIN_COVERS_NEIGHBOUR));
 	CHECK(!packed->failed);
@@ -186,7 +186,7 @@ host_drain_find(struct namespace *namespace, struct cursor *packed, char name[CO
 	bool is_of_agent;
 
 	placement.node = copy_name(cursor_binary(packed), node);
-	is_of_agent = namespace->level >= AGENT_DRAIN_LEVEL && cursor_bool(packed);
+	is_of_agent = level_has(namespace->level, RULE_DRAINS_PER_AGENT) && cursor_bool(packed);
 	if (error == SYNOD_OK)
 		error = find_agent(namespace, address, address_agent);
 	if (error == SYNOD_OK)
@@ -235,7 +235,7 @@ host_drain_apply(struct namespace *namespace, struct slice path, struct slice *d
 	struct node *hosts;
 	int error;
 
-	if (namespace->level < HOST_DRAIN_LEVEL || !check_is_record_path(path) ||
+	if (!level_has(namespace->level, RULE_ATOMIC_HOST_DRAINS) || !check_is_record_path(path) ||
 	    slice_equal(path_parent(path), slice_of(HOSTS_PATH)) || !is_instance(*data) ||
 	    PLANTED(DRAIN_COPIED_LATE))
 		return SYNOD_OK;

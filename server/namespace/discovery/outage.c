@@ -62,7 +62,8 @@ is_healthy(struct slice path, const struct node_stat *stat, struct slice data)
 	       (!check_is_record_path(path) || record_scan_field(data, 1, "address").bytes != NULL);
 }
 
-/* Below HOST_DRAIN_LEVEL, an instance has one host: its Consul node, or else its address. */
+/* Without RULE_ATOMIC_HOST_DRAINS, an instance has one host: its Consul node, or else its address.
+ */
 static struct slice
 host_of(struct slice data)
 {
@@ -105,7 +106,7 @@ is_kept(const struct namespace *namespace, const struct node_stat *stat)
 bool
 outage_is_instance(const struct namespace *namespace, const struct node *node)
 {
-	return namespace->level >= OUTAGE_LEVEL &&
+	return level_has(namespace->level, RULE_SERVICE_OUTAGES) &&
 	       endpoint_of(node_path(node), node_data(node)).port.size > 0;
 }
 
@@ -114,7 +115,7 @@ outage_applies(const struct namespace *namespace, const struct node *service)
 {
 	struct slice path = node_path(service);
 
-	if (namespace->level < OUTAGE_LEVEL)
+	if (!level_has(namespace->level, RULE_SERVICE_OUTAGES))
 		return false;
 	if (service->stat.kind != NODE_SERVICE)
 		return !path_is_root(path) &&
@@ -378,7 +379,7 @@ gather_kept(void *context, const struct state_item *item)
 	if (item->path.size == scan->service_size)
 		return true;
 	if (scan->hosts.size < HOSTS_SIZE_MAX && is_healthy(item->path, &item->stat, item->data)) {
-		if (scan->namespace->level >= HOST_DRAIN_LEVEL)
+		if (level_has(scan->namespace->level, RULE_ATOMIC_HOST_DRAINS))
 			host_drain_pack(scan->namespace, &scan->hosts, item->data);
 		else
 			pack_string(&scan->hosts, host_of(item->data));
@@ -401,7 +402,7 @@ find_healthy(struct scan *scan)
 	while (error == SYNOD_OK && is_drained && cursor.at < cursor.end) {
 		char name[CONSUL_NAME_SIZE];
 
-		if (scan->namespace->level < HOST_DRAIN_LEVEL) {
+		if (!level_has(scan->namespace->level, RULE_ATOMIC_HOST_DRAINS)) {
 			error = find_drain_of_host(scan->namespace, cursor_string(&cursor),
 			                           &is_drained);
 			continue;
@@ -490,7 +491,8 @@ outage_note_write(struct namespace *namespace, struct slice path, struct slice o
 	                 outages->services.count + outages->endpoints.count > 0;
 	bool is_record;
 
-	if (namespace->level < OUTAGE_LEVEL || (!has_hints && namespace->quotas.count == 0))
+	if (!level_has(namespace->level, RULE_SERVICE_OUTAGES) ||
+	    (!has_hints && namespace->quotas.count == 0))
 		return;
 	is_record = check_is_record_path(path);
 	if (!is_record && !has_hints)
@@ -535,7 +537,8 @@ outage_settle(struct namespace *namespace)
 {
 	struct outages *outages = &namespace->outages;
 	struct cursor cursor;
-	int error = namespace->level >= OUTAGE_LEVEL ? refresh_hints(namespace) : SYNOD_OK;
+	int error = level_has(namespace->level, RULE_SERVICE_OUTAGES) ? refresh_hints(namespace)
+	                                                              : SYNOD_OK;
 
 	if (outages->reviews_all)
 		HASH_MAP_EACH (entry, &outages->services)

@@ -20,8 +20,6 @@
 #include "server/namespace/namespace.h"
 #include "shared/base/hash_map.h"
 
-#define OUTAGE_LEVEL 4
-
 struct node;
 
 /* The hints spare most commands every lookup.  They list at least what the rows contain, and may

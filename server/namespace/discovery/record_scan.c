@@ -82,7 +82,7 @@ count_in_checks(struct scanner scanner, const char *name, const char *value)
 	struct slice found;
 	size_t count = 0;
 
-	while ((found = next_field(&scanner, CHECK_FIELD_LEVEL, name)).bytes != NULL)
+	while ((found = next_field(&scanner, CHECK_FIELD_DEPTH, name)).bytes != NULL)
 		count += value == NULL || slice_equal(found, slice_of(value));
 	return count;
 }
@@ -126,5 +126,5 @@ record_scan_is_silent(struct slice record)
 {
 	return record_scan_is_protected(record) ||
 	       (slice_equal(record_scan_field(record, 1, "state"), slice_of("critical")) &&
-	        record_scan_literal(record, CHECK_FIELD_LEVEL, "silent_since_ms").bytes != NULL);
+	        record_scan_literal(record, CHECK_FIELD_DEPTH, "silent_since_ms").bytes != NULL);
 }

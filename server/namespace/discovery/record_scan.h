@@ -11,7 +11,7 @@
 
 #include "shared/base/buffer.h"
 
-#define CHECK_FIELD_LEVEL 3 /* in an object in the array "checks" */
+#define CHECK_FIELD_DEPTH 3 /* in an object in the array "checks" */
 
 /* Return the content of the JSON string that begins at *AT, and move *AT to its closing quote. */
 struct slice record_scan_string(struct slice text, size_t *at);

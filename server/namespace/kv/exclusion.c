@@ -50,7 +50,8 @@ kv_blocks_native_lock(struct namespace *namespace, struct slice path, uint64_t *
 	int error;
 
 	*until_ms = 0;
-	if (namespace->level < 3 || PLANTED(LOCK_IGNORES_KV_HOLDER))
+	if (!level_has(namespace->level, RULE_ONE_HOLDER_PER_PATH) ||
+	    PLANTED(LOCK_IGNORES_KV_HOLDER))
 		return SYNOD_OK;
 	lock_delays_metadata_of(namespace, path, &metadata);
 	error = holder_at(namespace, path, &session);
@@ -73,7 +74,8 @@ kv_check_native_lock(struct namespace *namespace, const struct kv_key *key,
 	struct node *lock = NULL;
 	int error = SYNOD_OK;
 
-	if (namespace->level >= 3 && key->has_node && !PLANTED(KV_IGNORES_NATIVE_LOCK))
+	if (level_has(namespace->level, RULE_ONE_HOLDER_PER_PATH) && key->has_node &&
+	    !PLANTED(KV_IGNORES_NATIVE_LOCK))
 		error = lock_find_node(namespace, kv_slice(&key->node), &lock);
 	if (error != SYNOD_OK || lock == NULL)
 		return error;
@@ -111,7 +113,8 @@ kv_protect_holder(struct namespace *namespace, const struct operation *operation
 	uint64_t session = 0;
 	int error = SYNOD_OK;
 
-	if (namespace->level < 3 || (op_row(operation->op)->traits & OP_HAS_DATA) == 0)
+	if (!level_has(namespace->level, RULE_ONE_HOLDER_PER_PATH) ||
+	    (op_row(operation->op)->traits & OP_HAS_DATA) == 0)
 		return SYNOD_OK;
 	if (path_is_within(operation->path, slice_of(KV_METADATA_PATH)))
 		error = changes_holder_node(namespace, operation, &changes_holder);

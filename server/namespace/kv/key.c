@@ -116,7 +116,7 @@ locate(struct namespace *namespace, struct kv_key *key, struct node **node)
 enum kv_layout
 kv_layout_of(const struct namespace *namespace)
 {
-	return namespace->level >= 3 ? KV_LAYOUT_LONG : KV_LAYOUT_SHORT;
+	return level_has(namespace->level, RULE_KV_LONG_KEYS) ? KV_LAYOUT_LONG : KV_LAYOUT_SHORT;
 }
 
 int
@@ -247,7 +247,7 @@ kv_key_index(struct namespace *namespace, const struct kv_key *key, uint64_t *in
 		error = raise_by_node(namespace, kv_slice(&key->node), index);
 	if (error == SYNOD_OK && !key->exists && has_short_node(key, &old))
 		error = raise_by_node(namespace, kv_slice(&old), index);
-	if (error == SYNOD_OK && namespace->level < 2)
+	if (error == SYNOD_OK && !level_has(namespace->level, RULE_REPLICATED_KV))
 		error = raise_by_metadata(namespace, key, index);
 	return error;
 }

@@ -214,7 +214,8 @@ kv_on_deleted(struct namespace *namespace, struct slice path, bool is_recursive)
 	struct node *node;
 	int error;
 
-	if (namespace->level < 2 || path_is_root(path) || PLANTED(KV_METADATA_LEFT))
+	if (!level_has(namespace->level, RULE_REPLICATED_KV) || path_is_root(path) ||
+	    PLANTED(KV_METADATA_LEFT))
 		return SYNOD_OK;
 	if (path_is_within(path, slice_of(KV_METADATA_PATH)))
 		return kv_prune(namespace, path);

@@ -41,8 +41,9 @@ kv_run_execute(struct kv_run *run)
 {
 	int error;
 
-	run->budget.left =
-		run->namespace->level < 3 ? run->namespace->options.kv_work_max : UINT64_MAX;
+	run->budget.left = !level_has(run->namespace->level, RULE_METERED_WRITES)
+	                           ? run->namespace->options.kv_work_max
+	                           : UINT64_MAX;
 	error = kv_run_each(run, kv_verb_precheck);
 	return error == SYNOD_OK && run->failures.size == 0 ? kv_run_each(run, kv_verb_run) : error;
 }
@@ -62,7 +63,8 @@ kv_run_encode(const struct kv_run *run, bool with_entries, struct buffer *result
 	bool has_failed = run->failures.size > 0;
 	const struct kv_result head = {.index = run->index,
 	                               .is_truncated = run->is_truncated && !has_failed,
-	                               .can_write = run->namespace->level >= 2};
+	                               .can_write =
+	                                       level_has_op(run->namespace->level, OP_KV_WRITE)};
 	const struct buffer *entries = has_failed ? &run->failures : &run->entries;
 
 	kv_result_encode(result, &head);
@@ -140,7 +142,7 @@ op_kv_write(struct namespace *namespace, const struct operation *operation, stru
 	                     .bytes_max = KV_PAGE_SIZE_MAX - KV_RESULT_HEAD_BYTES};
 	int error;
 
-	if (namespace->level < 2)
+	if (!level_has_op(namespace->level, OP_KV_WRITE))
 		return answer_error(answer, SYNOD_UNSUPPORTED, NULL);
 	error = kv_run_begin(namespace, operation, &request, answer);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)

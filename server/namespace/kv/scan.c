@@ -157,7 +157,8 @@ visit(void *context, const struct state_item *item)
 		scan->has_metadata = true;
 		scan->has_lasting_metadata |=
 			slice_equal(path_name(item->path), slice_of(KV_DELAY)) ||
-			(stat->kind == NODE_LOCK && walk->namespace->level >= 5) ||
+			(stat->kind == NODE_LOCK &&
+		         level_has(walk->namespace->level, RULE_DELAY_AT_EVERY_PATH)) ||
 			(stat->has_data && slice_equal(path_name(item->path), slice_of(KV_FOLDER)));
 	} else if (stat->kind == NODE_LOCK || (!is_key && stat->acl != 0)) {
 		scan->other_nodes++;
@@ -308,7 +309,7 @@ scan_below(struct namespace *namespace, struct kv_scan *scan, struct slice paren
 	if (error == SYNOD_OK)
 		error = visit_range(&metadata, kv_slice(&path));
 	kv_raise(&scan->index, keys.index);
-	if (namespace->level < 2) /* see raise_by_metadata() in key.c */
+	if (!level_has(namespace->level, RULE_REPLICATED_KV)) /* see raise_by_metadata() in key.c */
 		kv_raise(&scan->index, metadata.index);
 	return error;
 }

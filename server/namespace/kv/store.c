@@ -153,7 +153,7 @@ remove_holder(struct namespace *namespace, const struct kv_text *metadata)
 		return error;
 	kv_holder_path(&path, node->stat.sequence - 1);
 	error = remove_leaf(namespace, kv_slice(&path));
-	if (error == SYNOD_OK && namespace->level >= 3)
+	if (error == SYNOD_OK && level_has(namespace->level, RULE_ONE_HOLDER_PER_PATH))
 		error = lock_wake(namespace,
 		                  slice_of(metadata->bytes + sizeof KV_METADATA_PATH - 1));
 	if (error == SYNOD_OK)
@@ -261,7 +261,9 @@ make_persistent(struct namespace *namespace, struct node *node)
 
 	buffer_append(&value, node_data(node).bytes, node_data(node).size);
 	CHECK(!value.failed);
-	namespace->cause = namespace->level >= 3 ? CAUSE_REQUEST : cause; /* see modify() */
+	namespace->cause = level_has(namespace->level, RULE_KV_HELD_KEYS_PERSIST)
+	                           ? CAUSE_REQUEST
+	                           : cause; /* see modify() */
 	error = node_take_over(namespace, node,
 	                       value.size > 0 ? buffer_slice(&value) : slice_of(""), &persistent);
 	namespace->cause = cause;
@@ -290,7 +292,8 @@ kv_keep_if_held(struct namespace *namespace, struct node *node, bool *is_kept)
 	uint64_t session = 0;
 	int error = SYNOD_OK;
 
-	if (namespace->level >= 3 && lifetime_is_limited(&node->stat))
+	if (level_has(namespace->level, RULE_KV_HELD_KEYS_PERSIST) &&
+	    lifetime_is_limited(&node->stat))
 		error = kv_holder_of(namespace, node, &session);
 	*is_kept = error == SYNOD_OK && session != 0 && session != node->stat.owner;
 	return *is_kept ? make_persistent(namespace, node) : error;
@@ -302,7 +305,8 @@ kv_check_lifetime(struct namespace *namespace, const struct kv_key *key, struct 
 	struct node *node = NULL;
 	int error = SYNOD_OK;
 
-	if (namespace->level >= 3 && key->has_node && key->entry.session == 0)
+	if (level_has(namespace->level, RULE_KV_HELD_KEYS_PERSIST) && key->has_node &&
+	    key->entry.session == 0)
 		error = node_find(namespace, kv_slice(&key->node), &node);
 	if (error != SYNOD_OK || node == NULL || !lifetime_is_limited(&node->stat))
 		return error;
@@ -356,7 +360,7 @@ kv_store_check(struct namespace *namespace, const struct kv_key *key, const stru
 	if (!key->is_storable)
 		return answer_error(
 			answer, SYNOD_BAD_PATH,
-			namespace->level >= 3
+			level_has(namespace->level, RULE_KV_LONG_KEYS)
 				? "the key is too long or has too many segments: the path of its "
 				  "node can have 4096 bytes and 256 components"
 				: "the key is too long or has too many segments: the path of its "

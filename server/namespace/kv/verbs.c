@@ -135,7 +135,8 @@ run_unlock(struct kv_run *run, const struct kv_operation *operation, struct kv_k
 	if (operation->session == 0)
 		return fail(run, key, KV_NO_SESSION);
 	if (key->entry.session != operation->session ||
-	    (run->namespace->level >= 3 && !is_own_session(run->namespace, operation->session)))
+	    (level_has(run->namespace->level, RULE_KV_UNLOCK_OWN_SESSION) &&
+	     !is_own_session(run->namespace, operation->session)))
 		return fail(run, key, KV_WRONG_SESSION);
 	return write_key(run, operation, key, 0, key->entry.lock_index);
 }

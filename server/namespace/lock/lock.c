@@ -229,7 +229,8 @@ lock_contender_of(const struct lock *lock, uint64_t owner)
 uint64_t
 lock_owner(const struct namespace *namespace, const struct operation *operation)
 {
-	if (namespace->level == 0 || operation->lease == 0 || PLANTED(LOCK_OF_SPEAKER))
+	if (!level_has(namespace->level, RULE_LEASE_CONTENDERS) || operation->lease == 0 ||
+	    PLANTED(LOCK_OF_SPEAKER))
 		return namespace->session;
 	return operation->lease;
 }
@@ -269,7 +270,8 @@ lock_loss_starts_delay(const struct namespace *namespace, const struct node_stat
 {
 	if (stat->token == 0 || stat->delay_ms == 0)
 		return false;
-	if (namespace->level < 4 || PLANTED(DELAY_ONLY_AFTER_EXPIRY))
+	if (!level_has(namespace->level, RULE_DELAY_AFTER_ANY_LOSS) ||
+	    PLANTED(DELAY_ONLY_AFTER_EXPIRY))
 		return cause == CAUSE_EXPIRED;
 	if (cause == CAUSE_REQUEST)
 		return stat->owner != namespace->session && !namespace->locks.is_releasing;

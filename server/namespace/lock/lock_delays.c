@@ -23,7 +23,8 @@ struct search {
 static bool
 covers_all_paths(const struct namespace *namespace)
 {
-	return namespace->level >= 5 && !PLANTED(DELAY_LOST_AT_ODD_PATH);
+	return level_has(namespace->level, RULE_DELAY_AT_EVERY_PATH) &&
+	       !PLANTED(DELAY_LOST_AT_ODD_PATH);
 }
 
 _Static_assert(sizeof KV_METADATA_PATH KV_DELAY - 1 <= SEQUENCE_DIGITS_MAX,
@@ -136,7 +137,7 @@ lock_delays_save(struct namespace *namespace, const struct operation *operation,
 	struct kv_text metadata;
 	int error;
 
-	if (operation->op != OP_DELETE || namespace->level < 4 ||
+	if (operation->op != OP_DELETE || !level_has(namespace->level, RULE_DELAY_AFTER_ANY_LOSS) ||
 	    (!is_complete && kv_path_is_internal(path)) || PLANTED(DELETE_ENDS_DELAY))
 		return SYNOD_OK;
 	error = save_if_lock(namespace, path, &search);

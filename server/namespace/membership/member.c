@@ -74,9 +74,10 @@ take(struct namespace *namespace, const struct command *record)
 	if (record->member == RECORD_LEVEL || record->member == RECORD_LATER_LEVEL)
 		return level_take(namespace, record);
 	if (record->member == RECORD_REVISION_OFFSET &&
-	    (namespace->level >= 2 || namespace->is_restored))
+	    (level_has_op(namespace->level, OP_REVISION_RAISE) || namespace->is_restored))
 		return revision_take_offset(namespace, record);
-	if (record->member == RECORD_CONFIGURATION && namespace->level > 0)
+	if (record->member == RECORD_CONFIGURATION &&
+	    level_has(namespace->level, RULE_MEMBERSHIP_CHANGES))
 		return configuration_take(namespace, record);
 	namespace->has_members |= record->member < RECORD_LEVEL;
 	namespace->are_members_new = true;
@@ -134,9 +135,10 @@ records_write(struct namespace *namespace, const struct command *record)
 int
 member_record(struct namespace *namespace, const struct command *command, struct answer *answer)
 {
-	if (command->member == RECORD_CONFIGURATION && namespace->level > 0)
+	if (command->member == RECORD_CONFIGURATION &&
+	    level_has(namespace->level, RULE_MEMBERSHIP_CHANGES))
 		return configuration_found(namespace, command, answer);
-	if (command->member == RECORD_ADDRESSES && namespace->level >= 2)
+	if (command->member == RECORD_ADDRESSES && level_has(namespace->level, RULE_READDRESS))
 		return readdress_apply(namespace, command, answer);
 	if (!is_recordable(command))
 		return answer_error(answer, SYNOD_BAD_ARGUMENT,

@@ -64,8 +64,8 @@ decode_move(struct cursor *cursor, unsigned level, struct configuration *next)
 	struct fields fields = fields_enter(cursor, 2);
 	struct configured *member = configuration_find(next, field_u64(&fields));
 	struct slice address = field_string(&fields);
-	bool is_former =
-		level >= READDRESS_FORMER_LEVEL && fields_next(&fields) && cursor_bool(cursor);
+	bool is_former = level_has(level, RULE_FORMER_ADDRESSES) && fields_next(&fields) &&
+	                 cursor_bool(cursor);
 
 	fields_leave(&fields);
 	if (member == NULL || address.size == 0 || address.size > MEMBER_ADDRESS_MAX) {

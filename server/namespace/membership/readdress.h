@@ -13,8 +13,6 @@
 #include "server/namespace/membership/configuration.h"
 #include "server/namespace/namespace.h"
 
-#define READDRESS_FORMER_LEVEL 5
-
 struct answer;
 
 /* Return a member whose address conflicts with that of MEMBER, or NULL.  A member may share its

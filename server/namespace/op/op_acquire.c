@@ -36,8 +36,8 @@ find_cleared(struct namespace *namespace, struct slice path, struct node **node)
 
 	if (error == SYNOD_OK)
 		error = node_find(namespace, path, node);
-	if (error != SYNOD_OK || namespace->level < 4 || *node == NULL ||
-	    (*node)->stat.kind != NODE_PERSISTENT || (*node)->stat.children == 0)
+	if (error != SYNOD_OK || !level_has(namespace->level, RULE_UNUSED_LOCKS_YIELD) ||
+	    *node == NULL || (*node)->stat.kind != NODE_PERSISTENT || (*node)->stat.children == 0)
 		return error;
 	error = delete_unused_locks(namespace, path);
 	return error == SYNOD_OK ? node_find(namespace, path, node) : error;
@@ -48,8 +48,11 @@ static int
 check_place(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
 	struct operation with_parents = *operation;
-	size_t size_max = namespace->level >= 2 ? PATH_SIZE_MAX : SHORT_PATH_SIZE_MAX;
-	unsigned depth_max = namespace->level >= 2 ? PATH_DEPTH_MAX : SHORT_PATH_DEPTH_MAX;
+	size_t size_max = level_has(namespace->level, RULE_EXTENDED_REQUESTS) ? PATH_SIZE_MAX
+	                                                                      : SHORT_PATH_SIZE_MAX;
+	unsigned depth_max = level_has(namespace->level, RULE_EXTENDED_REQUESTS)
+	                             ? PATH_DEPTH_MAX
+	                             : SHORT_PATH_DEPTH_MAX;
 	struct node *node;
 	int error;
 

@@ -132,7 +132,8 @@ choose_name(struct namespace *namespace, struct slice prefix, uint64_t *number)
 		*number = PLANTED(SEQUENCE_FROM_CHILDREN) ? parent->stat.children
 		                                          : parent->stat.sequence;
 	append_number(name, prefix.size, *number);
-	if (namespace->level < 1 || PLANTED(SEQUENCE_FROM_CHILDREN))
+	if (!level_has(namespace->level, RULE_SEQUENCE_SKIPS_TAKEN) ||
+	    PLANTED(SEQUENCE_FROM_CHILDREN))
 		return SYNOD_OK;
 	while ((error = node_find(namespace, buffer_slice(name), &taken)) == SYNOD_OK &&
 	       taken != NULL)

@@ -130,7 +130,7 @@ op_create_once(struct namespace *namespace, const struct operation *operation,
 	struct slice path;
 	int error;
 
-	if (namespace->level < 2)
+	if (!level_has_op(namespace->level, OP_CREATE_ONCE))
 		return answer_error(answer, SYNOD_UNSUPPORTED, NULL);
 	if ((operation->flags & OP_SEQUENTIAL) == 0 || operation->key.size == 0)
 		return answer_error(answer, SYNOD_BAD_ARGUMENT,

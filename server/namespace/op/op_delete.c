@@ -226,11 +226,12 @@ delete_descendants(struct namespace *namespace, struct slice path, uint64_t *cou
 	struct node *node;
 	uint64_t below = 0, bytes = 0;
 	/* Only the meter bounds the undo images of nodes that are deleted one by one. */
-	int error = namespace->level >= 3 ? nodes_write_back(namespace) : undo_savepoint(namespace);
+	int error = level_has(namespace->level, RULE_METERED_WRITES) ? nodes_write_back(namespace)
+	                                                             : undo_savepoint(namespace);
 
 	if (error != SYNOD_OK)
 		return error;
-	if (namespace->level < 1)
+	if (!level_has(namespace->level, RULE_SUBTREE_TOMBSTONES))
 		return delete_rows(namespace, path, count);
 	error = node_find(namespace, path, &node);
 	if (error != SYNOD_OK)

@@ -20,7 +20,8 @@ operation_show_stat_at(struct namespace *namespace, struct buffer *out, struct s
 	int error = SYNOD_OK;
 
 	namespace_mask(namespace, namespace->user, path, &shown);
-	if (namespace->level >= 2 && shown.children != stat->children)
+	if (level_has(namespace->level, RULE_VISIBLE_CHILD_COUNT) &&
+	    shown.children != stat->children)
 		error = node_find(namespace, path, &node);
 	if (node != NULL) {
 		error = access_count_hidden(namespace, path, &hidden);

@@ -324,7 +324,7 @@ op_register(struct namespace *namespace, const struct operation *operation, stru
 	const char *why = NULL;
 	int error;
 
-	if (namespace->level < 2)
+	if (!level_has_op(namespace->level, OP_REGISTER))
 		return answer_error(answer, SYNOD_UNSUPPORTED, NULL);
 	/* The paths of the check nodes are longer, and must stay within PATH_SIZE_MAX. */
 	if (path_check_short(operation->path, &why) != SYNOD_OK)

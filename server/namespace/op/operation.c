@@ -92,7 +92,9 @@ answer_wording(const struct namespace *namespace, const char *text)
 #include "server/namespace/op/legacy_texts.def"
 	};
 
-	for (size_t i = 0; namespace->level < 4 && i < sizeof legacy / sizeof *legacy; i++)
+	for (size_t i = 0; !level_has(namespace->level, RULE_LOCAL_ERROR_TEXTS) &&
+	                   i < sizeof legacy / sizeof *legacy;
+	     i++)
 		if (namespace->level < legacy[i].level && strcmp(text, legacy[i].text) == 0)
 			return legacy[i].old_text;
 	return text;
@@ -183,7 +185,7 @@ operation_count(struct namespace *namespace, const struct operation *operation, 
 {
 	uint64_t least = operation->sequence_min;
 
-	if (namespace->level >= 1)
+	if (level_has(namespace->level, RULE_SEQUENCE_MINIMUM))
 		node_count_from(namespace, node,
 		                least < SEQUENCE_MIN_MAX ? least : SEQUENCE_MIN_MAX);
 }

@@ -119,7 +119,8 @@ run_one(struct namespace *namespace, struct branch *branch, struct answer *answe
 	pack_array(answer->result, 2);
 	pack_u64(answer->result, SYNOD_OK);
 	operation_next(&branch->operations, &operation);
-	error = namespace->level < 3 && branch->count > TXN_OPERATIONS_LEGACY_MAX
+	error = !level_has(namespace->level, RULE_METERED_WRITES) &&
+	                        branch->count > TXN_OPERATIONS_LEGACY_MAX
 	                ? run_measured(namespace, branch, &operation, answer)
 	                : operation_run(namespace, &operation, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK &&
@@ -149,7 +150,7 @@ answer_branch(const struct namespace *namespace, struct buffer *out, const struc
               const struct answer *each, uint32_t done)
 {
 	bool has_failed = each->error != SYNOD_OK;
-	bool has_text = namespace->level >= 2 && each->why != NULL &&
+	bool has_text = level_has(namespace->level, RULE_DETAILED_REFUSALS) && each->why != NULL &&
 	                (each->error == SYNOD_DENIED || each->error == SYNOD_TOO_LARGE);
 
 	pack_array(out, has_text ? 4 : 3);
@@ -172,7 +173,8 @@ transaction_run(struct namespace *namespace, struct slice body, struct answer *a
 	struct transaction transaction;
 	struct branch branch = {0};
 	const char *why = NULL;
-	unsigned level = PLANTED(APPLY_READS_HISTORY) ? 2 : namespace->level;
+	unsigned level =
+		PLANTED(APPLY_READS_HISTORY) ? RULE_TXN_REFUSES_AS_OF - 1 : namespace->level;
 	uint32_t done = 0;
 	int error = transaction_decode_at(level, body, &transaction, &why);
 

@@ -166,7 +166,8 @@ undo_relieve(struct namespace *namespace)
 {
 	const struct undo *undo = &namespace->undo;
 
-	if (namespace->level < 3 || undo->has_savepoint || undo->image_count < IMAGES_MAX)
+	if (!level_has(namespace->level, RULE_METERED_WRITES) || undo->has_savepoint ||
+	    undo->image_count < IMAGES_MAX)
 		return SYNOD_OK;
 	return undo_savepoint(namespace);
 }

@@ -87,7 +87,7 @@ client_record_set(struct namespace *namespace, struct session *session, struct s
 	struct client_info given = client_info_decode(client);
 	struct buffer *packed = &namespace->items;
 
-	if (namespace->level < 2 || client.bytes == NULL)
+	if (!level_has(namespace->level, RULE_CLIENT_RECORDS) || client.bytes == NULL)
 		return;
 	if (session->id == namespace->slot)
 		record.opened_ms = namespace->wall_ms;

@@ -85,7 +85,8 @@ each_owned(struct ending *ending, struct slice after, struct slice end, node_ste
 		ending->is_interrupted =
 			meter_slice_is_full(namespace) && (has_more || paths.at < paths.end);
 		/* A step may have deleted later nodes, whose rows must not be charged. */
-		if (error == SYNOD_OK && has_more && namespace->level >= 3)
+		if (error == SYNOD_OK && has_more &&
+		    level_has(namespace->level, RULE_METERED_WRITES))
 			error = nodes_write_back(namespace);
 	}
 	return error;
@@ -158,7 +159,7 @@ run_slice(struct ending *ending)
 
 	CHECK(!ending->namespace->undo.is_active);
 
-	if (ending->namespace->level >= 2 && ending->owner->is_lease)
+	if (level_has(ending->namespace->level, RULE_REPLICATED_KV) && ending->owner->is_lease)
 		error = each_owned(ending, slice_of(KV_METADATA_PATH "/\1"),
 		                   slice_of(KV_METADATA_PATH "0"), release_key);
 	if (error == SYNOD_OK)

@@ -50,7 +50,7 @@ lease_command_grant(struct namespace *namespace, const struct command *command,
 
 	if (error != SYNOD_OK)
 		return answer_error(answer, error, why);
-	if (namespace->level >= 2)
+	if (level_has(namespace->level, RULE_LEASE_PERMISSIONS))
 		check_grant(namespace, command, answer);
 	if (answer->error != SYNOD_OK)
 		return SYNOD_OK;

@@ -303,7 +303,9 @@ cuts_least(const struct namespace *namespace)
 uint64_t
 cuts_weight(const struct namespace *namespace, const struct state_item *item)
 {
-	return namespace->level < 3 ? 1 : 1 + item->stat.data_size / WEIGHT_BYTES;
+	return !level_has(namespace->level, RULE_METERED_WRITES)
+	               ? 1
+	               : 1 + item->stat.data_size / WEIGHT_BYTES;
 }
 
 int

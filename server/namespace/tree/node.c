@@ -106,7 +106,7 @@ write_large(struct namespace *namespace, struct node *node)
 {
 	uint64_t size = node->stat.data_size;
 	bool is_large = size > 0 && size + node->path_size > namespace->options.row_bytes &&
-	                namespace->level > 0;
+	                level_has(namespace->level, RULE_LARGE_VALUE_TABLE);
 	enum statement which = is_large ? STATEMENT_LARGE_WRITE : STATEMENT_LARGE_DELETE;
 	bool is_new = node->has_new_data && !PLANTED(VALUE_LEFT_OLD);
 	int error;

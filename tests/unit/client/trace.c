@@ -36,7 +36,7 @@ static int
 set_up(void **state)
 {
 	(void)state;
-	begin(TRACE_LEVEL);
+	begin(RULE_TRACE_CONTEXT);
 	return 0;
 }
 
@@ -44,7 +44,7 @@ static int
 set_up_before(void **state)
 {
 	(void)state;
-	begin(TRACE_LEVEL - 1);
+	begin(RULE_TRACE_CONTEXT - 1);
 	return 0;
 }
 

@@ -9,6 +9,7 @@
 
 #include "shared/base/error.h"
 #include "shared/protocol/acl.h"
+#include "shared/protocol/level.h"
 
 #define COUNT_OF(array) (sizeof(array) / sizeof *(array))
 
@@ -147,13 +148,13 @@ resolving_drops_duplicates_and_expands_auth(void **state)
 	assert_null(acl_parse(&acl, slice_of("world:anyone:r,auth:ignored:aw,world:anyone:r")));
 	add_identity(&identities, "ip", "10.0.0.1");
 	assert_int_equal(acl_resolve(&stored, buffer_slice(&acl), buffer_slice(&identities),
-	                             ACL_SASL_LEVEL, &why),
+	                             LEVEL_NEWEST, &why),
 	                 SYNOD_BAD_ACL);
 	add_identity(&identities, "digest", "a:1");
 	add_identity(&identities, "super", "");
 	add_identity(&identities, "digest", "b:2");
 	assert_int_equal(acl_resolve(&stored, buffer_slice(&acl), buffer_slice(&identities),
-	                             ACL_SASL_LEVEL, &why),
+	                             LEVEL_NEWEST, &why),
 	                 SYNOD_OK);
 	acl_format(&text, buffer_slice(&stored));
 	assert_text(&text, "world:anyone:r,digest:a:1:wa,digest:b:2:wa");
@@ -211,7 +212,7 @@ resolve_many(uint32_t count, size_t id_size)
 	pack_array(&acl, count);
 	for (uint32_t i = 0; i < count; i++)
 		acl_entry_encode(&acl, &(struct acl_entry){i, slice_of("auth"), slice_of("")});
-	error = acl_resolve(&stored, buffer_slice(&acl), buffer_slice(&identities), ACL_SASL_LEVEL,
+	error = acl_resolve(&stored, buffer_slice(&acl), buffer_slice(&identities), LEVEL_NEWEST,
 	                    &why);
 	assert_true((error == SYNOD_OK) == (stored.size > 0));
 	buffer_fini(&acl);

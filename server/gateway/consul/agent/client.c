@@ -55,12 +55,6 @@ set_compatible_host(struct agent_client *client, const struct gateway_options *o
 }
 
 static bool
-has_level(const struct gateway_options *options, unsigned level)
-{
-	return options->feature_level == NULL || atomic_load(options->feature_level) >= level;
-}
-
-static bool
 is_ip(const char *host)
 {
 	struct ip_address unused;
@@ -78,7 +72,7 @@ infer_from_source(struct agent_client *client, const struct exchange *exchange)
 	*client = (struct agent_client){.node = {.address = "127.0.0.1", .is_member = true},
 	                                .member = options->name};
 	exchange_client_ip(exchange, client->ip);
-	if (has_level(options, MACHINE_LEVEL))
+	if (gateway_has_rule(options, RULE_MACHINES))
 		client->machine = machine_parse(head_field(&exchange->head, MACHINE_HEADER));
 	copy_host(node->name, options->name);
 	take_own_host(options, node->address);
@@ -88,14 +82,14 @@ infer_from_source(struct agent_client *client, const struct exchange *exchange)
 	else if (!take_own_host(options, client->address) || !is_ip(client->address))
 		copy_host(client->address, node->ip[0] != '\0' ? node->ip : node->address);
 	member_hosts_find(client->ip, &source);
-	if (!member_hosts_is_local(client->ip) && has_level(options, SHARED_SOURCE_LEVEL)) {
+	if (!member_hosts_is_local(client->ip) && gateway_has_rule(options, RULE_SHARED_SOURCES)) {
 		client->is_container = !source.is_member && member_hosts_is_container(client->ip);
 		client->is_uncertain = head_field(&exchange->head, HEARTBEAT_HEADER).size == 0;
 	}
 	is_remote = !member_hosts_is_local(client->ip) && !client->is_container;
 	if (is_remote)
 		*node = source;
-	if (!has_level(options, HOST_NODES_LEVEL))
+	if (!gateway_has_rule(options, RULE_HOST_NODES))
 		set_compatible_host(client, options);
 	else /* The address of a member that is down may have passed to another machine. */
 		copy_host(client->host,

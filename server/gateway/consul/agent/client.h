@@ -19,11 +19,6 @@
 #include "server/gateway/consul_format/machine.h"
 #include "server/gateway/http/exchange.h"
 
-/* From this feature level on, no member places instances on its own node. */
-#define HOST_NODES_LEVEL 3
-/* From this one on, every member knows that a source address need not be one machine. */
-#define SHARED_SOURCE_LEVEL 4
-
 /* With this header, a proxy on the client's host promises heartbeats. */
 #define HEARTBEAT_HEADER "X-Synod-Heartbeat"
 

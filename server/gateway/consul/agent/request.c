@@ -118,9 +118,9 @@ may_change_some(const struct agent_request *request, const struct catalog_grant 
 bool
 agent_may_store_address(const struct exchange *exchange, const char *address)
 {
-	const atomic_uint *level = exchange->user->client.options.feature_level;
+	const struct gateway_options *member = &exchange->user->client.options;
 
-	return consul_is_host(address) || level == NULL || atomic_load(level) >= ADDRESS_TEXT_LEVEL;
+	return consul_is_host(address) || gateway_has_rule(member, RULE_ANY_ADDRESS_TEXT);
 }
 
 static const char *
@@ -214,10 +214,10 @@ struct agent_step *
 agent_add_step(struct agent_request *request, const char *directory, const char *name,
                agent_edit *edit, const char *id)
 {
-	const atomic_uint *level = request->exchange->user->client.options.feature_level;
+	const struct gateway_options *member = &request->exchange->user->client.options;
 
 	if (strcmp(directory, CONSUL_NODES_DIRECTORY) == 0 &&
-	    (level == NULL || atomic_load(level) >= HOST_CHECK_LEVEL))
+	    gateway_has_rule(member, RULE_HOST_CHECKS))
 		request->next_plan = agent_plan_host_checks;
 	ARRAY_RESERVE(request->steps, request->step_capacity, request->step_count + 1);
 	request->steps[request->step_count] =

@@ -85,8 +85,6 @@ struct agent_request *agent_request_new(struct exchange *exchange, bool has_body
 /* Apply the address rules to the checks, get a view, and call PLAN. */
 void agent_request_start(struct agent_request *request, agent_plan *plan);
 
-/* Earlier members would show an address that is no host as empty, which means that of the node. */
-#define ADDRESS_TEXT_LEVEL 5
 #define ADDRESS_TEXT_REFUSAL                                                                       \
 	"invalid Address: it must be a host name or an IP address, without a port, until every "   \
 	"member has version 0.6.0 and the upgrade is finalized"

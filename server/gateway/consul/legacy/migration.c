@@ -22,10 +22,9 @@
 #include "shared/base/error.h"
 #include "shared/net/transport_local.h"
 
-#define REGISTRATION_LEVEL 2
-#define PAUSE_MS           100
-#define RETRY_MAX_MS       30000
-#define PAGE_SIZE          256
+#define PAUSE_MS     100
+#define RETRY_MAX_MS 30000
+#define PAGE_SIZE    256
 /* A request that began in the old format has ended after this time. */
 #define SETTLE_MS 30000
 
@@ -43,8 +42,7 @@ static atomic_bool is_pending;
 bool
 legacy_is_required(const struct gateway_options *options)
 {
-	return options->feature_level != NULL &&
-	       atomic_load(options->feature_level) < REGISTRATION_LEVEL;
+	return !gateway_has_rule(options, RULE_CHECK_NODES);
 }
 
 bool

@@ -187,19 +187,12 @@ on_second_lease_granted(void *context, const struct synod_result *result)
 	grant(creation, session_lease_ttl_ms(creation->session), on_granted);
 }
 
-static bool
-has_level(const struct creation *creation, unsigned wanted)
-{
-	const atomic_uint *level = creation->exchange->user->client.options.feature_level;
-
-	return level == NULL || atomic_load(level) >= wanted;
-}
-
 /* From feature level 2 on, the namespace applies the lock delay. */
 static bool
 needs_delay_lease(const struct creation *creation)
 {
-	return !has_level(creation, 2) && session_ttl_ms(creation->session) > 0 &&
+	return !gateway_has_rule(&creation->exchange->user->client.options, RULE_REPLICATED_KV) &&
+	       session_ttl_ms(creation->session) > 0 &&
 	       session_lock_delay_ms(creation->session) > 0;
 }
 
@@ -238,8 +231,8 @@ is_on_own_node(const struct creation *creation)
 static bool
 awaits_watch(const struct creation *creation)
 {
-	return has_level(creation, 3) && session_lists_serf(creation->session) &&
-	       !session_is_watched(creation->session);
+	return gateway_has_rule(&creation->exchange->user->client.options, RULE_WATCHED_SESSIONS) &&
+	       session_lists_serf(creation->session) && !session_is_watched(creation->session);
 }
 
 /* Record the address that the heartbeats of the client's host come from. */
