@@ -16,9 +16,10 @@ timeout_s=${TEST_TIMEOUT_S:-300}
 
 command_of() {
 	# The alarm() of a test is meant for native speed.  TEST_TIMEOUT_S still applies.
-	[[ $1 == *.sh || -z ${TEST_EMULATOR:-} ]] || printf '%s\n' env --ignore-signal=ALRM "$TEST_EMULATOR"
+	[[ $1 == tests/* || -z ${TEST_EMULATOR:-} ]] || printf '%s\n' env --ignore-signal=ALRM "$TEST_EMULATOR"
 	case $1 in
 	*.sh) printf 'bash\n%s\n' "$1" ;;
+	*.py) printf '%s\n' bash tests/python/run.sh "$1" ;;
 	scenario) printf '%s\n' "$B/scenario" tests/scenario/*.story ;;
 	fuzz/*) printf '%s\n' "$B/$1" "tests/fuzz/corpus/${1#fuzz/}" ;;
 	*) printf '%s\n' "$B/$1" ;;
@@ -46,7 +47,7 @@ run_one() {
 	# A script may discard the output and the exit status of a process, so ASan reports go to files.
 	reports=$(realpath -m "${log%.log}.sanitizer")
 	rm -f "$reports".*
-	[[ $name != *.sh ]] || command=(env "ASAN_OPTIONS=${ASAN_OPTIONS:-}:log_path=$reports" "${command[@]}")
+	[[ $name != tests/* ]] || command=(env "ASAN_OPTIONS=${ASAN_OPTIONS:-}:log_path=$reports" "${command[@]}")
 	timeout --kill-after=10 "$timeout_s" "${command[@]}" >"$log" 2>&1 </dev/null &
 	group=$! # timeout makes a process group of its own
 	wait "$group"
@@ -125,7 +126,7 @@ alone=()
 for name in "$@"; do
 	case $name in
 	unit/* | scenario | fuzz/* | synod-exhaustive | tests/property/*) together+=("$name") ;;
-	system/* | tests/system/*) if [[ " ${HEAVY_TESTS:-} " == *" $name "* ]]; then heavy+=("$name"); else apart+=("$name"); fi ;;
+	system/* | tests/system/* | tests/python/*) if [[ " ${HEAVY_TESTS:-} " == *" $name "* ]]; then heavy+=("$name"); else apart+=("$name"); fi ;;
 	*) alone+=("$name") ;;
 	esac
 done

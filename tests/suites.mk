@@ -1,67 +1,62 @@
-# Which tests each target runs.  A test's name is a script, or a program below $(B).
+# Which tests each target runs.  A test's name is a script, a pytest module, or a program below $(B).
+# The lists come from each test's `test:` line and from tests/defaults.txt: see tests/README.md.
 
 SYSTEM_PROGRAMS := $(patsubst tests/%.c,%,$(wildcard tests/system/*/*.c))
-SYSTEM_SCRIPTS  := $(wildcard tests/system/*/*.sh)
+SYSTEM_SCRIPTS  := $(sort $(wildcard tests/system/*/*.sh tests/python/test_*.py))
 SYSTEM_TESTS    := $(SYSTEM_PROGRAMS) $(SYSTEM_SCRIPTS)
 IN_PROCESS      := tests/property/check.sh $(UNIT_TESTS:%=unit/%) scenario $(FUZZ_TARGETS:%=fuzz/%)
 
-# $(call system_tests,NAMES): their paths.  A name that matches nothing is an error, so that the lists cannot go stale.
-system_tests = $(foreach name,$(1),$(or $(filter %/$(name),$(SYSTEM_TESTS)),$(error tests/suites.mk: no system test $(name))))
+# What `needs=NAME` builds or installs.
+TARGETS_FOR_abi                   = $(B)/abi/interface.so
+TARGETS_FOR_crashing-server       = $(B)/synodd-crashing
+TARGETS_FOR_firewall              = deps-all
+TARGETS_FOR_gevent                = deps-all
+TARGETS_FOR_go-modules            = go-modules
+TARGETS_FOR_java                  = java-client
+TARGETS_FOR_java-runtimes         = java-runtimes
+TARGETS_FOR_property              = $(B)/synod-property
+TARGETS_FOR_python-servers        = $(BUILD)/python-servers/installed
+TARGETS_FOR_released-clients      = released-clients
+TARGETS_FOR_releases              = releases
+TARGETS_FOR_simulator             = $(B)/synod-sim
+TARGETS_FOR_spring                = spring-newest
+TARGETS_FOR_spring-gateways       = spring-gateways
+TARGETS_FOR_spring-tour           = $(TOUR_OF_spring)
+TARGETS_FOR_spring-versions       = spring-versions
+TARGETS_FOR_typescript            = typescript-client
+TARGETS_FOR_typescript-toolchains = typescript-toolchains
+TARGETS_FOR_typescript-tour       = $(TOUR_OF_typescript)
+TEST_NEEDS := $(sort $(patsubst TARGETS_FOR_%,%,$(filter TARGETS_FOR_%,$(.VARIABLES))))
 
-# `make check`: one secured system test for each interface, failover and restore.
-SHORT_TESTS = $(IN_PROCESS) tests/sim/check.sh $(call system_tests,cli_files.sh instances.sh python.sh idempotency.sh \
-              gateway_requests.sh consul_kv.sh dns_names.sh zookeeper_access.sh fast_failover.sh restore.sh failure_report.sh \
-              record_formats.sh dependencies.sh callbacks refusals)
+# $(call tests_with,KEY=VALUE).  The sources are read once, and only if a target uses a list.
+read_attributes = $(shell command awk -f tests/attributes.awk -v subjects='$(SUBJECTS)' -v needs='$(TEST_NEEDS)' $(TESTS_OF_release)) \
+                  $(if $(filter 0,$(.SHELLSTATUS)),,$(error cannot list the tests; tests/README.md describes the `test:` line))
+attributes     :=
+tests_with      = $(if $(attributes),,$(eval attributes := $$(read_attributes)))$(patsubst $(1):%,%,$(filter $(1):%,$(attributes)))
 
-LIFECYCLE_TESTS = $(filter tests/system/lifecycle/%,$(SYSTEM_SCRIPTS))
-
-# Each of these keeps the processors busy and has deadlines, so it runs alone.
-HEAVY_TESTS = $(call system_tests,partial_faults.sh histories.sh storm crowd transfers_full_link.sh memory_filters.sh)
-
-# These start first, so that no processor is idle at the end.
-SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECYCLE_TESTS) $(call system_tests,manual.sh \
-             daemon/memory.sh name_server.sh fleet.sh discovery/partition.sh consul_proxy.sh go/module.sh discovery_upgrade.sh \
-             write_buffer.sh python_servers.sh python_stress.sh cli_words.sh console.sh snapshots.sh trimming.sh http.sh damage.sh backup.sh \
-             rejoin.sh consul_differential.sh zookeeper_differential.sh upgrade.sh)
-
-# ThreadSanitizer needs threads, and few tests of these layers start any.  Neither do the slow tests listed after them.
-THREADLESS := $(patsubst %,unit/%/%,paxos namespace storage config watch auth worker executor member) \
-              $(addprefix unit/,gateway/catalog_index zookeeper/filter client/cache) \
-              $(addprefix unit/discovery/,rules zones ring resolver_model resolver_work)
+SHORT_TESTS = $(call tests_with,suite=check)
+HEAVY_TESTS = $(call tests_with,run=alone)
+SLOW_TESTS  = $(call tests_with,run=early)
 THREADED    = $(patsubst tests/%.c,%,$(shell grep -l pthread_create tests/unit/*/*.c))
 
-TESTS_OF_release  = $(TESTS_OF_asan) synod-exhaustive tests/property/released.sh
-TESTS_OF_asan     = $(IN_PROCESS) $(SYSTEM_TESTS) tests/sim/check.sh
-TESTS_OF_tsan     = $(sort $(filter-out $(THREADLESS),$(UNIT_TESTS:%=unit/%)) $(THREADED)) $(SYSTEM_PROGRAMS)
-TESTS_OF_coverage = $(IN_PROCESS) $(filter-out $(call system_tests,abi.sh released_state.sh symbols.sh valgrind.sh),$(SYSTEM_TESTS))
-ALL_TESTS        := $(TESTS_OF_$(FLAVOUR))
+tests_in          = $(filter-out $(call tests_with,omit=$(1)),$(TESTS_OF_release))
+TESTS_OF_release  = synod-exhaustive $(IN_PROCESS) $(SYSTEM_TESTS) tests/sim/check.sh tests/property/released.sh
+TESTS_OF_asan     = $(call tests_in,asan)
+TESTS_OF_tsan     = $(sort $(call tests_in,tsan) $(THREADED))
+TESTS_OF_coverage = $(call tests_in,coverage)
+ALL_TESTS         = $(TESTS_OF_$(FLAVOUR))
 
 # $(call prerequisites,TESTS): only the packages and programs that they need.
-prerequisites = deps-test $(addprefix $(B)/,$(filter-out %.sh,$(1))) \
+prerequisites = deps-test $(addprefix $(B)/,$(filter-out tests/%,$(1))) \
                 $(if $(filter $(SYSTEM_TESTS),$(1)),all) \
                 $(if $(filter-out $(SHORT_TESTS),$(filter $(SYSTEM_SCRIPTS),$(1))),deps-all examples) \
-                $(if $(filter %/go/grpc.sh %/go/outside.sh,$(1)),go-modules) \
-                $(if $(filter %/typescript/toolchains.sh,$(1)),typescript-toolchains) \
-                $(foreach name,java typescript,$(if $(filter tests/system/$(name)/% tests/system/conformance/%,$(1)),$(name)-client)) \
-                $(if $(filter %/python_servers.sh,$(1)),$(BUILD)/python-servers/installed) \
-                $(if $(filter %/java/versions.sh,$(1)),java-runtimes) \
-                $(if $(filter %/spring.sh %/spring_restarts.sh,$(1)),spring-newest) \
-                $(if $(filter %/spring_page.sh %/spring_versions.sh,$(1)),spring-versions) \
-                $(if $(filter %/spring_gateway.sh,$(1)),spring-gateways) \
-                $(if $(filter %tours.sh,$(1)),java-client $(TOUR_OF_typescript)) \
-                $(if $(filter %/demo_tours.sh,$(1)),$(TOUR_OF_spring)) \
-                $(if $(filter $(LIFECYCLE_TESTS),$(1)),releases) \
-                $(if $(filter %/upgrade_under_load.sh,$(1)),released-clients) \
-                $(if $(filter %/abi.sh,$(1)),$(B)/abi/interface.so) \
-                $(if $(findstring crash_loop,$(filter %.sh,$(1)))$(filter %/divergence.sh,$(1)),$(B)/synodd-crashing) \
-                $(if $(filter tests/property/%,$(1)),$(B)/synod-property) \
-                $(if $(filter tests/sim/%,$(1)),$(B)/synod-sim)
+                $(foreach name,$(TEST_NEEDS),$(if $(filter $(call tests_with,needs=$(name)),$(1)),$(TARGETS_FOR_$(name))))
 
 # A target sets SUITE.  ONLY replaces it with tests by name or pattern, and RUN=no only builds the tests.
 CHOSEN   = $(filter $(or $(ONLY),$(SUITE)),$(ALL_TESTS))
 SIM_SEEDS = $(if $(filter asan,$(FLAVOUR)),60,1000)
 define run_suite
-$(foreach pattern,$(ONLY),$(if $(filter $(pattern),$(ALL_TESTS)),,$(error no test matches ONLY=$(pattern))))
+$(foreach pattern,$(filter-out $(ALL_TESTS),$(ONLY)),$(if $(filter $(pattern),$(ALL_TESTS)),,$(error no test matches ONLY=$(pattern))))
 +$(Q)$(MAKE) -k $(if $(Q),-s) $(call prerequisites,$(CHOSEN))
 +$(Q)[ "$(RUN)" = no ] || $(RUN_ENV) SIM_SEEDS=$(or $(N),$(SIM_SEEDS)) LEFT_OUT='$(LEFT_OUT)' HEAVY_TESTS='$(HEAVY_TESTS)' \
 	tests/run.sh $(filter $(CHOSEN),$(SLOW_TESTS)) $(filter-out $(SLOW_TESTS),$(CHOSEN))

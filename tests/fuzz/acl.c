@@ -1,4 +1,5 @@
 /* Node ACLs from bytes and from text: what is accepted is within the limits and stays as it is. */
+/* test: subject=access */
 #include "shared/protocol/acl.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -1,4 +1,5 @@
 /* Any bytes as a file of the agent: they yield well-formed definitions, or an error with a line. */
+/* test: subject=agent */
 #include <stdlib.h>
 #include <string.h>
 

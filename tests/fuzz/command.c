@@ -6,6 +6,7 @@
  * from which a valid write is made up.  Whatever they are, the namespace goes on, every answer is
  * one packed element, and the state hash stays that of the rows.
  */
+/* test: subject=namespace */
 #include <string.h>
 
 #include "server/namespace/level.h"

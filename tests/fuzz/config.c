@@ -2,6 +2,7 @@
  * Any text as a configuration file: it is taken or refused with words, and what
  * was taken keeps the promises that the rest of the server relies on.
  */
+/* test: subject=daemon */
 #include <stdint.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
 /* Fuzzes the parsers for Consul's filter expressions, durations and session IDs. */
+/* test: subject=consul */
 #include <stdlib.h>
 #include <string.h>
 

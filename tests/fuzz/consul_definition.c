@@ -1,5 +1,6 @@
 /* Fuzzes the parser of Consul's service, check and node definitions, and the records that it makes.
  */
+/* test: subject=consul */
 #include "client/record/record.h"
 #include "server/gateway/consul/agent/record.h"
 #include "server/gateway/http/json.h"

@@ -1,5 +1,6 @@
 /* Fuzzes the descriptions of Consul sessions, as requests and as nodes, and the cleaning of paths.
  */
+/* test: subject=consul */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
 /* Any text as a file of credentials: it is taken, or refused with words. */
+/* test: subject=access */
 #include <stdint.h>
 #include <string.h>
 

@@ -1,5 +1,6 @@
 /* Fuzzes the DNS parser: each response must be well formed, fit its size limit, and match its
  * query. */
+/* test: subject=discovery */
 #include "tests/support/dns_rig.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

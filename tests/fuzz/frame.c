@@ -4,6 +4,7 @@
  * The first four bytes choose where the frame is cut, which bit of it is
  * changed, and its type; the rest is the body.
  */
+/* test: subject=daemon */
 #include <string.h>
 
 #include "shared/base/check.h"

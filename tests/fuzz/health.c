@@ -1,4 +1,5 @@
 /* What the health checker parses: gRPC responses, addresses and lists of networks. */
+/* test: subject=discovery */
 #include <stdlib.h>
 #include <string.h>
 

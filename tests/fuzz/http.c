@@ -1,4 +1,5 @@
 /* Requests over HTTP: the same is read of them in whatever pieces they arrive. */
+/* test: subject=http */
 #include "server/gateway/http/chunks.h"
 #include "server/gateway/http/head.h"
 #include "shared/base/check.h"

@@ -4,6 +4,7 @@
  * The first byte decides: 1 mend the checksum, 2 the second file is missing
  * (otherwise it is damaged).
  */
+/* test: subject=storage */
 #include <string.h>
 #include <xxhash.h>
 

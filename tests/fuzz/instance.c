@@ -1,4 +1,5 @@
 /* Fuzzes editable records and check definitions: what is accepted must survive a round trip. */
+/* test: subject=discovery */
 #include <stdlib.h>
 #include <string.h>
 

@@ -6,6 +6,7 @@
  * them), 8 cut the rest into two segments.  The second byte is the slot that is
  * known to be chosen.
  */
+/* test: subject=storage */
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>

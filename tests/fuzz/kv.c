@@ -1,4 +1,5 @@
 /* Fuzzes the encoding of Consul's keys, KV requests and results, and the body of /v1/txn. */
+/* test: subject=consul */
 #include <stdlib.h>
 
 #include "server/gateway/consul/kv/txn_request.h"

@@ -2,6 +2,7 @@
  * The MessagePack cursor against msgpack-c: what we accept it accepts, with the
  * same values; what it accepts and is made of the types that we speak, we accept.
  */
+/* test: subject=daemon */
 #include <msgpack.h>
 #include <string.h>
 

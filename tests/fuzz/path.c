@@ -1,5 +1,6 @@
 /* The path grammar against a second implementation, written from the words of
  * shared/protocol/path.h. */
+/* test: subject=namespace */
 #include <string.h>
 
 #include "shared/base/check.h"

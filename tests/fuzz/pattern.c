@@ -1,4 +1,5 @@
 /* Fuzzes regular expressions.  The input is a pattern, a zero byte, and a text to search. */
+/* test: subject=consul */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -6,6 +6,7 @@
  * decoded and encoded again, with equal results; then the core takes it.  Whatever the
  * others send, and be it lies, the core's own checks must hold.
  */
+/* test: subject=ensemble */
 #include "server/paxos/codec.h"
 #include "server/paxos/paxos.h"
 #include "shared/base/check.h"

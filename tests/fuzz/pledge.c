@@ -1,4 +1,5 @@
 /* Feeds arbitrary bytes to the reader of what disks have held, which members send each other. */
+/* test: subject=storage */
 #include <string.h>
 
 #include "server/storage/pledge.h"

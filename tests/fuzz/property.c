@@ -1,4 +1,5 @@
 /* The property test of the state machine (tests/property): the input is its list of steps. */
+/* test: subject=namespace */
 #include "tests/property/allocation.h"
 #include "tests/property/run.h"
 

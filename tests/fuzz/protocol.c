@@ -5,6 +5,7 @@
  * needed; the rest is the message, or after 'i' what a valid one is made up from.  What is accepted
  * is encoded, decoded and encoded again: the two encodings are equal.
  */
+/* test: subject=daemon */
 #include <string.h>
 
 #include "shared/base/check.h"

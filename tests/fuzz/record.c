@@ -4,6 +4,7 @@
  * What is read is written, read and written again: the two texts are equal.  With another health it
  * is the same record but for that.
  */
+/* test: subject=discovery */
 #include <stdio.h>
 #include <string.h>
 

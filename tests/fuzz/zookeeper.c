@@ -5,6 +5,7 @@
  * first.  The rig checks that every native request is valid.  This file checks that each request
  * gets one response, in order, and that the zxid never decreases.
  */
+/* test: subject=zookeeper */
 #include "server/base/log.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The property test with a fixed number of commands, so that the machine's speed decides nothing.
+# test: suite=check,gate-asan subject=namespace needs=property
 set -eu
 : "${B:?names the build directory}"
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # This version and each release from 0.3.0 on give each command the same response, changes and state hash.
 # This leaves the state machine of each release in $B/property-VERSION.so, for --compare and --test.
+# test: subject=namespace needs=property omit=asan,coverage
 set -eu
 : "${B:?names the build directory}"
 # shellcheck source=tests/support/released.sh

@@ -1,4 +1,5 @@
 """Claiming and acknowledging the items of a queue, in both APIs."""
+# test: suite=nightly
 
 import asyncio
 import concurrent.futures

@@ -1,4 +1,5 @@
 """Revisions that exceed a response, and the longest and deepest paths, through every interface."""
+# test: suite=nightly subject=namespace
 
 import base64
 import concurrent.futures

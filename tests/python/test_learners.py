@@ -1,4 +1,5 @@
 """Caches, candidates, registrations and resolvers whose only endpoint is a learner, with TLS and access control."""
+# test: suite=nightly
 
 import queue
 

@@ -1,6 +1,7 @@
 """The manual's locks, elections, queues and registrations in a partition that outlasts their sessions.
 
 All examples run at once, each below its own path.  Those that would finish at once are paused inside their work."""
+# test: needs=firewall
 
 import contextlib
 import json

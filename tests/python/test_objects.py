@@ -1,4 +1,5 @@
 """What locks, leases, registrations, watches and the other objects of a client have in common."""
+# test: suite=gate-asan
 
 import asyncio
 import copy

@@ -1,4 +1,5 @@
 """What clients do while their only member is frozen."""
+# test: needs=gevent
 
 import asyncio
 import contextlib

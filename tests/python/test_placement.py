@@ -1,4 +1,5 @@
 """The arguments that decide which member a client uses, and what a client keeps when it moves."""
+# test: suite=nightly
 
 import concurrent.futures
 import contextlib

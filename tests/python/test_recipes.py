@@ -1,4 +1,5 @@
 """Queues, barriers and counters, in both APIs."""
+# test: suite=nightly
 
 import asyncio
 import concurrent.futures

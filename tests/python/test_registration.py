@@ -1,4 +1,5 @@
 """Registrations, their local checks, and instances that the ensemble checks, in both APIs."""
+# test: suite=gate-asan
 
 import asyncio
 import gc

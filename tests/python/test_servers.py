@@ -1,4 +1,5 @@
 """The recipes of docs/using/python.md for gunicorn, FastAPI and Celery, taken from the page."""
+# test: needs=python-servers run=early
 
 import collections
 import concurrent.futures

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Every saved case, then $SIM_SEEDS seeds from $SIM_FIRST on, and a third as many beyond what the
 # ensemble can survive, on all processors.  SIM_CASES=no leaves out the cases.
+# test: suite=check subject=ensemble,namespace,storage needs=simulator omit=coverage
 set -u
 : "${B:?names the build directory}"
 seeds=${SIM_SEEDS:-1000}

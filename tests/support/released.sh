@@ -48,7 +48,7 @@ released_make() {
 released_build() {
 	local commit=${RELEASED_COMMITS[$1]} tree=$RELEASES/$1
 	if [ "$(tested_releases "$1")" != "$1" ]; then
-		echo "the gate does not build $1: use tested_releases, or add this test to NIGHTLY_TESTS in tests/gate.mk" >&2
+		echo "the gate does not build $1: use tested_releases, or give this test the line '# test: suite=nightly'" >&2
 		exit 1
 	fi
 	git rev-parse -q --verify "$commit^{commit}" >/dev/null 2>&1 || return

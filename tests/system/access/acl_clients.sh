@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Node ACLs in the command line, export and import; and in the library, with reconnects and session takeover.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

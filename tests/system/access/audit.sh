@@ -2,6 +2,7 @@
 # The audit trail of an ensemble that encrypts: who logged in and who could not, who changed rights, members
 # and leadership, written by the member that was asked, in valid JSON, also across a
 # rotation.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

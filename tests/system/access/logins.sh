@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The end of a login on real members: what was opened with it ends everywhere, and says why; what was opened with
 # another one goes on; and nobody comes back under the name of a user who was removed.
+# test: suite=gate-asan
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

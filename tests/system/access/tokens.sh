@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A fleet in which every service has a token of its own, at the HTTP door of one member: all are served at once, each as
 # who he is; and where there is no room for more, idle ones give way, and only then somebody is refused.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

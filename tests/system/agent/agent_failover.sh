@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The agent's clients and their locks, while members fail or are replaced and hosts are cut off.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The agent forwards HTTP and DNS to members with TLS and access control.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

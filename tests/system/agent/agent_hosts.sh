@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Hosts with real agents are nodes: they start, restart, leave and are replaced, while the leader fails.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The members' side of docs/internals/agent.md, with TLS and access control.  The driver plays the agents.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

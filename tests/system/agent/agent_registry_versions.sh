@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Agents and members of 0.6.0 and of this release in each combination, on one data directory of the agent.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/system/agent/registry/run.sh
 . tests/system/agent/registry/run.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # What the agent sends to mock members, and what it does when they or its clients misbehave.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The same files, and the shutdown of all hosts of a service, give the same lookups as under Consul's agents.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

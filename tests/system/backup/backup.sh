@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A backup while the leader dies under load; the ensemble that is restored from it; and what is refused.
+# test: suite=nightly run=early
 set -eu
 ENSEMBLE_SECURE=yes
 # shellcheck source=tests/support/skip.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Two of three members are gone for good: the third becomes a new ensemble, with everything that it had, after
 # it was made certain that the others are gone, and clients of before go on there.
+# test: suite=gate-asan
 set -eu
 # --recover runs here with --data alone, and as another user; recover_learner.sh covers a secured ensemble.
 ENSEMBLE_SECURE=no

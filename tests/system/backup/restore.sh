@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Restores of a secured ensemble with live sessions, leases and a full quota: fencing tokens never repeat, members
 # that start at different times agree, and clients keep exactly the leases that the backup has.
+# test: suite=check
 set -eu
 ENSEMBLE_SECURE=yes
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no

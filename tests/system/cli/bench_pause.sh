@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `synod bench pause` measures beside every load, leaves nothing behind, and touches nothing of others.
+# test: suite=nightly
 set -u
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

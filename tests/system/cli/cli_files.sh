@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # What goes from nodes to files and back: exports, imports, transactions that editors saved.
+# test: suite=check
 # shellcheck disable=SC2317 # the parts are called by their names
 set -eu
 # shellcheck source=tests/support/skip.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # What the command line says to people: examples that work as printed, guesses, whom it cannot reach.
+# test: suite=nightly run=early
 # shellcheck disable=SC2317 # the parts are called by their names
 set -eu
 # shellcheck source=tests/support/skip.sh

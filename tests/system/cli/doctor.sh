@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `synod doctor` finds what is wrong with real members, their machine and certificates, and says what to do.
+# test: suite=gate-asan
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

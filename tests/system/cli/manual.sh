@@ -3,6 +3,7 @@
 # tests/manual/<page>.sh drives docs/*/<page>.md.
 #
 #     MANUAL_PAGES="backup locks"     only these pages
+# test: run=early
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

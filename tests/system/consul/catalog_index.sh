@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Consul's catalog and health reads from the catalog index, with TLS and access control: see
 # tests/system/consul/catalog_index.py.  Then members restart, get a snapshot and lose their quorum.
+# test: suite=nightly
 set -eu
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

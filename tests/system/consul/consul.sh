@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Consul's API: python-consul, as it is, works on a member of three.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Consul's agent and catalog registrations, through any of three members.
+# test: suite=gate-asan
 set -eu
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

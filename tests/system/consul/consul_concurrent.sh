@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Keys, locks, blocking queries and transactions of Consul's API are linearizable on all members, while members are
 # killed and restarted.  SEED selects the clients' requests; their interleaving differs from run to run.
+# test: suite=nightly
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

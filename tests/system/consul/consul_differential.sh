@@ -3,6 +3,7 @@
 #
 #     DIFFERENTIAL="--area kv,txn --seed 100 --sequences 50"   options of tests/system/consul/differential/main.py
 #     DIFFERENTIAL_SETUPS="open secured hosts"                 what Consul is compared with; see the functions below
+# test: run=early
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

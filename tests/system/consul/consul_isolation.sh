@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # One Consul client's records and earlier requests do not change the meaning of another request.
+# test: suite=gate-asan
 set -eu
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Consul's KV store on three members, as a user whose only grants are on its keys.
+# test: suite=check
 set -eu
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

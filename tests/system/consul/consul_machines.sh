@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Machines with the shipped proxy die, reboot and are replaced.  Machines with Consul's agent are the control.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # While a rollback to 0.5.0 is possible, only records that it serves correctly are written.
+# test: suite=nightly
 set -eu
 ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # What all routes of the Consul API have in common: parameters, errors, redirects and the Host header; and the
 # routes with which a member describes itself.
+# test: suite=gate-asan
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

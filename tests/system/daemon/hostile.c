@@ -1,4 +1,5 @@
 /* Hostile bytes on both ports: the connection ends, the member does not. */
+/* test: suite=gate-asan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

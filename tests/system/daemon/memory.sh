@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The memory budget on every port, with a small budget.  `make bench-memory` measures it at full size.
+# test: suite=nightly run=early
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Filtered catalog queries whose rows together exceed the memory budget do not wait for each other.
+# test: suite=nightly run=alone
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # What the systemd units rely on, without systemd: synodd-setup, --prepare, the refusal to create an empty ensemble,
 # the member's credentials file and `synod backup --keep`.
+# test: subject=packaging
 set -eu -o pipefail
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

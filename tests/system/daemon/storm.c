@@ -1,5 +1,6 @@
 /* Thousands of clients that come at once all get through, also when the leader has just died and on
  * a machine that has far too much to do; and the leader stays. */
+/* test: suite=nightly run=alone */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The hosts of tests/packaging/systemd/run.sh leave nothing behind, and a machine that cannot boot them skips that test.
+# test: subject=packaging
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Dozens of clients fill the members' link.  All finish and keep their locks, including those that connect meanwhile.
+# test: suite=nightly run=alone
 set -eu
 # shellcheck source=tests/support/transfers.sh
 . tests/support/transfers.sh

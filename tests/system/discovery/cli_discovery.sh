@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Discovery from the command line: instances that commands are, what finds them, and what befalls them.
+# test: subject=cli
 # shellcheck disable=SC2317 # the parts are called by their names
 set -eu
 ENSEMBLE_STEADY=no

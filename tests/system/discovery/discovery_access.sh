@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # DNS, /v1/services, /v1/sd and resolvers under access control and client limits: permission on one
 # service is enough, a loss of permission is reported, and the gateways' watches count for no client.
+# test: subject=access
 set -eu
 ENSEMBLE_SECURE=yes ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh

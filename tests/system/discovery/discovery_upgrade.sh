@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A rolling upgrade from 0.4.0 loses no kept instance, maintenance, session or lock, while the hosts run that release's
 # programs and proxy configuration.  fleet/upgrade.py has the scenario.
+# test: run=early
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The DNS door: what a resolver is told of instances that come, fail and go, over UDP and TCP.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

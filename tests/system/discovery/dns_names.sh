@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Every form of DNS name, for several services with several instances, in any letter case.
+# test: suite=check
 set -eu
 ENSEMBLE_SECURE=yes ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh

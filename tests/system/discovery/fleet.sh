@@ -2,6 +2,7 @@
 # Every interface returns exactly the live instances of a fleet of HTTP servers, through deploys and failures.
 #
 # The servers run on four hosts, and the secured ensemble has a learner.  fleet/main.py has the scenarios.
+# test: suite=nightly run=early
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

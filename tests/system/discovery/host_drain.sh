@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A host's state reaches its native, Consul and Curator instances on every interface, with TLS and access control.
 # Host N has the address 127.0.0.N, and the members are on host 1.
+# test: suite=nightly
 set -eu
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 ENSEMBLE_ZOOKEEPER=yes

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Instances whose checks the ensemble runs, through the CLI and the libraries.  Running the checks is tested elsewhere.
+# test: suite=check
 # shellcheck disable=SC2317 # parts_start calls the parts
 set -eu
 : "${CC:=cc}" "${CXX:=c++}"

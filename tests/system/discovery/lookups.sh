@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Every interface returns the same instances while some are silent, with TLS and access control.
+# test: suite=gate-asan
 set -eu
 ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh

@@ -2,6 +2,7 @@
 # No lookup is empty while all instances are cut off, even during an upgrade from 0.3.0, a leader change or a restart.
 #
 # fleet/partition.py has the scenarios.
+# test: run=early
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # What each interface makes of the service records of every release, and of malformed ones.
+# test: suite=check
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

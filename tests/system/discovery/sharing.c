@@ -1,5 +1,6 @@
 /* Several registrations of one instance, each on its own handle, as the workers of a server have.
  */
+/* test: suite=gate-asan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,6 @@
 /* Two hundred sessions with ephemeral nodes and locks lose none of them with a leader that is
  * killed or stopped; a client process that is killed loses all it had, and in one revision. */
+/* test: suite=nightly run=alone */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

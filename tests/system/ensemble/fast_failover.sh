@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A killed leader is replaced without an election timeout, with TLS, five voters and two failures in a row.  The timeout
 # is longer than a write may take here.
+# test: suite=check
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

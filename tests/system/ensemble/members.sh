@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Members come, learn, vote, move and go; and what is refused says what to do instead.
+# test: suite=gate-asan
 set -u
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

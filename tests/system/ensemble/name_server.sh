@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Members, clients and health checks with a name server that is slow, silent or stale.  PARTS selects parts.
+# test: suite=nightly run=early
 # shellcheck disable=SC2317 # parts_start calls the functions
 set -eu
 # shellcheck source=tests/support/skip.sh

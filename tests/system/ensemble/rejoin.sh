@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Members with one configuration for life found the ensemble, rejoin with empty disks, and let it grow.
 # One part uses certificates and `synod init --rejoin`, another a secret and one command line for all members.
+# test: suite=nightly run=early
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # All three members are replaced, one after the other, while clients write, watch and lock: nothing that
 # they were told is lost, though in the end nobody is left of those that they began with.
+# test: suite=nightly
 set -u
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Checks client/go with gofmt, go vet and go test -race, against this build's members.  GO_TESTS=REGEX selects tests.
+# test: run=early
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A project outside the checkout fetches both modules from a local git URL, and runs every block of docs/using/go.md.
+# test: suite=nightly needs=go-modules
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

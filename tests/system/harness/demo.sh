@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The demo fails on a false claim, leaves no process behind, ignores the user's settings, and keeps running with KEEP=1.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

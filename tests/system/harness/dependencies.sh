@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # What `make demo` and `make check` do about missing packages, on systems that are simulated with PATH.
 # tests/packaging/install/minimal.sh uses the real apt and sudo.
+# test: suite=check subject=packaging
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

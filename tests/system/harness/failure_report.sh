@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A failing script prints its file, line and command; expected failures print nothing.
+# test: suite=check
 # shellcheck disable=SC2016 # the scripts under test expand their own text
 set -eu
 # shellcheck source=tests/support/cli.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # etc/release/set_names.py changes every use of a published name and nothing else, in a copy of the checkout.
+# test: subject=packaging
 set -eu -o pipefail
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The lists of tests/gate.mk and tests/subjects.mk lose no test, and the gate has those that it must have.
+# The `test:` lines take effect and lose no test, a misspelt one is an error, and the gate has the tests that it must have.
 # shellcheck disable=SC2016 # make expands these
 set -eu
 # shellcheck source=tests/support/failure.sh
@@ -15,11 +15,13 @@ none() {
 
 none 'these tests have no subject' \
 	'$(filter-out $(foreach name,$(SUBJECTS),$(call tests_about,$(name),release)),$(TESTS_OF_release))'
-none 'these patterns of subjects match no test' \
-	'$(foreach name,$(SUBJECTS),$(foreach pattern,$(TESTS_ABOUT_$(name)),$(if $(filter $(pattern),$(TESTS_OF_release)),,$(pattern))))'
+none 'no test has these needs' '$(foreach name,$(TEST_NEEDS),$(if $(call tests_with,needs=$(name)),,$(name)))'
+none 'these rows of tests/defaults.txt match no test' \
+	'$(foreach row,$(shell grep -o "^[a-z][^ ]*" tests/defaults.txt),$(if $(filter $(row)%,$(TESTS_OF_release)),,$(row)))'
 none 'the gate has no system test in these folders' '$(filter-out $(dir $(GATE)),$(sort $(dir $(SYSTEM_SCRIPTS))))'
-none 'the gate must have these tests' '$(filter-out $(GATE),$(IN_PROCESS) tests/sim/check.sh $(call system_tests,\
-	released_data.sh lifecycle_upgrade_$(subst .,_,$(basename $(LATEST_RELEASE))).sh go/module.sh java/unit.sh typescript/unit.sh))'
+none 'the gate must have these tests' '$(filter-out $(GATE),$(IN_PROCESS) tests/sim/check.sh $(addprefix tests/system/,\
+	upgrade/released_data.sh lifecycle/lifecycle_upgrade_$(subst .,_,$(basename $(LATEST_RELEASE))).sh \
+	go/module.sh java/unit.sh typescript/unit.sh))'
 
 # With `echo` in place of make, check-subject prints its steps.
 steps=$(make -s BUILD=/nonexistent MAKE=echo check-subject SUBJECT=consul)
@@ -28,3 +30,34 @@ for step in 'FLAVOUR=release .*/consul_machines.sh' 'FLAVOUR=asan .*/consul_kv_u
 done
 ! make -s BUILD=/nonexistent MAKE=false check-subject SUBJECT=consul || fail "a failed step was ignored"
 make -s BUILD=/nonexistent check-subject SUBJECT=consol 2>&1 | grep 'must be one of: .* consul '
+
+work=$(mktemp -d)
+trap 'rm -r "$work"' EXIT
+cp --parents tests/{{suites,gate,subjects}.mk,attributes.awk,defaults.txt,support/released.sh,property/check.sh} "$work"
+cd "$work"
+mkdir -p tests/system/{java,tls}
+subjects=$(ls "$OLDPWD/tests/system")
+cat >Makefile <<'END'
+include tests/suites.mk tests/gate.mk tests/subjects.mk
+LISTS = SHORT_TESTS GATE_OF_release GATE_OF_asan HEAVY_TESTS TESTS_OF_coverage
+show: ; @echo $(foreach list,$(LISTS),$(if $(filter $(SYSTEM_TESTS),$($(list))),$(list))) \
+	$(foreach name,$(SUBJECTS),$(if $(filter $(SYSTEM_TESTS),$(call tests_about,$(name),release)),$(name))) \
+	$(filter %-client %-modules,$(call prerequisites,$(SYSTEM_TESTS)))
+END
+
+# derived FILE LINE...: prints the lists, subjects and needs of the only system test, which consists of these lines.
+derived() {
+	rm -f tests/system/*/*
+	printf '%s\n' "${@:2}" >"tests/system/$1"
+	make -s SUBJECTS="${subjects//$'\n'/ }" show 2>&1 </dev/null
+}
+
+[ "$(derived tls/NAME.sh true)" = 'GATE_OF_release TESTS_OF_coverage tls' ]
+[ "$(derived tls/NAME.c '/* test: suite=check,gate-asan omit=coverage */')" = 'SHORT_TESTS GATE_OF_asan tls' ]
+[ "$(derived java/NAME.sh '# test: suite=nightly subject=cli,tls needs=go-modules run=alone')" = \
+	'HEAVY_TESTS TESTS_OF_coverage cli java tls go-modules java-client' ]
+for line in '# test: '{suite=nighty,suit=nightly,suite=,nightly,subject=consol,needs=jav,'suite=gate,nightly','suite=gate suite=check'} \
+	{'# tset: ','#test: ','# test ','# '}suite=nightly '# suite: nightly' $'# test: run=early\n# test: suite=check'; do
+	! output=$(derived tls/NAME.sh "$line") || fail "this line was accepted: $line"
+	grep '^tests/system/tls/NAME.sh:[12]: ' <<<"$output"
+done

@@ -3,6 +3,7 @@
 #
 #     PICTURES=DIRECTORY     also save screenshots of every page: light, dark and narrow
 #     CHART_SECONDS=120      write for this long first, to fill the charts
+# test: run=early
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

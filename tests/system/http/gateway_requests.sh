@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Optional parameters and invalid requests of the REST, Consul and DNS gateways, with their exact responses.
+# test: suite=check
 set -eu
 ENSEMBLE_SECURE=yes ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh

@@ -3,6 +3,7 @@
 # half-close or stall, while members restart and permissions change. Most useful with a sanitizer:
 #
 #     SEED=7 STRESS_STEPS=100 SYNOD_BIN=$PWD/build/asan bash tests/system/http/gateway_stress.sh
+# test: suite=nightly
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

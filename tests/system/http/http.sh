@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The HTTP door: what programs send and get, on a member of three; who cannot listen says so.
+# test: run=early
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

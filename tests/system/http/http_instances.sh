@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The REST routes that register, report, drain and stream instances, with TLS, access control and a failover.
+# test: suite=gate-asan subject=discovery
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Permission on a path or service is enough for the REST and Consul routes to it, and for nothing else. Removals and
 # failing checks succeed at a quota and on a full disk, and reads at the limit for watches.
+# test: subject=access
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The HTTP server follows RFC 9110 and RFC 9112, with TLS and access control on.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

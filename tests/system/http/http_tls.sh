@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # HTTP of a member that encrypts: open to whoever has a client's certificate, and clear to all others about why not.
+# test: suite=gate-asan subject=tls
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

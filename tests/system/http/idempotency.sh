@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A POST with an Idempotency-Key returns its first result at every member: under access control,
 # without history, after its lease has ended, and after a restart.
+# test: suite=check
 set -eu
 ENSEMBLE_SECURE=yes ENSEMBLE_GATEWAYS=yes
 ENSEMBLE_STEADY=no

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Projects outside the checkout run every block of docs/using/java.md: from the package, and from a clone of a local git URL.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The Spring Boot starter's own tests, with the newest Spring Boot.
+# test: needs=spring
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Spring Cloud Gateway's discovery locator follows services that come and go, with the oldest and the newest Spring Boot.
+# test: suite=nightly needs=spring-gateways
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

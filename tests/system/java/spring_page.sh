@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # examples/spring, set up as in docs/using/spring.md, with each version of Spring Boot.  tests/system/java/spring.mk uses the page's XML blocks.
+# test: suite=nightly needs=spring-versions
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Three instances of an application with the starter are restarted in turn under load, and each time the ensemble's leader is killed.
 # No request fails, and no run of their job overlaps or repeats.  SPRING_OPTIONS has further properties, for a control.
+# test: suite=nightly needs=spring
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The starter's own tests with the older versions of Spring Boot.
+# test: suite=nightly needs=spring-versions
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

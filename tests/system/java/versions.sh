@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The Java library's own tests on Java 21 and 25, where they run on virtual threads.
+# test: suite=nightly needs=java-runtimes
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

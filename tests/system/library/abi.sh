@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # What compiled programs rely on, and headers that suit C++; tests/system/upgrade/released.sh has sources of before.
+# test: needs=abi omit=coverage
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

@@ -2,6 +2,7 @@
  * Callbacks that close what their caller is still using.  The handle runs in the test's own loop,
  * so each order of events is fixed.  The address sanitizer finds the failures.
  */
+/* test: suite=check */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

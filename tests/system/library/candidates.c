@@ -1,4 +1,5 @@
 /* Candidates with real members: failover, session expiry, a lost quorum, closing and fork. */
+/* test: suite=gate-asan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

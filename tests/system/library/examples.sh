@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The examples do what their comments say, with three members.  released.sh also runs this with the examples of 0.1.0,
 # so some patterns accept their wording too.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,4 +1,5 @@
 /* The library inside a program: forks, guards that outlive their locks, mutexes around calls. */
+/* test: suite=gate-asan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

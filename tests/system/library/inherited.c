@@ -1,5 +1,6 @@
 /* Every public function on inherited objects, in children that are forked while threads use them.
  */
+/* test: suite=gate-asan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,6 @@
 /* What a program may get wrong about owners, locks and watches is refused by a real member, with an
  * error that says so, and what was right before goes on. */
+/* test: suite=check */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
 /* synod_close() while the work of a term runs.  The conformance suite has the common cases. */
+/* test: suite=gate-asan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The library shows applications what the public headers declare, and nothing else.
+# test: omit=coverage
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A program that uses one of everything, under valgrind: no error, and no memory left behind.
+# test: omit=coverage
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Life-cycle matrix: backup and restore.
+# test: suite=nightly subject=backup
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The checker of the life-cycle matrix can fail: each of its checks detects a change that the model does not know of.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh

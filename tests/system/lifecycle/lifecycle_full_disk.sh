@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Life-cycle matrix: full disks.  Each member has a small file system of its own.
+# test: suite=nightly subject=storage
 set -eu
 if [ "${1:-}" != --in-mount-namespace ]; then
 	for options in --mount "--mount --map-root-user"; do

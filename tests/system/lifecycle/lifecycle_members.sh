@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Life-cycle matrix: members join by snapshot, are replaced, and leave.
+# test: suite=nightly subject=ensemble
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Life-cycle matrix: `synodd --recover` on a voter and on a learner.
+# test: suite=nightly subject=backup
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Life-cycle matrix: restarts, crashes and failover.
+# test: suite=nightly subject=ensemble
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Life-cycle matrix: an upgrade from 0.6.0 under a hold is rolled back, repeated and finalized.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Life-cycle matrix: the database shrinks after a large delete, and is then backed up and copied to a new member.
+# test: suite=nightly subject=storage
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Long names, deep paths, large transactions and the ensemble's settings, through the CLI and HTTP.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

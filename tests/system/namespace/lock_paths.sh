@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Native, REST and Consul clients lock one path and keep a value there, with access control and a failover.
+# test: suite=gate-asan
 set -eu
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The Python package: its structures are laid out as the compiler lays them out, and one call of each
 # subject works.
+# test: suite=check
 set -eu
 : "${SYNOD_BIN:?names the directory of libsynod.so}" "${CC:=cc}"
 export SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=client/python PYTHONDONTWRITEBYTECODE=1

@@ -2,6 +2,7 @@
 # The Python package under random closing, forking, cancellation and exit: see tests/python/stress/driver.py.
 #
 # STRESS_ROUNDS is the number of rounds, and STRESS_FIRST the seed of the first one.
+# test: suite=nightly run=early
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A command crashes some members, which repair themselves, and then all, which need --skip-slot.
+# test: needs=crashing-server
 set -eux
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

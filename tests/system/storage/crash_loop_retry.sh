@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The only member in a crash loop: retries, and a recovery that keeps the writes after the skipped ones.
+# test: suite=nightly needs=crashing-server
 set -eux
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Bits flip in the files of a stopped and of a running member: the ensemble heals, and nothing is lost.
+# test: suite=nightly run=early
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The only member finds damage that its journal does not make up for: it names the nodes, and serves the others.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A failed sync stops the member and is never retried.  If it failed for lack of space, the exit status lets a
 # supervisor restart the member.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Under writes, a member loses its database, or is away for longer than anybody keeps the journal: it gets
 # the database of another one.  Both of them are killed while it is on its way.
+# test: suite=nightly run=early
 set -u
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Years of overwrites in fast motion: small segments, and a margin that is soon used up.  The disks stay as
 # they are, whoever is killed meanwhile; and who was away for longer than the margin lasts comes back.
+# test: suite=nightly run=early
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

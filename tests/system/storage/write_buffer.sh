@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Rows in the write buffer survive a kill, a full disk and a hung disk, as does the held history.
 # The rows are part of snapshots, backups and a recovered database.
+# test: suite=nightly run=early
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

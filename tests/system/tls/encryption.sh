@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # An ensemble that encrypts: made by one command, closed to everybody without a certificate, and open while
 # certificates change.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Projects outside the checkout install the npm package from a file and from a git URL, and run docs/using/typescript.md.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

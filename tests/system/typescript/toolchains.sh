@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The npm package works under Jest with its default settings, and in CommonJS and ESM bundles that have no node_modules.
+# test: suite=nightly needs=typescript-toolchains
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

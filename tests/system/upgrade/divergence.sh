@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # One member's state diverges: first beside members of an earlier release, then without a majority.
+# test: subject=ensemble needs=crashing-server
 set -eux
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The examples of earlier releases pass tests/system/library/examples.sh in mixtures of headers, libraries, commands and
 # members of that release and of this version.
+# test: subject=library
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

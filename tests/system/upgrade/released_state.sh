@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # At the feature level of each release, this version and that release compute the same responses, changes and state
 # hashes from the same log.  Otherwise the members would diverge during an upgrade.
+# test: subject=namespace omit=coverage
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

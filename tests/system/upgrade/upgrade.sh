@@ -2,6 +2,7 @@
 # An ensemble goes from the first release to this version and back, member by member, while clients of both
 # versions write, watch, and hold locks; once every member has this version it goes on to a newer feature level,
 # and an old one stays out.
+# test: run=early
 set -eu
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh

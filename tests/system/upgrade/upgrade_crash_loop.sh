@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Members of 0.3.0 abort on a Consul delete of a long prefix, and again at every start.  They start with this version
 # and keep their data.
+# test: needs=crashing-server
 set -eu
 ENSEMBLE_SECURE=yes
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no

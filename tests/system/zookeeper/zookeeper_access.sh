@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The ZooKeeper port with TLS and access control: users, limits, logs, metrics, certificates and a learner.
+# test: suite=check subject=access
 set -eu
 ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # ZooKeeper's four-letter commands with true values, read by ZooKeeper's own tools; and a port that is taken.
+# test: suite=gate-asan
 set -eu
 ENSEMBLE_ZOOKEEPER=yes
 # shellcheck source=tests/support/ensemble.sh

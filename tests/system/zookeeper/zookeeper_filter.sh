@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Raw ZooKeeper requests at a member: how native nodes appear, long listings, and bad input.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

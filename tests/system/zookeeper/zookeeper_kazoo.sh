@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # kazoo's calls and recipes, with TLS and access control, and across a crash of the leader.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

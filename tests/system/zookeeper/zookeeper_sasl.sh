@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Logins with Kerberos and DIGEST-MD5: their users, the nodes that they protect, and the audit log.
+# test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/sasl_member.sh
 . tests/support/sasl_member.sh

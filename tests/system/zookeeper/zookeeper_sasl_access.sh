@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A SASL login is a whole login: TLS without a certificate, removed users, and who may end its session.
+# test: subject=access
 set -eu
 # shellcheck source=tests/support/sasl_member.sh
 . tests/support/sasl_member.sh

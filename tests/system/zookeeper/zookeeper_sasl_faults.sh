@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SASL with bad tokens, expired tickets, changed and missing files, and without a KDC.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/sasl_member.sh
 . tests/support/sasl_member.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `synod import` logs in to Debian's ZooKeeper with each mechanism, and copies sasl ACLs.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/sasl_member.sh
 . tests/support/sasl_member.sh

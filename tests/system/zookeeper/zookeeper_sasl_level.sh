@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # While the feature level of 0.5.0 is held, SASL logins and sasl ACLs are refused, and doctor says why.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/sasl_member.sh
 . tests/support/sasl_member.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # With zookeeper_user, a SASL session moves between members of 0.6.0 and current ones, and survives a rollback.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/sasl_member.sh
 . tests/support/sasl_member.sh

@@ -1,4 +1,5 @@
 /* What members learn of revoked certificates from the namespace. */
+/* test: subject=tls */
 #include "tests/unit/namespace/parties.h"
 
 #include "server/auth/revocations.h"

@@ -1,4 +1,5 @@
 /* The names of principals, and the files of secrets and users. */
+/* test: subject=zookeeper */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

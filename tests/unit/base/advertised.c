@@ -1,4 +1,5 @@
 /* The HTTP addresses that members advertise to agents. */
+/* test: subject=agent */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,6 @@
 /* What release 0.1.0 took as an abbreviation of an option means the same today, in every command.
  */
+/* test: subject=upgrade */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

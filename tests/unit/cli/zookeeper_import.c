@@ -1,4 +1,5 @@
 /* What an import from ZooKeeper derives from a stat, and how its state file survives. */
+/* test: subject=zookeeper */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

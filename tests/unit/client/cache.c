@@ -1,4 +1,5 @@
 /* The tree cache against a model that knows the state of every revision. */
+/* test: omit=tsan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

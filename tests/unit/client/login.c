@@ -1,5 +1,6 @@
 /* A handle that is somebody: at every member, before anything else, and what follows when it is
  * not. */
+/* test: subject=access */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
 /* Which login a connection uses while the credentials change. */
+/* test: subject=access */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
 /* What release 0.1.0 took as an abbreviation of an option of synodd means the same today. */
+/* test: subject=upgrade */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

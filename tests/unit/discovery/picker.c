@@ -1,4 +1,5 @@
 /* Pickers: threads that pick while slates are replaced, and picks that outlive everything. */
+/* test: suite=check */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

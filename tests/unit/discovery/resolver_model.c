@@ -2,6 +2,7 @@
  * After every random change, a resolver must agree with a computation from scratch.  Seeds are
  * fixed; RESOLVER_MODEL_SEEDS sets how many are run.
  */
+/* test: omit=tsan */
 #include "tests/support/random.h"
 #include "tests/unit/discovery/fed_resolver.h"
 #include "tests/unit/discovery/instrumented.h"

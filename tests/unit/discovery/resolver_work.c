@@ -1,4 +1,5 @@
 /* The work of a resolver for a change does not grow with the service.  It is counted, not timed. */
+/* test: omit=tsan */
 #include "tests/unit/discovery/fed_resolver.h"
 #include "tests/unit/discovery/instrumented.h"
 

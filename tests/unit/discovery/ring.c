@@ -1,4 +1,5 @@
 /* The ring: how even it is, who moves, and what happens when there is no room. */
+/* test: omit=tsan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

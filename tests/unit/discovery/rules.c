@@ -1,4 +1,5 @@
 /* Who is picked how often, by each rule.  Seeds are fixed; bounds are six sigma wide. */
+/* test: omit=tsan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
 /* Zones: how much stays near, and where the rest goes. */
+/* test: omit=tsan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
 /* Backups that clients fetch from whole members, piece by piece. */
+/* test: subject=backup */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -2,6 +2,7 @@
  * The catalog index without a member.  A model of /services goes through seeded random writes.  The
  * index that follows them must equal one that is built from listings, and both a plain search.
  */
+/* test: omit=tsan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
 /* A hold on the feature level that races with the last member's upgrade. */
+/* test: subject=upgrade */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

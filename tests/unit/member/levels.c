@@ -1,5 +1,6 @@
 /* The feature level among whole members: raised by all, and then a door that older ones find shut.
  */
+/* test: subject=upgrade */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

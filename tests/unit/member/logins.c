@@ -1,4 +1,5 @@
 /* Who a connection is: passwords, tokens and keys at whole members. */
+/* test: subject=access */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

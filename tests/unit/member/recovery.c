@@ -1,4 +1,5 @@
 /* A new ensemble of one, made of what one member of an old one has left. */
+/* test: subject=backup */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -2,6 +2,7 @@
  * A released feature level admits only the operations that its release can apply.  With any other,
  * members of that release would diverge.  CONTRIBUTING.md explains how to open a new level.
  */
+/* test: subject=upgrade */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
 /* The vote on the time of a restore: members that hear each other in any order find one result. */
+/* test: subject=backup */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
 /* Who may do what: rules, roles, and that nothing tells hidden nodes from absent ones. */
+/* test: subject=access */
 #include "server/namespace/access/access.h"
 #include "tests/support/random.h"
 #include "tests/unit/namespace/rules.h"

@@ -1,4 +1,5 @@
 /* Node ACLs in each operation, in the history and in the database. */
+/* test: subject=access */
 #include "server/namespace/history_limit.h"
 #include "tests/unit/namespace/acls.h"
 

@@ -2,6 +2,7 @@
  * Random writes with ACLs, against a model that keeps every ACL that a node has ever had.  A twin
  * with a tiny cache and restarts must give the same responses and state hash.
  */
+/* test: subject=access */
 #include "tests/support/random.h"
 #include "tests/unit/namespace/acls.h"
 

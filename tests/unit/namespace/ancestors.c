@@ -1,4 +1,5 @@
 /* What a denied STAT reveals about the nodes above a granted subtree. */
+/* test: subject=access */
 #include "server/namespace/access/ancestors.h"
 #include "tests/unit/namespace/rules.h"
 

@@ -1,4 +1,5 @@
 /* Services, suspects and the brake. */
+/* test: subject=discovery */
 #include "server/namespace/collect.h"
 #include "tests/unit/namespace/living.h"
 

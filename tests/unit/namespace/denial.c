@@ -1,4 +1,5 @@
 /* Refusals, withheld history and permissions on leases and locks. */
+/* test: subject=access */
 #include "shared/protocol/upgrade_hold.h"
 #include "tests/unit/namespace/batch.h"
 #include "tests/unit/namespace/rules.h"

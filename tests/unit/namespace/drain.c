@@ -1,4 +1,5 @@
 /* Which writes keep an operator's drain. */
+/* test: subject=discovery */
 #include "tests/unit/namespace/living.h"
 
 #define HOUR_MS    3600000ULL

@@ -1,5 +1,6 @@
 /* Consul's keys beside native nodes: locks, state of 0.2.0, permissions, quotas and large results.
  */
+/* test: subject=consul */
 #include "server/namespace/safety.h"
 #include "shared/protocol/quota.h"
 #include "tests/unit/namespace/keys.h"

@@ -1,4 +1,5 @@
 /* Consul's keys with long segments and deep paths, and their move to the long layout. */
+/* test: subject=consul */
 #include "tests/unit/namespace/keys.h"
 
 /* Return START, COUNT times UNIT, and END. */

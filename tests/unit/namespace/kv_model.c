@@ -1,4 +1,5 @@
 /* Seeded random KV transactions, native deletes and session ends, against a flat model. */
+/* test: subject=consul */
 #include "tests/support/random.h"
 #include "tests/unit/namespace/keys.h"
 

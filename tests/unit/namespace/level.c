@@ -1,4 +1,5 @@
 /* Feature levels: recorded in the state, kept across restarts, and never taken on trust. */
+/* test: subject=upgrade */
 #include "server/namespace/level.h"
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/node.h"

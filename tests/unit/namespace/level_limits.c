@@ -1,4 +1,5 @@
 /* What feature level 2 allows, and that earlier levels refuse it as the released versions do. */
+/* test: subject=upgrade */
 #include "server/namespace/collect.h"
 #include "server/namespace/tree/node.h"
 #include "tests/unit/namespace/living.h"

@@ -1,4 +1,5 @@
 /* REGISTER: check nodes, their lifetime, permissions, limits, quotas and a full disk. */
+/* test: subject=discovery */
 #include "server/namespace/discovery/check_tree.h"
 #include "server/namespace/safety.h"
 #include "server/namespace/tree/node.h"

@@ -1,4 +1,5 @@
 /* Which silent instances an outage keeps, from feature level 4 on. */
+/* test: subject=discovery */
 #include "tests/unit/namespace/living.h"
 
 #define TTL_MS   UINT64_C(10000)

@@ -1,4 +1,5 @@
 /* Writes that lead to a deletion, or end a lock, under access rules and ACLs. */
+/* test: subject=access */
 #include "tests/unit/namespace/acls.h"
 
 #define RECORD "/services/web/1"

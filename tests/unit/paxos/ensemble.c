@@ -7,6 +7,7 @@
  *     SEEDS=100000 ensemble     more schedules
  *     SEED=4711 ensemble        this one only, with a trace on stderr
  */
+/* test: suite=check run=early */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
 /* Certificates and keys from files: as people write them, and when they change. */
+/* test: subject=tls */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
 /* Certificates that were found to be good: for how long, and until when they are forgotten. */
+/* test: subject=tls */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

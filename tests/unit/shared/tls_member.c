@@ -1,4 +1,5 @@
 /* Which member a certificate belongs to. */
+/* test: subject=tls */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

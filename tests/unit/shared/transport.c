@@ -1,4 +1,5 @@
 /* Streams, listeners and timers on a real network, loopback, and on the one that tests simulate. */
+/* test: run=early */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
 /* What only encrypted streams promise: who is let in, and what the others are told. */
+/* test: subject=tls */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

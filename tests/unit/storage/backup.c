@@ -1,4 +1,5 @@
 /* Backups: what a copy becomes, how damage is told, and what a new ensemble begins with. */
+/* test: subject=backup */
 #include "tests/unit/namespace/living.h"
 #include "tests/unit/namespace/parties.h"
 

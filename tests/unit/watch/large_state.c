@@ -1,4 +1,5 @@
 /* Large frames, and states that are sent from a spool. */
+/* test: suite=check */
 #include "server/watch/table.h"
 #include "tests/support/disk_memory.h"
 #include "tests/unit/namespace/rules.h"

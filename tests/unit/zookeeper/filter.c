@@ -1,4 +1,5 @@
 /* The filter against a scripted member: the handshake, ordering, keepalives and flow control. */
+/* test: omit=tsan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

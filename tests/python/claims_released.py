@@ -1,4 +1,7 @@
-"""Queues that are shared with the Python packages and libraries of earlier releases."""
+"""Queues that are shared with the Python packages and libraries of earlier releases.
+
+tests/system/upgrade/queue_released.sh builds them and runs this module.
+"""
 
 import collections
 import concurrent.futures
