@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Storms, deploys, pushes, listings and locks on Synod, ZooKeeper 3.9, etcd and Consul: `make bench-peers BENCH_PARTS=loads`.
-# Reports each turn on standard error, and prints the table for docs/internals/benchmarks.md.
+# Reports each turn on standard error, and prints the results for docs/internals/benchmarks.md.
 # ZooKeeper and etcd run twice: with the clients spread over the members, and with all at the leader.
 # Consul's column needs the consul that .ci/tools.sh installs.
 #
