@@ -11,9 +11,9 @@
 #include <stdatomic.h>
 
 #include "server/executor/crash_loop.h"
+#include "server/member/pending/pending.h"
 #include "server/namespace/namespace.h"
 #include "server/namespace/session/resume.h"
-#include "server/network/pending.h"
 #include "server/storage/backup/snapshot.h"
 #include "server/storage/data_files.h"
 #include "server/storage/database/database.h"
@@ -192,7 +192,7 @@ void executor_read(struct executor *executor, struct pending *pending);
 
 /*
  * Relay the leader's response to a forwarded write (pending->response) once the connection's
- * watches have received all events up to pending->index.
+ * watches have received all events up to pending->wait.revision.
  */
 void executor_relay(struct executor *executor, struct pending *pending);
 

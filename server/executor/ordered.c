@@ -105,7 +105,7 @@ ordered_take(struct executor *executor, struct pending *pending)
 	struct ordered_queue *queue = queue_of(&executor->ordered, pending);
 
 	/* The client is resending after a refusal.  Its earlier copies would block the new ones. */
-	if (queue->first != NULL && pending->after_seq < queue->last->after_seq) {
+	if (queue->first != NULL && pending->read.after_seq < queue->last->read.after_seq) {
 		fail_all(executor, queue);
 		move_to(queue, &executor->ordered.ready);
 	}
@@ -128,18 +128,18 @@ place(struct executor *executor, const struct pending *pending)
 	if (executor->is_down || executor->has_failed)
 		return PLACE_NOT_YET;
 	applied = namespace_applied(executor->namespace);
-	if (applied < executor->floor || applied < pending->read_slot)
+	if (applied < executor->floor || applied < pending->wait.slot)
 		return PLACE_NOT_YET;
 	/* A session's id is the slot that opened it, which a follower may not have applied yet. */
 	if (!namespace_session_position(executor->namespace, pending->session, &position))
 		return applied < pending->session ? PLACE_NOT_YET : PLACE_SESSION_ENDED;
-	if (session_position_fences(position, pending->after_seq))
+	if (session_position_fences(position, pending->read.after_seq))
 		return PLACE_FENCED;
-	if (position.seq > pending->after_seq && !PLANTED(ORDERED_READ_LATE))
+	if (position.seq > pending->read.after_seq && !PLANTED(ORDERED_READ_LATE))
 		return PLACE_PASSED;
-	if (position.seq < pending->after_seq && !PLANTED(ORDERED_READ_EARLY))
+	if (position.seq < pending->read.after_seq && !PLANTED(ORDERED_READ_EARLY))
 		return PLACE_NOT_YET;
-	if (namespace_applied_revision(executor->namespace) < pending->index &&
+	if (namespace_applied_revision(executor->namespace) < pending->wait.revision &&
 	    !PLANTED(ORDERED_READ_STALE))
 		return PLACE_NOT_YET;
 	return PLACE_NOW;
@@ -175,7 +175,7 @@ finish(struct executor *executor, struct pending *pending, enum placement placem
 static void
 serve_before(struct executor *executor, struct ordered_queue *queue, uint64_t seq)
 {
-	while (queue->first != NULL && queue->first->after_seq < seq) {
+	while (queue->first != NULL && queue->first->read.after_seq < seq) {
 		enum placement placement = place(executor, queue->first);
 
 		if (placement == PLACE_NOT_YET)
@@ -290,7 +290,7 @@ static bool
 awaits_resend(const struct executor *executor, const struct pending *pending)
 {
 	return pending->client->is_zookeeper && !executor->is_down && !executor->has_failed &&
-	       namespace_applied_revision(executor->namespace) >= pending->index;
+	       namespace_applied_revision(executor->namespace) >= pending->wait.revision;
 }
 
 static void

@@ -14,7 +14,8 @@
 
 #include <sys/queue.h>
 
-#include "server/network/pending.h"
+#include "server/member/pending/pending.h"
+#include "server/paxos/entry.h"
 #include "shared/base/hash_map.h"
 
 /* A read that a write follows cannot wait for its client.  It fails if the connection has this many

@@ -111,7 +111,8 @@ look_up_login(struct executor *executor, struct pending *pending)
 
 	CHECK(!login.failed);
 	if (login.size > 0)
-		pending->admission = admissions_add(&executor->admissions, buffer_slice(&login));
+		pending->control.admission =
+			admissions_add(&executor->admissions, buffer_slice(&login));
 	buffer_fini(&login);
 	return fault;
 }
@@ -124,8 +125,8 @@ look_up_sasl_user(struct executor *executor, struct pending *pending)
 	const char *why;
 	int fault = removed_user_check(executor->namespace, user, &why);
 
-	pending->admission = admissions_add(&executor->admissions, user);
-	pending->admission->end = why;
+	pending->control.admission = admissions_add(&executor->admissions, user);
+	pending->control.admission->end = why;
 	pack_array(&executor->result, 0);
 	return fault;
 }
@@ -137,7 +138,7 @@ attach(struct executor *executor, struct pending *pending, int *error)
 	struct slice hash = {pending->body, SECRET_HASH_SIZE};
 	struct slice address = {pending->body + hash.size, pending->body_size - hash.size};
 
-	pending->has_moved =
+	pending->control.has_moved =
 		namespace_session_has_moved(executor->namespace, pending->session, address);
 	return namespace_attach(executor->namespace, pending->session, hash, pending_user(pending),
 	                        error, &executor->result);
@@ -233,6 +234,7 @@ answer_zookeeper_probe(struct executor *executor, const struct pending *pending,
 void
 read_serve(struct executor *executor, struct pending *pending)
 {
+	struct pending_read read = pending_as_read(pending);
 	bool is_watch = pending->op == OP_WATCH || pending->op == OP_UNWATCH;
 	bool is_long = pending->op != OP_GET;
 	uint64_t revision = 0;
@@ -249,7 +251,7 @@ read_serve(struct executor *executor, struct pending *pending)
 	if (error == SYNOD_DENIED && pending->client != NULL && pending->client->is_zookeeper &&
 	    !failure)
 		failure = answer_zookeeper_probe(executor, pending, &error);
-	if (pending->sets_watch && pending->op != OP_PATH_WATCH && !failure)
+	if (read.sets_watch && pending->op != OP_PATH_WATCH && !failure)
 		path_watches_after_read(watches_paths(executor->watches, executor->namespace),
 		                        executor->namespace, pending, &error, &executor->result);
 	if (executor->result.size > LARGE_ANSWER)
@@ -260,7 +262,7 @@ read_serve(struct executor *executor, struct pending *pending)
 		error = recover_from_read_error(executor, failure);
 		buffer_clear(&executor->result);
 	}
-	respond_result(executor, pending, error, revision, pending->stale_ms,
+	respond_result(executor, pending, error, revision, read.stale_ms,
 	               buffer_slice(&executor->result));
 	if (is_watch) {
 		pending_started(pending);
@@ -312,7 +314,7 @@ waits_for_admission(struct executor *executor, struct pending *pending)
 	struct connection *connection = pending->connection;
 	bool is_watch = pending->op == OP_WATCH;
 	bool is_paused = is_watch && watches_pause_large_states(executor->watches);
-	size_t size = pending->awaited_bytes;
+	size_t size = pending->wait.response_bytes;
 
 	if (is_abandoned(pending) || continues_response(pending))
 		return false;
@@ -325,7 +327,7 @@ waits_for_admission(struct executor *executor, struct pending *pending)
 	                       watches_admit_state(executor->watches, connection, size)
 	             : transfer_queue_admits(executor->transfers, connection, size))
 		return false;
-	pending->awaited_bytes = size;
+	pending->wait.response_bytes = size;
 	return true;
 }
 
@@ -333,8 +335,9 @@ waits_for_admission(struct executor *executor, struct pending *pending)
 static size_t
 unsent_before(const struct pending *pending)
 {
-	struct stream *inner =
-		pending->is_ordered ? NULL : zookeeper_stream_inner(pending->connection->stream);
+	struct stream *inner = pending_as_read(pending).is_ordered
+	                               ? NULL
+	                               : zookeeper_stream_inner(pending->connection->stream);
 
 	return inner != NULL ? inner->ops->pending(inner) : connection_unsent(pending->connection);
 }
@@ -370,8 +373,8 @@ is_readable(struct executor *executor, struct pending *pending)
 	if (pending->op == OP_WATCH && (!watches_may_start(executor->watches, pending) ||
 	                                waits_for_admission(executor, pending)))
 		return false;
-	return applied >= pending->read_slot && applied >= executor->floor &&
-	       namespace_applied_revision(executor->namespace) >= pending->index &&
+	return applied >= pending->wait.slot && applied >= executor->floor &&
+	       namespace_applied_revision(executor->namespace) >= pending->wait.revision &&
 	       !read_is_client_behind(executor, pending) && !held_history_delays(executor, pending);
 }
 
@@ -411,7 +414,7 @@ uses_fair_queue(const struct pending *pending)
 static bool
 must_park(const struct pending *pending)
 {
-	return uses_fair_queue(pending) && pending->awaited_bytes > 0;
+	return uses_fair_queue(pending) && pending->wait.response_bytes > 0;
 }
 
 static void
@@ -511,7 +514,7 @@ is_overdue(const struct executor *executor, const struct pending *pending, uint6
 {
 	struct client_reads *reads;
 
-	if (pending->awaited_bytes == 0 || pending->connection->stream->account == NULL)
+	if (pending->wait.response_bytes == 0 || pending->connection->stream->account == NULL)
 		return now_ms - pending->started_ms >= read_wait_max_ms(executor, pending);
 	reads = &pending->client->reads;
 	if (now_ms >= MAX(pending->started_ms, reads->served_ms) + TRANSFER_WAIT_MAX_MS)
@@ -527,7 +530,7 @@ read_expire_waiting(struct executor *executor, uint64_t now_ms)
 	while (*link) {
 		struct pending *pending = *link;
 		bool is_full = reports_full_disk(executor, pending);
-		int error = pending->awaited_bytes > 0 ? SYNOD_BUSY : SYNOD_RETRY;
+		int error = pending->wait.response_bytes > 0 ? SYNOD_BUSY : SYNOD_RETRY;
 
 		if (!is_overdue(executor, pending, now_ms)) {
 			link = &pending->next;
@@ -592,11 +595,11 @@ read_take(struct executor *executor, struct pending *pending)
 	bool is_relayed = pending->response.size > 0;
 
 	/* The leader's responses arrive in slot order.  Keep that order. */
-	if (is_relayed && pending->index > executor->relayed)
-		executor->relayed = pending->index;
+	if (is_relayed && pending->wait.revision > executor->relayed)
+		executor->relayed = pending->wait.revision;
 	else if (is_relayed)
-		pending->index = executor->relayed;
-	if (pending->is_ordered)
+		pending->wait.revision = executor->relayed;
+	if (pending_as_read(pending).is_ordered)
 		ordered_take(executor, pending);
 	else if (uses_fair_queue(pending))
 		readers_add(&executor->readers, pending);

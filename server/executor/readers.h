@@ -10,7 +10,7 @@
 #ifndef SERVER_EXECUTOR_READERS_H
 #define SERVER_EXECUTOR_READERS_H
 
-#include "server/network/pending.h"
+#include "server/member/pending/pending.h"
 
 /* What a connection gets each time, about ten small reads. */
 #define READERS_QUANTUM_US 50

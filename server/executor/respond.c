@@ -8,7 +8,7 @@ note_write(struct executor *executor, const struct pending *pending)
 {
 	flusher_touch(&executor->flusher, pending->connection);
 	if (pending->client != NULL && executor->scratch.size > BUDGET_ORDINARY) {
-		pending->client->reads.served_ms = pending->answered_us / 1000;
+		pending->client->reads.served_ms = pending->log.answered_us / 1000;
 		transfer_queue_note_write(executor->transfers, pending->connection,
 		                          executor->scratch.size);
 	}
@@ -19,7 +19,7 @@ static void
 send_packed(struct executor *executor, struct pending *pending)
 {
 	if (!pending_is_answered_by_member(pending)) {
-		pending->answered_us = clock_now_us(executor->options.clock);
+		pending->log.answered_us = clock_now_us(executor->options.clock);
 		pending_write(pending, buffer_slice(&pending->response), &executor->scratch);
 		buffer_fini(&pending->response);
 		note_write(executor, pending);
@@ -51,8 +51,8 @@ must_hold(const struct executor *executor, const struct pending *pending, uint64
 void
 respond_relayed(struct executor *executor, struct pending *pending)
 {
-	if (must_hold(executor, pending, pending->index))
-		watches_keep_back(executor->watches, pending, pending->index);
+	if (must_hold(executor, pending, pending->wait.revision))
+		watches_keep_back(executor->watches, pending, pending->wait.revision);
 	else
 		send_packed(executor, pending);
 }
@@ -63,7 +63,7 @@ respond_result(struct executor *executor, struct pending *pending, int error, ui
 {
 	bool is_held = must_hold(executor, pending, revision);
 
-	pending->applied_us = pending->answered_us = clock_now_us(executor->options.clock);
+	pending->log.applied_us = pending->log.answered_us = clock_now_us(executor->options.clock);
 	buffer_clear(&pending->response);
 	if (is_held || pending_is_answered_by_member(pending)) {
 		response_encode_head(&pending->response, pending->xid, error, revision, stale_ms);

@@ -7,6 +7,7 @@
 #include "server/member/request/about.h"
 #include "server/member/request/logins.h"
 #include "server/member/request/pending.h"
+#include "server/member/request/watch.h"
 #include "server/member/snapshots.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/sasl_logins.h"
@@ -119,7 +120,7 @@ gather_rows(struct member *member, uint64_t last)
 		bytes += entry->size;
 		item->rows[i].pending = proposals_take(member, first + i);
 		if (item->rows[i].pending)
-			item->rows[i].pending->chosen_us = member->now_us;
+			item->rows[i].pending->log.chosen_us = member->now_us;
 		item->count++;
 	}
 	return item;
@@ -170,6 +171,18 @@ feed_chosen(struct member *member)
 	}
 }
 
+void
+feed_count_watchers(struct member *member, int change)
+{
+	struct paxos_event event = {.type = EVENT_WATCHED};
+	bool was_watched = member->requests.watcher_count > 0;
+
+	member->requests.watcher_count += change;
+	event.watched = member->requests.watcher_count > 0;
+	if (event.watched != was_watched)
+		member_step(member, &event);
+}
+
 /* Tell the core whether clients wait for values here: see paxos/defer.h. */
 static void
 report_demand(struct member *member)
@@ -211,25 +224,33 @@ feed_read(struct member *member, struct pending *pending)
 {
 	struct feed *feed = member->feed;
 
-	pending->chosen_us = member->now_us;
+	pending->log.chosen_us = member->now_us;
 	/* A member in a crash loop never catches up, and operators must log in to see its status.
 	 */
 	if (pending->client != NULL && pending->op != OP_UNWATCH &&
 	    member->watchdog.state != READINESS_CRASH_LOOP &&
-	    pending->read_slot < member->catch_up.slot)
-		pending->read_slot = member->catch_up.slot;
+	    pending->wait.slot < member->catch_up.slot)
+		pending->wait.slot = member->catch_up.slot;
 	feed_expect_read(member, pending);
 	if (feed->wanted < member->view.chosen)
 		feed->wanted = member->view.chosen;
-	if (feed->wanted < pending->read_slot)
-		feed->wanted = pending->read_slot;
-	if (feed->wanted_revision < pending->index)
-		feed->wanted_revision = pending->index;
+	if (feed->wanted < pending->wait.slot)
+		feed->wanted = pending->wait.slot;
+	if (feed->wanted_revision < pending->wait.revision)
+		feed->wanted_revision = pending->wait.revision;
 	/* What was gathered goes first.  A leader gathers nothing, and the requests of what it has
 	 * just proposed, or lost, are not in their places yet. */
 	if (member->view.role == ROLE_FOLLOWER && !member->leadership.was_leader)
 		feed_chosen(member);
 	executor_read(member->executor, pending);
+}
+
+void
+feed_confirmed_read(struct member *member, struct pending *pending, uint64_t slot)
+{
+	pending->wait.revision = 0; /* a confirmed index covers whatever the client has seen */
+	pending->wait.slot = slot;
+	feed_read(member, pending);
 }
 
 void
@@ -304,10 +325,8 @@ release_watches(struct member *member, struct slice connections)
 	while (cursor.at < cursor.end && !cursor.failed) {
 		struct client *client = clients_find(member->clients, cursor_u64(&cursor));
 
-		if (client == NULL || client->watch_count == 0)
-			continue;
-		client->watch_count--;
-		payers_give(&client->payers, LIMIT_WATCHES);
+		if (client != NULL)
+			watch_return_shares(client, 1);
 	}
 }
 

@@ -25,11 +25,17 @@ void feed_executor(struct member *member);
  * has not been applied here. */
 uint64_t feed_chosen_revision(const struct member *member);
 
+/* Add CHANGE to the number of watchers.  While there are any, the leader reports chosen slots to
+ * this member at once. */
+void feed_count_watchers(struct member *member, int change);
+
 /* Note that a client reads here, so that values arrive and are applied without delay. */
 void feed_expect_read(struct member *member, const struct pending *pending);
 
 /* Pass a read to the executor, after the chosen entries that its index requires. */
 void feed_read(struct member *member, struct pending *pending);
+/* The same with SLOT as its confirmed read index. */
+void feed_confirmed_read(struct member *member, struct pending *pending, uint64_t slot);
 
 void feed_on_loaded(struct member *member, struct loaded_item *item);
 

@@ -8,8 +8,7 @@
 #include "server/member/changes.h"
 #include "server/member/leadership.h"
 #include "server/member/proposals.h"
-#include "server/member/request/reads.h"
-#include "server/member/request/requests.h"
+#include "server/member/request/read_index.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -308,7 +307,7 @@ begin_raise(struct member *member, unsigned level, bool needs_all)
 	if (changes_voters(member) == 1 || PLANTED(RAISE_UNCONFIRMED))
 		levels_on_confirmed(member, SYNOD_OK);
 	else
-		reads_confirm_raise(member);
+		read_index_confirm_raise(member);
 }
 
 /* Does REQUEST have the ensemble do without a member that is away? */
@@ -318,11 +317,12 @@ gives_up_who_is_away(const struct member *member, const struct request *request)
 	struct operation operation;
 	struct slice name;
 
-	if (request_body_decode(request->op, request->body, &operation, NULL) != SYNOD_OK)
+	if ((request->op != OP_MEMBER_ADD && request->op != OP_MEMBER_CHANGE) ||
+	    request_body_decode(request->op, request->body, &operation, NULL) != SYNOD_OK)
 		return false;
 	if (request->op == OP_MEMBER_ADD)
 		name = operation.replaced;
-	else if (request->op == OP_MEMBER_CHANGE && operation.aim == STANDING_GONE)
+	else if (operation.aim == STANDING_GONE)
 		name = operation.member;
 	else
 		return false;
@@ -340,105 +340,35 @@ gives_up_who_is_away(const struct member *member, const struct request *request)
 static bool
 is_level_rising(const struct member *member)
 {
-	return member->now_ms < member->levels->again_ms || next_level(member) > 0;
-}
-
-/* A level below NEEDED may only mean that this member has not applied the log yet, as while it
- * rebuilds its database.  So the leader decides, unless it is too old to know the request. */
-static int
-check_at_follower(const struct member *member, unsigned needed)
-{
-	uint64_t leader = member->view.leader;
-
-	if (leader == member->identity.self || !member_find(member, leader))
-		return SYNOD_OK;
-	return levels_of(member, member_index(member, leader)) < needed ? SYNOD_UNSUPPORTED
-	                                                                : SYNOD_OK;
-}
-
-static int
-check_below_level_2(const struct member *member)
-{
-	if (!member_leads(member))
-		return check_at_follower(member, 2);
-	return next_level(member) >= 2 ? SYNOD_RETRY : SYNOD_UNSUPPORTED;
-}
-
-/* Is REQUEST a write that level 0 refuses because of its path or arguments? */
-static bool
-is_refused_at_level_0(const struct member *member, const struct request *request)
-{
-	int error = requests_check_write(member, request);
-
-	return error == SYNOD_RESERVED || error == SYNOD_UNSUPPORTED;
-}
-
-/* Is REQUEST a write that is valid only from level 2 on, by its size, flags or arguments? */
-static bool
-is_valid_only_at_level_2(const struct request *request)
-{
-	struct transaction transaction;
-	struct operation operation;
-
-	if (request->op == OP_TXN)
-		return transaction_decode_at(1, request->body, &transaction, NULL) != SYNOD_OK &&
-		       transaction_decode(request->body, &transaction, NULL) == SYNOD_OK;
-	return operation_decode_at(1, request->op, request->body, &operation, NULL) != SYNOD_OK &&
-	       operation_decode(request->op, request->body, &operation, NULL) == SYNOD_OK;
+	return member->now_ms < member->levels->again_ms || next_level(member) > member->level;
 }
 
 /*
- * A member that is gone for good would keep the ensemble at its level for ever, where nobody can
- * replace it.  So who replaces or removes it raises the level first, with those that are there.
+ * A member that is gone for good would keep the ensemble at level 0, where it cannot be replaced.
+ * So a REQUEST that replaces or removes it raises the level first, with the available members.
  */
-int
-levels_check(struct member *member, const struct request *request)
+static bool
+forces_raise(const struct member *member, const struct request *request)
 {
-	bool needs_level = op_row(request->op)->level == 1;
-
-	note_hold_write(member, request);
-	if (op_row(request->op)->level == 3 && member->level < 3)
-		return SYNOD_UNSUPPORTED;
-	if (op_row(request->op)->level == 2 && member->level < 2)
-		return check_below_level_2(member);
-	/* A new ensemble is about to reach level 2: do not refuse what it will accept then. */
-	if (member->level < 2 && member_leads(member) &&
-	    check_below_level_2(member) == SYNOD_RETRY && is_valid_only_at_level_2(request))
-		return SYNOD_RETRY;
-	if (member->level > 0)
-		return needs_level && member_leads(member) && !changes_are_recorded(member)
-		               ? SYNOD_RETRY
-		               : SYNOD_OK;
-	if (!member_leads(member))
-		return needs_level ? check_at_follower(member, 1) : SYNOD_OK;
-	if (is_level_rising(member) && (needs_level || is_refused_at_level_0(member, request)))
-		return SYNOD_RETRY;
-	if (!needs_level)
-		return SYNOD_OK;
-	if (levels_is_held(member) || !gives_up_who_is_away(member, request) ||
-	    !everybody_knows(member, 1, false))
-		return SYNOD_UNSUPPORTED;
-	begin_raise(member, 1, false);
-	return SYNOD_RETRY;
+	return !levels_is_held(member) && gives_up_who_is_away(member, request) &&
+	       everybody_knows(member, RULE_MEMBERSHIP_CHANGES, false);
 }
 
-const char *
-levels_refusal(const struct member *member, const struct request *request)
+void
+levels_on_write(struct member *member, const struct request *request)
 {
-	bool needs_level_2 = op_row(request->op)->level == 2;
+	note_hold_write(member, request);
+	if (!level_has(member->level, RULE_MEMBERSHIP_CHANGES) && member_leads(member) &&
+	    !is_level_rising(member) && forces_raise(member, request))
+		begin_raise(member, RULE_MEMBERSHIP_CHANGES, false);
+}
 
-	if (op_row(request->op)->level == 3)
-		return "this needs feature level 3 (synod 0.4.0)";
-	if (!levels_is_held(member))
-		return needs_level_2
-		               ? "every member must run synod 0.3.0 first"
-		               : "every member must run synod 0.2.0 first: `synod status` shows "
-		                 "their versions; a permanently failed member can be replaced";
-	if (needs_level_2)
-		return "this needs feature level 2, but the level is held: run `synod upgrade "
-		       "finalize` once every member runs synod 0.3.0";
-	return "membership changes need feature level 1, but level 0 is held: run `synod upgrade "
-	       "finalize`, or `synod upgrade release` if a member is permanently lost";
+bool
+levels_will_reach(const struct member *member, unsigned level, const struct request *request)
+{
+	if (level == RULE_MEMBERSHIP_CHANGES)
+		return is_level_rising(member) || forces_raise(member, request);
+	return next_level(member) >= level;
 }
 
 static void
@@ -484,7 +414,7 @@ levels_tick(struct member *member)
 		return;
 	next = next_level(member);
 	/* Members of level 0 cannot apply the record that names the ensemble. */
-	if (next <= member->level && (!is_new || member->level == 0))
+	if (next <= member->level && (!is_new || !level_has(member->level, RULE_ENSEMBLE_ID)))
 		return;
 	if (!is_new) {
 		begin_raise(member, next, true);

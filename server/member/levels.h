@@ -37,14 +37,12 @@ void levels_name_blockers(const struct member *member, char *text, size_t size);
 /* Record the ensemble id that the namespace holds. */
 void levels_on_naming(struct member *member, enum ensemble_naming naming, const uint8_t *id);
 
-/*
- * Check that the current level allows REQUEST.  Returns SYNOD_OK, UNSUPPORTED, or RETRY if the
- * level is about to rise.
+/* Call before a write is admitted: it may place a hold, or need a raise without an absent member.
  */
-int levels_check(struct member *member, const struct request *request);
+void levels_on_write(struct member *member, const struct request *request);
 
-/* Explain why levels_check() has returned UNSUPPORTED for REQUEST. */
-const char *levels_refusal(const struct member *member, const struct request *request);
+/* Return true if this leader is about to raise the ensemble to LEVEL, which REQUEST needs. */
+bool levels_will_reach(const struct member *member, unsigned level, const struct request *request);
 
 /*
  * On the leader, propose the next level once all members support it, unless the level is held, and

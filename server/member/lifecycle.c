@@ -21,7 +21,7 @@
 #include "server/member/proposals.h"
 #include "server/member/request/forward.h"
 #include "server/member/request/pending.h"
-#include "server/member/request/reads.h"
+#include "server/member/request/read_index.h"
 #include "server/member/request/requests.h"
 #include "server/member/request/turns.h"
 #include "server/member/session/expiry.h"
@@ -311,7 +311,7 @@ release_parts(struct member *member)
 	free_timer(member);
 	proposals_free(member);
 	forwards_free(member);
-	reads_free(member);
+	read_index_free(member);
 	turns_free(member);
 	leader_site_free(member->leader_site);
 	keepalives_free(member);
@@ -428,7 +428,7 @@ member_new(const struct member_options *options, struct member **result, char *w
 	member->leader_site = leader_site_new();
 	member->proposals = proposals_new(member->options.in_flight_max * SLOTS_PER_FLIGHT);
 	member->forwards = forwards_new(member->options.in_flight_max * SLOTS_PER_FLIGHT);
-	member->reads = reads_new();
+	member->read_index = read_index_new();
 	member->keepalives = keepalives_new();
 	member->feed = feed_new();
 	member->changes = changes_new();

@@ -1,7 +1,7 @@
 /* Measures this member's load, and keeps the reports of the others. */
 #include "server/member/loads.h"
 
-#include "server/member/request/reads.h"
+#include "server/member/request/read_index.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -17,7 +17,8 @@ is_healthy(const struct member *member)
 {
 	return member->watchdog.state == READINESS_OK && member->shutdown.deadline_ms == 0 &&
 	       !member->disk.is_low && member->view.leader != 0 &&
-	       paxos_away_ms(member->paxos, member->now_ms) == 0 && reads_stuck_ms(member) == 0 &&
+	       paxos_away_ms(member->paxos, member->now_ms) == 0 &&
+	       read_index_stuck_ms(member) == 0 &&
 	       paxos_behind_ms(member->paxos, member->now_ms) < BEHIND_MS &&
 	       !starvation_is_recent(member);
 }

@@ -20,10 +20,10 @@
 #include "server/member/request/about.h"
 #include "server/member/request/forward.h"
 #include "server/member/request/logins.h"
-#include "server/member/request/reads.h"
-#include "server/member/request/requests.h"
+#include "server/member/request/read.h"
+#include "server/member/request/read_index.h"
 #include "server/member/request/slow.h"
-#include "server/member/request/turns.h"
+#include "server/member/request/write.h"
 #include "server/member/session/expiry.h"
 #include "server/member/session/keepalives.h"
 #include "server/member/snapshots.h"
@@ -130,7 +130,7 @@ member_step(struct member *member, struct paxos_event *event)
 	peers_send_messages(member);
 	for (uint32_t i = 0; i < member->update.load_count; i++)
 		recorder_load(member->recorder, &member->update.loads[i], false);
-	reads_on_answer(member);
+	read_index_on_answer(member);
 	leadership_on_step(member);
 }
 
@@ -403,7 +403,7 @@ housekeep(struct member *member)
 	scale_timeouts(member);
 	links_tick(member->links, member->now_ms);
 	clients_tick(member->clients, member->now_ms);
-	requests_tick(member);
+	read_tick(member);
 	forward_tick(member);
 	keepalives_tick(member);
 	expiry_tick(member);
@@ -495,9 +495,9 @@ on_idle(void *owner)
 	member_update_time(member);
 	run_timed_work(member);
 	link_loss_report(member);
-	turns_next(member);
+	write_start_queued(member);
 	proposals_send(member);
-	reads_ask_index(member);
+	read_index_ask(member);
 	keepalives_send(member);
 	feed_executor(member);
 	links_flush(member->links);

@@ -6,19 +6,10 @@
 #include "server/member/leadership.h"
 #include "server/member/request/pending.h"
 #include "server/member/state.h"
-#include "server/namespace/safety.h"
-#include "server/namespace/screen.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
-
-/* The bytes of repeatable safety writes that a leader proposes while its disk is low. */
-#define RESERVE_BYTES          (2U << 20)
-#define RESERVE_SMALL_BYTES    4096
-#define RESERVE_OVERHEAD_BYTES 256
-/* Beyond the reserve: the Consul gateway sends a record of up to 64 KiB four times. */
-#define UNRESERVED_BYTES_MAX (264U << 10)
 
 struct proposals {
 	/* Gathered in this run, proposed together. */
@@ -28,7 +19,6 @@ struct proposals {
 	/* The request of each slot proposed here and not yet fed to the executor. */
 	struct pending **slots;
 	uint64_t slot_count;
-	size_t reserve_used; /* since the disk became low */
 };
 
 struct proposals *
@@ -68,133 +58,36 @@ proposals_count(const struct member *member)
 }
 
 static void
-propose(struct member *member, struct entry *entry, struct pending *pending)
+propose(struct member *member, struct command command, struct pending *pending)
 {
 	struct proposals *proposals = member->proposals;
 
+	command.uptime_ms = member_uptime_ms(member);
+	command.wall_ms = clock_wall_ms(member->options.clock);
+	buffer_clear(&member->scratch);
+	command_encode(&member->scratch, &command);
+	CHECK(!member->scratch.failed);
 	ARRAY_RESERVE(proposals->entries, proposals->entries_capacity, proposals->count + 1);
 	ARRAY_RESERVE(proposals->pendings, proposals->pendings_capacity, proposals->count + 1);
-	proposals->entries[proposals->count] = entry;
+	proposals->entries[proposals->count] = entry_new_copy(ENTRY_COMMAND, member->scratch.bytes,
+	                                                      (uint32_t)member->scratch.size);
 	proposals->pendings[proposals->count++] = pending;
-}
-
-static struct entry *
-entry_of_command(struct member *member, const struct command *command)
-{
-	buffer_clear(&member->scratch);
-	command_encode(&member->scratch, command);
-	CHECK(!member->scratch.failed);
-	return entry_new_copy(ENTRY_COMMAND, member->scratch.bytes, (uint32_t)member->scratch.size);
 }
 
 void
 proposals_add_command(struct member *member, const struct command *command)
 {
-	struct command stamped = *command;
-
-	stamped.uptime_ms = member_uptime_ms(member);
-	stamped.wall_ms = clock_wall_ms(member->options.clock);
-	propose(member, entry_of_command(member, &stamped), NULL);
+	propose(member, *command, NULL);
 }
 
-/* Take SIZE bytes from the reserve.  Large writes get only its first half, so that they cannot
- * crowd out the small ones. */
-static bool
-take_reserve(struct proposals *proposals, size_t size)
-{
-	size_t limit = size > RESERVE_SMALL_BYTES ? RESERVE_BYTES / 2 : RESERVE_BYTES;
-
-	if (proposals->reserve_used + size + RESERVE_OVERHEAD_BYTES > limit)
-		return false;
-	proposals->reserve_used += size + RESERVE_OVERHEAD_BYTES;
-	return true;
-}
-
-/* A repeated idempotency key needs no space for its first result.  Propose COMMAND without its data
- * and conditions, in BODY, and marked, so that it can only return that result. */
-static int
-admit_key_lookup(struct command *command, struct buffer *body)
-{
-	struct operation operation;
-
-	if (operation_decode(command->op, command->body, &operation, NULL) != SYNOD_OK)
-		return SYNOD_NO_SPACE;
-	operation.data = (struct slice){NULL, 0};
-	operation.condition_count = 0;
-	operation_encode(body, &operation, NULL);
-	if (body->failed || body->size > RESERVE_SMALL_BYTES)
-		return SYNOD_NO_SPACE;
-	command->body = buffer_slice(body);
-	command->space = COMMAND_SPACE_NO_RESERVE;
-	return SYNOD_OK;
-}
-
-/* With the disk nearly full only safety writes are proposed (namespace/safety.h).  Returns SYNOD_OK
- * and perhaps marks COMMAND, or returns SYNOD_NO_SPACE. */
-static int
-admit_on_low_disk(struct member *member, struct command *command)
-{
-	enum safety_screening screening = safety_screen(command->op, command->body);
-
-	if (screening == SAFETY_ADMIT)
-		return SYNOD_OK;
-	if (screening == SAFETY_REFUSE || member->level < 2)
-		return SYNOD_NO_SPACE;
-	if (take_reserve(member->proposals, command->body.size))
-		command->space = COMMAND_SPACE_LOW;
-	else if (screening == SAFETY_JUDGE && command->body.size <= UNRESERVED_BYTES_MAX)
-		command->space = COMMAND_SPACE_NO_RESERVE;
-	else
-		return SYNOD_NO_SPACE;
-	return SYNOD_OK;
-}
-
-/*
- * Propose a client's write: a command with this leader's clocks.  A write that is
- * refused here still becomes a command, which uses up its number with the refusal
- * as its answer: otherwise every later write of the session would be out of order
- * for ever, and an earlier copy of it might still be executed.
- */
 void
-proposals_add_write(struct member *member, struct pending *pending, const struct request *request,
-                    int refusal)
+proposals_add_write(struct member *member, struct pending *pending, const struct command *command)
 {
-	struct buffer shortened = BUFFER_EMPTY;
-	uint8_t packed_refusal[1];
-	struct command command = {
-		.type = COMMAND_CLIENT,
-		.uptime_ms = member_uptime_ms(member),
-		.wall_ms = clock_wall_ms(member->options.clock),
-		.session = pending->session,
-		.seq = request->seq,
-		.acknowledged = request->acknowledged,
-		.op = request->op,
-		.body = request->body,
-	};
-
-	/* The level of the journal: a new leader may not have applied the record yet. */
-	if (member->identity.level >= 2 && op_class(request->op) == OP_CLASS_WRITE)
-		command.identities = pending->identities;
-	if (!refusal && member->level < 3)
-		refusal = screen_write(command.op, command.body);
-	/* While somebody else is to lead who has room, what this disk held back will do. */
-	if (!member->disk.is_low)
-		member->proposals->reserve_used = 0;
-	else if (!refusal && !paxos_has_roomier_voter(member->paxos))
-		refusal = command.op == OP_CREATE_ONCE ? admit_key_lookup(&command, &shortened)
-		                                       : admit_on_low_disk(member, &command);
-	if (refusal) {
-		CHECK(refusal < 128); /* one byte of MessagePack */
-		packed_refusal[0] = (uint8_t)refusal;
-		command.op = OP_REFUSED;
-		command.body = (struct slice){packed_refusal, sizeof packed_refusal};
-	}
 	if (member->view.length - member->applied + member->proposals->count >=
 	    member->options.in_flight_max)
 		pending_fail(member, pending, SYNOD_BUSY, "too many writes in progress");
 	else
-		propose(member, entry_of_command(member, &command), pending);
-	buffer_fini(&shortened);
+		propose(member, *command, pending);
 }
 
 /*
@@ -212,8 +105,8 @@ proposals_remember(struct member *member, struct pending *pending, uint64_t slot
 		pending_fail(member, *place, SYNOD_RETRY,
 		             "too many writes are waiting to be applied");
 	*place = pending;
-	pending->slot = slot;
-	pending->proposed_us = member->now_us;
+	pending->write.slot = slot;
+	pending->log.proposed_us = member->now_us;
 }
 
 void
@@ -260,7 +153,7 @@ proposals_take(struct member *member, uint64_t slot)
 	struct pending **place = &proposals->slots[slot & (proposals->slot_count - 1)];
 	struct pending *pending = *place;
 
-	if (!pending || (pending->slot != slot && !PLANTED(ANSWER_OF_OTHER_SLOT)))
+	if (!pending || (pending->write.slot != slot && !PLANTED(ANSWER_OF_OTHER_SLOT)))
 		return NULL;
 	*place = NULL;
 	return pending;

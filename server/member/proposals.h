@@ -2,8 +2,8 @@
 #ifndef SERVER_MEMBER_PROPOSALS_H
 #define SERVER_MEMBER_PROPOSALS_H
 
+#include "server/member/pending/pending.h"
 #include "server/namespace/command.h"
-#include "server/network/pending.h"
 
 struct member;
 
@@ -14,8 +14,10 @@ void proposals_free(struct member *member);
 uint32_t proposals_count(const struct member *member);
 
 void proposals_on_leadership_lost(struct member *member);
+
+/* Add the COMMAND of a client's write, with this leader's clocks, or fail PENDING with BUSY. */
 void proposals_add_write(struct member *member, struct pending *pending,
-                         const struct request *request, int refusal);
+                         const struct command *command);
 
 /* Add a command that the member itself issues, such as a session expiry. */
 void proposals_add_command(struct member *member, const struct command *command);

@@ -82,6 +82,7 @@ struct member_disk {
 	bool is_nearly_full;          /* reported by the journal writer */
 	bool cannot_commit;           /* reported by the executor */
 	bool is_low;                  /* either of these: writes that add data are refused */
+	size_t reserve_used;          /* by safety writes, since the disk became low */
 	bool is_full;
 	bool has_missing_files; /* the cause of IS_FULL */
 	struct data_files *files;
@@ -202,7 +203,7 @@ struct member {
 	struct turns *turns;
 	struct proposals *proposals;
 	struct forwards *forwards;
-	struct reads *reads;
+	struct read_index *read_index;
 	struct sessions *sessions;
 	struct endings *endings;
 	struct keepalives *keepalives;

@@ -78,8 +78,8 @@ set_watch(struct request_context *context, const struct path_watch_entry *entry)
 	}
 	if (!path_table_set(context->watches, context->watcher, entry->path, entry->kind))
 		return;
-	CHECK(context->pending->watch_shares > 0);
-	context->pending->watch_shares--;
+	CHECK(context->pending->read.watch_shares > 0);
+	context->pending->read.watch_shares--;
 }
 
 /* Return the kind of watch that a read leaves if it ends with ERROR, or 0. */
@@ -247,7 +247,7 @@ path_watches_request(struct path_watches *watches, struct namespace *namespace,
 	int failure = SYNOD_OK;
 
 	CHECK(path_watch_decode(body, &request, NULL) == SYNOD_OK);
-	if (pending->sets_watch) {
+	if (pending->read.sets_watch) {
 		context.watcher = path_table_add_watcher(watches, pending);
 		if (check_entries(&context, namespace, &request))
 			failure = add_entries(&context, namespace, &request, &count);

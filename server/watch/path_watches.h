@@ -27,9 +27,9 @@
 #ifndef SERVER_WATCH_PATH_WATCHES_H
 #define SERVER_WATCH_PATH_WATCHES_H
 
+#include "server/member/pending/pending.h"
 #include "server/namespace/namespace.h"
 #include "server/network/client/flusher.h"
-#include "server/network/pending.h"
 
 /* A watch is charged its path and this much, which covers the table's structures. */
 #define PATH_WATCH_OVERHEAD_BYTES       192

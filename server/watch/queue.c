@@ -317,7 +317,7 @@ watches_keep_back(struct watches *watches, struct pending *pending, uint64_t rev
 	set_held_bytes(subscriber, subscriber->held_bytes + pending->response.size);
 	if (subscriber->held == NULL)
 		subscriber->held_ms = watches->now_ms;
-	pending->index = revision;
+	pending->wait.revision = revision;
 	pending->next = NULL;
 	*subscriber->held_end = pending;
 	subscriber->held_end = &pending->next;
@@ -347,7 +347,7 @@ release_first(struct watches *watches, struct subscriber *subscriber)
 static void
 release_before(struct watches *watches, struct subscriber *subscriber, uint64_t revision)
 {
-	while (subscriber->held && subscriber->held->index < revision)
+	while (subscriber->held && subscriber->held->wait.revision < revision)
 		release_first(watches, subscriber);
 }
 
@@ -361,7 +361,8 @@ refuse_overdue(struct watches *watches, struct subscriber *subscriber)
 	    stream_is_in_process(subscriber->connection->stream))
 		return;
 	while (subscriber->held && !pending_is_answered_by_member(subscriber->held) &&
-	       !subscriber->held->is_ordered && !subscriber->held->sets_watch) {
+	       !pending_as_read(subscriber->held).is_ordered &&
+	       !pending_as_read(subscriber->held).sets_watch) {
 		subscriber->held->is_overdue = true;
 		release_first(watches, subscriber);
 	}

@@ -103,7 +103,7 @@ struct subscriber {
 	struct watch *parked;
 	struct watch *lock_watch; /* the one with WATCH_LOCKS, or NULL */
 	struct early_ends early;
-	/* Answers, in their order; pending->index is their revision. */
+	/* Answers, in their order; pending->wait.revision is their revision. */
 	struct pending *held, **held_end;
 	size_t held_bytes, charged; /* of their responses: shared/net/budget.h */
 	uint64_t held_ms;           /* since when they have not advanced */

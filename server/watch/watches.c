@@ -86,20 +86,19 @@ watches_take_ended(struct watches *watches)
 
 /* ---- starting ---- */
 
-/* Answers in RESULT why a watch cannot be started. */
+/* Write WHY to RESULT, and return ERROR. */
 static int
-refuse(int *error, int refusal, const char *why, struct buffer *result)
+refuse(int error, const char *why, struct buffer *result)
 {
-	*error = refusal;
 	if (why)
 		pack_string(result, slice_of(why));
-	return SYNOD_OK;
+	return error;
 }
 
 static int
-refuse_state(int *error, int refusal, struct buffer *result)
+refuse_state(int refusal, struct buffer *result)
 {
-	return refuse(error, refusal,
+	return refuse(refusal,
 	              refusal == SYNOD_BUSY ? "the member is sending too many large states"
 	                                    : "the initial state of the watch is too large to send",
 	              result);
@@ -115,37 +114,36 @@ deny(const struct namespace *namespace, const struct pending *pending, struct sl
 	                         &why);
 	pack_string(result, buffer_slice(&why));
 	buffer_fini(&why);
-	return SYNOD_OK;
+	return SYNOD_DENIED;
 }
 
-static const char *
-complaint(const struct watches *watches, const struct namespace *namespace,
-          const struct pending *pending, const struct watch_request *request, bool is_of_contender,
-          int *error)
+/* Return SYNOD_OK, or the request's error with its text in RESULT. */
+static int
+admit(const struct watches *watches, const struct namespace *namespace,
+      const struct pending *pending, const struct watch_request *request, bool is_of_contender,
+      struct buffer *result)
 {
 	const struct subscriber *subscriber =
 		watch_table_subscriber(&watches->table, pending->connection->id);
 
-	*error = SYNOD_SESSION_ENDED;
 	if (request->scope == WATCH_OWNED && pending->session == 0)
-		return "this connection has no session: open or attach one";
-	*error = SYNOD_DENIED;
+		return refuse(SYNOD_SESSION_ENDED, NO_SESSION_TEXT, result);
 	if (request->scope != WATCH_OWNED && !is_of_contender &&
 	    !namespace_permits(namespace, pending_user(pending), ACCESS_READ | ACCESS_WATCH,
 	                       request->path))
-		return NULL; /* see deny() */
-	*error = SYNOD_BAD_ARGUMENT;
+		return deny(namespace, pending, request->path, result);
 	if (watch_table_find(&watches->table, pending->connection->id, request->watch))
-		return "this connection already has a watch with that number";
+		return refuse(SYNOD_BAD_ARGUMENT,
+		              "this connection already has a watch with that number", result);
 	if (request->from > namespace_applied_revision(namespace) + 1)
-		return "the watch's start revision is in the future";
-	*error = SYNOD_LIMIT;
+		return refuse(SYNOD_BAD_ARGUMENT, "the watch's start revision is in the future",
+		              result);
 	if (subscriber && subscriber->count >= WATCHES_PER_CLIENT_MAX + WATCHES_ENDING_MAX)
-		return "this connection has reached its limit of watches";
+		return refuse(SYNOD_LIMIT, "this connection has reached its limit of watches",
+		              result);
 	if (watches->table.watches.count >= WATCHES_MAX)
-		return "this member has reached its limit of watches";
-	*error = SYNOD_OK;
-	return NULL;
+		return refuse(SYNOD_LIMIT, "this member has reached its limit of watches", result);
+	return SYNOD_OK;
 }
 
 static void
@@ -182,24 +180,30 @@ add(struct watches *watches, const struct pending *pending, const struct watch_r
 	return watch_table_add(&watches->table, subscriber, request, pending->session);
 }
 
-/* The client has ended it already, and waits for no answer. */
-static bool
-was_ended(const struct watches *watches, const struct pending *pending, uint64_t number)
+/* Return as admit() does.  A watch that an UNWATCH has overtaken does not start. */
+static int
+decode(const struct watches *watches, const struct pending *pending, struct watch_request *request,
+       struct buffer *result)
 {
 	struct subscriber *subscriber =
 		watch_table_subscriber(&watches->table, pending->connection->id);
+	struct slice body = {pending->body, pending->body_size};
+	const char *why = NULL;
+	int error = watch_request_decode(body, request, &why);
 
-	return subscriber && early_take(subscriber, number, pending->order);
+	if (error != SYNOD_OK)
+		return refuse(error, why, result);
+	if (subscriber && early_take(subscriber, request->watch, pending->watch.order))
+		return refuse(SYNOD_CLOSED, "the watch was cancelled before it started", result);
+	return SYNOD_OK;
 }
 
 int
 watches_start(struct watches *watches, struct namespace *namespace, const struct pending *pending,
               int *error, uint64_t *revision, struct buffer *result)
 {
-	struct slice body = {pending->body, pending->body_size};
 	uint64_t applied = namespace_applied_revision(namespace);
 	struct watch_request request;
-	const char *why = NULL;
 	struct watch *watch;
 	bool is_of_contender;
 	uint64_t from;
@@ -211,27 +215,22 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 	if (watches->table.watches.count == 0)
 		watches->ruled = namespace_ruled(namespace);
 	*revision = namespace_revision(namespace);
-	*error = watch_request_decode(body, &request, &why);
-	if (*error == SYNOD_OK && was_ended(watches, pending, request.watch))
-		return refuse(error, SYNOD_CLOSED, "the watch was cancelled before it started",
-		              result);
+	*error = decode(watches, pending, &request, result);
 	if (*error != SYNOD_OK)
-		return refuse(error, *error, why, result);
+		return SYNOD_OK;
 	failure =
 		watch_is_of_contender(namespace, pending_user(pending), &request, &is_of_contender);
 	if (failure != SYNOD_OK)
 		return failure;
-	why = complaint(watches, namespace, pending, &request, is_of_contender, error);
-	if (*error == SYNOD_DENIED)
-		return deny(namespace, pending, request.path, result);
+	*error = admit(watches, namespace, pending, &request, is_of_contender, result);
 	if (*error != SYNOD_OK)
-		return refuse(error, *error, why, result);
+		return SYNOD_OK;
 	from = request.from && !(request.flags & WATCH_INITIAL) ? request.from : *revision + 1;
 	watch = add(watches, pending, &request);
 	watch->is_of_contender = is_of_contender;
 	if (!watch_acl_permits(namespace, watch)) {
 		remove_watch(watches, watch);
-		refuse(error, SYNOD_DENIED, WATCH_ACL_DENIAL, result);
+		*error = refuse(SYNOD_DENIED, WATCH_ACL_DENIAL, result);
 		return namespace_acl_fault(namespace);
 	}
 	watch_acl_note_bypass(namespace, watch);
@@ -243,9 +242,9 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 			watches->begun = watch;
 		} else {
 			remove_watch(watches, watch);
-			if (failure != SYNOD_OK)
-				return failure;
-			return refuse_state(error, watches->state.refusal, result);
+			if (failure == SYNOD_OK)
+				*error = refuse_state(watches->state.refusal, result);
+			return failure;
 		}
 	} else if (from <= applied && from <= *revision) {
 		if (PLANTED(WATCH_OFF_BY_ONE) && from < applied)
@@ -279,7 +278,7 @@ end_early(struct watches *watches, const struct pending *pending, uint64_t numbe
 		return false;
 	subscriber = watch_table_add_subscriber(&watches->table, pending->connection);
 	subscriber->is_bare = false; /* it is kept for as long as the connection */
-	early_note(subscriber, number, pending->order);
+	early_note(subscriber, number, pending->watch.order);
 	return true;
 }
 
@@ -302,7 +301,7 @@ watches_end(struct watches *watches, struct pending *pending, struct buffer *res
 		pack_string(result, slice_of("this connection has no watch with that number"));
 		return SYNOD_NOT_FOUND;
 	}
-	pending->returns_share = watch->is_paid_for;
+	pending->watch.returns_share = watch->is_paid_for;
 	remove_watch(watches, watch);
 	holding_release(watches);
 	pack_array(result, 0);

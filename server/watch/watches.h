@@ -40,10 +40,10 @@
 #ifndef SERVER_WATCH_WATCHES_H
 #define SERVER_WATCH_WATCHES_H
 
+#include "server/member/pending/pending.h"
 #include "server/namespace/namespace.h"
 #include "server/network/client/flusher.h"
 #include "server/network/client/transfer_queue.h"
-#include "server/network/pending.h"
 #include "server/watch/path_watches.h"
 
 /* A connection with more output than this unsent is slow, unless another bound was set. */

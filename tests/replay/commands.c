@@ -56,7 +56,7 @@ open_session(struct author *author, unsigned which)
 	buffer_fini(&body);
 }
 
-/* Members refuse these at LEVEL: see server/member/request/requests.c. */
+/* Members refuse these at LEVEL: see server/member/request/admission.c. */
 static bool
 is_of_later_level(unsigned level, uint8_t op, struct slice body)
 {

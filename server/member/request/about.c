@@ -18,7 +18,7 @@
 #include "server/member/peers.h"
 #include "server/member/request/logins.h"
 #include "server/member/request/pending.h"
-#include "server/member/request/reads.h"
+#include "server/member/request/read_index.h"
 #include "server/member/request/turns.h"
 #include "server/member/sites.h"
 #include "server/member/snapshots.h"
@@ -312,13 +312,13 @@ take_backup(struct member *member, struct pending *pending, const struct request
 	}
 	pending_set_body(member, pending, request->body.bytes, request->body.size);
 	if (backup.copy == 0 && backup.at_least == 0) {
-		reads_add(member, pending);
+		read_index_await(member, pending);
 		return;
 	}
 	if (backup.copy == 0 && pending->client)
-		pending->index = backup.at_least;
+		pending->wait.revision = backup.at_least;
 	else if (backup.copy == 0) /* a member asks for a snapshot by its slot */
-		pending->read_slot = backup.at_least;
+		pending->wait.slot = backup.at_least;
 	feed_read(member, pending);
 }
 

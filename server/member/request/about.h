@@ -2,7 +2,7 @@
 #ifndef SERVER_MEMBER_REQUEST_ABOUT_H
 #define SERVER_MEMBER_REQUEST_ABOUT_H
 
-#include "server/network/pending.h"
+#include "server/member/pending/pending.h"
 
 struct member;
 

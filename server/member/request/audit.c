@@ -16,7 +16,7 @@
 /* Of names that nobody has checked. */
 #define TEXT_MAX 256
 
-/* In pending->note each line begins with one of these, and ends with a line feed. */
+/* In pending->log.audit each line begins with one of these, and ends with a line feed. */
 #define IN_THEN 't' /* done only if this branch of the transaction was */
 #define IN_ELSE 'e'
 #define ALWAYS  ' '
@@ -195,7 +195,7 @@ void
 audit_begin(struct member *member, struct pending *pending, const struct request *request)
 {
 	struct json_writer note = {
-		.text = pending->note, .needs_comma = true, .escapes_invisible = true};
+		.text = pending->log.audit, .needs_comma = true, .escapes_invisible = true};
 	const struct op_row *row = op_row(request->op);
 	struct operation operation;
 
@@ -207,12 +207,12 @@ audit_begin(struct member *member, struct pending *pending, const struct request
 		note_other(member, &note, request);
 	else if (operation_decode(request->op, request->body, &operation, NULL) == SYNOD_OK)
 		note_operation(member, &note, &operation);
-	pending->note = note.text;
-	if (member->requests.audit_bytes + pending->note.size > AUDIT_KEPT_MAX) {
+	pending->log.audit = note.text;
+	if (member->requests.audit_bytes + pending->log.audit.size > AUDIT_KEPT_MAX) {
 		member->options.audit(member->options.audit_context, NULL, 0);
-		buffer_fini(&pending->note);
+		buffer_fini(&pending->log.audit);
 	}
-	member->requests.audit_bytes += pending->note.size;
+	member->requests.audit_bytes += pending->log.audit.size;
 }
 
 /* ---- what is written ---- */
@@ -247,7 +247,7 @@ end_line(struct member *member, struct json_writer *line, const char *result, ui
 static bool
 is_only_put_off(const struct pending *pending)
 {
-	bool has_left = pending->tag != 0 || pending->slot != 0;
+	bool has_left = pending_as_write(pending).tag != 0 || pending_as_write(pending).slot != 0;
 
 	if (!pending->outcome.is_known)
 		return !has_left;
@@ -263,14 +263,14 @@ static void
 write_lines(struct member *member, const struct pending *pending)
 {
 	const struct pending_outcome *outcome = &pending->outcome;
-	const char *at = (const char *)pending->note.bytes;
-	const char *end = at + pending->note.size;
+	const char *at = (const char *)pending->log.audit.bytes;
+	const char *end = at + pending->log.audit.size;
 	struct json_writer line;
 	size_t head_size;
 
 	begin_line(member, &line, pending->client);
-	if (pending->trace.text[0] != '\0')
-		append_text(&line, "traceparent", slice_of(pending->trace.text));
+	if (pending->log.trace.text[0] != '\0')
+		append_text(&line, "traceparent", slice_of(pending->log.trace.text));
 	head_size = line.text.size;
 	while (at < end) {
 		const char *next = memchr(at, '\n', (size_t)(end - at));
@@ -290,12 +290,12 @@ write_lines(struct member *member, const struct pending *pending)
 void
 audit_end(struct member *member, struct pending *pending)
 {
-	if (pending->note.size == 0)
+	if (pending->log.audit.size == 0)
 		return;
 	if (!is_only_put_off(pending))
 		write_lines(member, pending);
-	member->requests.audit_bytes -= pending->note.size;
-	buffer_fini(&pending->note);
+	member->requests.audit_bytes -= pending->log.audit.size;
+	buffer_fini(&pending->log.audit);
 }
 
 void

@@ -21,7 +21,7 @@
 #define SERVER_MEMBER_AUDIT_H
 
 #include "server/auth/audit_line.h"
-#include "server/network/pending.h"
+#include "server/member/pending/pending.h"
 
 struct member;
 

@@ -6,7 +6,7 @@
 #include "server/member/leadership.h"
 #include "server/member/request/pending.h"
 #include "server/member/request/slow.h"
-#include "server/member/request/turns.h"
+#include "server/member/request/write.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -55,7 +55,7 @@ forwards_last(const struct member *member)
 }
 
 void
-forward_request(struct member *member, struct pending *pending, struct slice request)
+forward_request(struct member *member, struct pending *pending, struct request request)
 {
 	uint64_t leader = member->view.leader;
 	struct forwards *forwards = member->forwards;
@@ -70,7 +70,10 @@ forward_request(struct member *member, struct pending *pending, struct slice req
 	pack_array(&member->scratch, pending->identities.size > 0 ? 4 : 3);
 	pack_u64(&member->scratch, forwards->next_tag);
 	pack_u64(&member->scratch, pending->session);
-	pack_raw(&member->scratch, request);
+	if (!level_has(member->level, RULE_TRACE_CONTEXT))
+		request.trace = (struct slice){NULL, 0};
+	CHECK(request.body.size > 0);
+	request_encode(&member->scratch, &request);
 	if (pending->identities.size > 0) /* released members ignore them */
 		pack_binary(&member->scratch, pending->identities);
 	if (leader == 0 || leader == member->identity.self ||
@@ -78,8 +81,8 @@ forward_request(struct member *member, struct pending *pending, struct slice req
 		pending_fail(member, pending, SYNOD_RETRY, "no leader is known at the moment");
 		return;
 	}
-	pending->tag = forwards->next_tag++;
-	pending->target = leader;
+	pending->write.tag = forwards->next_tag++;
+	pending->write.target = leader;
 	*slot = pending;
 }
 
@@ -108,9 +111,6 @@ forward_on_request(struct member *member, uint64_t from, struct slice body)
 	pending = pending_new(member, request.xid, request.op);
 	pending->origin = from;
 	pending->origin_tag = tag;
-	buffer_append(&pending->forwarded_identities, identities.bytes, identities.size);
-	CHECK(!pending->forwarded_identities.failed);
-	pending->identities = buffer_slice(&pending->forwarded_identities);
 	pending_set_trace(pending, &request);
 	slow_begin(pending, &request);
 	pending->session = session;
@@ -123,26 +123,11 @@ forward_on_request(struct member *member, uint64_t from, struct slice body)
 		pending_fail(member, pending, SYNOD_RETRY, NULL);
 		return SYNOD_OK;
 	}
-	turns_take(member, pending, &request);
+	buffer_append(&pending->write.forwarded_identities, identities.bytes, identities.size);
+	CHECK(!pending->write.forwarded_identities.failed);
+	pending->identities = buffer_slice(&pending->write.forwarded_identities);
+	write_on_request(member, pending, &request);
 	return SYNOD_OK;
-}
-
-/* The events that the response reflects come first, if its connection has watches. */
-static void
-answer(struct member *member, struct pending *pending, struct slice packed)
-{
-	struct response response;
-
-	if (!pending->client || !pending->client->is_watching ||
-	    (PLANTED(PATH_EVENT_LATE) && pending->client->watch_requests == 0) ||
-	    response_decode(packed, &response) != SYNOD_OK) {
-		pending_answer_packed(member, pending, packed);
-		return;
-	}
-	buffer_append(&pending->response, packed.bytes, packed.size);
-	CHECK(!pending->response.failed);
-	pending->index = response.revision;
-	executor_relay(member->executor, pending);
 }
 
 int
@@ -161,11 +146,11 @@ forward_on_response(struct member *member, uint64_t from, struct slice body)
 	if (cursor.failed)
 		return SYNOD_BAD_MESSAGE;
 	slot = place_of(member->forwards, tag);
-	if (*slot && (*slot)->tag == tag && (*slot)->target == from) {
+	if (*slot && (*slot)->write.tag == tag && (*slot)->write.target == from) {
 		struct pending *pending = *slot;
 
 		*slot = NULL;
-		answer(member, pending, packed);
+		write_on_leader_response(member, pending, packed);
 	}
 	return SYNOD_OK;
 }
@@ -185,7 +170,7 @@ forward_on_link_down(struct member *member, uint64_t peer)
 	struct forwards *forwards = member->forwards;
 
 	for (uint64_t i = 0; i < forwards->slot_count; i++)
-		if (forwards->slots[i] && forwards->slots[i]->target == peer)
+		if (forwards->slots[i] && forwards->slots[i]->write.target == peer)
 			give_back(member, &forwards->slots[i], "the leader did not respond");
 }
 
@@ -195,7 +180,7 @@ forward_on_new_leader(struct member *member)
 	struct forwards *forwards = member->forwards;
 
 	for (uint64_t i = 0; i < forwards->slot_count && !PLANTED(RESULTS_OUT_OF_ORDER); i++)
-		if (forwards->slots[i] && forwards->slots[i]->target != member->view.leader)
+		if (forwards->slots[i] && forwards->slots[i]->write.target != member->view.leader)
 			give_back(member, &forwards->slots[i], "the leader changed");
 }
 

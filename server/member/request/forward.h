@@ -2,7 +2,7 @@
 #ifndef SERVER_MEMBER_REQUEST_FORWARD_H
 #define SERVER_MEMBER_REQUEST_FORWARD_H
 
-#include "server/network/pending.h"
+#include "server/member/pending/pending.h"
 
 struct member;
 
@@ -15,7 +15,7 @@ void forwards_free(struct member *member);
 /* For tests: the last forwarded request; NULL if there is none or it has been answered. */
 struct pending *forwards_last(const struct member *member);
 
-void forward_request(struct member *member, struct pending *pending, struct slice request);
+void forward_request(struct member *member, struct pending *pending, struct request request);
 int forward_on_request(struct member *member, uint64_t from, struct slice body);
 int forward_on_response(struct member *member, uint64_t from, struct slice body);
 void forward_on_link_down(struct member *member, uint64_t peer);

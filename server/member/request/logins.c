@@ -16,7 +16,7 @@
 #include "server/member/request/audit.h"
 #include "server/member/request/logins.h"
 #include "server/member/request/pending.h"
-#include "server/member/request/reads.h"
+#include "server/member/request/read_index.h"
 #include "server/member/state.h"
 #include "server/zookeeper/filter.h"
 #include "shared/base/check.h"
@@ -69,7 +69,7 @@ static void
 become(struct member *member, struct pending *pending, const char *user, const char *source)
 {
 	struct client *client = pending->client;
-	struct admission *admission = pending->admission;
+	struct admission *admission = pending->control.admission;
 
 	/* The secret may have gone while the password was looked at. */
 	if (admission_end(admission) != NULL) {
@@ -78,7 +78,7 @@ become(struct member *member, struct pending *pending, const char *user, const c
 	}
 	log_debug("a client at %s has logged in as %s", source, user);
 	client->is_logging_in = false;
-	pending->admission = NULL;
+	pending->control.admission = NULL;
 	if (!clients_become(member->clients, client, user, admission)) {
 		pending_free(member, pending);
 		return;
@@ -169,7 +169,7 @@ look_up(struct member *member, struct pending *pending, const struct request *re
 {
 	pending_set_body(member, pending, request->body.bytes, request->body.size);
 	if (member->view.leader != 0 && member->watchdog.state != READINESS_CRASH_LOOP)
-		reads_add(member, pending);
+		read_index_await(member, pending);
 	else
 		logins_look_here(member, pending);
 }
@@ -181,7 +181,7 @@ become_by_key(struct member *member, struct pending *pending, const struct opera
 	struct slice certificate;
 
 	split_origin(login->address, &certificate);
-	pending->admission = admission_by_key(slice_of(user), certificate);
+	pending->control.admission = admission_by_key(slice_of(user), certificate);
 	become(member, pending, user, source);
 }
 
@@ -327,7 +327,7 @@ logins_for_session(const struct member *member, const struct pending *pending,
 {
 	char certificate[CERTIFICATE_ID_SIZE] = "";
 
-	if (member->level >= 2 && pending->client != NULL)
+	if (level_has(member->level, RULE_CERTIFICATE_SESSIONS) && pending->client != NULL)
 		certificate_of(pending->client, certificate);
 	if (certificate[0] == '\0')
 		return pending_login(pending);
@@ -366,7 +366,8 @@ relies_on_local_state(const struct member *member, const struct client *client,
 	case OP_SESSIONS:
 	case OP_TRANSFER: return true;
 	case OP_SESSION_OPEN: /* the session would not be tied to a certificate */
-		return member->level < 2 && has_certificate(client);
+		return !level_has(member->level, RULE_CERTIFICATE_SESSIONS) &&
+		       has_certificate(client);
 	case OP_STATUS:
 	case OP_MEMBERS: return client->user[0] == '\0' && awaits_access_mode(member);
 	case OP_WATCH: return request->consistency == CONSISTENCY_LOCAL;

@@ -2,8 +2,8 @@
 #ifndef SERVER_MEMBER_LOGINS_H
 #define SERVER_MEMBER_LOGINS_H
 
+#include "server/member/pending/pending.h"
 #include "server/namespace/namespace.h"
-#include "server/network/pending.h"
 
 struct member;
 

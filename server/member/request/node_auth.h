@@ -2,7 +2,7 @@
 #ifndef SERVER_MEMBER_REQUEST_NODE_AUTH_H
 #define SERVER_MEMBER_REQUEST_NODE_AUTH_H
 
-#include "server/network/pending.h"
+#include "server/member/pending/pending.h"
 
 struct member;
 

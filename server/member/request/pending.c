@@ -5,9 +5,11 @@
 #include <string.h>
 
 #include "server/member/request/audit.h"
-#include "server/member/request/requests.h"
+#include "server/member/request/read.h"
 #include "server/member/request/slow.h"
-#include "server/member/request/turns.h"
+#include "server/member/request/watch.h"
+#include "server/member/request/write.h"
+#include "server/member/session/location.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -30,7 +32,7 @@ pending_new(struct member *member, uint64_t xid, uint8_t op)
 	pending->xid = xid;
 	pending->op = op;
 	pending->started_ms = member->now_ms;
-	pending->started_us = member->now_us;
+	pending->log.started_us = member->now_us;
 	member->requests.pending_count++;
 	return pending;
 }
@@ -39,7 +41,7 @@ pending_new(struct member *member, uint64_t xid, uint8_t op)
 static void
 count(struct member *member, const struct pending *pending)
 {
-	uint64_t end_us = pending->answered_us != 0 ? pending->answered_us : member->now_us;
+	uint64_t end_us = pending->log.answered_us != 0 ? pending->log.answered_us : member->now_us;
 	struct tally *tallies;
 
 	if (pending->client == NULL || !pending->outcome.is_known ||
@@ -48,26 +50,27 @@ count(struct member *member, const struct pending *pending)
 	tallies = pending->client->is_zookeeper ? member->options.tallies->zookeeper
 	                                        : member->options.tallies->native;
 	tally_add(&tallies[pending->op], (unsigned)pending->outcome.error,
-	          end_us > pending->started_us ? end_us - pending->started_us : 0);
+	          end_us > pending->log.started_us ? end_us - pending->log.started_us : 0);
 }
 
 void
 pending_free(struct member *member, struct pending *pending)
 {
-	pending_started(pending);
 	count(member, pending);
 	slow_end(member, pending);
-	turns_done(member, pending);
 	audit_end(member, pending);
-	requests_settle(member, pending);
+	location_settle(pending);
+	switch (pending_kind(pending)) {
+	case PENDING_WRITE: write_on_finished(member, pending); break;
+	case PENDING_READ: read_on_finished(member, pending); break;
+	case PENDING_WATCH: watch_on_finished(pending); break;
+	case PENDING_CONTROL: admission_release(pending->control.admission); break;
+	}
 	free(pending_take_body(member, pending));
 	if (pending->client)
 		clients_done(member->clients, pending->client);
 	connection_release(pending->connection);
-	entry_release(pending->entry);
 	buffer_fini(&pending->response);
-	buffer_fini(&pending->forwarded_identities);
-	admission_release(pending->admission);
 	member->requests.pending_count--;
 	if (member->requests.pool_count == POOL_MAX) {
 		free(pending);
@@ -124,8 +127,8 @@ pending_take_body(struct member *member, struct pending *pending)
 void
 pending_set_trace(struct pending *pending, struct request *request)
 {
-	trace_read(request->trace, &pending->trace);
-	request->trace = slice_of(pending->trace.text);
+	trace_read(request->trace, &pending->log.trace);
+	request->trace = slice_of(pending->log.trace.text);
 }
 
 /* Bind CLIENT to the session in RESULT: [session, timeout_ms, last seq applied].  Its keepalives

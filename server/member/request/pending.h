@@ -2,7 +2,7 @@
 #ifndef SERVER_MEMBER_REQUEST_PENDING_H
 #define SERVER_MEMBER_REQUEST_PENDING_H
 
-#include "server/network/pending.h"
+#include "server/member/pending/pending.h"
 
 struct member;
 

@@ -2,8 +2,8 @@
 #ifndef SERVER_MEMBER_REQUEST_REJOINS_H
 #define SERVER_MEMBER_REQUEST_REJOINS_H
 
+#include "server/member/pending/pending.h"
 #include "server/network/client/clients.h"
-#include "server/network/pending.h"
 
 /* A member is replaced only after this long without a link to the leader and the member asked. */
 #define REJOINS_ABSENT_MS 3000

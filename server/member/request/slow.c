@@ -26,9 +26,9 @@ slow_begin(struct pending *pending, const struct request *request)
 	path = cursor_string(&cursor);
 	if (cursor.failed || path.size == 0)
 		return;
-	if (path.size >= sizeof pending->subject)
-		path.size = sizeof pending->subject - 1;
-	memcpy(pending->subject, path.bytes, path.size);
+	if (path.size >= sizeof pending->log.subject)
+		path.size = sizeof pending->log.subject - 1;
+	memcpy(pending->log.subject, path.bytes, path.size);
 }
 
 void
@@ -68,20 +68,21 @@ static void
 write_stages(const struct member *member, const struct pending *pending, uint64_t end_us,
              char *text, size_t size)
 {
-	uint64_t synced_us =
-		pending->slot != 0 ? durable_us(&member->requests.slow, pending->slot) : 0;
-	uint64_t begun_us = pending->proposed_us != 0 ? pending->proposed_us : pending->started_us;
+	uint64_t slot = pending_as_write(pending).slot;
+	uint64_t synced_us = slot != 0 ? durable_us(&member->requests.slow, slot) : 0;
+	uint64_t begun_us =
+		pending->log.proposed_us != 0 ? pending->log.proposed_us : pending->log.started_us;
 
-	if (synced_us < begun_us || synced_us > pending->chosen_us)
+	if (synced_us < begun_us || synced_us > pending->log.chosen_us)
 		synced_us = 0;
 	text[0] = '\0';
-	if (pending->proposed_us != 0)
-		append_stage(text, size, "turn", pending->started_us, pending->proposed_us);
+	if (pending->log.proposed_us != 0)
+		append_stage(text, size, "turn", pending->log.started_us, pending->log.proposed_us);
 	append_stage(text, size, "journal", synced_us != 0 ? begun_us : 0, synced_us);
 	append_stage(text, size, "quorum", synced_us != 0 ? synced_us : begun_us,
-	             pending->chosen_us);
-	append_stage(text, size, "apply", pending->chosen_us, pending->applied_us);
-	append_stage(text, size, "answer", pending->applied_us, end_us);
+	             pending->log.chosen_us);
+	append_stage(text, size, "apply", pending->log.chosen_us, pending->log.applied_us);
+	append_stage(text, size, "answer", pending->log.applied_us, end_us);
 }
 
 static const char *
@@ -97,12 +98,12 @@ slow_end(struct member *member, const struct pending *pending)
 {
 	struct slow *slow = &member->requests.slow;
 	const struct client *client = pending->client;
-	uint64_t end_us = pending->answered_us != 0 ? pending->answered_us : member->now_us;
+	uint64_t end_us = pending->log.answered_us != 0 ? pending->log.answered_us : member->now_us;
 	uint64_t limit_us = member->options.slow_request_ms * UINT64_C(1000);
 	char stages[200], more[60] = "", from[MEMBER_ADDRESS_MAX + 1];
 
 	if (limit_us == 0 || !pending->outcome.is_known || pending->connection == NULL ||
-	    end_us < pending->started_us + limit_us)
+	    end_us < pending->log.started_us + limit_us)
 		return;
 	if (slow->logged_us != 0 && member->now_us < slow->logged_us + QUIET_US) {
 		slow->left_out++;
@@ -115,11 +116,13 @@ slow_end(struct member *member, const struct pending *pending)
 	                                               sizeof from);
 	log_warning("slow request: %s%s%s took %" PRIu64 " ms result=%s session=%" PRIu64
 	            " user=%s from=%s%s%s%s%s%s%s",
-	            op_name(pending->op), pending->subject[0] ? " " : "", pending->subject,
-	            (end_us - pending->started_us) / 1000, error_name(pending->outcome.error),
+	            op_name(pending->op), pending->log.subject[0] ? " " : "", pending->log.subject,
+	            (end_us - pending->log.started_us) / 1000, error_name(pending->outcome.error),
 	            pending->session, client != NULL && client->user[0] ? client->user : "-", from,
-	            protocol_note(client), stages, pending->target != 0 ? " forwarded=yes" : "",
-	            pending->trace.text[0] ? " traceparent=" : "", pending->trace.text, more);
+	            protocol_note(client), stages,
+	            pending_as_write(pending).target != 0 ? " forwarded=yes" : "",
+	            pending->log.trace.text[0] ? " traceparent=" : "", pending->log.trace.text,
+	            more);
 	slow->logged_us = member->now_us;
 	slow->left_out = 0;
 }

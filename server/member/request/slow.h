@@ -12,7 +12,7 @@
 #ifndef SERVER_MEMBER_SLOW_H
 #define SERVER_MEMBER_SLOW_H
 
-#include "server/network/pending.h"
+#include "server/member/pending/pending.h"
 
 struct member;
 

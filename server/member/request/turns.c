@@ -26,10 +26,8 @@
 
 #include "server/member/leadership.h"
 #include "server/member/request/pending.h"
-#include "server/member/request/requests.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
-#include "shared/base/error.h"
 #include "shared/base/hash_map.h"
 #include "shared/base/planted.h"
 #include "shared/net/window.h"
@@ -157,18 +155,8 @@ leave_ring(struct turns *turns, struct flow *flow)
 /* ---- waiting ---- */
 
 static void
-wait_for_turn(struct member *member, struct flow *flow, struct pending *pending,
-              const struct request *request)
+wait_for_turn(struct member *member, struct flow *flow, struct pending *pending)
 {
-	if (flow->waiting_bytes + pending->cost > TURNS_WAITING_MAX) {
-		pending_fail(member, pending, SYNOD_BUSY,
-		             "this session has too many queued writes");
-		return;
-	}
-	buffer_clear(&member->scratch);
-	request_encode(&member->scratch, request);
-	CHECK(!member->scratch.failed);
-	pending_set_body(member, pending, member->scratch.bytes, member->scratch.size);
 	if (!flow->first) {
 		flow->credit = 0;
 		enter_ring(member->turns, flow);
@@ -176,7 +164,7 @@ wait_for_turn(struct member *member, struct flow *flow, struct pending *pending,
 	pending->next = NULL;
 	*flow->end = pending;
 	flow->end = &pending->next;
-	flow->waiting_bytes += pending->cost;
+	flow->waiting_bytes += pending->write.turn.cost;
 }
 
 /* The first write of those whose turn it is. */
@@ -186,8 +174,9 @@ take_first(struct turns *turns)
 	struct flow *flow = turns->first;
 	struct pending *pending = flow->first;
 
-	flow->credit -= flow->credit < pending->cost ? flow->credit : pending->cost;
-	flow->waiting_bytes -= pending->cost;
+	flow->credit -=
+		flow->credit < pending->write.turn.cost ? flow->credit : pending->write.turn.cost;
+	flow->waiting_bytes -= pending->write.turn.cost;
 	flow->first = pending->next;
 	if (!flow->first) {
 		flow->end = &flow->first;
@@ -200,7 +189,8 @@ take_first(struct turns *turns)
 static void
 find_next(struct turns *turns)
 {
-	while (turns->first->credit < turns->first->first->cost && !PLANTED(TURNS_WITHOUT_SHARES)) {
+	while (turns->first->credit < turns->first->first->write.turn.cost &&
+	       !PLANTED(TURNS_WITHOUT_SHARES)) {
 		turns->first->credit += QUANTUM;
 		turns->first = turns->first->next;
 	}
@@ -253,15 +243,16 @@ begin(struct member *member, struct pending *pending)
 {
 	struct turns *turns = member->turns;
 
-	pending->is_in_turn = !has_share(member, pending->flow, pending->cost);
-	if (pending->is_in_turn)
-		turns->in_turn += pending->cost;
+	pending->write.turn.exceeds_share =
+		!has_share(member, pending->write.turn.flow, pending->write.turn.cost);
+	if (pending->write.turn.exceeds_share)
+		turns->in_turn += pending->write.turn.cost;
 
-	pending->begun_us = member->now_us;
-	pending->is_under_way = true;
-	pending->flow->has_had_more |= pending->flow->under_way > 0;
-	pending->flow->under_way += pending->cost;
-	turns->under_way += pending->cost;
+	pending->write.turn.begun_us = member->now_us;
+	pending->write.turn.is_in_flight = true;
+	pending->write.turn.flow->has_had_more |= pending->write.turn.flow->under_way > 0;
+	pending->write.turn.flow->under_way += pending->write.turn.cost;
+	turns->under_way += pending->write.turn.cost;
 }
 
 static bool
@@ -272,54 +263,41 @@ may_begin(const struct member *member, const struct flow *flow, size_t cost)
 	return has_share(member, flow, cost) || (!member->turns->first && has_room(member));
 }
 
-void
-turns_take(struct member *member, struct pending *pending, struct request *request)
+enum turn
+turns_take(struct member *member, struct pending *pending, size_t size)
 {
 	struct flow *flow = flow_of(member->turns, pending);
 
-	pending->flow = flow;
-	pending->cost = request->body.size + WRITE_COST;
-	if (flow->under_way + flow->waiting_bytes + pending->cost > MUCH)
+	pending->write.turn.flow = flow;
+	pending->write.turn.cost = size + WRITE_COST;
+	if (flow->under_way + flow->waiting_bytes + pending->write.turn.cost > MUCH)
 		member->turns->much_ms = member->now_ms + MUCH_MS;
-	if (!may_begin(member, flow, pending->cost)) {
-		wait_for_turn(member, flow, pending, request);
-		return;
+	if (may_begin(member, flow, pending->write.turn.cost)) {
+		begin(member, pending);
+		return TURN_NOW;
 	}
-	begin(member, pending);
-	requests_carry_out(member, pending, request);
+	if (flow->waiting_bytes + pending->write.turn.cost > TURNS_WAITING_MAX)
+		return TURN_REFUSED;
+	wait_for_turn(member, flow, pending);
+	return TURN_QUEUED;
 }
 
-static void
-carry_out(struct member *member, struct pending *pending)
-{
-	uint8_t *packed = pending->body;
-	struct slice bytes = {packed, pending->body_size};
-	struct request request;
-
-	begin(member, pending);
-	if (pending->client && pending->client->is_gone) {
-		pending_free(member, pending);
-		return;
-	}
-	pending_take_body(member, pending);
-	CHECK(request_decode(bytes, &request) == SYNOD_OK);
-	requests_carry_out(member, pending, &request);
-	free(packed);
-}
-
-void
+struct pending *
 turns_next(struct member *member)
 {
 	struct turns *turns = member->turns;
+	struct pending *pending;
 
-	while (turns->first) {
-		if (!has_share(member, turns->first, turns->first->first->cost)) {
-			if (!has_room(member))
-				return;
-			find_next(turns);
-		}
-		carry_out(member, take_first(turns));
+	if (!turns->first)
+		return NULL;
+	if (!has_share(member, turns->first, turns->first->first->write.turn.cost)) {
+		if (!has_room(member))
+			return NULL;
+		find_next(turns);
 	}
+	pending = take_first(turns);
+	begin(member, pending);
+	return pending;
 }
 
 /* The quickest of the last seconds has waited for little. */
@@ -339,14 +317,15 @@ usual_ms(struct turns *turns, uint64_t now_ms, uint64_t took_ms)
 static void
 learn_limit(struct turns *turns, uint64_t now_ms, const struct pending *pending)
 {
-	uint64_t took_ms = now_ms - pending->begun_us / 1000;
+	uint64_t took_ms = now_ms - pending->write.turn.begun_us / 1000;
 	uint64_t usual = usual_ms(turns, now_ms, took_ms);
 
 	if (took_ms <= TAKES_MS || took_ms <= 2 * usual) {
-		turns->limit += pending->cost / 8;
+		turns->limit += pending->write.turn.cost / 8;
 		if (turns->limit > TURNS_UNDER_WAY_MAX)
 			turns->limit = TURNS_UNDER_WAY_MAX;
-	} else if (pending->begun_us / 1000 >= turns->lowered_ms) { /* it knows of the last time */
+	} else if (pending->write.turn.begun_us / 1000 >=
+	           turns->lowered_ms) { /* it knows of the last time */
 		turns->limit /= 2;
 		if (turns->limit < TURNS_UNDER_WAY_MIN)
 			turns->limit = TURNS_UNDER_WAY_MIN;
@@ -360,10 +339,10 @@ learn_choosing(struct turns *turns, const struct pending *pending)
 {
 	uint64_t step_us = turns->choosing_us / 64 + 1;
 
-	if (pending->proposed_us == 0 || pending->chosen_us < pending->proposed_us ||
-	    pending->cost > LITTLE)
+	if (pending->log.proposed_us == 0 || pending->log.chosen_us < pending->log.proposed_us ||
+	    pending->write.turn.cost > LITTLE)
 		return;
-	if (pending->chosen_us - pending->proposed_us >= turns->choosing_us)
+	if (pending->log.chosen_us - pending->log.proposed_us >= turns->choosing_us)
 		turns->choosing_us += step_us;
 	else
 		turns->choosing_us -=
@@ -374,16 +353,16 @@ static void
 end(struct member *member, struct pending *pending)
 {
 	struct turns *turns = member->turns;
-	struct flow *flow = pending->flow;
+	struct flow *flow = pending->write.turn.flow;
 
 	learn_limit(turns, member->now_ms, pending);
 	learn_choosing(turns, pending);
-	window_note(&turns->window, pending->cost, pending->begun_us, member->now_us,
-	            turns->path_us);
-	flow->under_way -= pending->cost;
-	turns->under_way -= pending->cost;
-	if (pending->is_in_turn)
-		turns->in_turn -= pending->cost;
+	window_note(&turns->window, pending->write.turn.cost, pending->write.turn.begun_us,
+	            member->now_us, turns->path_us);
+	flow->under_way -= pending->write.turn.cost;
+	turns->under_way -= pending->write.turn.cost;
+	if (pending->write.turn.exceeds_share)
+		turns->in_turn -= pending->write.turn.cost;
 	if (flow->under_way == 0 && !flow->first && !flow->has_had_more &&
 	    op_class(pending->op) == OP_CLASS_WRITE)
 		turns->little_ms = member->now_ms + LITTLE_MS;
@@ -393,14 +372,14 @@ void
 turns_done(struct member *member, struct pending *pending)
 {
 	struct turns *turns = member->turns;
-	struct flow *flow = pending->flow;
+	struct flow *flow = pending->write.turn.flow;
 
 	if (!flow)
 		return;
-	if (pending->is_under_way)
+	if (pending->write.turn.is_in_flight)
 		end(member, pending);
 	/* It has its share again, whoever's turn it is. */
-	if (flow->first && has_share(member, flow, flow->first->cost)) {
+	if (flow->first && has_share(member, flow, flow->first->write.turn.cost)) {
 		leave_ring(turns, flow);
 		enter_ring(turns, flow);
 		turns->first = flow;

@@ -2,7 +2,7 @@
 #ifndef SERVER_MEMBER_REQUEST_TURNS_H
 #define SERVER_MEMBER_REQUEST_TURNS_H
 
-#include "server/network/pending.h"
+#include "server/member/pending/pending.h"
 
 struct member;
 
@@ -28,13 +28,19 @@ size_t turns_limit(const struct member *member); /* of the bytes in flight, at p
 /* Set the time that a write spends on the network between members; 0 on a local network. */
 void turns_set_distance(struct member *member, uint64_t path_us);
 
-/* Start a write from a client or another member now, or queue it. */
-void turns_take(struct member *member, struct pending *pending, struct request *request);
+enum turn {
+	TURN_NOW,    /* the write counts as in flight, and the caller starts it */
+	TURN_QUEUED, /* turns_next() will return it */
+	TURN_REFUSED /* past TURNS_WAITING_MAX */
+};
 
-/* Start as many queued writes as the limit allows. */
-void turns_next(struct member *member);
+/* Schedule a write whose body has SIZE bytes. */
+enum turn turns_take(struct member *member, struct pending *pending, size_t size);
 
-/* Called by pending_free(). */
+/* Return a queued write that may start now, or NULL. */
+struct pending *turns_next(struct member *member);
+
+/* Call before a write is freed. */
 void turns_done(struct member *member, struct pending *pending);
 
 #endif

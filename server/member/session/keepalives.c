@@ -28,7 +28,7 @@
 #include "server/base/log.h"
 #include "server/executor/lease_guard.h"
 #include "server/member/leadership.h"
-#include "server/member/request/reads.h"
+#include "server/member/request/read_index.h"
 #include "server/member/state.h"
 #include "server/network/client/progress.h"
 #include "shared/base/array.h"
@@ -479,7 +479,7 @@ confirm(struct member *member, struct keepalive_batch *batch)
 	if (PLANTED(KEEPALIVE_UNCONFIRMED))
 		keepalives_on_confirmed(member, batch, SYNOD_OK);
 	else
-		reads_ask_for(member, batch);
+		read_index_ask_for(member, batch);
 }
 
 static void

@@ -4,7 +4,7 @@
 #include "server/executor/lease_guard.h"
 #include "server/member/request/origin.h"
 #include "server/member/request/pending.h"
-#include "server/member/request/turns.h"
+#include "server/member/request/write.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -63,19 +63,19 @@ location_on_keepalive(struct member *member, struct client *client)
 	pending->client = client;
 	pending->connection = connection_retain(client->connection);
 	pending->session = client->session;
-	turns_take(member, pending, &request);
+	write_on_request(member, pending, &request);
 }
 
 void
 location_settle(const struct pending *pending)
 {
 	struct client *client = pending->client;
-	bool is_done = pending->outcome.is_known && pending->outcome.error == SYNOD_OK;
+	bool is_done = pending_has_succeeded(pending);
 
 	if (client == NULL)
 		return;
 	if (pending->op == OP_SESSION_ATTACH && is_done)
-		client->has_moved = pending->has_moved;
+		client->has_moved = pending->control.has_moved;
 	if (pending->op != OP_SESSION_LOCATE || !pending->is_silent)
 		return;
 	client->is_locating = false;

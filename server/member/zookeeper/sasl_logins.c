@@ -8,7 +8,7 @@
 #include "server/auth/sasl/exchange.h"
 #include "server/member/request/audit.h"
 #include "server/member/request/pending.h"
-#include "server/member/request/reads.h"
+#include "server/member/request/read_index.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/listener.h"
 #include "shared/base/check.h"
@@ -138,7 +138,7 @@ look_up_user(struct member *member, struct pending *pending, const struct login 
 	free(pending_take_body(member, pending));
 	pending_set_body(member, pending, user, strlen(user));
 	pending->consistency = CONSISTENCY_LINEARIZABLE;
-	reads_add(member, pending);
+	read_index_await(member, pending);
 }
 
 static void
@@ -253,7 +253,7 @@ complete(struct member *member, struct pending *pending, struct login *login)
 		pending_fail(member, pending, SYNOD_UNSUPPORTED, why);
 		return;
 	}
-	why = admission_end(pending->admission);
+	why = admission_end(pending->control.admission);
 	if (why == NULL)
 		why = add_identities(member, client, proven);
 	snprintf(text, sizeof text, "%s as %s%s%s", sasl_mechanism_name(proven->mechanism),
@@ -262,7 +262,7 @@ complete(struct member *member, struct pending *pending, struct login *login)
 		deny(member, pending, login, proven->name, text);
 	} else if (proven->user[0] != '\0' &&
 	           !clients_become(member->clients, client, proven->user,
-	                           admission_retain(pending->admission))) {
+	                           admission_retain(pending->control.admission))) {
 		pending_free(member, pending);
 	} else {
 		login->state = LOGIN_COMPLETE;

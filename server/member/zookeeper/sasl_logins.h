@@ -13,7 +13,7 @@
 #ifndef SERVER_MEMBER_ZOOKEEPER_SASL_LOGINS_H
 #define SERVER_MEMBER_ZOOKEEPER_SASL_LOGINS_H
 
-#include "server/network/pending.h"
+#include "server/member/pending/pending.h"
 
 #define SASL_LOGINS_ITEM_STEPPED 0x610
 

@@ -376,7 +376,7 @@ read_node(struct fixture *fixture, const char *path, uint64_t xid, uint64_t inde
 	operation_encode(&body, &operation, NULL);
 	pending->body = body.bytes;
 	pending->body_size = body.size;
-	pending->index = index;
+	pending->wait.revision = index;
 	executor_read(fixture->executor, pending);
 }
 
@@ -833,8 +833,8 @@ read_ordered(struct fixture *fixture, struct client *client, uint64_t xid, uint6
 	pending->body = body.bytes;
 	pending->body_size = body.size;
 	pending->client = client;
-	pending->is_ordered = true;
-	pending->after_seq = after_seq;
+	pending->read.is_ordered = true;
+	pending->read.after_seq = after_seq;
 	executor_read(fixture->executor, pending);
 }
 
@@ -1276,7 +1276,7 @@ an_answer_from_the_leader_waits_until_its_event_was_told_here(void **state)
 	ask_watch(fixture, &fixture->sink, 1, "/a", 0, 5);
 	response_encode_head(&pending->response, 9, SYNOD_OK, 3, 0);
 	pack_nil(&pending->response);
-	pending->index = 3;
+	pending->wait.revision = 3;
 	executor_relay(fixture->executor, pending);
 	feed_put(fixture, "/a", "1", NULL);
 	run(fixture);
@@ -1301,7 +1301,7 @@ a_relayed_answer_that_waits_too_long_is_given_back(void **state)
 	(void)state;
 	response_encode_head(&pending->response, 9, SYNOD_OK, 3, 0);
 	pack_nil(&pending->response);
-	pending->index = 3;
+	pending->wait.revision = 3;
 	executor_relay(fixture->executor, pending);
 	tick_after(fixture, 5000);
 	assert_int_equal(answered(fixture, 9).error, SYNOD_RETRY);
@@ -1316,7 +1316,7 @@ a_watch_from_the_future_of_this_member_waits_for_its_index(void **state)
 
 	(void)state;
 	feed_open(fixture, NULL);
-	ask_watch(fixture, &fixture->sink, 1, "/a", 3, 5)->index = 2;
+	ask_watch(fixture, &fixture->sink, 1, "/a", 3, 5)->wait.revision = 2;
 	run(fixture);
 	assert_nothing_answered(fixture);
 	feed_put(fixture, "/a", "1", NULL);
@@ -1337,7 +1337,7 @@ a_connection_that_is_gone_is_told_nothing_more(void **state)
 	struct pending *late = ask_watch(fixture, &fixture->sink, 2, "/a", 0, 6);
 
 	(void)state;
-	late->index = 3;
+	late->wait.revision = 3;
 	feed_open(fixture, NULL);
 	ask_watch(fixture, &fixture->sink, 1, "/a", 0, 5);
 	run(fixture);

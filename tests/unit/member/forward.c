@@ -107,7 +107,7 @@ a_request_that_is_never_answered_is_given_back_after_a_while(void **state)
 	xid = caller_write(&caller, OP_PUT, "/a", "x");
 	assert_true(stage_run_until(stage, 1000, has_forwarded, follower));
 	/* As if under another number: the answer that comes is not taken for this one's. */
-	forwards_last(follower)->tag++;
+	forwards_last(follower)->write.tag++;
 	assert_null(caller_await(&caller, xid, FORWARD_WAIT_MAX_MS - 100));
 	assert_int_equal(caller_result(&caller, xid), SYNOD_RETRY);
 	assert_int_equal(follower->requests.pending_count, 0);
@@ -131,7 +131,7 @@ a_request_is_given_back_as_soon_as_another_leads(void **state)
 	caller_open_session(&caller, TIMEOUT_MS);
 	xid = caller_write(&caller, OP_PUT, "/a", "x");
 	assert_true(stage_run_until(stage, 1000, has_forwarded, follower));
-	forwards_last(follower)->tag++; /* the answer will be lost */
+	forwards_last(follower)->write.tag++; /* the answer will be lost */
 	stage_run(stage, 100);
 	member_step(stage->members[0].member, &hand_over);
 	told = caller_await(&caller, xid, FORWARD_WAIT_MAX_MS / 2);

@@ -15,6 +15,7 @@
 
 #include "server/base/log.h"
 #include "server/member/levels.h"
+#include "server/member/request/admission.h"
 #include "shared/base/error.h"
 #include "tests/support/stage.h"
 
@@ -60,7 +61,7 @@ leader_admits(struct member *leader, uint8_t op)
 	const struct request request = {.op = op, .body = slice_of("\x90")}; /* an empty array */
 
 	return op_is_logged(op) && (row->word == NULL || (row->traits & OP_ALONE) != 0) &&
-	       levels_check(leader, &request) == SYNOD_OK;
+	       admit_write(leader, &request, &(int){0}) == SYNOD_OK;
 }
 
 static void

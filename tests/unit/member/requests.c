@@ -10,7 +10,7 @@
 
 #include "server/base/log.h"
 #include "server/member/levels.h"
-#include "server/member/request/requests.h"
+#include "server/member/request/admission.h"
 #include "server/namespace/level.h"
 #include "shared/base/error.h"
 #include "shared/protocol/check_nodes.h"
@@ -128,9 +128,11 @@ a_lock_is_taken_for_a_lease_once_all_members_know_how(void **state)
 	level = member->level;
 	/* While the level is about to be applied, the request is only put off. */
 	member->level = 0;
-	assert_int_equal(levels_check(member, &(struct request){.op = OP_ACQUIRE,
-	                                                        .body = buffer_slice(&body)}),
-	                 SYNOD_RETRY);
+	assert_int_equal(
+		admit_write(member,
+	                    &(struct request){.op = OP_ACQUIRE, .body = buffer_slice(&body)},
+	                    &(int){0}),
+		SYNOD_RETRY);
 	member->level = level;
 	/* A member that is away holds the level back. */
 	stage_stop(stage, 2);
@@ -448,7 +450,8 @@ static void
 checkers_may_write_only_from_level_2(void **state)
 {
 	const struct operation put = {.op = OP_PUT, .path = slice_of(CHECKERS_PATH "/a")};
-	static struct member member;
+	struct stage *stage = stage_new(1);
+	struct member *leader = stage->members[0].member;
 	struct buffer body = BUFFER_EMPTY, txn = BUFFER_EMPTY;
 
 	(void)state;
@@ -459,14 +462,20 @@ checkers_may_write_only_from_level_2(void **state)
 	pack_array(&txn, 2);
 	pack_u64(&txn, OP_PUT);
 	pack_raw(&txn, buffer_slice(&body));
-	for (member.level = 0; member.level <= LEVEL_NEWEST; member.level++) {
+	stage_run(stage, 10000);
+	levels_on_hold(leader, true);
+	for (unsigned level = 0; level <= LEVEL_NEWEST; level++) {
 		const struct request alone = {.op = OP_PUT, .body = buffer_slice(&body)};
 		const struct request inside = {.op = OP_TXN, .body = buffer_slice(&txn)};
-		int expected = member.level < 2 ? SYNOD_RESERVED : SYNOD_OK;
+		int expected = level < 2 ? SYNOD_RESERVED : SYNOD_OK, refusal;
 
-		assert_int_equal(requests_check_write(&member, &alone), expected);
-		assert_int_equal(requests_check_write(&member, &inside), expected);
+		leader->level = level;
+		assert_int_equal(admit_write(leader, &alone, &refusal), SYNOD_OK);
+		assert_int_equal(refusal, expected);
+		assert_int_equal(admit_write(leader, &inside, &refusal), SYNOD_OK);
+		assert_int_equal(refusal, expected);
 	}
+	stage_free(stage);
 	buffer_fini(&body);
 	buffer_fini(&txn);
 }

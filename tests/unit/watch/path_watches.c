@@ -15,8 +15,8 @@ execute_body(struct bench *bench, unsigned peer, struct buffer *body, bool sets_
 	struct cursor cursor;
 	int error;
 
-	pending.sets_watch = sets_watch;
-	pending.watch_shares = PATH_WATCH_ENTRIES_MAX;
+	pending.read.sets_watch = sets_watch;
+	pending.read.watch_shares = PATH_WATCH_ENTRIES_MAX;
 	buffer_clear(&bench->result);
 	assert_int_equal(path_watches_request(paths_of(bench), bench->fixture.namespace, &pending,
 	                                      &error, &bench->result),
@@ -57,7 +57,7 @@ read_watching(struct bench *bench, uint8_t op, const char *path)
 
 	operation_encode(&body, &operation, NULL);
 	pending = pending_of(&bench->peers[0], op, &body);
-	pending.watch_shares = 1;
+	pending.read.watch_shares = 1;
 	error = read_operation(&bench->fixture, &operation, NULL);
 	path_watches_after_read(paths_of(bench), bench->fixture.namespace, &pending, &error,
 	                        &bench->fixture.result);

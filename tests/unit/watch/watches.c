@@ -490,8 +490,8 @@ write_released(struct hall *hall)
 		struct pending *next = pending->next;
 
 		if (!pending->is_overdue) /* BUSY reflects no event */
-			pending_answer(pending, SYNOD_OK, pending->index, 0, (struct slice){0},
-			               &scratch);
+			pending_answer(pending, SYNOD_OK, pending->wait.revision, 0,
+			               (struct slice){0}, &scratch);
 		flusher_touch(&hall->flusher, pending->connection);
 		free(pending);
 		pending = next;

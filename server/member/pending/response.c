@@ -1,14 +1,14 @@
 /* Writing the answer to a request, for whoever holds it. */
-#include "server/network/pending.h"
+#include "server/member/pending/pending.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
 void
 pending_started(struct pending *pending)
 {
-	if (pending->is_starting)
+	if (pending->watch.is_starting)
 		atomic_fetch_sub(&pending->client->starting, 1);
-	pending->is_starting = false;
+	pending->watch.is_starting = false;
 }
 
 /* The start of the frame that carries an answer: to a client, or to the member that forwarded it.
