@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "server/health/target.h"
 #include "shared/base/check.h"
 #include "shared/base/text.h"

@@ -6,7 +6,7 @@
 
 #include "server/agent/forward/upstreams.h"
 #include "server/agent/registry/state.h"
-#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "server/gateway/consul/filter/filter.h"
 #include "server/gateway/consul/self.h"
 #include "shared/base/json_writer.h"

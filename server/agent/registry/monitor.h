@@ -2,7 +2,7 @@
 #ifndef SERVER_AGENT_REGISTRY_MONITOR_H
 #define SERVER_AGENT_REGISTRY_MONITOR_H
 
-#include "server/gateway/consul/agent/definition.h"
+#include "server/gateway/consul/definition/definition.h"
 #include "server/health/probe.h"
 #include "shared/base/deadlines.h"
 

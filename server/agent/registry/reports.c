@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "server/agent/registry/state.h"
-#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "server/gateway/consul/filter/filter.h"
 #include "server/gateway/http/json.h"
 

@@ -11,7 +11,7 @@
 
 #include "server/agent/registry/state.h"
 #include "server/base/log.h"
-#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "server/gateway/consul/filter/filter.h"
 #include "server/gateway/http/json.h"
 #include "shared/base/check.h"

@@ -28,7 +28,7 @@
 #include "server/agent/forward/upstreams.h"
 #include "server/agent/registry/state.h"
 #include "server/base/log.h"
-#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 #include "shared/base/text.h"

@@ -8,7 +8,7 @@
 #include "server/agent/registry/state.h"
 #include "server/base/interfaces.h"
 #include "server/base/log.h"
-#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "shared/base/check.h"
 
 #define RETRY_MS          1000

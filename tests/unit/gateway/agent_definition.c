@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "server/gateway/consul/agent/definition.h"
+#include "server/gateway/consul/definition/definition.h"
 #include "server/gateway/consul/legacy/record.h"
 
 static cJSON *json;

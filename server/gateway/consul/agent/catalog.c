@@ -3,9 +3,9 @@
 #include <strings.h>
 
 #include "server/gateway/catalog/members.h"
-#include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/agent/steps.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "shared/base/error.h"
 #include "shared/net/naming.h"

@@ -1,8 +1,8 @@
 /* /v1/agent/check: registers and deregisters checks, and takes their reports. */
-#include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/agent/steps.h"
 #include "server/gateway/consul/agent/supersession.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "shared/base/error.h"
 

@@ -6,8 +6,8 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "server/gateway/consul/agent/definition.h"
 #include "server/gateway/consul/consul.h"
+#include "server/gateway/consul/definition/definition.h"
 #include "server/health/address_rules.h"
 #include "shared/net/naming.h"
 

@@ -7,9 +7,9 @@
 
 #include "client/record/record.h"
 #include "server/gateway/catalog/hosts.h"
-#include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/agent/steps.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "server/health/machine_record.h"
 #include "shared/net/wildcard.h"
 

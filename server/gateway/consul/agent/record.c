@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "client/record/record.h"
-#include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/consul.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "server/health/admission.h"
 #include "server/health/machine_record.h"
 #include "shared/base/check.h"

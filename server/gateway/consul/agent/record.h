@@ -8,7 +8,7 @@
 
 #include "client/record/instance_record.h"
 #include "server/gateway/consul/agent/client.h"
-#include "server/gateway/consul/agent/definition.h"
+#include "server/gateway/consul/definition/definition.h"
 #include "server/gateway/consul_format/record_format.h"
 
 /* See supersession.h. */

@@ -9,9 +9,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/agent/join.h"
 #include "server/gateway/consul/agent/steps.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "server/health/admission.h"
 #include "server/health/machine_record.h"
 #include "shared/base/check.h"

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/agent/txn_operations.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "server/gateway/consul/kv/txn.h"
 #include "server/gateway/http/json.h"
 #include "shared/base/check.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/catalog/json.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "shared/base/check.h"
 
 #define FAILED 409

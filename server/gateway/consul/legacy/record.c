@@ -8,7 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "server/gateway/consul/agent/definition.h"
+#include "server/gateway/consul/definition/definition.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "shared/base/error.h"
 #include "shared/base/utf8.h"

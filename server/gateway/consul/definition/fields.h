@@ -4,10 +4,10 @@
  * The first error is kept, and a field with an error reads as absent.  So a parser reads all its
  * fields and tests error->status once.  Null is the same as absent.
  */
-#ifndef SERVER_GATEWAY_CONSUL_AGENT_FIELDS_H
-#define SERVER_GATEWAY_CONSUL_AGENT_FIELDS_H
+#ifndef SERVER_GATEWAY_CONSUL_DEFINITION_FIELDS_H
+#define SERVER_GATEWAY_CONSUL_DEFINITION_FIELDS_H
 
-#include "server/gateway/consul/agent/definition.h"
+#include "server/gateway/consul/definition/definition.h"
 #include "server/gateway/consul_format/values.h"
 
 /* Record an error, unless there is one already.  Returns false. */

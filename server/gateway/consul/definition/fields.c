@@ -1,5 +1,5 @@
 /* Typed access to the fields of a definition. */
-#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/definition/fields.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client/record/record.h"
-#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
 #include "shared/net/wildcard.h"

@@ -5,8 +5,8 @@
  * Consul does not know is ignored, as release 0.2.0 did.  One that asks for a feature that members
  * lack is refused.  The results point into the JSON that was parsed.
  */
-#ifndef SERVER_GATEWAY_CONSUL_AGENT_DEFINITION_H
-#define SERVER_GATEWAY_CONSUL_AGENT_DEFINITION_H
+#ifndef SERVER_GATEWAY_CONSUL_DEFINITION_DEFINITION_H
+#define SERVER_GATEWAY_CONSUL_DEFINITION_DEFINITION_H
 
 #include <cjson/cJSON.h>
 

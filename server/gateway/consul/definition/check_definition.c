@@ -8,8 +8,8 @@
 #include <strings.h>
 #include <sys/param.h>
 
-#include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/consul.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "server/gateway/consul_format/typed_objects.h"
 #include "shared/base/array.h"
 #include "shared/base/error.h"
