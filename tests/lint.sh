@@ -113,6 +113,14 @@ check_layer() {
 	server/network/peer/link_transport.h | server/network/listening.h | server/storage/sqlite_setup.h)
 		[ "$file" != server/daemon/main.c ] || return # set-up of the whole process
 		;;
+	server/gateway/consul/agent/*)
+		[[ $file == server/gateway/consul/* ]] || complain "$file: \"$included\": private to Consul's API"
+		;;
+	server/gateway/consul/inference/*)
+		[[ $file == server/gateway/consul/inference/* || $file:$included == server/daemon/*/relocation.h ||
+			$file:$included == server/gateway/consul/agent/*/inference.h ]] ||
+			complain "$file: \"$included\": only consul/agent may infer hosts, through inference.h"
+		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too
 	*/*) ;;
 	*) complain "$file: \"$included\": include from the root of the repository" ;;

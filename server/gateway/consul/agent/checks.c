@@ -1,8 +1,8 @@
 /* /v1/agent/check: registers and deregisters checks, and takes their reports. */
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/agent/steps.h"
-#include "server/gateway/consul/agent/supersession.h"
 #include "server/gateway/consul/definition/fields.h"
+#include "server/gateway/consul/inference/inference.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "shared/base/error.h"
 
@@ -60,7 +60,7 @@ report(struct agent_request *request, const struct catalog_instance *instance)
 		return;
 	}
 	if (instance != NULL)
-		agent_each_superseded(request, instance, report_to_superseded);
+		inference_each_superseded(request, instance, report_to_superseded);
 	agent_request_run(request);
 }
 
@@ -264,7 +264,7 @@ static void
 deregister_check(struct agent_request *request, const struct catalog_instance *instance)
 {
 	if (instance != NULL)
-		agent_each_superseded(request, instance, remove_from_superseded);
+		inference_each_superseded(request, instance, remove_from_superseded);
 	if (plan_edit(request, instance, agent_edit_check_removal) ||
 	    !agent_refuse_other_host(request, AGENT_CHECK_ID))
 		agent_request_run(request);

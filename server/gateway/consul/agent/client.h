@@ -1,17 +1,14 @@
 /*
  * The node of a request, and of a stored registration.
  *
- * In Consul each host has an agent.  Here the source address of the connection identifies the host
- * at every member, and server/base/member_hosts.h names its node.  Loopback and the container
- * bridges of a member's machine belong to that member's host.  A record stores both the host and
- * the node.  They disagree after an upgrade or a membership change, until the record has been moved
- * (relocation.h), so requests go by the host.
- *
- * synod-agent names its node itself, and its identity is the host.  Its clients also own what their
+ * synod-agent names its node itself, and its identity is the host.  For other clients, both are
+ * inferred from addresses (inference/inference.h).  The clients of an agent also own what their
  * source address registered without it.
  */
 #ifndef SERVER_GATEWAY_CONSUL_AGENT_CLIENT_H
 #define SERVER_GATEWAY_CONSUL_AGENT_CLIENT_H
+
+#include <strings.h>
 
 #include "server/base/member_hosts.h"
 #include "server/gateway/catalog/sender.h"
@@ -44,30 +41,19 @@ void agent_client_init(struct agent_client *client, const struct exchange *excha
 bool agent_conflicts_with(const struct agent_client *client, const struct catalog_instance *record,
                           char *why);
 
-/* Find the node of the host that registered INSTANCE, or CHECK. */
-void agent_instance_home(const struct catalog_instance *instance, struct host_node *home);
-void agent_check_home(const struct catalog_check *check, struct host_node *home);
+static inline bool
+agent_is_own_node(const struct agent_client *client, const char *name)
+{
+	return strcasecmp(name, client->node.name) == 0 ||
+	       strcasecmp(name, client->inferred.name) == 0;
+}
 
 /* Return true if INSTANCE, or CHECK, belongs to the agent of CLIENT. */
 bool agent_owns_instance(const struct agent_client *client,
                          const struct catalog_instance *instance);
 bool agent_owns_check(const struct agent_client *client, const struct catalog_check *check);
 
-/* Return true if INSTANCE was registered through /v1/agent, by any host, with an address of CLIENT
- * as its Address, or as lan_ipv4 or lan_ipv6 of its TaggedAddresses. */
-bool agent_is_at_client(const struct agent_client *client, const struct catalog_instance *instance);
-
-/* Return true if CLIENT is a container, and INSTANCE publishes the address of another one.  They
- * share a host, but not such an instance. */
-bool agent_is_of_other_container(const struct agent_client *client,
-                                 const struct catalog_instance *instance);
-
 /* Return the check of INSTANCE that has ID, or NULL. */
 const struct catalog_check *agent_check_of(const struct catalog_instance *instance, const char *id);
-
-/* Return true if the node's RECORD (may be NULL) is in a maintenance mode that names no host.  That
- * of release 0.3.0 covers all that the member took, so no instance moves from or to that node until
- * it ends. */
-bool agent_has_shared_maintenance(const struct catalog_instance *record);
 
 #endif

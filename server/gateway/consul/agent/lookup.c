@@ -4,22 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "server/gateway/catalog/members.h"
-#include "server/gateway/consul/agent/supersession.h"
+#include "server/gateway/consul/inference/inference.h"
 #include "server/gateway/consul/legacy/legacy.h"
-#include "server/health/address_rules.h"
-
-/* What speaks for an instance, from the weakest to the strongest. */
-enum {
-	RANK_BEGAN_HERE = 1 << 0, /* earlier releases kept equal IDs apart by the member */
-	RANK_SOURCE = 1 << 1,     /* it publishes the address of the client's container */
-	RANK_CURRENT = 1 << 2,    /* it is not superseded */
-	RANK_SAME_ENDPOINT = 1 << 3,
-	RANK_SAME_SERVICE = 1 << 4,
-	RANK_PUBLISHED = 1 << 5, /* another host registered it at the client's address */
-	RANK_OWN = 1 << 6,
-	RANK_WRITABLE = AGENT_RANK_LIMIT,
-};
 
 struct search {
 	const struct agent_client *client;
@@ -84,25 +70,10 @@ consider_hostless(struct search *search, const struct catalog_instance *instance
 		consider(search, instance, RANK_CURRENT);
 }
 
-unsigned
-agent_rank(const struct agent_client *client, const struct catalog_instance *instance, bool is_own)
-{
-	unsigned rank = is_own ? RANK_OWN : RANK_PUBLISHED;
-
-	if (is_own ? agent_is_of_other_container(client, instance)
-	           : !agent_is_at_client(client, instance))
-		return 0;
-	if (agent_check_of(instance, SUPERSEDED_CHECK_ID) == NULL)
-		rank |= RANK_CURRENT;
-	if (client->is_container && strcmp(instance->instance.address, client->ip) == 0)
-		rank |= RANK_SOURCE;
-	return rank;
-}
-
 static void
 consider_for_id(struct search *search, const struct catalog_instance *instance, bool is_own)
 {
-	unsigned rank = agent_rank(search->client, instance, is_own);
+	unsigned rank = inference_rank(search->client, instance, is_own);
 
 	if (rank > 0)
 		consider(search, instance, rank);
@@ -218,61 +189,7 @@ agent_refuse_other_host(struct agent_request *request, enum agent_id_kind kind)
 	return true;
 }
 
-static bool
-note_other_node(void *context, const struct catalog_instance *instance)
-{
-	struct search *search = context;
-	const struct agent_request *request = search->request;
-	const struct catalog_instance *node;
-
-	if (!agent_is_at_client(search->client, instance) ||
-	    agent_owns_instance(search->client, instance) ||
-	    instance_is_dormant(&instance->instance) ||
-	    !permits(search, ACCESS_READ | ACCESS_WRITE, instance))
-		return true;
-	node = catalog_get_node_record(request->view, instance->node);
-	if (request->is_enabled !=
-	    (node != NULL && agent_check_of(node, NODE_MAINTENANCE_ID) != NULL))
-		search->elsewhere = instance;
-	return search->elsewhere == NULL;
-}
-
-bool
-agent_refuse_other_node(struct agent_request *request)
-{
-	const struct agent_client *client = &request->client;
-	const struct catalog_node *node = catalog_get_node(request->view, client->node.name);
-	struct search search = {.client = client, .grant = request->grant, .request = request};
-	bool is_drained = node != NULL && node->record != NULL &&
-	                  agent_check_of(node->record, NODE_MAINTENANCE_ID) != NULL;
-
-	if (client->is_uncertain && !is_drained && (node == NULL || node->instances == 0))
-		catalog_each_instance(request->view, NULL, note_other_node, &search);
-	if (search.elsewhere == NULL)
-		return false;
-	agent_request_refuse(
-		request, 409,
-		"The client at %s is node \"%.255s\", which has no services. Those at its "
-		"address are on node \"%.255s\": send the request from there",
-		client->ip, client->node.name, search.elsewhere->node);
-	return true;
-}
-
 /* ---- registrations ---- */
-
-/* Is a registration of INSTANCE's endpoint from the same machine, with another source address?
- * Hosts that register a third address, such as a virtual IP, each have their own instance. */
-static bool
-is_same_machine(const struct agent_client *client, const struct catalog_instance *instance)
-{
-	const char *address = instance->instance.address;
-
-	if (!instance->is_consul || instance->is_from_catalog)
-		return false;
-	return instance->host[0] == '\0' || agent_is_at_client(client, instance) ||
-	       (!address_rules_means_origin(address) &&
-	        (strcmp(address, instance->host) == 0 || strcmp(address, client->host) == 0));
-}
 
 bool
 agent_is_of_predecessor(const struct agent_client *client, const struct catalog_instance *instance)
@@ -291,9 +208,7 @@ visit_replaced(void *context, const struct catalog_instance *instance)
 	bool is_own = agent_owns_instance(search->client, instance);
 	unsigned rank = 0;
 
-	if (is_own && (agent_is_of_other_container(search->client, instance)
-	                       ? strcmp(instance->instance.address, address) != 0
-	                       : agent_supersedes(search->request, instance)))
+	if (is_own && inference_keeps_apart(search->request, instance))
 		return true;
 	if (strcmp(instance->service, search->request->directory) == 0)
 		rank |= RANK_SAME_SERVICE;
@@ -305,7 +220,7 @@ visit_replaced(void *context, const struct catalog_instance *instance)
 	if (is_own || agent_is_of_predecessor(search->client, instance))
 		consider(search, instance, rank | RANK_OWN);
 	else if (rank == (RANK_SAME_SERVICE | RANK_SAME_ENDPOINT) &&
-	         is_same_machine(search->client, instance))
+	         inference_is_same_machine(search->client, instance))
 		consider(search, instance, rank);
 	return true;
 }
@@ -365,31 +280,12 @@ agent_refuse_taken_id(struct agent_request *request)
 
 /* ---- everything of one host ---- */
 
-/* Store the client's node, and those where its records can be before they are moved. */
-static size_t
-list_nodes(const struct agent_client *client, const struct catalog_view *view,
-           const char *names[MEMBER_HOSTS_MAX + 2])
-{
-	const struct catalog_members *members = catalog_view_members(view);
-	size_t count = 0;
-
-	names[count++] = client->node.name;
-	if ((client->node.is_member ||
-	     (client->sender != SENDER_CLIENT && strcmp(client->ip, client->node.name) != 0)) &&
-	    catalog_get_member(view, client->ip) == NULL)
-		names[count++] = client->ip;
-	for (size_t i = 0; i < members->count && i < MEMBER_HOSTS_MAX; i++)
-		if (strcasecmp(members->rows[i].name, client->node.name) != 0)
-			names[count++] = members->rows[i].name;
-	return count;
-}
-
 void
 agent_each_node_record(const struct agent_client *client, const struct catalog_view *view,
                        catalog_instance_visitor *visit, void *context)
 {
 	const char *names[MEMBER_HOSTS_MAX + 2];
-	size_t count = list_nodes(client, view, names);
+	size_t count = inference_list_nodes(client, view, names);
 
 	for (size_t i = 0; i < count; i++) {
 		const struct catalog_instance *record = catalog_get_node_record(view, names[i]);
@@ -417,7 +313,7 @@ agent_each_candidate(const struct agent_client *client, const struct catalog_vie
                      catalog_instance_visitor *visit, void *context)
 {
 	const char *names[MEMBER_HOSTS_MAX + 2];
-	size_t count = list_nodes(client, view, names);
+	size_t count = inference_list_nodes(client, view, names);
 	struct catalog_address address;
 
 	for (size_t i = 0; i < count; i++)

@@ -26,9 +26,6 @@ const struct catalog_check *agent_find_check(const struct exchange *exchange,
                                              const struct catalog_view *view,
                                              const struct catalog_grant *grant, const char *id);
 
-/* INSTANCE is NULL if the client has none. */
-typedef void agent_found(struct agent_request *request, const struct catalog_instance *instance);
-
 /* Find the instance that has request->id, and call FOUND, unless request->legacy has to serve the
  * request. */
 void agent_find(struct agent_request *request, enum agent_id_kind kind, agent_found *found);
@@ -37,19 +34,9 @@ void agent_find(struct agent_request *request, enum agent_id_kind kind, agent_fo
  * request->directory. */
 const struct catalog_instance *agent_find_replaced(const struct agent_request *request);
 
-/* Return 0 unless the agent of CLIENT has INSTANCE, which IS_OWN says its host registered.  Of
- * several with one ID, the client means the one with the highest result, which is even. */
-#define AGENT_RANK_LIMIT (1U << 7)
-unsigned agent_rank(const struct agent_client *client, const struct catalog_instance *instance,
-                    bool is_own);
-
 /* Call this if the client has nothing with request->id.  If it may have registered that ID from
  * another source address, refuse the request and return true. */
 bool agent_refuse_other_host(struct agent_request *request, enum agent_id_kind kind);
-
-/* If the client's node has no instances, and maintenance mode would therefore miss those that it
- * registered from another source address, refuse the request and return true. */
-bool agent_refuse_other_node(struct agent_request *request);
 
 /* An agent runs one check for each ID.  If the registration has a service or check ID that another
  * user has in the same agent, refuse it and return true. */

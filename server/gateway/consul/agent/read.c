@@ -8,6 +8,7 @@
 #include "server/gateway/consul/agent/wait.h"
 #include "server/gateway/consul/catalog/json.h"
 #include "server/gateway/consul/catalog/topic.h"
+#include "server/gateway/consul/inference/inference.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "server/health/machine_record.h"
 #include "shared/base/array.h"
@@ -57,17 +58,16 @@ add_instance(void *context, const struct catalog_instance *instance)
 	struct agent_view *agent = context;
 	const struct catalog_grant *grant = agent->access->grant;
 	unsigned rank =
-		agent_rank(&agent->client, instance,
-	                   instance->is_node || agent_owns_instance(&agent->client, instance));
+		inference_rank(&agent->client, instance,
+	                       instance->is_node || agent_owns_instance(&agent->client, instance));
 	unsigned distance;
 
 	if (rank == 0 || !catalog_permits_record(grant, ACCESS_READ, instance) ||
 	    is_from_other_machine(agent, instance) ||
 	    (agent->service != NULL && strcmp(instance->consul_service, agent->service) != 0))
 		return true;
-	distance =
-		AGENT_RANK_LIMIT * (1U + !catalog_permits_record(grant, ACCESS_WRITE, instance)) -
-		rank - agent_began_on(instance, agent->client.member);
+	distance = RANK_WRITABLE * (1U + !catalog_permits_record(grant, ACCESS_WRITE, instance)) -
+	           rank - agent_began_on(instance, agent->client.member);
 	if (!agent->wants_checks)
 		add_row(agent, instance->consul_id, instance, instance, distance);
 	for (size_t i = 0; agent->wants_checks && i < instance->check_count; i++)

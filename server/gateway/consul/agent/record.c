@@ -9,6 +9,7 @@
 #include "client/record/record.h"
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/consul/definition/fields.h"
+#include "server/gateway/consul/inference/inference.h"
 #include "server/health/admission.h"
 #include "server/health/machine_record.h"
 #include "shared/base/check.h"
@@ -713,7 +714,7 @@ agent_record_move_home(struct instance_record *record, const struct catalog_inst
 	cJSON *consul = instance_record_parse_field(record, "consul");
 	struct host_node home;
 
-	agent_instance_home(instance, &home);
+	inference_instance_home(instance, &home);
 	if (cJSON_IsObject(consul) &&
 	    strcmp(consul_json_string(consul, "node"), instance->node) == 0 &&
 	    strcmp(consul_json_string(consul, "host"), instance->host) == 0) {

@@ -19,6 +19,9 @@ struct agent_step;
 
 typedef void agent_plan(struct agent_request *request);
 
+/* INSTANCE is NULL if the client has none. */
+typedef void agent_found(struct agent_request *request, const struct catalog_instance *instance);
+
 /* Change RECORD, as an instance_edit does.  To send one of Consul's errors, return
  * agent_edit_fail(). */
 typedef int agent_edit(struct agent_request *request, const struct agent_step *step,

@@ -4,7 +4,7 @@
 
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/agent/steps.h"
-#include "server/gateway/consul/agent/supersession.h"
+#include "server/gateway/consul/inference/inference.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "server/health/address_rules.h"
 #include "shared/base/error.h"
@@ -55,7 +55,7 @@ must_stay(const struct agent_request *request, const struct catalog_instance *ol
 	if (client->sender != SENDER_CLIENT)
 		return node != NULL && node->instance.health == SYNOD_DRAINING &&
 		       !host_is_agent(node->host);
-	return node != NULL || agent_has_shared_maintenance(
+	return node != NULL || inference_has_shared_maintenance(
 				       catalog_get_node_record(request->view, client->node.name));
 }
 
@@ -86,7 +86,7 @@ plan_registration(struct agent_request *request)
 	consul_service_directory(request->service.name, request->directory);
 	old = agent_find_replaced(request);
 	place(request, old);
-	agent_plan_supersession(request, old);
+	inference_plan_supersession(request, old);
 	agent_plan_registration(request, old);
 	if (old != NULL)
 		plan_duplicate_removal(request, old);
@@ -129,7 +129,7 @@ deregister_service(struct agent_request *request, const struct catalog_instance 
 	if (instance != NULL) {
 		agent_plan_removal(request, instance);
 		plan_duplicate_removal(request, instance);
-		agent_each_superseded(request, instance, agent_plan_removal);
+		inference_each_superseded(request, instance, agent_plan_removal);
 	} else if (agent_refuse_other_host(request, AGENT_SERVICE_ID)) {
 		return;
 	}
@@ -183,7 +183,7 @@ maintain_service(struct agent_request *request, const struct catalog_instance *i
 		return;
 	}
 	add_maintenance_step(request, instance);
-	agent_each_superseded(request, instance, add_maintenance_step);
+	inference_each_superseded(request, instance, add_maintenance_step);
 	agent_request_run(request);
 }
 
@@ -208,7 +208,7 @@ edit_node_maintenance(struct agent_request *request, const struct agent_step *st
 static void
 plan_node_maintenance(struct agent_request *request)
 {
-	if (agent_refuse_other_node(request))
+	if (inference_refuse_other_node(request))
 		return;
 	if (request->is_enabled) {
 		agent_plan_node_change(request, edit_node_maintenance);

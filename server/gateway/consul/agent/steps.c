@@ -7,6 +7,7 @@
 
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/filter/filter.h"
+#include "server/gateway/consul/inference/inference.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "shared/base/error.h"
 
@@ -230,7 +231,8 @@ plan_move_home(void *context, const struct catalog_instance *instance)
 	bool is_on_node = strcasecmp(instance->node, request->client.node.name) == 0;
 
 	if (instance->is_consul && is_on_node != agent_owns_instance(&request->client, instance) &&
-	    !agent_has_shared_maintenance(catalog_get_node_record(request->view, instance->node)))
+	    !inference_has_shared_maintenance(
+		    catalog_get_node_record(request->view, instance->node)))
 		agent_add_step_on(request, instance, move_home, NULL)->is_privileged = true;
 	return true;
 }

@@ -5,7 +5,7 @@
  *
  * Users write the records, so a check's "host" alone never moves it to another node.
  */
-#include "server/gateway/consul/agent/relocation.h"
+#include "server/gateway/consul/inference/relocation.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -18,7 +18,7 @@
 #include "client/discovery/instance/instance_update.h"
 #include "client/internal/local.h"
 #include "server/base/log.h"
-#include "server/gateway/consul/agent/request.h"
+#include "server/gateway/consul/inference/inference.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "server/gateway/consul/session/session.h"
 #include "shared/base/check.h"
@@ -380,7 +380,7 @@ move_check(struct pass *pass, const struct catalog_check *check)
 	struct host_node member;
 
 	pass->check = check;
-	agent_check_home(check, &pass->home);
+	inference_check_home(check, &pass->home);
 	if (strcasecmp(pass->home.name, node) == 0 ||
 	    (!member_hosts_find_member(node, false, &member) && !is_renamed(pass)) ||
 	    (pass->stage == REMOVE_FAILED_CHECKS && check->status != SYNOD_CRITICAL))
@@ -402,7 +402,7 @@ visit_node(struct pass *pass, const struct synod_node *child)
 	const struct catalog_instance *record =
 		catalog_instance_new(CONSUL_NODES_DIRECTORY, child->path, child);
 
-	if (agent_has_shared_maintenance(record)) {
+	if (inference_has_shared_maintenance(record)) {
 		add_node(pass->drained, record->node);
 		add_node(pass->closed, record->node);
 	}
@@ -465,7 +465,7 @@ finish_moves(struct pass *pass)
 		while (sem_wait(&move->done) != 0)
 			continue;
 		sem_destroy(&move->done);
-		agent_instance_home(instance, &pass->home);
+		inference_instance_home(instance, &pass->home);
 		if (has_updated(pass, instance->service, instance->instance.id, move->error))
 			pass->moved++;
 		else
@@ -524,7 +524,7 @@ visit_instance(struct pass *pass, const struct synod_node *child)
 	if (!may_be_misplaced(child))
 		return;
 	instance = catalog_instance_new(pass->service, child->path, child);
-	agent_instance_home(instance, &pass->home);
+	inference_instance_home(instance, &pass->home);
 	/* The migration converts a record of release 0.2.0 first. */
 	if (!instance->is_legacy && strcasecmp(pass->home.name, instance->node) != 0) {
 		pass->misplaced++;

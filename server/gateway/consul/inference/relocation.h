@@ -1,5 +1,5 @@
 /*
- * Moves instances and node checks to the nodes of their hosts (client.h).
+ * Moves instances and node checks to the nodes of their hosts (inference.h).
  *
  * Release 0.3.0 stored them on the node of the member that took them, and a host's node changes its
  * name when a member joins or leaves there.  The leader does this with RULE_HOST_NODES.  An
@@ -7,8 +7,8 @@
  *
  * The records on the node of a member with a host name also follow the IP address that it reports.
  */
-#ifndef SERVER_GATEWAY_CONSUL_AGENT_RELOCATION_H
-#define SERVER_GATEWAY_CONSUL_AGENT_RELOCATION_H
+#ifndef SERVER_GATEWAY_CONSUL_INFERENCE_RELOCATION_H
+#define SERVER_GATEWAY_CONSUL_INFERENCE_RELOCATION_H
 
 #include "server/gateway/gateway.h"
 

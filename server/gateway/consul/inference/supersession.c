@@ -1,9 +1,13 @@
-/* Supersedes instances, and finds those that were superseded. */
-#include "server/gateway/consul/agent/supersession.h"
-
+/*
+ * One ID that a source address registers with several Addresses.
+ *
+ * The client may have moved, or be another machine behind the same NAT, and no request shows which.
+ * So the earlier instance is not replaced, but gets a TCP check that removes it once it is gone.
+ */
 #include <stdio.h>
 #include <string.h>
 
+#include "server/gateway/consul/inference/addresses.h"
 #include "server/health/admission.h"
 #include "shared/base/error.h"
 
@@ -31,8 +35,8 @@ define_check(const struct synod_instance *instance, char target[TARGET_SIZE])
 }
 
 /* An instance that the members cannot check is replaced, because it might otherwise never go. */
-bool
-agent_supersedes(const struct agent_request *request, const struct catalog_instance *instance)
+static bool
+supersedes(const struct agent_request *request, const struct catalog_instance *instance)
 {
 	const struct agent_client *client = &request->client;
 	char target[TARGET_SIZE], why[INSTANCE_WHY_SIZE];
@@ -41,7 +45,8 @@ agent_supersedes(const struct agent_request *request, const struct catalog_insta
 	if (!client->is_uncertain || instance->host[0] == '\0' || !instance->is_valid ||
 	    instance_is_dormant(&instance->instance) ||
 	    strcmp(instance->instance.address, agent_new_address(request)) == 0 ||
-	    !agent_owns_instance(client, instance) || agent_is_of_other_container(client, instance))
+	    !agent_owns_instance(client, instance) ||
+	    inference_is_of_other_container(client, instance))
 		return false;
 	/* Two default addresses both mean the host, which can have several. */
 	if (instance->is_address_omitted && request->service.address[0] == '\0' &&
@@ -49,6 +54,14 @@ agent_supersedes(const struct agent_request *request, const struct catalog_insta
 		return false;
 	check = define_check(&instance->instance, target);
 	return admission_check_target(&check, client->ip, why) == SYNOD_OK;
+}
+
+bool
+inference_keeps_apart(const struct agent_request *request, const struct catalog_instance *instance)
+{
+	if (inference_is_of_other_container(&request->client, instance))
+		return strcmp(instance->instance.address, agent_new_address(request)) != 0;
+	return supersedes(request, instance);
 }
 
 static int
@@ -73,14 +86,14 @@ supersede(void *context, const struct catalog_instance *instance)
 	struct agent_request *request = context;
 
 	if (agent_check_of(instance, SUPERSEDED_CHECK_ID) == NULL &&
-	    agent_supersedes(request, instance) &&
+	    supersedes(request, instance) &&
 	    agent_may(request, ACCESS_READ | ACCESS_WRITE, instance))
 		agent_add_step_on(request, instance, add_check, NULL);
 	return true;
 }
 
 void
-agent_plan_supersession(struct agent_request *request, const struct catalog_instance *old)
+inference_plan_supersession(struct agent_request *request, const struct catalog_instance *old)
 {
 	/* Clients repeat their registrations, which must not cost a search through the fleet. */
 	if (old != NULL)
@@ -107,8 +120,8 @@ visit_superseded(void *context, const struct catalog_instance *instance)
 }
 
 void
-agent_each_superseded(struct agent_request *request, const struct catalog_instance *current,
-                      agent_found *found)
+inference_each_superseded(struct agent_request *request, const struct catalog_instance *current,
+                          agent_found *found)
 {
 	const struct agent_client *client = &request->client;
 
