@@ -4,7 +4,7 @@
  * Everything a handle does to the outside happens here, over a transport and a
  * clock, without threads, clock or randomness of its own; the simulator runs the
  * same code.  The actor (session.c) has three parts: requests (requests.c), the
- * session's life (session_life.c), and the uplink with a member (uplink.c).
+ * session's life (life.c), and the uplink with a member (uplink.c).
  *
  * Writes carry (session, seq, acknowledged), numbered when they are first sent
  * and sent in order.  After a lost connection or a transient refusal everything

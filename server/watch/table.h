@@ -261,7 +261,7 @@ struct watches {
 	uint64_t now_ms;
 };
 
-/* watch_queue.c: watches that are not live. */
+/* queue.c: watches that are not live. */
 void queue_add(struct watches *watches, struct watch *watch, struct position position);
 void queue_remove(struct watches *watches, struct watch *watch);
 /* Make WATCH get the present state instead of its hits and of further changes. */
@@ -297,7 +297,7 @@ void early_clear(struct subscriber *subscriber);
 /* About the size of a change or node in an event, without its path and data. */
 #define EVENT_ITEM_BYTES 64
 
-/* watch_event.c: what is written. */
+/* event.c: what is written. */
 void run_clear(struct run *run);
 struct change *run_add(struct run *run);
 void run_fini(struct run *run);
@@ -325,7 +325,7 @@ void pacing_begin(struct watches *watches);
 bool pacing_delays(struct watches *watches, const struct watch *watch, size_t size_bytes);
 void pacing_tick(struct watches *watches);
 
-/* watch_state.c */
+/* state.c */
 size_t state_piece_bytes(const struct watches *watches);
 /* Read the state into watches->state, unless that has a refusal. */
 int state_gather(struct watches *watches, struct namespace *namespace, struct watch *watch);

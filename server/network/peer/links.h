@@ -2,7 +2,7 @@
  * Links: one connection between each pair of members.
  *
  * The member with the higher id dials the one with the lower id: a fresh dialer
- * per attempt, its own deadline, back-off with jitter from 50 ms to 1 s.  After
+ * per attempt, its own deadline, back-off with jitter from 50 to 250 ms.  After
  * LINKS_LONELY_MS without a link the other one dials, too: its address may have
  * changed while the first was away.  A member is not dialled at an address that
  * another one has taken over: each such attempt would replace the link with that one.  HELLO
