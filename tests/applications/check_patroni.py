@@ -10,7 +10,8 @@ import time
 
 import psycopg2
 
-from harness import Relay, fetch, main, read, run, start, until, write
+from harness import fetch, main, read, run, start, until, write
+from relays import Relay
 
 PERMISSIONS = {"/service/shop": "all", "/services/shop": "all"}
 
@@ -21,8 +22,9 @@ class Node:
     def __init__(self, server, number):
         self.name = f"node{number}"
         self.api, self.sql_port = f"127.0.0.1:{8008 + number}", 5432 + number
-        self.relays = [Relay(address) for address in (server.addresses[number], self.api, f"127.0.0.1:{self.sql_port}")]
-        self.service_port = int(self.relays[2].address.split(":")[1])
+        self.relays = [Relay(address, host="0.0.0.0").start()  # members on another host run health checks through it
+                       for address in (server.addresses[number], self.api, f"127.0.0.1:{self.sql_port}")]
+        self.service_port = self.relays[2].port
         self.home = os.path.abspath(self.name)
         os.mkdir(self.home)
         shutil.chown(self.home, "postgres")
@@ -69,7 +71,7 @@ class Node:
 
     def set_connected(self, is_connected):
         for relay in self.relays:
-            relay.is_connected.set() if is_connected else relay.is_connected.clear()
+            relay.resume() if is_connected else relay.pause()
 
     def crash(self):
         self.process.kill()

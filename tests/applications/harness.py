@@ -7,15 +7,15 @@ import os
 import pathlib
 import shutil
 import signal
-import socket
 import ssl
 import subprocess
 import tempfile
-import threading
 import time
 import urllib.error
 import urllib.request
-import weakref
+
+from hosts import Host
+from waiting import wait_until
 
 TIMEOUT_S = 180
 PROXY_CONFIGURATION = pathlib.Path(__file__).resolve().parents[2] / "etc/haproxy/consul.cfg"
@@ -26,16 +26,16 @@ def until(what, condition, timeout_s=TIMEOUT_S):
     """Return the first true result of CONDITION.  A server that is not up yet counts as false."""
     begun = time.monotonic()
     result = None
-    while time.monotonic() - begun < timeout_s:
+
+    def attempt():
+        nonlocal result
         try:
-            result = condition()
-            if result:
-                print(f"ok {what} ({time.monotonic() - begun:.1f} s)", flush=True)
-                return result
+            return (result := condition())
         except (OSError, subprocess.CalledProcessError) as error:
             result = error
-        time.sleep(0.3)
-    raise AssertionError(f"timed out: {what}; last result: {result!r}")
+    wait_until(attempt, lambda: f"{what}; last result: {result!r}", timeout_s, pause_s=0.3)
+    print(f"ok {what} ({time.monotonic() - begun:.1f} s)", flush=True)
+    return result
 
 
 def run(*command, env=None):
@@ -140,49 +140,6 @@ class Server:
         return sorted(entry["Service"]["Port"] for entry in entries)
 
 
-class Relay:
-    """Forwards TCP connections, and can drop all traffic as a network partition does."""
-
-    def __init__(self, target):
-        self.listener = socket.create_server(("", 0))  # members on another host run health checks through it
-        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
-        self.is_connected = threading.Event()
-        self.sockets = weakref.WeakSet()
-        self.redirect(target)
-        threading.Thread(target=self._accept, daemon=True).start()
-
-    def redirect(self, target: str) -> None:
-        """End a partition: close the existing connections, and forward new ones to TARGET."""
-        for connection in list(self.sockets):
-            with contextlib.suppress(OSError):
-                connection.shutdown(socket.SHUT_RDWR)
-        host, port = target.split(":")
-        self.target = (host, int(port))
-        self.is_connected.set()
-
-    def _accept(self):
-        while True:
-            client = self.listener.accept()[0]
-            self.is_connected.wait()
-            try:
-                server = socket.create_connection(self.target)
-            except OSError:
-                client.close()
-                continue
-            self.sockets.update((client, server))
-            for pair in (client, server), (server, client):
-                threading.Thread(target=self._copy, args=pair, daemon=True).start()
-
-    def _copy(self, source, destination):
-        with contextlib.suppress(OSError):
-            while data := source.recv(65536):
-                self.is_connected.wait()
-                destination.sendall(data)
-        self.is_connected.wait()
-        with contextlib.suppress(OSError):
-            destination.shutdown(socket.SHUT_WR)
-
-
 def stop_processes():
     for process in processes:
         process.terminate()
@@ -224,7 +181,6 @@ def main(test, version_command, permissions, has_own_host=False, start_consul=st
     arguments = parser.parse_args()
     with scratch_directory(), contextlib.ExitStack() as stack:
         if arguments.proxied and has_own_host:
-            from hosts import Host  # only ensemble.sh puts it on the path
             stack.enter_context(stack.enter_context(Host(11)).entered())
             stack.callback(stop_processes)
         print("version:", run(*version_command).splitlines()[0], flush=True)

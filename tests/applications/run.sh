@@ -21,6 +21,7 @@ if [ -z "${APPLICATION_IS_ISOLATED:-}" ]; then
 fi
 ip link set lo up
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY TF_CLI_CONFIG_FILE
+export PYTHONPATH=$PWD/tests/support${PYTHONPATH:+:$PYTHONPATH}
 
 case $program in
 patroni) need_tool patroni "patroni postgresql" ;;
@@ -33,7 +34,6 @@ esac
 
 add_hosts() {
 	[ "$server" = proxied ] || [ "$program" = agents ] || return 0
-	export PYTHONPATH=$PWD/tests/support${PYTHONPATH:+:$PYTHONPATH}
 	SCRIPT_IN_NAMESPACES=$0
 	# shellcheck source=tests/support/hosts.sh
 	. tests/support/hosts.sh

@@ -4,11 +4,10 @@
 usage: delay_relay.py DELAY_MS LISTEN_PORT:TARGET_PORT...
 """
 import asyncio
-import functools
 import sys
 import time
 
-CHUNK_BYTES = 1 << 20
+from relays import Relay
 
 
 async def deliver(queue, writer):
@@ -27,33 +26,32 @@ async def deliver(queue, writer):
         writer.close()
 
 
-async def carry(reader, writer, delay):
-    queue = asyncio.Queue()
-    sender = asyncio.create_task(deliver(queue, writer))
-    data = None
-    while data != b"" and not sender.done():
-        try:
-            data = await reader.read(CHUNK_BYTES)
-        except OSError:
-            data = b""
-        queue.put_nowait((time.monotonic() + delay, data))
-    await sender
+class DelayRelay(Relay):
+    CHUNK_BYTES = 1 << 20
 
+    def __init__(self, route, delay):
+        port, target = route.split(":")
+        super().__init__(f"127.0.0.1:{target}", port=int(port))
+        self._delay = delay
 
-async def relay(target, delay, reader, writer):
-    try:
-        target_reader, target_writer = await asyncio.open_connection("127.0.0.1", target, limit=CHUNK_BYTES)
-    except OSError:
-        writer.close()
-        return
-    await asyncio.gather(carry(reader, target_writer, delay), carry(target_reader, writer, delay))
+    async def _copy_requests(self, reader, writer):
+        queue = asyncio.Queue()
+        sender = asyncio.create_task(deliver(queue, writer))
+        data = None
+        while data != b"" and not sender.done():
+            try:
+                data = await reader.read(self.CHUNK_BYTES)
+            except OSError:
+                data = b""
+            queue.put_nowait((time.monotonic() + self._delay, data))
+        await sender
+
+    _copy_responses = _copy_requests
 
 
 async def main(delay_ms, *routes):
     for route in routes:
-        port, target = map(int, route.split(":"))
-        await asyncio.start_server(functools.partial(relay, target, float(delay_ms) / 1000), "127.0.0.1", port,
-                                   limit=CHUNK_BYTES)
+        await DelayRelay(route, float(delay_ms) / 1000).listen()
     await asyncio.Event().wait()
 
 

@@ -15,6 +15,7 @@ import time
 from typing import Callable, Iterator, Optional, Sequence, TypeVar
 
 from catalog_records import Record, consul_record, native_record, transaction, transactions
+from waiting import retry
 
 RUNS = int(os.environ.get("BENCH_RUNS", 5))
 INSTANCES = int(os.environ.get("BENCH_INSTANCES", 100000))
@@ -44,11 +45,7 @@ class Member:
             raise OSError(f"{path}: {response.status} {text!r}")
 
     def await_leader(self) -> None:
-        for _ in range(1200):
-            with contextlib.suppress(OSError):
-                return self.ask("/v1/txn", '{"then": [{"op": "put", "path": "/ready", "data": ""}]}')
-            time.sleep(0.05)
-        raise TimeoutError("the member did not start")
+        retry(lambda: self.ask("/v1/txn", '{"then": [{"op": "put", "path": "/ready", "data": ""}]}'), OSError, 60)
 
     def await_idle(self) -> None:
         """After a start, the health checker reads all records once."""

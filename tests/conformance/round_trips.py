@@ -8,7 +8,7 @@ import io
 from typing import Iterator, NamedTuple
 
 from cluster import Cluster
-from relays import HELLO, FrameRelay, frame, read_frames
+from frame_relay import HELLO, FrameRelay, frame, read_frames
 
 _FRAMES = {HELLO: "HELLO", 3: "PING", 4: "PONG", 12: "KEEPALIVE"}
 _WRITES = {10: "CREATE", 11: "SET", 12: "PUT", 13: "DELETE", 14: "TXN", 16: "ACQUIRE", 17: "RELEASE",
@@ -84,7 +84,7 @@ class RoundTripRelay(FrameRelay):
             if not held.member.is_closing():
                 held.member.write(held.frame)
 
-    async def _copy(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _copy_requests(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer):
             async for kind, body in read_frames(reader):
                 self.sent.append(_name_of(kind, body))

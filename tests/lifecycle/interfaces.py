@@ -9,6 +9,8 @@ import subprocess
 import time
 from typing import NamedTuple, Optional
 
+from waiting import retry
+
 PATIENCE_S = 60
 REUSE_S = 5  # well below the time after which a gateway closes an idle connection
 
@@ -78,16 +80,7 @@ class Ensemble:
 
     def eventually(self, check, *arguments):
         """Repeat CHECK until it passes.  Only for results that are documented to lag behind writes."""
-        deadline = time.monotonic() + self.patience_s
-        pause_s = 0.05
-        while True:
-            try:
-                return check(*arguments)
-            except Mismatch:
-                if time.monotonic() >= deadline:
-                    raise
-            time.sleep(pause_s)
-            pause_s = min(pause_s * 1.5, 0.25)
+        return retry(lambda: check(*arguments), Mismatch, self.patience_s, pause_s=0.15)
 
     def environment(self, login):
         variables = {name: value for name, value in os.environ.items() if not name.startswith("SYNOD_")}

@@ -7,42 +7,31 @@ import os
 import subprocess
 import sys
 import textwrap
-import time
+
+from waiting import pauses, wait_until
 
 WAIT = 60  # seconds; only a failing test waits this long
+FIRST_PAUSE_S = 0.002
 
 # For tests that cause no election.  Otherwise a leader steps down and disconnects its clients after a pause of 500 ms.
 STEADY = {"election_timeout_min_ms": 10000, "election_timeout_max_ms": 15000, "link_silence_ms": 10000}
 
 
-def _pauses(condition, timeout):
-    deadline = time.monotonic() + timeout
-    pause = 0.002
-    while time.monotonic() < deadline:
-        yield pause
-        pause = min(pause * 2, 0.1)
-    yield 0  # this process may have been descheduled since the last attempt
-    raise AssertionError(f"{condition} is still false after {timeout} s")
-
-
 def until(condition, timeout=WAIT):
     """Call CONDITION until its result is true, and return that result."""
-    pauses = _pauses(condition, timeout)
-    while not (result := condition()):
-        time.sleep(next(pauses))
-    return result
+    return wait_until(condition, repr(condition), timeout, FIRST_PAUSE_S)
 
 
 async def async_until(condition, timeout=WAIT):
     """Like until(), but the event loop keeps running, and CONDITION may return an awaitable."""
-    pauses = _pauses(condition, timeout)
+    schedule = pauses(repr(condition), timeout, FIRST_PAUSE_S)
     while True:
         result = condition()
         if inspect.isawaitable(result):
             result = await result
         if result:
             return result
-        await asyncio.sleep(next(pauses))
+        await asyncio.sleep(next(schedule))
 
 
 def check_closing(close_a_client):

@@ -2,7 +2,6 @@
 # test: needs=gevent
 
 import asyncio
-import contextlib
 import math
 import os
 import subprocess
@@ -11,6 +10,7 @@ import pytest
 
 import synod
 from harness import WAIT, async_until, run_python, until
+from relays import Relay
 from synod.testing import Ensemble
 
 ENSEMBLE = {"size": 1}
@@ -63,24 +63,15 @@ async def test_a_wildcard_is_registered_after_an_outage(ensemble: Ensemble, name
         assert await registration.wait_drained(WAIT) == "drained"
 
 
-async def test_access_check_outwaits_slow_logins(ensemble: Ensemble) -> None:
-    async def copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with contextlib.closing(writer), contextlib.suppress(OSError):
-            while data := await reader.read(65536):
-                writer.write(data)
+def test_access_check_outwaits_slow_logins(ensemble: Ensemble) -> None:
+    class SlowRelay(Relay):
+        async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            await asyncio.sleep(2.1)  # longer than the first attempt
+            await super()._serve(reader, writer)
 
-    async def relay(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        relays.append(asyncio.current_task())
-        await asyncio.sleep(2.1)  # longer than the first attempt
-        member_reader, member_writer = await asyncio.open_connection(*ensemble.members[0].endpoint.split(":"))
-        await asyncio.gather(copy(reader, member_writer), copy(member_reader, writer))
-
-    relays: list = []
-    async with await asyncio.start_server(relay, "127.0.0.1") as server:
-        environment = dict(ensemble.environment(), SYNOD_ENDPOINTS="%s:%d" % server.sockets[0].getsockname())
-        await asyncio.to_thread(subprocess.run, [os.environ["SYNOD_BIN"] + "/synod", "access", "check", "/"],
-                                env=environment, check=True)
-        await asyncio.gather(*relays)
+    with SlowRelay(ensemble.members[0].endpoint) as relay:
+        subprocess.run([os.environ["SYNOD_BIN"] + "/synod", "access", "check", "/"],
+                       env=dict(ensemble.environment(), SYNOD_ENDPOINTS=relay.address), check=True)
 
 
 @pytest.mark.parametrize("patches_threads", [True, False])

@@ -83,6 +83,14 @@ class Host:
         self._processes.append(process)
         return process
 
+    def link(self, name: str, other: "Host", other_name: str) -> None:
+        """Connect a new interface NAME directly to a new one of OTHER, which may be this host."""
+        with self.entered():
+            run_ip(f"link add {name} up type veth "
+                   f"peer name {other_name} netns /proc/{os.getpid()}/fd/{other._namespace}")
+        with other.entered():
+            run_ip(f"link set {other_name} up")
+
     def cut(self) -> None:
         """Drop all packets to and from this host.  Neither the host nor the ensemble gets an error."""
         run_ip(f"link set {self._port} nomaster")

@@ -9,10 +9,11 @@ import pytest
 import synod
 from backends import Backend
 from cluster import NAME, PORT, Cluster
+from frame_relay import FrameRelay, frame
 from hosts import ENSEMBLE_HOST
 from program import Program
 from protocol import Failure, fails
-from relays import Balancer, FrameRelay, frame
+from relays import Relay
 from steps import changes, session_of
 
 ENSEMBLE = {"is_hidden": True}
@@ -56,7 +57,8 @@ def test_a_member_of_another_authority_is_not_trusted(program: Program, ensemble
 @pytest.mark.parametrize("kind", ["name", "balancer"])
 def test_a_frozen_member_behind_a_shared_endpoint_is_passed_over(program: Program, ensemble: Cluster,
                                                                  kind: str) -> None:
-    endpoint = f"{NAME}:{PORT}" if kind == "name" else program.cleanup.enter_context(Balancer(ensemble)).endpoint
+    balancer = Relay(*ensemble.endpoints.split(","), host=ENSEMBLE_HOST)
+    endpoint = f"{NAME}:{PORT}" if kind == "name" else program.cleanup.enter_context(balancer).address
     holder = program.connect(endpoints=endpoint)
     lock, session = holder.lock(path=program.path + "/lock"), session_of(holder, program)
     for member in ensemble.members:
@@ -72,7 +74,7 @@ def test_a_frozen_member_behind_a_shared_endpoint_is_passed_over(program: Progra
 
 def test_a_malformed_response_gives_an_error_or_is_repeated(program: Program, ensemble: Cluster) -> None:
     relay = program.cleanup.enter_context(FrameRelay(ensemble))
-    client = program.connect(endpoints=relay.endpoint)
+    client = program.connect(endpoints=relay.address)
     ensemble.admin.put(program.path, VALUE)
     for name, replacement in MALFORMED.items():
         relay.replace_once(VALUE, replacement)
@@ -85,7 +87,7 @@ def test_a_malformed_response_gives_an_error_or_is_repeated(program: Program, en
 
 def test_a_malformed_event_leaves_no_gap(program: Program, ensemble: Cluster) -> None:
     relay = program.cleanup.enter_context(FrameRelay(ensemble))
-    client = program.connect(endpoints=relay.endpoint)
+    client = program.connect(endpoints=relay.address)
     for name, replacement in MALFORMED.items():
         watch = client.watch(path=program.path, scope="node")
         relay.replace_once(VALUE, replacement)
@@ -102,7 +104,7 @@ def test_a_malformed_event_leaves_no_gap(program: Program, ensemble: Cluster) ->
 def test_extensions_of_the_protocol_are_ignored(program: Program, ensemble: Cluster) -> None:
     """The extended frame has another value, so a client that drops it and asks again does not pass."""
     relay = program.cleanup.enter_context(FrameRelay(ensemble))
-    client = program.connect(endpoints=relay.endpoint)
+    client = program.connect(endpoints=relay.address)
     ensemble.admin.put(program.path, VALUE)
     for name, extend in EXTENDED.items():
         relay.replace_once(VALUE, lambda kind, body: extend(kind, body.replace(VALUE, b"relayed")))

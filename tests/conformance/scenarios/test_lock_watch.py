@@ -7,10 +7,10 @@ import pytest
 
 import synod
 from cluster import Cluster
+from frame_relay import FrameRelay, frame
 from harness import STEADY
 from program import Program, until
 from protocol import Call, Failure, Remote, fails
-from relays import FrameRelay, frame
 from steps import await_contenders, contenders, owner_of
 
 HISTORY = 1000
@@ -27,7 +27,7 @@ class Locker:
             ensemble.admin.put(self.path(folder), parents=True)
             ensemble.run("access", "grant", program.name, "lock", self.path(folder))
         self.relay = program.cleanup.enter_context(FrameRelay(ensemble, program.name))
-        self.client = program.connect(endpoints=self.relay.endpoint)
+        self.client = program.connect(endpoints=self.relay.address)
         self.hold("a/first").close()  # the session's watch is running now
 
     def path(self, name: str) -> str:

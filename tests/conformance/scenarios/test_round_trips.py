@@ -33,7 +33,7 @@ def on_one_connection(program: Program, ensemble: Cluster,
 
 
 def connect_with_session(program: Program, relay: RoundTripRelay) -> Remote:
-    client = program.connect(endpoints=relay.endpoint)
+    client = program.connect(endpoints=relay.address)
     client.put(path=program.path)
     return client
 
@@ -45,7 +45,7 @@ def test_a_program_connects_registers_and_resolves_in_four_round_trips(program: 
         if service == "existing":
             ensemble.admin.set_brake(name, None)
         with relay.allowing(["HELLO", "PING"], ["SESSION_OPEN"], ["TXN"], [f"WATCH /services/{name}"]):
-            client = program.connect(endpoints=relay.endpoint, background=True)  # some adapters would add a read
+            client = program.connect(endpoints=relay.address, background=True)  # some adapters would add a read
             registration = register(client, program, service=name)
             client.resolve(service=name).has(instances=["one"])
         assert ensemble.admin.stat(f"/services/{name}").stat.kind == SERVICE_KIND

@@ -13,7 +13,7 @@ if [ "${1:-}" = isolated ]; then
 	mount -t tmpfs tmpfs /run
 	# Status 5 means that PYTEST_ADDOPTS selects none of these tests.
 	env -i PATH="$SYNOD_BIN:$PATH:/usr/sbin:/sbin" HOME="$place" SYNOD_BIN="$SYNOD_BIN" PYTEST_ADDOPTS="${PYTEST_ADDOPTS:-}" \
-		IP_VERSIONS="$3" PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 /usr/bin/python3 -B -m pytest -v --exitfirst --tb=short \
+		IP_VERSIONS="$3" PYTHONPATH="$PWD/tests/support" PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 /usr/bin/python3 -B -m pytest -v --exitfirst --tb=short \
 		-p no:cacheprovider --basetemp "$place/tests" "${@:4}" || [ $? = 5 ]
 	exit
 fi

@@ -2,7 +2,8 @@
 import pathlib
 import re
 import subprocess
-import time
+
+from waiting import wait_until
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 TIMEOUT = 300
@@ -22,11 +23,7 @@ def run(*command, **options):
 
 def until(condition):
     """Return the first true result of condition()."""
-    deadline = time.monotonic() + TIMEOUT
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"still false after {TIMEOUT} s"
-        time.sleep(0.2)
-    return result
+    return wait_until(condition, seconds=TIMEOUT, pause_s=0.2)
 
 
 def code_blocks(page):

@@ -5,24 +5,21 @@
 import os
 import subprocess
 import sys
-import time
 
 import synod
+from waiting import wait_until
 
 PKI, TOKEN = sys.argv[1:]
 ADMIN = dict(os.environ)
 os.environ["SYNOD_CREDENTIALS"] = PKI + "/cy/credentials"
 
 
-def wait_for_error(error, call):
-    deadline = time.monotonic() + 60
-    while time.monotonic() < deadline:
-        try:
-            call()
-        except error:
-            return
-        time.sleep(0.05)
-    raise AssertionError(f"{call.__name__}() did not raise {error.__name__}")
+def raises(error, call):
+    try:
+        call()
+    except error:
+        return True
+    return False
 
 
 def check(client, error, *revocation):
@@ -31,7 +28,7 @@ def check(client, error, *revocation):
         resolver.wait(timeout=60)
         subprocess.run([os.environ["SYNOD_BIN"] + "/synod", "--timeout", "60", *revocation], check=True, env=ADMIN)
         for call in (resolver.instances, resolver.pick, resolver.wait):
-            wait_for_error(error, call)
+            wait_until(lambda: raises(error, call), f"{call.__name__}() raises {error.__name__}", 60)
 
 
 check(synod.Client(token=TOKEN), synod.WrongLogin, "user", "remove", "tom")

@@ -43,7 +43,7 @@ ends 1 "$pid"
 member_curl a admin /v1/agent/service/register -f -X PUT -d '{"Name": "web", "Port": 80}'
 ensemble_user cy read,watch /services/web
 synod access grant tom read,watch /services/web
-PYTHONPATH=client/python PYTHONDONTWRITEBYTECODE=1 SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 \
+PYTHONPATH=client/python:$PYTHONPATH PYTHONDONTWRITEBYTECODE=1 SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 \
 	"${SYNOD_PYTHON[@]}" tests/system/access/lost_credentials.py "$ENSEMBLE_PKI" "$(synod user token tom)"
 
 # A registration that exceeds a quota leaves no instance.

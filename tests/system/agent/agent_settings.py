@@ -36,9 +36,9 @@ def new_agent(*options: str, **settings: Any) -> Iterator[Agent]:
     files = WORK / f"files{number}"
     files.mkdir()
     with Host(number) as host:
+        host.link("lan1", host, "far")
         with host.entered():
-            run_ip("link add lan1 type veth peer name far", "link set lan1 up", "link set far up",
-                   f"address add 192.168.0.{number}/24 dev lan1", f"address add 10.50.0.{number}/16 dev lan1")
+            run_ip(f"address add 192.168.0.{number}/24 dev lan1", f"address add 10.50.0.{number}/16 dev lan1")
         agent = Agent(host, f"host{number}.example.com", sys.argv[1:], "--config-dir", str(files), *options,
                       token=TOKEN)
         write(agent, "consul", acl={"tokens": {"default": TOKEN}}, **settings)

@@ -34,7 +34,7 @@ def synod(*arguments: str) -> str:
 
 def wait_long(condition: Callable[[], bool], what: str) -> None:
     """Poll only once a second, to save CPU time."""
-    wait_until(lambda: condition() or time.sleep(1), what)
+    wait_until(condition, what, pause_s=1)
 
 
 def run_block(block: str) -> None:

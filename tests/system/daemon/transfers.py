@@ -55,12 +55,12 @@ PKI = os.environ["ENSEMBLE_PKI"]
 CREDENTIALS = f"{PKI}/reader/credentials"
 router, host, local_host = Host(11), Host(12), Host(13)
 host.cut()  # tests/support/transfers.sh has the members' route to it
-with host.entered(), open("/proc/thread-self/ns/net") as namespace:
-    with router.entered(), open("/proc/sys/net/ipv4/ip_forward", "w") as forwarding:
-        forwarding.write("1")
-        run_ip(f"link add site up type veth peer name uplink netns /proc/{os.getpid()}/fd/{namespace.fileno()}",
-               "address add 10.78.0.1/24 dev site")
-    run_ip("link set uplink up", "address add 10.78.0.2/24 dev uplink", f"route add {ENSEMBLE_HOST} via 10.78.0.1")
+router.link("site", host, "uplink")
+with router.entered(), open("/proc/sys/net/ipv4/ip_forward", "w") as forwarding:
+    forwarding.write("1")
+    run_ip("address add 10.78.0.1/24 dev site")
+with host.entered():
+    run_ip("address add 10.78.0.2/24 dev uplink", f"route add {ENSEMBLE_HOST} via 10.78.0.1")
 with host.entered():  # all clients share the threads that the first one starts
     admin = synod.Client(options.native, timeout=TIMEOUT_S)
 context = tls_context("reader")

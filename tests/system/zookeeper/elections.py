@@ -6,11 +6,11 @@ import concurrent.futures
 import contextlib
 import sys
 import threading
-import time
 from typing import Iterator
 
 import wire
 from concurrent_clients import PATIENCE_S, command, report
+from waiting import retry
 from web import tls_context
 
 TLS = tls_context(sys.argv[2])
@@ -20,13 +20,7 @@ READ_WAIT_S = 5  # after which the executor fails a waiting read of other client
 
 
 def connect(member: str, timeout_ms: int = 600000) -> wire.Client:
-    deadline = time.monotonic() + PATIENCE_S
-    while True:
-        try:
-            return wire.Client(MEMBERS[member], timeout_ms, tls=TLS)
-        except wire.Closed:
-            assert time.monotonic() < deadline, f"{member} accepts no session"
-            time.sleep(0.1)
+    return retry(lambda: wire.Client(MEMBERS[member], timeout_ms, tls=TLS), wire.Closed, PATIENCE_S, pause_s=0.1)
 
 
 class Writer:

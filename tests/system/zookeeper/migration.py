@@ -18,15 +18,14 @@ import struct
 import subprocess
 import tempfile
 import threading
-import time
 import unittest
 
 from kazoo.client import KazooClient, KazooState
 
 import wire
-from relay import Relay
+from relays import Relay
 from zookeeper_server import ZooKeeper, free_port
-from waiting import wait_until
+from waiting import retry, wait_until
 
 SYNOD = os.environ["SYNOD_BIN"] + "/synod"
 PKI = pathlib.Path(os.environ["ENSEMBLE_PKI"])
@@ -60,13 +59,7 @@ def run_at(address, *requests, secret=SUPER):
 
 def read_at(address, *requests, **options):
     """The same for reads, which are repeated if an election closes the connection."""
-    deadline = time.monotonic() + WAIT_S
-    while True:
-        try:
-            return run_at(address, *requests, **options)
-        except wire.Closed:
-            assert time.monotonic() < deadline, f"{address} closes every connection"
-            time.sleep(0.1)
+    return retry(lambda: run_at(address, *requests, **options), wire.Closed, WAIT_S, pause_s=0.1)
 
 
 def synod(*arguments):
@@ -161,6 +154,29 @@ def writer(root):
         thread.join()
 
 
+class StallingRelay(Relay):
+    def __init__(self, target):
+        super().__init__(target, edit_response=self._limit)
+        self.stalled = threading.Event()
+        self._budget = None
+
+    def stall_after(self, size):
+        """Drop the server's bytes after SIZE more, and set self.stalled; until cut()."""
+        self._budget = size
+
+    def _cut(self):
+        super()._cut()
+        self._budget = None
+
+    def _limit(self, data):
+        if self._budget is not None:
+            data = data[:self._budget]
+            self._budget -= len(data)
+            if self._budget == 0:
+                self.stalled.set()
+        return data
+
+
 class Migration(unittest.TestCase):
     def assert_copied(self, root):
         self.assertEqual(tree(TARGET, root, stats=True), tree(SERVER.address, root, stats=True))
@@ -181,7 +197,7 @@ class Migration(unittest.TestCase):
               wire.create("/all/private", b"secret", acl=digest_acl("ann:pw") + ((wire.READ, "ip", "10.0.0.0/8"),)),
               wire.create("/all/private/child", b"c", acl=READ_ONLY + ((wire.ALL, "x509", "CN=app,O=Example"),)))
         write(*[wire.create("/once"), wire.delete("/once")] * 600, wire.set_data("/", b""))
-        relay = Relay(SERVER.address)
+        relay = Relay(SERVER.address).start()
         states = queue.Queue()
         client = KazooClient(relay.address, timeout=40)
         client.add_listener(states.put)
@@ -202,8 +218,7 @@ class Migration(unittest.TestCase):
         self.assert_same_next_name("/n-")
 
         client.get("/all/empty")
-        relay.target = TARGET
-        relay.cut()
+        relay.redirect(TARGET)
         while states.get(timeout=WAIT_S) != KazooState.LOST:
             pass
         self.assertEqual(client.retry(client.get, "/all/ü x")[0], bytes(range(256)))
@@ -211,7 +226,7 @@ class Migration(unittest.TestCase):
 
     def test_an_interrupted_import_resumes_while_writers_run(self):
         write(wire.create("/big"), *(wire.create(f"/big/n{i:04}", b"x" * 100) for i in range(1000)))
-        relay = Relay(SERVER.address)
+        relay = StallingRelay(SERVER.address).start()
         relay.stall_after(150000)
         with writer("/big"):
             process = start_import("/big", source=relay.address)
@@ -272,7 +287,7 @@ class Migration(unittest.TestCase):
         """Like ZooKeeper 3.9, the relay denies `exists` wherever getData is denied."""
         exists, get_data = (wire.pack_int(opcode) + wire.pack_buffer("/held/lock")
                             for opcode in (wire.EXISTS, wire.GET_DATA))
-        strict = Relay(SERVER.address, edit=lambda data: data.replace(exists, get_data)).address
+        strict = Relay(SERVER.address, edit=lambda data: data.replace(exists, get_data)).start().address
         write(wire.create("/held"))
         with wire.Client(SERVER.address, 40000) as holder:
             holder.ok(wire.create("/held/lock", mode=wire.EPHEMERAL, acl=digest_acl("ann:pw")))
@@ -331,7 +346,7 @@ class Migration(unittest.TestCase):
         layout = struct.Struct(">qqqqi")
         odd = stat._replace(ctime=-1, mzxid=2 ** 63 - 1, version=-5)
         real, forged = (layout.pack(s.czxid, s.mzxid, s.ctime, s.mtime, s.version) for s in (stat, odd))
-        relay = Relay(SERVER.address, edit_response=lambda data: data.replace(real, forged))
+        relay = Relay(SERVER.address, edit_response=lambda data: data.replace(real, forged)).start()
         report = run_import("/odd", source=relay.address, status=1)
         self.assertEqual((report["paths"], report["not_preserved"]), (["/odd"], ["ctime", "mzxid"]))
         self.assertEqual(run_at(TARGET, wire.set_data("/odd", b"", -5))[0].body.version, -4)
@@ -339,7 +354,7 @@ class Migration(unittest.TestCase):
     def test_follow_keeps_the_copy_current_across_a_lost_connection(self):
         write(wire.create("/live"), wire.create("/live/a", b"1"), wire.create("/live/b"), wire.create("/live/b/c"),
               wire.create("/live/locks"))
-        relay = Relay(SERVER.address)
+        relay = StallingRelay(SERVER.address).start()
         with following("/live", source=relay.address) as process:
             self.assert_copied("/live")
             self.assertIn("another import", run_import("/live", source=relay.address, status=1)["errors"])
@@ -369,7 +384,7 @@ class Migration(unittest.TestCase):
     def test_follow_works_without_recursive_watches(self):
         write(wire.create("/old"))
         known, unknown = (wire.pack_int(opcode) + wire.pack_buffer("/old") for opcode in (wire.ADD_WATCH, 99))
-        relay = Relay(SERVER.address, edit=lambda data: data.replace(known, unknown))
+        relay = Relay(SERVER.address, edit=lambda data: data.replace(known, unknown)).start()
         with following("/old", source=relay.address) as process:
             write(wire.create("/old/new"))
             self.await_copied("/old")
@@ -383,7 +398,7 @@ class Migration(unittest.TestCase):
         context.load_cert_chain(PKI / "a/a.crt", PKI / "a/a.key")
         context.load_verify_locations(PKI / "a/clients.crt")
         context.verify_mode = ssl.CERT_REQUIRED
-        source = Relay(SERVER.address, tls=context).address + "/root"
+        source = Relay(SERVER.address, tls=context).start().address + "/root"
         own = ("/in", "--source-cert", PKI / "apps/apps.crt", "--source-key", PKI / "apps/apps.key")
         report = run_import(*own, "--source-ca", PKI / "a/clients.crt", "--timeout", "0.3", source=source, status=1)
         self.assertIn("ZooKeeper", report["errors"])

@@ -8,7 +8,8 @@ import contextlib
 import os
 
 from environment import Server
-from harness import TIMEOUT_S, Relay, read, run, start, until
+from harness import TIMEOUT_S, read, run, start, until
+from relays import Relay
 from zookeeper_server import ZooKeeper
 
 
@@ -20,7 +21,7 @@ class Migration(contextlib.ExitStack):
         self._server = server
         source = self.enter_context(ZooKeeper(**source_options)).address if server.is_synod else server.hosts
         self._command = ["synod", "import", "--from-zookeeper", source, *import_options]
-        self._relays = [Relay(source) for _ in server.addresses]
+        self._relays = [Relay(source).start() for _ in server.addresses]
         self.hosts = ",".join(relay.address for relay in self._relays)
 
     def follow(self) -> None:
@@ -43,7 +44,7 @@ class Migration(contextlib.ExitStack):
     def switch(self, registry: str) -> None:
         """Steps 3 to 6.  Each of the program's sessions has an ephemeral node below REGISTRY."""
         for relay in self._relays:
-            relay.is_connected.clear()
+            relay.pause()
         if self._server.is_synod:
             self._verify()
         else:

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 import wire
 from generate import CLIENTS, SYSTEM_PATHS
+from waiting import retry
 
 CLOCK_TOLERANCE_MS = 600000
 CLOSING_ERRORS = (wire.AUTH_FAILED, wire.UNIMPLEMENTED)
@@ -47,16 +48,10 @@ class Side:
     def _connect(self, resume=None):
         self._connections += 1
         address = self._addresses[self._connections % len(self._addresses)]
-        deadline = time.monotonic() + wire.TIMEOUT_S
-        while True:
-            try:
-                client = wire.Client(address, resume=resume, tls=self._tls)
-                self._sessions.setdefault(client.session, f"session {len(self._sessions)}")
-                return client
-            except wire.Closed:  # the server is behind the client's zxid, or has no leader
-                if time.monotonic() > deadline:
-                    raise
-                time.sleep(0.01)
+        # A server closes the connection if it is behind the client's zxid, or has no leader.
+        client = retry(lambda: wire.Client(address, resume=resume, tls=self._tls), wire.Closed, wire.TIMEOUT_S, 0.01)
+        self._sessions.setdefault(client.session, f"session {len(self._sessions)}")
+        return client
 
     def _expand(self, value):
         if isinstance(value, str) and value.startswith("~"):
