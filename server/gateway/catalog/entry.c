@@ -270,17 +270,22 @@ add_legacy_check(struct draft *draft)
 			 });
 }
 
-/* Return why the first of the worst of the instance's own checks fails, or else its state. */
+/* Return why the first of the worst checks fails, or else the state.  The check of the host counts
+ * only if it accounts for that state. */
 static const char *
 state_output(const struct draft *draft)
 {
 	const struct synod_instance *instance = &draft->entry.instance;
+	const struct synod_check_result *worst = NULL;
 
-	for (size_t i = 0; draft->entry.is_valid && i < instance->check_count; i++)
-		if (instance->checks[i].status == instance->health &&
-		    instance->checks[i].output[0] != '\0')
-			return instance->checks[i].output;
-	return text_or(draft->json, "state", "");
+	for (size_t i = 0; draft->entry.is_valid && i < instance->check_count; i++) {
+		const struct synod_check_result *check = &instance->checks[i];
+
+		if ((check->source == SYNOD_SOURCE_SELF || check->status == instance->health) &&
+		    check->output[0] != '\0' && (worst == NULL || check->status > worst->status))
+			worst = check;
+	}
+	return worst != NULL ? worst->output : text_or(draft->json, "state", "");
 }
 
 static void
