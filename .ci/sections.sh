@@ -34,7 +34,9 @@ nightly more-release    alone     3600
 nightly more-asan       alone     6400
 nightly more-tsan       alone     600
 nightly newest          alone     1000
-nightly minimal         alone     4000
+
+# This runs only by name.  .github/workflows/minimal.yml has its schedule.
+weekly  minimal         alone     4000
 
 # Debian's Go is the oldest that the module supports.  The section "newest" tests the newest.
 PATH=/usr/lib/go/bin:$PATH

@@ -26,8 +26,8 @@ jobs:
       - id: list
         env:
           NIGHTLY: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'yes' || '' }}
-        # A single section sets itself up, and "minimal" has its own job.
-        run: echo "sections=$(.ci/run ${NIGHTLY:+--release} --list | jq -cRn '[inputs] - ["setup", "minimal"]')" >>"$GITHUB_OUTPUT"
+        # A single section sets itself up.
+        run: echo "sections=$(.ci/run ${NIGHTLY:+--release} --list | jq -cRn '[inputs] - ["setup"]')" >>"$GITHUB_OUTPUT"
 
   section:
     needs: list
@@ -63,11 +63,3 @@ jobs:
           path: |
             build/ci/*.log
             build/*/log
-
-  minimal:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v4
-      - run: sudo tests/install-packages.sh debian-archive-keyring
-      - run: sudo make check-minimal

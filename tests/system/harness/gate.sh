@@ -16,10 +16,12 @@ gate    two      waits    100
 gate    three    computes 0
 gate    four     alone    100
 nightly more-one alone    100
+weekly  rare     alone    100
 
 step() { echo "$1" >>order && [ "$1" != "${BROKEN:-}" ] && echo '1 passed, 0 failed'; }
 run_one() { step one; }
 run_more-one() { step more-one; }
+run_rare() { step rare; }
 run_two() { step two; }
 run_three() {
 	until [ -e build/ci/two.result ]; do sleep 0.05; done
@@ -45,6 +47,7 @@ COSTLY=yes runs 0 'one two three four'
 
 runs 0 'one two three four more-one' --release
 runs 0 one one
+runs 0 rare rare
 runs 0 more-one more-one
 runs 0 'one more-one four' --release one four
 runs 2 '' one five
