@@ -151,11 +151,17 @@ demo: deps-demo programs shared-library ## run a small system through failures; 
 clean: ## remove everything that was built
 	rm -rf $(BUILD)
 
+# A target's description follows "##", and a line "##@ GROUP" sets the group of the targets below it.
+HELP_GROUPS := Build,Install and package,Format and lint,Test,Simulate and fuzz,Test with other software,Test the packaging,Benchmark
 .PHONY: help
 help: ## list the targets
 	@echo "usage: make [TARGET] [FLAVOUR=release|asan|tsan] [V=1] [WERROR=1] [CFLAGS=...]"
-	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)$$/\1\t\2/p' $(filter-out %.d,$(MAKEFILE_LIST)) | while IFS="$$(printf '\t')" read -r name text; do \
-		printf '  %-24s %s\n' "$$name" "$$text"; done
+	@awk -F ':.*## ' 'BEGIN { count = split("$(HELP_GROUPS)", groups, ",") } \
+		FNR == 1 { group = groups[1] } \
+		sub(/^##@ /, "") { group = $$0 } \
+		/^[a-z0-9-]+:.*## / { rows[group] = rows[group] sprintf("  %-28s %s\n", $$1, $$2) } \
+		END { for (i = 1; i <= count; i++) if (groups[i] in rows) printf "\n%s:\n%s", groups[i], rows[groups[i]] }' \
+		$(filter-out %.d,$(MAKEFILE_LIST))
 
 include client/rules.mk
 # The Python sdist and the container build have only a part of the tree.

@@ -1,5 +1,7 @@
 # Installation, Debian packages, the container image, the wheel and the source archive.
 
+##@ Install and package
+
 PREFIX     ?= /usr/local
 BINDIR     ?= $(PREFIX)/bin
 SBINDIR    ?= $(PREFIX)/sbin

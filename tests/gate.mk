@@ -1,6 +1,8 @@
 # Divides the tests of `make check-all` between the gate and the nightly run, `.ci/run --release`.  In each flavour,
 # check-nightly runs whatever the gate omits, so no `test:` line can drop a test.
 
+##@ Test
+
 # The gate builds only the latest release.  It omits the scripts that name another, and runs a part of those that choose.
 LATEST_RELEASE  = $(shell command sed -n 's/^declare_release \([0-9.]*\) .*/\1/p' tests/support/released.sh | tail -n 1)
 OF_OLD_RELEASES = $(shell grep -lP '(released_build|use_release) (?!$(LATEST_RELEASE))\d' $(SYSTEM_SCRIPTS))

@@ -1,5 +1,7 @@
 # Formatting, linters and static analysis.
 
+##@ Format and lint
+
 NEEDS_lint := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy=clang-tidy \
               checkstyle=checkstyle flake8=flake8 mypy=mypy $(ZOOKEEPER_C)
 $(eval $(call dependency_rule,lint,deps-all))

@@ -2,6 +2,8 @@
 #
 # Each folder of tests/system is a subject.  A test elsewhere joins it with `subject=NAME`, and TARGETS_ABOUT_NAME adds targets.
 
+##@ Test
+
 SUBJECTS := $(sort $(notdir $(wildcard tests/system/*)) packaging)
 
 USES_A_RELEASE = $(shell grep -lE 'released_build|use_release' $(SYSTEM_SCRIPTS) tests/property/*.sh)

@@ -1,6 +1,8 @@
 # Which tests each target runs.  A test's name is a script, a pytest module, or a program below $(B).
 # The lists come from each test's `test:` line and from tests/defaults.txt: see tests/README.md.
 
+##@ Test
+
 SYSTEM_PROGRAMS := $(patsubst tests/%.c,%,$(wildcard tests/system/*/*.c))
 SYSTEM_SCRIPTS  := $(sort $(wildcard tests/system/*/*.sh tests/python/test_*.py))
 SYSTEM_TESTS    := $(SYSTEM_PROGRAMS) $(SYSTEM_SCRIPTS)
@@ -94,6 +96,8 @@ asan: ## run the tests under AddressSanitizer and UndefinedBehaviorSanitizer
 	+$(Q)$(MAKE) FLAVOUR=asan check-all
 tsan: ## run the tests under ThreadSanitizer
 	+$(Q)$(MAKE) FLAVOUR=tsan check-all
+
+##@ Test with other software
 
 # Remove $(NEWEST) to get versions that were released since it was created.
 NEWEST       := $(abspath $(BUILD))/newest

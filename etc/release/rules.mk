@@ -1,5 +1,7 @@
 # The files of a release.  docs/using/downloads.md describes them.
 
+##@ Install and package
+
 ARTIFACTS := $(abspath $(BUILD))/artifacts
 
 NEEDS_artifacts := git=git

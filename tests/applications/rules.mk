@@ -1,5 +1,7 @@
 # Real Consul and ZooKeeper clients.
 
+##@ Test with other software
+
 NEEDS_patroni := haproxy=file:/usr/sbin/haproxy patroni=patroni postgresql=pg_createcluster python3-psycopg2=python:psycopg2
 $(eval $(call dependency_rule,patroni,deps-all))
 NEEDS_proxy := haproxy=file:/usr/sbin/haproxy

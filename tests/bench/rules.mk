@@ -1,5 +1,7 @@
 # Benchmarks.  `make bench-NAME` runs tests/bench/NAME.sh.
 
+##@ Benchmark
+
 # The other systems, and the programs that put them under load.  go.mod and loads/pom.xml pin their versions.
 BENCH_TOOLS := $(abspath $(BUILD))/bench
 BENCH_ENV    = PATH="$(BENCH_TOOLS):$$PATH" ZOOKEEPER_JARS='$(BENCH_TOOLS)/zookeeper/*'

@@ -1,5 +1,7 @@
 # Line coverage.
 
+##@ Test
+
 # Members that are killed keep their counters: see tests/coverage/survivor.c.
 ifeq ($(FLAVOUR),coverage)
 $(B)/synodd: $(B)/obj/tests/coverage/survivor.o

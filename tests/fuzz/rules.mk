@@ -1,5 +1,7 @@
 # Fuzzing.  tests/rules.mk builds the targets.
 
+##@ Simulate and fuzz
+
 NEEDS_fuzz := clang=clang libclang-rt-dev=clang:libclang_rt.fuzzer
 $(eval $(call dependency_rule,fuzz,deps-test))
 

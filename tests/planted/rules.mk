@@ -1,5 +1,7 @@
 # The injected bugs of shared/base/planted.def.
 
+##@ Simulate and fuzz
+
 FLAVOUR_CFLAGS_planted := -O1 -g1 -DSYNOD_PLANTED
 
 # This flavour compiles only the sources that mention an injected bug, and copies the release build's other objects.

@@ -1,5 +1,7 @@
 # The property test of the state machine.
 
+##@ Simulate and fuzz
+
 OBJECTS_property := $(call objects,$(filter-out %/main.c %/shrink.c,$(wildcard tests/property/*.c))) \
                     $(call archives,namespace consul shared)
 WRAPPED_property := $(addprefix -Wl$(comma)--wrap=,answer_error malloc calloc realloc free)

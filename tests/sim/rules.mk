@@ -1,5 +1,7 @@
 # The deterministic simulator.
 
+##@ Simulate and fuzz
+
 SRC_sim := $(wildcard tests/sim/*.c tests/sim/check/*.c tests/sim/workload/*.c)
 
 # Where they are there to be linked in: calls from one library to another cost a twentieth of all time.

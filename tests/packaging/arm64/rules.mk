@@ -1,5 +1,7 @@
 # arm64 under qemu-user, on a Debian host.  Remove $(ARM64)/root to get newer libraries.
 
+##@ Test the packaging
+
 ARM64          := $(abspath $(BUILD))/arm64
 ARM64_PACKAGES  = $(shell etc/dependencies.sh packages libc libcurl cmocka $(LIBRARIES_shared) $(LIBRARIES_client) $(LIBRARIES_server))
 ARM64_TESTS     = $(filter $(or $(ONLY),%),tests/packaging/arm64/mixed.sh $(filter-out %.sh,$(IN_PROCESS)))

@@ -1,5 +1,7 @@
 # The container image, Compose and Kubernetes.
 
+##@ Test the packaging
+
 NEEDS_containers := python3-dnslib=python:dnslib python3-yaml=python:yaml socat=socat
 $(eval $(call dependency_rule,containers,deps-all))
 

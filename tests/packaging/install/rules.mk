@@ -1,5 +1,7 @@
 # Tests of installing Synod, and of building it on a minimal system.
 
+##@ Test the packaging
+
 NEEDS_install := git=git mypy=mypy python3-pip=python:pip systemd=systemd-analyze \
                  ca-certificates=file:/usr/sbin/update-ca-certificates
 $(eval $(call dependency_rule,install,deps-all))

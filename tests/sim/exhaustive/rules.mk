@@ -1,5 +1,7 @@
 # The exhaustive search of small scopes.
 
+##@ Simulate and fuzz
+
 SRC_exhaustive := $(wildcard tests/sim/exhaustive/*.c)
 
 $(B)/synod-exhaustive: $(call objects,$(SRC_exhaustive) tests/support/planted.c) $(call archives,paxos shared)

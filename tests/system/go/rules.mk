@@ -1,5 +1,7 @@
 # The Go module, beyond the tests in this folder.
 
+##@ Test with other software
+
 NEWEST_GO := $(abspath $(BUILD))/newest-go
 $(NEWEST_GO)/complete:
 	$(call conda_install,go-nocgo)
@@ -17,6 +19,8 @@ check-go-platforms: deps-all ## cross-compile the Go module for macOS, Windows a
 
 check-go-newest: $(NEWEST_GO)/complete ## run the Go tests with the newest Go from conda-forge
 	+$(Q)PATH=$(NEWEST_GO)/bin:$$PATH TEST_JOBS=1 ADAPTERS=go $(MAKE) ONLY="$(or $(ONLY),tests/system/go/% tests/system/conformance/%)" check
+
+##@ Simulate and fuzz
 
 fuzz-go: deps-all ## fuzz the Go module's decoders for FUZZ_SECONDS each
 	$(Q)cd client/go && targets=$$(grep -ohP '^func \KFuzz\w+' *_test.go) && for target in $$targets; do \

@@ -23,6 +23,10 @@ none 'the gate must have these tests' '$(filter-out $(GATE),$(IN_PROCESS) tests/
 	upgrade/released_data.sh lifecycle/lifecycle_upgrade_$(subst .,_,$(basename $(LATEST_RELEASE))).sh \
 	go/module.sh java/unit.sh typescript/unit.sh))'
 
+# A misspelt group would hide its targets.
+none '`make help` lacks these targets' \
+	'$(filter-out $(shell make help | cut -d " " -f 3),$(shell grep -ohP "^[a-z0-9-]+(?=:.* \x23\x23 )" $(MAKEFILE_LIST)))'
+
 # With `echo` in place of make, check-subject prints its steps.
 steps=$(make -s BUILD=/nonexistent MAKE=echo check-subject SUBJECT=consul)
 for step in 'FLAVOUR=release .*/consul_machines.sh' 'FLAVOUR=asan .*/consul_kv_upgrade.sh' 'FLAVOUR=tsan .*unit/gateway/' check-consul-clients; do

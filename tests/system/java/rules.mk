@@ -1,5 +1,7 @@
 # The Java library.  Tests that run in parallel have no network, so java-client downloads and builds all that they need.
 
+##@ Install and package
+
 NEEDS_java := default-jdk-headless=javac maven=mvn
 $(eval $(call dependency_rule,java,))
 
@@ -44,6 +46,8 @@ java-runtimes: $(JAVA_BUILD)/jdk21/complete $(JAVA_BUILD)/jdk25/complete
 java-client: $(JAVA_BUILD)/adapter.jar $(JAVA_BUILD)/runner/complete
 
 java-package: $(JAVA_BUILD)/complete ## build the Java library and its dependencies into build/java/jars
+
+##@ Format and lint
 
 lint-java: java-client ## check the Java library's formatting, and run Checkstyle
 	$(Q)$(MAVEN) -N -Plint spotless:check checkstyle:check

@@ -1,5 +1,7 @@
 # The TypeScript client.  It is built in a copy below build/, so that no node_modules appears among the sources.
 
+##@ Install and package
+
 TS_BUILD   := $(abspath $(BUILD))/typescript
 TS_PACKAGE := $(TS_BUILD)/package
 TS_ADAPTER := tests/conformance/adapters/typescript/adapter.ts
@@ -51,6 +53,8 @@ typescript-client: $(TS_PACKAGE)/built
 typescript-package: typescript-client ## build the npm package of the TypeScript client
 	@echo $(TS_BUILD)/*.tgz
 
+##@ Format and lint
+
 lint-typescript: typescript-client ## check the TypeScript client with Prettier and ESLint; building it checks the types
 	$(Q)$(call TS_FORMAT,--check)
 	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && eslint --max-warnings 0 src test
@@ -59,6 +63,8 @@ lint-typescript: typescript-client ## check the TypeScript client with Prettier 
 
 format-typescript: $(TS_PACKAGE)/installed ## format the TypeScript client
 	$(Q)$(call TS_FORMAT,--write)
+
+##@ Test with other software
 
 $(TS_BUILD)/newest-node/complete:
 	$(call conda_install,nodejs)
