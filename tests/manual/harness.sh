@@ -21,6 +21,7 @@
 # A machine is a directory that replaces /etc, /var/lib and /var/log in the blocks' paths.  `systemctl` is a
 # function that runs the commands of the units in etc/systemd there, and `ssh` one that selects the machine.
 # tests/packaging/systemd/run.sh uses a real systemd.
+# A block that runs on a member's machine has none of the administrator's variables.
 set -eu -o pipefail
 shopt -s lastpipe # `tar | ssh` starts a member of this shell
 : "${SYNOD_BIN:?names the directory of synodd and synod}"

@@ -1,4 +1,5 @@
 # Support for scripts that test the Spring Boot starter: sourced after ensemble.sh.
+# SPRING_VERSION selects one version of Spring Boot.
 # shellcheck shell=bash disable=SC2034 # the scripts read SPRING_NEWEST
 
 # shellcheck source=tests/support/skip.sh

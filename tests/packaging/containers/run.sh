@@ -2,6 +2,15 @@
 # Runs the tests of this folder in their own network, mount and PID namespaces, so that they reach no other host and
 # leave nothing behind.  Called by `make check-containers`; the last line is "N passed, M failed".
 # CLUSTERS selects clusters by their IP versions: any of 4, 6 and 4,6.
+# PYTEST_ADDOPTS="-k compose" selects tests, and FLAVOUR=asan puts the sanitized programs into the image.
+#
+# The code blocks of docs/operating/kubernetes.md run against a real control plane.  The IPv6 and dual-stack clusters have a
+# 30 s DNS cache, and the IPv4 one has shorter delays.  test_manifests.py checks that `kubectl delete -k` reaches no data, and
+# that the documented upgrade from each release prunes nothing under the rules of Argo CD and Flux.
+#
+# The tests need root and micromamba, but no container engine: the image's file system runs in namespaces and a chroot.
+# The kubelet, kube-proxy, CoreDNS, storage drivers and `kubectl exec` have substitutes.  Docker, Podman, Argo CD, Flux, the
+# Prometheus Operator, `port-forward`, resource limits and seccomp are not run.
 set -eu -o pipefail
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

@@ -2,6 +2,7 @@
 # Installs the Python package with pip in each supported way, into clean virtual environments and without an index.
 # Only `make wheel` uses one, for auditwheel.
 # Only the sdist compiles the library; a checkout is built from the same list of files.  Part of `make installcheck`.
+# The wheel also runs in a mount namespace without the system's OpenSSL.
 set -eu
 cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/support/failure.sh

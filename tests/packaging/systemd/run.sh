@@ -3,6 +3,8 @@
 # and restore the ensemble are the code blocks of the installed manual.
 #
 #     tests/packaging/systemd/run.sh PACKAGES
+#
+# It needs root.  `make package` puts the packages into build/package, and `make installcheck` runs both steps.
 set -eu -o pipefail
 [ $# = 1 ] || { echo "usage: $0 DIRECTORY-OF-PACKAGES" >&2; exit 2; }
 PACKAGES=$(realpath "$1")

@@ -3,6 +3,8 @@
 #
 #     PICTURES=DIRECTORY     also save screenshots of every page: light, dark and narrow
 #     CHART_SECONDS=120      write for this long first, to fill the charts
+#
+# The console has no build step: synodd embeds its files, and a new module needs a row in console_modules.def.
 # test: run=early
 set -eu
 # shellcheck source=tests/support/skip.sh

@@ -4,6 +4,8 @@
 #     DIFFERENTIAL="--seed 100 --sequences 500"    options of tests/system/zookeeper/differential/main.py
 #     DIFFERENTIAL_SETUPS="open secured"           what ZooKeeper is compared with; see the functions below
 #     ZOOKEEPER_JARS=CLASS_PATH                    another ZooKeeper; 3.9 adds mixed watches and the zxids of events
+#
+# `make check-zookeeper-applications` puts 3.9 into build/programs/jars/zookeeper.
 # test: suite=nightly run=early
 set -eu
 # shellcheck source=tests/support/skip.sh
