@@ -1,5 +1,5 @@
 """The recipes of docs/using/python.md for gunicorn, FastAPI and Celery, taken from the page."""
-# test: needs=python-servers run=early
+# test: suite=nightly needs=python-servers run=early
 
 import collections
 import concurrent.futures
