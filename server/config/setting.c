@@ -15,6 +15,7 @@
 #include "server/storage/journal/journal.h"
 #include "server/storage/space.h"
 #include "shared/base/check.h"
+#include "shared/base/duration.h"
 #include "shared/base/error.h"
 #include "shared/net/endpoints.h"
 #include "shared/net/naming.h"
@@ -140,14 +141,19 @@ set_number(const struct setting *setting, uint64_t *field, const char *value, co
            char *why)
 {
 	bool is_size = setting->kind == KIND_SIZE;
+	bool is_ms = strcmp(setting->argument, "MS") == 0;
+	bool is_duration = is_ms || strcmp(setting->argument, "SECONDS") == 0;
+	bool is_valid = is_duration
+	                        ? duration_parse_whole(value, is_ms ? 1 : DURATION_SECOND, field)
+	                        : value_number(value, is_size, field) == SYNOD_OK;
+	const char *units = is_duration ? " (or the same time with a unit, as in 2s or 5m)" : "";
 
-	if (value_number(value, is_size, field) == SYNOD_OK && *field >= setting->least &&
-	    *field <= setting->most)
+	if (is_valid && *field >= setting->least && *field <= setting->most)
 		return SYNOD_OK;
 	snprintf(why, CONFIG_WHY_SIZE,
 	         "%s: \"%.100s\": must be a whole number from %" PRIu64 " to %" PRIu64 "%s", where,
 	         value, setting->least, setting->most,
-	         is_size ? " (with an optional suffix K, M or G, as in 64M)" : "");
+	         is_size ? " (with an optional suffix K, M or G, as in 64M)" : units);
 	return SYNOD_BAD_CONFIG;
 }
 

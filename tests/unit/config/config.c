@@ -220,7 +220,7 @@ refuses_names_and_addresses_that_are_too_long(void **state)
 static void
 refuses_numbers_out_of_their_range(void **state)
 {
-	static const char *const bad[] = {"4",    "10001", "-50", "",    "50ms",
+	static const char *const bad[] = {"4",    "10001", "-50", "",    "50us",
 	                                  "0x32", "1e3",   " 50", "64K", "99999999999999999999999"};
 
 	(void)state;
@@ -871,6 +871,28 @@ missing_value_and_open_quote_are_named(void **state)
 	assert_non_null(strstr(config.warnings[0], "data begins with a typographic quote"));
 }
 
+static void
+every_duration_accepts_units(void **state)
+{
+	char text[SETTING_VALUE_SIZE];
+
+	(void)state;
+	for (const struct setting *setting = settings; setting < settings + SETTING_COUNT;
+	     setting++) {
+		bool is_ms = strstr(setting->key, "_ms") != NULL;
+		uint64_t value;
+
+		if (!is_ms && strcmp(setting->argument, "SECONDS") != 0)
+			continue;
+		snprintf(text, sizeof text, "%us", (unsigned)(setting->most / (is_ms ? 1000 : 1)));
+		assert_int_equal(setting_set(&config, setting, text, "test", why), SYNOD_OK);
+		memcpy(&value, (char *)&config + setting->offset, sizeof value);
+		assert_int_equal(value, setting->most);
+		assert_int_equal(setting_set(&config, setting, "1000.5", "test", why),
+		                 SYNOD_BAD_CONFIG);
+	}
+}
+
 int
 main(void)
 {
@@ -921,6 +943,7 @@ main(void)
 		cmocka_unit_test(help_shows_every_setting),
 		cmocka_unit_test(the_file_shows_every_setting_with_its_default_and_bounds),
 		cmocka_unit_test(the_page_shows_every_setting_with_its_default_and_bounds),
+		cmocka_unit_test(every_duration_accepts_units),
 	};
 
 	alarm(120);
