@@ -24,6 +24,12 @@ instance_classify(const struct synod_instance *instance)
 	                            : health_states[instance_true_health(instance)];
 }
 
+bool
+instance_shows_silent(const struct synod_instance *instance)
+{
+	return instance->is_suspect || instance_has_silent_check(instance);
+}
+
 const char *
 instance_state_name(enum instance_state state)
 {
@@ -69,6 +75,8 @@ service_tally_add(struct service_tally *tally, const struct service_child *child
 	const struct synod_instance *instance =
 		child->record != NULL ? &child->record->instance : NULL;
 	bool is_suspect = child->node->stat.kind == SYNOD_SUSPECT;
+	bool is_silent = instance != NULL ? instance_shows_silent(instance) : is_suspect;
+	enum instance_state state = is_suspect ? INSTANCE_SUSPECT : instance_classify(instance);
 
 	if (instance != NULL && instance_is_dormant(instance))
 		return false;
@@ -76,11 +84,9 @@ service_tally_add(struct service_tally *tally, const struct service_child *child
 	                   instance != NULL && child->is_resolvable ? instance_liveness(instance)
 	                                                            : LIVENESS_FAILED,
 	                   is_suspect, 1);
-	if (is_suspect)
-		tally->states[INSTANCE_SUSPECT]++;
-	else if (!child->is_withheld)
-		tally->states[instance_classify(instance)]++;
-	tally->silent += is_suspect || (instance != NULL && instance_has_silent_check(instance));
+	tally->states[state] += is_suspect || !child->is_withheld;
+	tally->silent_states[state] += is_silent;
+	tally->silent += is_silent;
 	tally->protected += !is_suspect && instance != NULL && instance_is_silent(instance);
 	tally->has_kept_suspect |= is_suspect && child->node->stat.ttl_ms == BRAKE_MS;
 	tally->has_consul_instance |= child->consul_id[0] != '\0';
@@ -105,8 +111,10 @@ service_tally_summarize(const struct service_tally *tally, const struct synod_st
                         struct synod_service_summary *summary)
 {
 	summary->instances = tally->counts.instances;
-	for (size_t health = 0; health <= SYNOD_DRAINING; health++)
+	for (size_t health = 0; health <= SYNOD_DRAINING; health++) {
 		summary->health[health] = tally->states[health_states[health]];
+		summary->reserved[2 + health] = tally->silent_states[health_states[health]];
+	}
 	summary->suspects = tally->states[INSTANCE_SUSPECT];
 	summary->malformed = tally->states[INSTANCE_MALFORMED];
 	summary->brake_percent = brake_setting_of(stat).percent;

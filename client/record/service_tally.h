@@ -20,6 +20,9 @@ enum instance_state {
 /* INSTANCE is NULL if the record is malformed. */
 enum instance_state instance_classify(const struct synod_instance *instance);
 
+/* Return true if commands and the console show INSTANCE as silent, whatever its state. */
+bool instance_shows_silent(const struct synod_instance *instance);
+
 const char *instance_state_name(enum instance_state state);
 
 /* A child of a service's node. */
@@ -41,8 +44,9 @@ struct service_tally {
 	struct service_counts counts; /* as native lookups see them */
 	/* Every suspect counts as such, and other withheld records not at all. */
 	size_t states[INSTANCE_STATES];
-	size_t silent;    /* suspects, and instances with a silent check */
-	size_t protected; /* instances with a protected check */
+	size_t silent_states[INSTANCE_STATES]; /* how many of those are silent */
+	size_t silent;                         /* suspects, and instances with a silent check */
+	size_t protected;                      /* instances with a protected check */
 	bool has_kept_suspect, has_consul_instance;
 };
 
@@ -52,7 +56,7 @@ bool service_tally_add(struct service_tally *tally, const struct service_child *
 /* Return true if silent instances are kept, or will be at the end of their grace period. */
 bool service_tally_keeps(const struct service_tally *tally, struct brake_setting brake);
 
-/* These two are not part of the public interface, so they are kept in reserved fields. */
+/* These are not part of the public interface, so they are kept in reserved fields. */
 static inline bool
 service_summary_has_brake(const struct synod_service_summary *summary)
 {
@@ -63,6 +67,13 @@ static inline bool
 service_summary_keeps(const struct synod_service_summary *summary)
 {
 	return summary->reserved[1] != 0;
+}
+
+/* Return how many of the instances with HEALTH are silent. */
+static inline size_t
+service_summary_silent(const struct synod_service_summary *summary, unsigned health)
+{
+	return (size_t)summary->reserved[2 + health];
 }
 
 /* Fill in all of SUMMARY but the name.  STAT is that of the service's node, or NULL. */

@@ -142,11 +142,11 @@ static void
 write_summary(const struct host_page *page, const char *key, const struct host *host,
               struct json_writer *json)
 {
-	size_t counts[INSTANCE_STATES] = {0};
+	struct instance_counts counts = {0};
 	char name[CONSUL_NAME_SIZE], path[SERVICE_PATH_SIZE];
 
 	for (size_t i = 0; i < host->instance_count; i++)
-		counts[instance_state_of(entry_of(page, host->instances[i]))]++;
+		instance_counts_add(&counts, entry_of(page, host->instances[i]));
 	consul_node_record_name(host->identity.name, name);
 	record_path(path, CONSUL_NODES_DIRECTORY, name);
 	json_open(json, key, '{');
@@ -158,7 +158,7 @@ write_summary(const struct host_page *page, const char *key, const struct host *
 	json_bool(json, "dead", host_is_dead(host));
 	json_string(json, "reason", host_reason(host));
 	json_string(json, "path", path);
-	instance_counts_write(json, counts);
+	instance_counts_write(json, &counts);
 	write_services(json, host);
 	json_close(json, '}');
 }

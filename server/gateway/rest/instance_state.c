@@ -40,12 +40,28 @@ instance_states_parse(const char *text, unsigned *states)
 }
 
 void
-instance_counts_write(struct json_writer *json, const size_t counts[INSTANCE_STATES])
+instance_counts_add(struct instance_counts *counts, const struct catalog_instance *entry)
 {
-	json_open(json, "counts", '{');
+	enum instance_state state = instance_state_of(entry);
+
+	counts->all[state]++;
+	counts->silent[state] += instance_shows_silent(&entry->instance);
+}
+
+static void
+write_counts(struct json_writer *json, const char *key, const size_t counts[INSTANCE_STATES])
+{
+	json_open(json, key, '{');
 	for (unsigned state = 0; state < INSTANCE_STATES; state++)
 		json_number(json, instance_state_name(state), counts[state]);
 	json_close(json, '}');
+}
+
+void
+instance_counts_write(struct json_writer *json, const struct instance_counts *counts)
+{
+	write_counts(json, "counts", counts->all);
+	write_counts(json, "silent_counts", counts->silent);
 }
 
 /* Write why resolvers skip ENTRY.  The index keeps neither the reason nor an oversized text. */
@@ -100,6 +116,8 @@ instance_state_write(struct json_writer *json, const char *key, const struct cat
 	json_open(json, key, '{');
 	json_string(json, "id", entry->instance.id);
 	json_string(json, "state", instance_state_name(state));
+	if (instance_shows_silent(&entry->instance))
+		json_bool(json, "silent", true);
 	if (state == INSTANCE_MALFORMED) {
 		write_problem(json, "error", entry);
 		json_bool(json, "in_consul", entry->is_listed);

@@ -11,8 +11,15 @@ enum instance_state instance_state_of(const struct catalog_instance *entry);
 /* Parse comma-separated names of states into a set of bits.  Return false for another word. */
 bool instance_states_parse(const char *text, unsigned *states);
 
-/* Write "counts": {STATE: COUNT, ...}. */
-void instance_counts_write(struct json_writer *json, const size_t counts[INSTANCE_STATES]);
+/* Records by state, and how many of each are silent. */
+struct instance_counts {
+	size_t all[INSTANCE_STATES], silent[INSTANCE_STATES];
+};
+
+void instance_counts_add(struct instance_counts *counts, const struct catalog_instance *entry);
+
+/* Write "counts" and "silent_counts", each {STATE: COUNT, ...}. */
+void instance_counts_write(struct json_writer *json, const struct instance_counts *counts);
 
 /* Write the ID and the state of ENTRY, and either the instance and its host, or why it is
  * malformed. */

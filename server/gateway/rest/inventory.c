@@ -31,7 +31,7 @@ struct inventory {
 
 	struct match *matches; /* by name */
 	size_t match_count, match_capacity;
-	size_t counts[INSTANCE_STATES]; /* of all services, whatever the filters say */
+	struct instance_counts counts; /* of all services, whatever the filters say */
 	size_t service_count;
 };
 
@@ -45,7 +45,7 @@ struct names {
 
 struct summary {
 	const struct inventory *inventory;
-	size_t counts[INSTANCE_STATES];
+	struct instance_counts counts;
 	const struct catalog_instance *worst; /* the first in the most urgent state */
 	enum instance_state state;            /* of `worst` */
 	bool has_match, is_protected;
@@ -96,7 +96,7 @@ add_to_summary(void *context, const struct catalog_instance *entry)
 
 	if (!catalog_permits_instance(inventory->grant, ACCESS_READ, entry))
 		return true;
-	summary->counts[state]++;
+	instance_counts_add(&summary->counts, entry);
 	if (summary->worst == NULL || state < summary->state) {
 		summary->worst = entry;
 		summary->state = state;
@@ -127,7 +127,7 @@ write_summary(const struct inventory *inventory, const char *name, struct json_w
 		                                                      service->counts.kept});
 	}
 	json_string(json, "name", name);
-	instance_counts_write(json, summary.counts);
+	instance_counts_write(json, &summary.counts);
 	json_bool(json, "protected", summary.is_protected);
 	json_bool(json, "uses_silent",
 	          service != NULL && service->counts.kept > 0 && service->uses_kept);
@@ -201,8 +201,10 @@ collect_service(void *context, const struct catalog_service *service)
 		return false;
 	catalog_each_instance(inventory->document.view, service->name, add_to_summary, &summary);
 	inventory->service_count++;
-	for (unsigned state = 0; state < INSTANCE_STATES; state++)
-		inventory->counts[state] += summary.counts[state];
+	for (unsigned state = 0; state < INSTANCE_STATES; state++) {
+		inventory->counts.all[state] += summary.counts.all[state];
+		inventory->counts.silent[state] += summary.counts.silent[state];
+	}
 	if (summary.worst != NULL ? summary.has_match
 	                          : inventory_query_matches_empty(&inventory->query, service->name))
 		add_match(inventory, service, summary.state);
@@ -215,7 +217,7 @@ collect_services(struct catalog_document *document)
 	struct inventory *inventory = (struct inventory *)document;
 
 	inventory->match_count = inventory->service_count = 0;
-	memset(inventory->counts, 0, sizeof inventory->counts);
+	memset(&inventory->counts, 0, sizeof inventory->counts);
 	catalog_each_permitted_service(document->view, inventory->grant, ACCESS_READ,
 	                               collect_service, inventory);
 	add_page(inventory);
@@ -228,7 +230,7 @@ begin_services(const struct catalog_document *document, struct json_writer *json
 
 	begin_page(inventory, json);
 	json_number(json, "total", inventory->service_count);
-	instance_counts_write(json, inventory->counts);
+	instance_counts_write(json, &inventory->counts);
 	json_open(json, "services", '[');
 }
 

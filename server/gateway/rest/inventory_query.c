@@ -44,6 +44,21 @@ read_states(struct exchange *exchange, struct inventory_query *query)
 	return false;
 }
 
+/* Unlike a flag, `silent=false` differs from no parameter. */
+static bool
+read_silent(struct exchange *exchange, struct inventory_query *query)
+{
+	const char *text = exchange_parameter(exchange, "silent");
+
+	query->has_silent = text != NULL;
+	query->is_silent = text != NULL && strcmp(text, "true") == 0;
+	if (text == NULL || query->is_silent || strcmp(text, "false") == 0)
+		return true;
+	exchange_refuse(exchange, 400, "silent must be true or false",
+	                "omit it to get all records");
+	return false;
+}
+
 static void
 read_filter(const struct exchange *exchange, struct inventory_query *query)
 {
@@ -67,6 +82,7 @@ inventory_query_read(struct exchange *exchange, struct inventory_query *query)
 {
 	read_filter(exchange, query);
 	return read_search(exchange, query) && read_states(exchange, query) &&
+	       read_silent(exchange, query) &&
 	       exchange_number(exchange, "offset", 0, &query->offset) &&
 	       exchange_number(exchange, "limit", LIMIT_DEFAULT, &query->limit);
 }
@@ -84,6 +100,8 @@ inventory_query_matches(const struct inventory_query *query, const char *service
                         const struct catalog_instance *entry)
 {
 	if ((query->states & 1U << instance_state_of(entry)) == 0)
+		return false;
+	if (query->has_silent && query->is_silent != instance_shows_silent(&entry->instance))
 		return false;
 	if (query->id != NULL && strcmp(query->id, entry->instance.id) != 0)
 		return false;
@@ -103,7 +121,7 @@ inventory_query_matches_empty(const struct inventory_query *query, const char *s
 	for (unsigned i = 0; i < query->word_count; i++)
 		if (strcasestr(service, query->words[i]) == NULL)
 			return false;
-	return query->states == ALL_STATES && query->filter == NULL;
+	return query->states == ALL_STATES && query->filter == NULL && !query->is_silent;
 }
 
 bool

@@ -15,6 +15,7 @@ struct inventory_query {
 	struct synod_filter *filter; /* tags and zone; NULL: neither is given */
 	char *id;                    /* NULL: any */
 	unsigned states;             /* a set of enum instance_state */
+	bool has_silent, is_silent;  /* the parameter `silent` */
 	uint64_t offset, limit;
 };
 

@@ -259,8 +259,10 @@ def protection_says_what_lookups_return():
     record = {"address": "10.0.0.1", "port": 80}
     check = {"id": "ping", "kind": "external", "status": "critical", "source": "report", "protected": True}
     ADMIN.ok("PUT", "/v1/tree/services/cut/silent?parents", {**record, "state": "warning", "checks": [check]})
-    show("#/services?search=cut", "none passing")
-    show("#/services/cut", "Lookups still return them", "may be down", "1 critical")
+    show("#/services?search=cut&state=suspect", "none passing", "1 silent")
+    show("#/services/cut?state=critical", "No instance matches")
+    show("#/services/cut/silent", "This instance is silent")
+    show("#/services/cut", "Lookups still return them", "may be down", "1 silent", absent=("1 critical",))
     ADMIN.ok("PUT", "/v1/tree/services/cut/live", record)
     browser.see("Lookups return only healthy instances", absent=("may be down",))
     picture("protection")

@@ -70,6 +70,20 @@ def inventory_searches_and_filters():
         get("admin", "/v1/inventory" + query, 400)
 
 
+def silent_instances_are_counted_and_keep_their_state():
+    record = {"address": "10.0.0.1", "port": 80, "state": "critical"}
+    check = {"id": "ping", "kind": "external", "status": "critical", "source": "probe",
+             "since_ms": 1, "silent_since_ms": 1}
+    ask("admin", "PUT", "/v1/tree/services/cut/a?parents", json.dumps({**record, "checks": [check]}), 201)
+    ask("admin", "PUT", "/v1/tree/services/cut/b", json.dumps(record), 201)
+    cut = get("admin", "/v1/inventory/cut")
+    assert [(row["state"], row.get("silent")) for row in cut["records"]] == [("critical", True), ("critical", None)]
+    assert (cut["service"]["counts"]["critical"], cut["service"]["silent_counts"]["critical"]) == (2, 1)
+    assert ids("cut?silent=true") == ["a"] and ids("cut?silent=false") == ["b"]
+    get("admin", "/v1/inventory?silent=maybe", 400)
+    ask("admin", "DELETE", "/v1/tree/services/cut?recurse")
+
+
 def malformed_records_have_a_reason_and_no_health():
     records = get("admin", "/v1/inventory/web?state=malformed")["records"]
     assert [set(record) for record in records] == [{"service", "id", "state", "error", "in_consul"}] * 2
@@ -171,7 +185,7 @@ def only_administrators_change_quotas():
 for test in (every_file_is_served_under_the_policy, inventory_puts_the_most_urgent_first,
              inventory_searches_and_filters, malformed_records_have_a_reason_and_no_health,
              hosts_are_listed_and_drained, a_user_learns_nothing_about_hidden_paths,
-             users_are_listed_without_secrets,
+             users_are_listed_without_secrets, silent_instances_are_counted_and_keep_their_state,
              only_administrators_change_rules, only_administrators_change_quotas):
     test()
     print(test.__name__, "ok", flush=True)

@@ -9,6 +9,7 @@
 
 /** @typedef {"critical" | "malformed" | "suspect" | "warning" | "starting" | "draining" | "passing"} State */
 /** @typedef {Record<State, number>} Counts */
+/** @typedef {{counts: Counts, silent_counts?: Counts}} Counted  An older member sends no silent_counts. */
 /**
  * @typedef {{id: string, name: string, notes: string, kind: string, status: State, output: string, source: string,
  *   since_ms: number, protected: boolean, ttl_ms: number, deregister_after_ms: number}} Check
@@ -19,18 +20,18 @@
  */
 /**
  * @typedef {{service: string, id: string, state: State, instance?: Instance, error?: string, in_consul?: boolean,
- *   unresolvable?: string, host?: string, host_drain?: {host: string, reason: string}, consul_id?: string}}
- *   ServiceRecord
+ *   unresolvable?: string, host?: string, host_drain?: {host: string, reason: string}, consul_id?: string,
+ *   silent?: boolean}} ServiceRecord
  */
 /**
- * @typedef {{name: string, counts: Counts, protected: boolean, uses_silent: boolean, tags: string[], zones: string[],
+ * @typedef {Counted & {name: string, protected: boolean, uses_silent: boolean, tags: string[], zones: string[],
  *   worst?: ServiceRecord}} Service
  */
-/** @typedef {{matching: number, total: number, counts: Counts, services: Service[]}} ServiceList */
+/** @typedef {Counted & {matching: number, total: number, services: Service[]}} ServiceList */
 /** @typedef {{matching: number, service: Service, records: ServiceRecord[]}} RecordList */
 /**
- * @typedef {{host: string, address: string, member: boolean, agent: boolean, state: State | "dead", dead: boolean,
- *   reason: string, path: string, counts: Counts, services: string[]}} Host
+ * @typedef {Counted & {host: string, address: string, member: boolean, agent: boolean, state: State | "dead",
+ *   dead: boolean, reason: string, path: string, services: string[]}} Host
  */
 /** @typedef {{matching: number, total: number, hosts: Host[]}} HostList */
 /** @typedef {{matching: number, host?: Host, node?: Instance, records: ServiceRecord[]}} HostRecords */

@@ -3,7 +3,17 @@ import { read } from "../core/connection.js";
 import { endpoint, time } from "../core/format.js";
 import { chips, dim, facts, heading, link, make, notice, section, text, toolbar } from "../ui/dom.js";
 import { Filters } from "../ui/filters.js";
-import { checkOutput, countBadges, hasNoResult, hostLink, mainReason, serviceLink, stateBadge } from "../ui/health.js";
+import {
+  checkOutput,
+  countBadges,
+  hasNoResult,
+  hostLink,
+  mainReason,
+  serviceLink,
+  shownCounts,
+  shownState,
+  stateBadge,
+} from "../ui/health.js";
 import { drainButton, hostBadges, hostReason, hostTone } from "../ui/host.js";
 import { live } from "../ui/live.js";
 import { table } from "../ui/table.js";
@@ -23,7 +33,7 @@ async function loadHosts(filters) {
       ["Host", (host) => [hostLink(host.host), host.member && dim(" member"), host.agent && dim(" agent")], "name"],
       ["Address", ({ host, address }) => address !== host && text(address), "name"],
       ["State", hostBadges, "fixed"],
-      ["Instances", ({ counts }) => countBadges(counts), "badges"],
+      ["Instances", (host) => countBadges(shownCounts(host)), "badges"],
       ["Reason", hostReason, "name"],
       [
         "Services",
@@ -75,7 +85,7 @@ async function loadHost(name, filters) {
     ),
     facts([
       ["Address", text(host.address)],
-      ["Instances", countBadges(host.counts)],
+      ["Instances", countBadges(shownCounts(host))],
       ["Metadata", metadata.length > 0 && chips(metadata)],
     ]),
     toolbar(drainButton(host)),
@@ -85,7 +95,7 @@ async function loadHost(name, filters) {
       table({ label: "Instances", rows: records, key: ({ service, id }) => `${service}/${id}`, empty: "None." }, [
         ["Service", ({ service }) => serviceLink(service)],
         ["Instance", ({ service, id }) => serviceLink(service, id)],
-        ["State", ({ state }) => stateBadge(state), "fixed"],
+        ["State", (record) => stateBadge(shownState(record)), "fixed"],
         ["Reason", mainReason, "wide"],
         ["Address", ({ instance }) => instance && text(endpoint(instance))],
       ]),

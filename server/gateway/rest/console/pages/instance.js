@@ -30,6 +30,7 @@ import {
   protectionNotice,
   reasons,
   serviceLink,
+  shownState,
   stateBadge,
   stateName,
   toneOf,
@@ -144,8 +145,8 @@ async function describe(path, record, events) {
   return [
     make(
       "div",
-      { class: "notice summary " + toneOf(record.state) },
-      make("strong", {}, `This instance is ${stateName(record.state)}`),
+      { class: "notice summary " + toneOf(shownState(record)) },
+      make("strong", {}, `This instance is ${stateName(shownState(record))}`),
       reasons(record).map((reason) => make("p", {}, reason)),
     ),
     facts([

@@ -4,7 +4,17 @@ import { endpoint } from "../core/format.js";
 import { apiUrl } from "../core/paths.js";
 import { chips, dim, heading, link, text, toolbar } from "../ui/dom.js";
 import { Filters } from "../ui/filters.js";
-import { countOf, mainReason, protectionNotice, serviceLink, stateBadge, stateToggles } from "../ui/health.js";
+import {
+  countOf,
+  mainReason,
+  protectionNotice,
+  serviceLink,
+  shownCounts,
+  shownState,
+  stateBadge,
+  stateQuery,
+  stateToggles,
+} from "../ui/health.js";
 import { live } from "../ui/live.js";
 import { table } from "../ui/table.js";
 
@@ -26,21 +36,22 @@ function choices(filters, name, title, values) {
  * @param {Filters} filters
  */
 async function load(name, filters) {
-  const query = Object.fromEntries(["search", "state", "tag", "zone"].map((filter) => [filter, filters.get(filter)]));
+  const query = Object.fromEntries(["search", "tag", "zone"].map((filter) => [filter, filters.get(filter)]));
   /** @type {import("../core/types.js").RecordList} */
   const { service, records, matching } = await read(apiUrl("/v1/inventory", name), {
     ...query,
+    ...stateQuery(filters.get("state")),
     offset: filters.offset,
     limit: filters.pageSize,
   });
   const empty = countOf(service.counts) === 0 ? "This service has no instances." : "No instance matches.";
   return [
-    toolbar(stateToggles(filters, service.counts)),
+    toolbar(stateToggles(filters, shownCounts(service))),
     toolbar(choices(filters, "zone", "Zone", service.zones), choices(filters, "tag", "Tag", service.tags)),
     protectionNotice(service),
     table({ label: "Instances", rows: records, key: (record) => record.id, empty }, [
       ["Instance", (record) => serviceLink(name, record.id)],
-      ["State", (record) => stateBadge(record.state), "fixed"],
+      ["State", (record) => stateBadge(shownState(record)), "fixed"],
       ["Reason", mainReason, "wide"],
       ["Address", ({ instance }) => instance && text(endpoint(instance))],
       ["Zone", ({ instance }) => instance && text(instance.zone)],

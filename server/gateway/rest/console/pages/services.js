@@ -2,7 +2,7 @@
 import { read } from "../core/connection.js";
 import { heading, toolbar } from "../ui/dom.js";
 import { Filters } from "../ui/filters.js";
-import { stateToggles } from "../ui/health.js";
+import { shownCounts, stateQuery, stateToggles } from "../ui/health.js";
 import { live } from "../ui/live.js";
 import { serviceTable } from "../ui/service_table.js";
 
@@ -11,12 +11,12 @@ async function load(filters) {
   /** @type {import("../core/types.js").ServiceList} */
   const list = await read("/v1/inventory", {
     search: filters.get("search"),
-    state: filters.get("state"),
+    ...stateQuery(filters.get("state")),
     offset: filters.offset,
     limit: filters.pageSize,
   });
   return [
-    toolbar(stateToggles(filters, list.counts)),
+    toolbar(stateToggles(filters, shownCounts(list))),
     serviceTable(list.services, list.total === 0 ? "No services are registered." : "No service matches."),
     filters.pager(list.matching),
   ];

@@ -44,6 +44,28 @@ export const countOf = (counts, states = STATES) => states.reduce((sum, state) =
  */
 export const stateName = (state) => (state === "suspect" ? "silent" : state);
 
+/**
+ * The API has a state only for an expired session, but every silent instance is shown in it.
+ * @param {ServiceRecord} record
+ * @returns {State}
+ */
+export const shownState = ({ state, silent }) => (silent ? "suspect" : state);
+
+/** @param {import("../core/types.js").Counted} counted */
+export function shownCounts({ counts, silent_counts }) {
+  if (!silent_counts) return counts;
+  const shown = { ...counts };
+  for (const state of STATES) shown[state] -= silent_counts[state];
+  return { ...shown, suspect: countOf(silent_counts) };
+}
+
+/**
+ * The parameters that select the records that are shown in STATE; "": all.
+ * @param {string} state
+ */
+export const stateQuery = (state) =>
+  state === "suspect" ? { state: "", silent: "true" } : { state, silent: state && "false" };
+
 /** @param {State} state */
 export const stateBadge = (state) => badge(toneOf(state), stateName(state));
 

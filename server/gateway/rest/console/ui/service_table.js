@@ -1,6 +1,6 @@
 // A table of services, each with the reason for its most urgent instance.
 import { badge, chips, dim, make } from "./dom.js";
-import { countBadges, countBar, isDrainedEmpty, mainReason, mayBeDown, serviceLink } from "./health.js";
+import { countBadges, countBar, isDrainedEmpty, mainReason, mayBeDown, serviceLink, shownCounts } from "./health.js";
 import { table } from "./table.js";
 
 const TAGS_SHOWN = 5;
@@ -20,9 +20,9 @@ export const serviceTable = (rows, empty) =>
           { class: "counts" },
           mayBeDown(service) && [badge("bad", "none passing"), " "],
           isDrainedEmpty(service) && [badge("warn", "all drained"), " "],
-          countBadges(service.counts),
+          countBadges(shownCounts(service)),
           service.protected && badge("warn", "silent instances kept"),
-          countBar(service.counts),
+          countBar(shownCounts(service)),
         ),
     ],
     ["Reason", ({ name, worst }) => worst && [serviceLink(name, worst.id), " – ", mainReason(worst)], "wide"],
