@@ -13,42 +13,6 @@
 #include "client/cli/util/escape.h"
 #include "client/cli/util/suggest.h"
 
-const struct command commands[] = {
-#define COMMAND(name, function, usage, options, least, most, help, details, examples)              \
-	{name, function, usage, options, least, most, help, details, examples},
-#include "client/cli/commands.def"
-#undef COMMAND
-	{.name = NULL},
-};
-
-const char *const command_names[] = {
-#define COMMAND(name, function, usage, options, least, most, help, details, examples) name,
-#include "client/cli/commands.def"
-#undef COMMAND
-	NULL,
-};
-
-const struct command *
-command_find(const char *name)
-{
-	for (const struct command *command = commands; command->name; command++) {
-		if (strcmp(command->name, name) == 0)
-			return command;
-	}
-	return NULL;
-}
-
-option_set
-command_released(const char *name)
-{
-#define RELEASED(command, options)                                                                 \
-	if (strcmp(name, command) == 0)                                                            \
-		return (options) | OPTIONS_GLOBAL_RELEASED;
-#include "client/cli/released.def"
-#undef RELEASED
-	return 0;
-}
-
 /* ---- helpers for commands ---- */
 
 int
@@ -124,11 +88,17 @@ set_colors(struct cli *cli)
 
 /* Report a bad option, and suggest a command that does what it probably meant. */
 static int
-fail_options(const struct cli *cli)
+fail_options(struct cli *cli, char **argv)
 {
 	const char *unknown = cli->options.unknown;
 	const char *other = suggest_command(cli->command->name, unknown);
 
+	for (; *argv && cli->command->is_group; argv++) {
+		const struct command *subcommand = subcommand_find(cli->command, *argv);
+
+		if (subcommand)
+			cli->command = subcommand;
+	}
 	if (!other)
 		return cli_usage(cli, "%s", cli->options.problem);
 	return cli_usage(cli, "unknown option '%s%s'; did you mean 'synod %s'?",
@@ -147,7 +117,7 @@ fail_missing_argument(const struct cli *cli)
 
 		if (strncmp(usage, "--", 2) == 0 && length > 2)
 			length += 1 + (int)strcspn(usage + length + 1, " ");
-		else if (length > 2 && left-- == 0)
+		else if (!strchr("-[", *usage) && left-- == 0)
 			return cli_usage(cli, "%.*s is missing", length, usage);
 		usage += length;
 		usage += strspn(usage, " ");
@@ -155,27 +125,64 @@ fail_missing_argument(const struct cli *cli)
 	return cli_usage(cli, "an argument is missing");
 }
 
+/* Replace a group with the subcommand that the command line selects, if there is one. */
+static void
+select_subcommand(struct cli *cli)
+{
+	bool is_named = cli->word_count > 0 && cli->words[0][0] != '/';
+	const struct command *subcommand =
+		subcommand_find(cli->command, is_named ? cli->words[0] : NULL);
+
+	if (!subcommand)
+		return;
+	cli->command = subcommand;
+	cli->words += is_named;
+	cli->word_count -= is_named;
+}
+
 static int
-run_command(struct cli *cli)
+check_arguments(const struct cli *cli, option_set tolerated)
 {
 	const struct command *command = cli->command;
+	option_set allowed = OPTIONS_GLOBAL | command->options | tolerated;
 
-	if (set_colors(cli) != 0)
-		return EXIT_USAGE;
-	if (cli->options.given[OPTION_VERSION])
-		return command_version(cli);
-	if (cli->options.given[OPTION_HELP]) {
-		help_print_command(stdout, command, cli->word_count > 0 ? cli->words[0] : "");
-		return 0;
-	}
+	if (command->is_group)
+		return help_unknown_subcommand(cli, cli->words[0]);
+	for (int option = 0; option < OPTION_COUNT; option++)
+		if (cli->options.given[option] && !(allowed >> option & 1))
+			return cli_usage(cli, "--%s does not apply to this subcommand",
+			                 option_word(option));
 	if (cli->options.given[OPTION_TIMEOUT] && cli->options.number[OPTION_TIMEOUT] == 0)
 		return cli_usage(cli, "--timeout must be greater than 0");
 	if (cli->word_count < command->words_min)
 		return fail_missing_argument(cli);
 	if (cli->word_count > command->words_max)
 		return cli_usage(cli, "unexpected argument '%s'", cli->words[command->words_max]);
+	return 0;
+}
+
+static int
+run_command(struct cli *cli)
+{
+	const struct command *top = cli->command;
+	int code;
+
+	select_subcommand(cli);
+	if (set_colors(cli) != 0)
+		return EXIT_USAGE;
+	if (cli->options.given[OPTION_VERSION])
+		return command_version(cli);
+	if (cli->options.given[OPTION_HELP]) {
+		help_print_command(stdout, top, cli->command->word ? cli->command->word : "");
+		return 0;
+	}
+	code = check_arguments(cli, top->options);
+	if (code != 0)
+		return code;
 	local_member_find(&cli->options);
-	return command->run(cli);
+	if (top->is_group && top->run)
+		code = top->run(cli);
+	return code != 0 ? code : cli->command->run(cli);
 }
 
 /* Turn success into an error if the output could not be written. */
@@ -212,10 +219,11 @@ parse_and_run(struct cli *cli, int argc, char **argv)
 		return help_unknown_command(cli, argv[first]);
 	argc -= first;
 	argv += first;
-	first = options_parse(&cli->options, argc, argv, OPTIONS_GLOBAL | cli->command->options,
+	first = options_parse(&cli->options, argc, argv,
+	                      OPTIONS_GLOBAL | command_options(cli->command),
 	                      command_released(cli->command->name), false);
 	if (first < 0)
-		return fail_options(cli);
+		return fail_options(cli, argv + 1);
 	cli->json = cli->options.given[OPTION_JSON];
 	cli->quiet = cli->options.given[OPTION_QUIET];
 	cli->words = argv + first;

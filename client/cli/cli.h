@@ -17,9 +17,9 @@ enum exit_code {
 };
 
 struct cli {
-	const struct command *command;
-	struct options options; /* global ones and the command's */
-	char **words;           /* positional arguments */
+	const struct command *command; /* or subcommand, once that is known */
+	struct options options;        /* global ones and the command's */
+	char **words;                  /* positional arguments */
 	int word_count;
 	struct synod *synod; /* after cli_open() */
 	bool json;
@@ -28,8 +28,11 @@ struct cli {
 	bool has_warned_unavailable;
 };
 
+/* A command, a group or a subcommand: see commands.def. */
 struct command {
-	const char *name;
+	const char *name;         /* "get", "member" or "member add" */
+	const char *group, *word; /* the two parts of a subcommand's name */
+	bool is_group;
 	int (*run)(struct cli *cli); /* returns the exit code */
 	const char *usage;           /* what follows the name */
 	option_set options;          /* besides OPTIONS_GLOBAL */
@@ -40,18 +43,23 @@ struct command {
 	const char *examples; /* one per line */
 };
 
-/* The table of commands.def, ended by a row without a name. */
-extern const struct command commands[];
+/* ---- commands.c ---- */
+
+/* The rows of commands.def.  Each list ends with a NULL name. */
+extern const struct command commands[], subcommands[];
 extern const char *const command_names[];
 
-/* Return the command called NAME, or NULL. */
+/* Return the command or group called NAME, or NULL. */
 const struct command *command_find(const char *name);
+
+/* Return the subcommand WORD of GROUP, or NULL.  A NULL WORD finds the group's default. */
+const struct command *subcommand_find(const struct command *group, const char *word);
+
+/* Return the options of COMMAND and of all its subcommands. */
+option_set command_options(const struct command *command);
 
 /* The options that the command of this NAME has taken since release 0.1.0; none if it is newer. */
 option_set command_released(const char *name);
-
-/* The whole program: parse, run, and return the exit code. */
-int cli_main(int argc, char **argv);
 
 /* ---- connect.c ---- */
 
@@ -99,6 +107,9 @@ void cli_warn(const char *subject, const char *format, ...) __attribute__((forma
 
 /* ---- cli.c ---- */
 
+/* The whole program: parse, run, and return the exit code. */
+int cli_main(int argc, char **argv);
+
 /* Fill OPTIONS from --consistency and --at-least.  Returns 0 or EXIT_USAGE. */
 int cli_read_options(const struct cli *cli, struct synod_read_options *options);
 
@@ -111,9 +122,8 @@ const char *cli_red(const struct cli *cli);
 const char *cli_plain(const struct cli *cli);
 
 /* One function for each row of commands.def. */
-#define COMMAND(name, function, usage, options, least, most, help, details, examples)              \
-	int function(struct cli *cli);
+#define COMMAND(name, function, ...)           int function(struct cli *cli);
+#define SUBCOMMAND(group, word, function, ...) int function(struct cli *cli);
 #include "client/cli/commands.def"
-#undef COMMAND
 
 #endif

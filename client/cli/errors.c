@@ -43,8 +43,8 @@ cli_usage(const struct cli *cli, const char *format, ...)
 	va_end(arguments);
 	fputs(" (BAD_ARGUMENT)\n", stderr);
 	if (name)
-		fprintf(stderr, "  usage: synod %s [OPTION...] %s; see `synod %s --help`\n", name,
-		        cli->command->usage, name);
+		fprintf(stderr, "  usage: synod %s [OPTION...]%s%s; see `synod %s --help`\n", name,
+		        cli->command->usage[0] ? " " : "", cli->command->usage, name);
 	else
 		fputs("  see `synod help`\n", stderr);
 	return EXIT_USAGE;
@@ -148,6 +148,9 @@ hint_for(const struct cli *cli, int error, const char *why)
 
 	if (held != NULL)
 		return held;
+	if (error == SYNOD_BAD_PATH && why[0])
+		return "paths are absolute, such as /app/config, with at most 4096 bytes and 256 "
+		       "components";
 	if (error == SYNOD_UNKNOWN)
 		return hint_for_unknown(cli);
 	if (error == SYNOD_DENIED && strncmp(why, "the ACL ", 8) == 0)

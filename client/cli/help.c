@@ -10,18 +10,16 @@
 #include "client/cli/util/wrap.h"
 
 #define SYNOPSIS_WIDTH 28
+#define PAGE_WIDTH     100
+#define UNITS_NOTE     "SECONDS is a number, or a duration with units: 500ms, 30s, 5m, 1h30m, 7d.\n"
 
-static const struct subcommand {
-	option_set options;
-	const char *command, *name, *usage, *help, *details;
-} subcommands[] = {
-#define COMMAND(...)
-#define SUBCOMMAND(command, name, usage, options, help, details)                                   \
-	{options, command, name, usage, help, details},
-#include "client/cli/commands.def"
-#undef COMMAND
-	{.command = NULL},
-};
+static void
+print_page(FILE *to, const char *text)
+{
+	size_t columns = terminal_columns(to);
+
+	wrap_print(to, text, columns < PAGE_WIDTH ? columns : PAGE_WIDTH);
+}
 
 void
 help_print_overview(FILE *to)
@@ -31,40 +29,25 @@ help_print_overview(FILE *to)
 	FILE *out = must(open_memstream(&text, &size));
 
 	fputs("usage: synod [OPTION...] COMMAND [ARGUMENT...]\n\n"
-	      "Reads and changes the namespace of a Synod ensemble.\n\ncommands:\n",
+	      "The client of Synod: service discovery, leader election, locks and configuration.\n",
 	      out);
-	for (const struct command *command = commands; command->name; command++)
-		fprintf(out, "  %-10s %s\n", command->name, command->help);
+#define SECTION(heading)   fprintf(out, "\n%s:\n", heading);
+#define COMMAND(name, ...) fprintf(out, "  %-10s %s\n", name, command_find(name)->help);
+#define GROUP              COMMAND
+#include "client/cli/commands.def"
 	fputs("\n"
 	      "global options, before or after the command:\n",
 	      out);
 	options_print_help(out, OPTIONS_GLOBAL, "");
-	fputs("\n"
-	      "exit codes: 0 success, 1 error, 2 usage, 3 not found, 4 conflict, 5 unknown "
-	      "outcome, 6 lock lost, 7 no quorum\n"
+	fputs("\n" UNITS_NOTE "\n"
+	      "exit codes:\n"
+	      "  0 success, 1 error, 2 usage, 3 not found, 4 conflict, 5 unknown outcome, "
+	      "6 lock lost, 7 no quorum\n\n"
 	      "Run `synod COMMAND --help` for details and examples.\n",
 	      out);
 	fclose(out);
-	wrap_print(to, must(text), terminal_columns(to));
+	print_page(to, must(text));
 	free(text);
-}
-
-static const struct subcommand *
-find_subcommand(const struct command *command, const char *name)
-{
-	for (const struct subcommand *row = subcommands; row->command; row++)
-		if (strcmp(row->command, command->name) == 0 && strcmp(row->name, name) == 0)
-			return row;
-	return NULL;
-}
-
-static bool
-has_subcommands(const struct command *command)
-{
-	for (const struct subcommand *row = subcommands; row->command; row++)
-		if (strcmp(row->command, command->name) == 0)
-			return true;
-	return false;
 }
 
 static void
@@ -92,17 +75,17 @@ print_options(FILE *out, const char *heading, const char *page, option_set optio
 static void
 print_group(FILE *out, const struct command *command)
 {
-	const struct subcommand *bare = find_subcommand(command, "");
+	const struct command *bare = subcommand_find(command, NULL);
 
-	print_usage(out, "usage:", command->name, "SUBCOMMAND");
+	print_usage(out, "usage:", command->name, command->usage);
 	if (bare)
 		print_usage(out, "or:", command->name, bare->usage);
 	print_description(out, command->help, command->details);
 	fputs("\nsubcommands:\n", out);
-	for (const struct subcommand *row = subcommands; row->command; row++)
-		if (row != bare && strcmp(row->command, command->name) == 0)
-			fprintf(out, "  %s %-*s  %s\n", row->name,
-			        SYNOPSIS_WIDTH - (int)strlen(row->name), row->usage, row->help);
+	for (const struct command *row = subcommands; row->name; row++)
+		if (row != bare && strcmp(row->group, command->name) == 0)
+			fprintf(out, "  %s %-*s  %s\n", row->word,
+			        SYNOPSIS_WIDTH - (int)strlen(row->word), row->usage, row->help);
 	print_options(out, "options without a subcommand", command->name, bare ? bare->options : 0);
 	fprintf(out, "Run `synod %s SUBCOMMAND --help` for details and options.\n", command->name);
 }
@@ -126,29 +109,26 @@ print_examples(FILE *to, const char *examples, const char *words)
 void
 help_print_command(FILE *to, const struct command *command, const char *word)
 {
-	const struct subcommand *subcommand = word[0] ? find_subcommand(command, word) : NULL;
-	char *page = subcommand ? must_format("%s %s", command->name, word) : NULL;
+	const struct command *subcommand = subcommand_find(command, word);
+	const struct command *page = subcommand ? subcommand : command;
 	char *text = NULL;
 	size_t size;
 	FILE *out = must(open_memstream(&text, &size));
 
-	if (subcommand) {
-		print_usage(out, "usage:", page, subcommand->usage);
-		print_description(out, subcommand->help, subcommand->details);
-		print_options(out, "options", page, subcommand->options);
-	} else if (has_subcommands(command)) {
-		print_group(out, command);
+	if (page->is_group) {
+		print_group(out, page);
 	} else {
-		print_usage(out, "usage:", command->name, command->usage);
-		print_description(out, command->help, command->details);
-		print_options(out, "options", command->name, command->options);
+		print_usage(out, "usage:", page->name, page->usage);
+		print_description(out, page->help, page->details);
+		print_options(out, "options", page->name, page->options);
+		if (fflush(out) == 0 && strstr(text, "SECONDS"))
+			fputs(UNITS_NOTE "\n", out);
 	}
 	fputs("Run `synod --help` for the global options and exit codes.\n", out);
 	fclose(out);
-	wrap_print(to, must(text), terminal_columns(to));
-	print_examples(to, command->examples, page);
+	print_page(to, must(text));
+	print_examples(to, command->examples, subcommand ? subcommand->name : NULL);
 	free(text);
-	free(page);
 }
 
 int
@@ -159,6 +139,37 @@ help_unknown_command(const struct cli *cli, const char *name)
 	if (near)
 		return cli_usage(cli, "unknown command '%s'; did you mean '%s'?", name, near);
 	return cli_usage(cli, "unknown command '%s'", name);
+}
+
+int
+help_unknown_subcommand(const struct cli *cli, const char *word)
+{
+	const char **words = NULL, *near;
+	size_t count = 0, capacity = 0;
+	char *list = must_copy("");
+	const struct cli group = {.command = command_find(cli->command->name)};
+
+	for (const struct command *row = subcommands; row->name; row++) {
+		char *shorter = list;
+
+		if (strcmp(row->group, cli->command->name) != 0 || row->word[0] == '\0')
+			continue;
+		list = must_format("%s%s%s", shorter, count > 0 ? ", " : "", row->word);
+		free(shorter);
+		MUST_RESERVE(words, capacity, count + 2);
+		words[count++] = row->word;
+		words[count] = NULL;
+	}
+	near = word ? suggest(word, words) : NULL;
+	if (near)
+		cli_usage(&group, "unknown subcommand '%s'; did you mean '%s'?", word, near);
+	else if (word)
+		cli_usage(&group, "unknown subcommand '%s'; expected %s", word, list);
+	else
+		cli_usage(&group, "the subcommand is missing; expected %s", list);
+	free(list);
+	free((void *)words);
+	return EXIT_USAGE;
 }
 
 int
@@ -174,7 +185,7 @@ command_help(struct cli *cli)
 	command = command_find(cli->words[0]);
 	if (!command)
 		return help_unknown_command(cli, cli->words[0]);
-	if (word[0] && !find_subcommand(command, word))
+	if (word[0] && !subcommand_find(command, word))
 		return cli_usage(cli, "%s has no subcommand '%s'", command->name, word);
 	help_print_command(stdout, command, word);
 	return 0;

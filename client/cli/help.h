@@ -15,4 +15,7 @@ void help_print_command(FILE *to, const struct command *command, const char *wor
 /* Report that no command is called NAME, suggest a similar one, and return EXIT_USAGE. */
 int help_unknown_command(const struct cli *cli, const char *name);
 
+/* The same for WORD, which is no subcommand of the current group, or NULL if it is missing. */
+int help_unknown_subcommand(const struct cli *cli, const char *word);
+
 #endif

@@ -8,6 +8,9 @@
 #include "client/cli/util/suggest.h"
 #include "client/cli/util/units.h"
 #include "shared/base/check.h"
+#include "shared/base/duration.h"
+
+#define SECONDS_MAX 1000000
 
 enum option_kind {
 	KIND_FLAG,
@@ -16,6 +19,8 @@ enum option_kind {
 	KIND_COUNT,
 	KIND_SIZE,
 	KIND_SECONDS,
+	KIND_LIFETIME,
+	KIND_DAYS,
 };
 
 struct option_row {
@@ -155,23 +160,39 @@ list_take(struct options *options, int option, const char *argument)
 	return true;
 }
 
+/* Parse TEXT if KIND is numeric.  Returns NULL, or what TEXT should have been. */
+static const char *
+parse_number(enum option_kind kind, const char *text, uint64_t *number)
+{
+	switch (kind) {
+	case KIND_COUNT: return parse_count(text, number) ? NULL : "a whole number";
+	case KIND_SIZE: return parse_size(text, number) ? NULL : "a size such as 256, 64k or 1M";
+	case KIND_SECONDS:
+	case KIND_LIFETIME:
+		if (!duration_parse(text, DURATION_SECOND, number))
+			return SECONDS_SYNTAX;
+		if (kind == KIND_SECONDS && *number / DURATION_SECOND > SECONDS_MAX)
+			return "within the limit of a million seconds (11 days)";
+		return NULL;
+	case KIND_DAYS:
+		if (!duration_parse_whole(text, DURATION_DAY, number))
+			return "a whole number of days, such as 90, 90d or 48h";
+		return NULL;
+	default: return NULL;
+	}
+}
+
 static bool
 option_take(struct options *options, int option, const char *argument)
 {
 	const struct option_row *row = &rows[option];
-	uint64_t *number = &options->number[option];
-	const char *wanted = NULL;
+	const char *wanted;
 
 	options->given[option] = true;
 	options->text[option] = argument;
 	if (row->kind == KIND_LIST)
 		return list_take(options, option, argument);
-	if (row->kind == KIND_COUNT && !parse_count(argument, number))
-		wanted = "a whole number";
-	if (row->kind == KIND_SIZE && !parse_size(argument, number))
-		wanted = "a size such as 256, 64k or 1M";
-	if (row->kind == KIND_SECONDS && !parse_seconds(argument, number))
-		wanted = "a number of seconds such as 5 or 0.5";
+	wanted = parse_number(row->kind, argument, &options->number[option]);
 	if (wanted)
 		snprintf(options->problem, sizeof options->problem, "--%s: '%.80s' is not %s",
 		         row->word, argument, wanted);

@@ -10,12 +10,17 @@ _synod_options()
 	{
 		synod --help
 		[[ ! ${1-} ]] || synod "$1" --help -- "${2-}"
-	} 2>/dev/null | grep -oE '^ +(-[a-z], )? *--[a-z-]+' | grep -oE -- '-(-[a-z-]+|[a-z])\b'
+	} 2>/dev/null | grep -oE '^  (-[a-z],|   ) --[a-z-]+' | grep -oE -- '-(-[a-z-]+|[a-z])\b'
 }
 
 _synod_commands()
 {
-	synod --help 2>/dev/null | sed -n '/^commands:/,/^$/s/^  \([a-z]*\) .*/\1/p'
+	synod --help 2>/dev/null | sed -n 's/^  \([a-z][a-z]*\) .*/\1/p'
+}
+
+_synod_subcommands()
+{
+	synod help -- "$command" 2>/dev/null | sed -n '/^subcommands:/,/^$/s/^  \([a-z][a-z]*\) .*/\1/p'
 }
 
 # Take the command line apart as the shell would, up to the cursor: the words before it go to words[],
@@ -205,27 +210,13 @@ _synod_argument()
 {
 	case "$command $1" in
 	" 0" | "help 0") _synod_offer _synod_commands ;;
-	"cert 0") _synod_words issue renew revoke rotate ls show ;;
 	"init 0") _synod_files ;;
 	"cert 1") if [[ ${arguments[0]} == rotate ]]; then _synod_words start switch finish cancel; else _synod_files; fi ;;
 	"completion 0") _synod_words bash zsh fish ;;
-	"member 0") _synod_words list transfer add replace remove promote demote move ;;
-	"upgrade 0") _synod_words status hold finalize release ;;
-	"user 0") _synod_words ls add passwd token tokens revoke remove ;;
-	"role 0") _synod_words ls add remove preset ;;
 	"role 1") [[ ${arguments[0]} != preset ]] || _synod_words service prometheus dns ;;
-	"access 0") _synod_words show check grant revoke enable disable ;;
-	"acl 0") _synod_words get set digest ;;
 	"acl 1") [[ ${arguments[0]} == digest ]] || _synod_paths ;;
-	"lease 0") _synod_words grant keep revoke show ls ;;
-	"session 0") _synod_words ls show end ;;
-	"bench 0") _synod_words write read mixed create gap watch sessions lock ephemeral list discovery pause ;;
-	"settings 0") _synod_words set reset ;;
 	"settings 1") _synod_words container_linger_ms leader_site ;;
-	"quota 0") if [[ $typed == /* ]]; then _synod_paths; else _synod_words set remove; fi ;;
-	"host 0") _synod_words list drain undrain remove ;;
-	"host 1") [[ ${arguments[0]} == list ]] || _synod_offer "${synod[@]}" ls /services/@nodes ;;
-	"service 0") _synod_words show add report drain undrain remove brake ;;
+	"host 1") [[ ${arguments[0]} == list || ${arguments[0]} == ls ]] || _synod_offer "${synod[@]}" ls /services/@nodes ;;
 	"resolve 0" | "register 0" | "service 1") _synod_offer "${synod[@]}" ls /services ;;
 	"service 2")
 		[[ ${arguments[0]} == add || ${arguments[0]} == brake ]] ||
@@ -235,7 +226,7 @@ _synod_argument()
 	"txn 0" | "backup 0" | "import 0" | "restore 0" | "export 1") _synod_files ;;
 	"import 1" | "restore 1" | "export 0" | "quota 1") _synod_paths ;;
 	"status 0" | "top 0" | "doctor 0" | "version 0" | "services 0" | "run 0") ;;
-	*" 0") _synod_paths ;;
+	*" 0") if [[ $typed != /* && $(_synod_subcommands) ]]; then _synod_offer _synod_subcommands; else _synod_paths; fi ;;
 	esac
 }
 

@@ -5,7 +5,7 @@
 # the command line.
 
 function __synod_commands
-    synod --help 2>/dev/null | sed -n '/^commands:/,/^$/s/^  \([a-z]*\)  *\(.*\)$/\1\t\2/p'
+    synod --help 2>/dev/null | sed -n 's/^  \([a-z][a-z]*\)  *\(.*\)$/\1\t\2/p'
 end
 
 function __synod_options # __synod_options [COMMAND [ARGUMENT...]]
@@ -13,6 +13,7 @@ function __synod_options # __synod_options [COMMAND [ARGUMENT...]]
         synod --help
         set -q argv[1]; and synod $argv[1] --help -- $argv[2]
     end 2>/dev/null |
+        awk '{ printf "%s%s", sub(/^        +/, " ") ? "" : "\n", $0 } END { print "" }' |
         sed -n 's/^ *\(-[a-z0-9], \)\{0,1\} *\(--[a-z-]*\)\( [^ ]*\)\{0,1\}  *\(.*\)$/\2\t\4/p'
 end
 
@@ -82,46 +83,18 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
     switch "$argv[1] $argv[2]"
         case ' 0' 'help 0'
             __synod_commands
-        case 'cert 0'
-            __synod_words issue renew revoke rotate ls show
         case 'cert 1'
             test "$argv[3]" = rotate; and __synod_words start switch finish cancel; or __fish_complete_path $argv[5]
         case 'completion 0'
             __synod_words bash zsh fish
-        case 'member 0'
-            __synod_words list transfer add replace remove promote demote move
-        case 'upgrade 0'
-            __synod_words status hold finalize release
-        case 'user 0'
-            __synod_words ls add passwd token tokens revoke remove
-        case 'role 0'
-            __synod_words ls add remove preset
         case 'role 1'
             test "$argv[3]" != preset; or __synod_words service prometheus dns
-        case 'access 0'
-            __synod_words show check grant revoke enable disable
-        case 'acl 0'
-            __synod_words get set digest
         case 'acl 1'
             test "$argv[3]" = digest; or __synod_paths $argv[5..-1]
-        case 'lease 0'
-            __synod_words grant keep revoke show ls
-        case 'session 0'
-            __synod_words ls show end
-        case 'bench 0'
-            __synod_words write read mixed create gap watch sessions lock ephemeral list discovery pause
-        case 'settings 0'
-            __synod_words set reset
         case 'settings 1'
             __synod_words container_linger_ms leader_site
-        case 'quota 0'
-            string match -q -- '/*' "$argv[5]"; and __synod_paths $argv[5..-1]; or __synod_words set remove
-        case 'host 0'
-            __synod_words list drain undrain remove
         case 'host 1'
-            test "$argv[3]" = list; or $synod ls -- /services/@nodes 2>/dev/null
-        case 'service 0'
-            __synod_words show add report drain undrain remove brake
+            contains -- "$argv[3]" list ls; or $synod ls -- /services/@nodes 2>/dev/null
         case 'resolve 0' 'register 0' 'service 1'
             __synod_services $synod
         case 'service 2'
@@ -134,7 +107,12 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
             __synod_paths $argv[5..-1]
         case 'status 0' 'top 0' 'doctor 0' 'version 0' 'services 0' 'run 0'
         case '* 0'
-            __synod_paths $argv[5..-1]
+            set -l words (synod help -- $argv[1] 2>/dev/null | sed -n '/^subcommands:/,/^$/s/^  \([a-z][a-z]*\) .*/\1/p')
+            if set -q words[1]; and not string match -q -- '/*' "$argv[5]"
+                __synod_words $words
+            else
+                __synod_paths $argv[5..-1]
+            end
     end
 end
 

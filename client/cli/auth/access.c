@@ -9,7 +9,6 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/table.h"
-#include "client/cli/util/words.h"
 #include "shared/base/error.h"
 #include "shared/protocol/login.h"
 #include "shared/protocol/path.h"
@@ -46,8 +45,8 @@ plan_enable(struct cli *cli, struct rights *rights, void *context)
 	return 0;
 }
 
-static int
-access_enable(struct cli *cli)
+int
+command_access_enable(struct cli *cli)
 {
 	char *administrator = NULL, *text;
 	int code = rights_change(cli, plan_enable, &administrator);
@@ -71,8 +70,8 @@ plan_disable(struct cli *cli, struct rights *rights, void *context)
 	return 0;
 }
 
-static int
-access_disable(struct cli *cli)
+int
+command_access_disable(struct cli *cli)
 {
 	int code = rights_change(cli, plan_disable, NULL);
 
@@ -142,10 +141,10 @@ plan_grant(struct cli *cli, struct rights *rights, void *context)
 	return 0;
 }
 
-static int
-access_grant(struct cli *cli)
+int
+command_access_grant(struct cli *cli)
 {
-	struct grant grant = {.subject = cli->words[1], .path = cli->words[3]};
+	struct grant grant = {.subject = cli->words[0], .path = cli->words[2]};
 	char rights[ACCESS_TEXT_SIZE], *text;
 	bool is_delegated = false;
 	struct slice wrong;
@@ -154,7 +153,7 @@ access_grant(struct cli *cli)
 	if (code == 0)
 		code = check_path(grant.path, "expected USER|ROLE PERMISSIONS PATH, for example: "
 		                              "synod access grant web read /app");
-	if (code == 0 && !access_parse(slice_of(cli->words[2]), &grant.rights, &wrong))
+	if (code == 0 && !access_parse(slice_of(cli->words[1]), &grant.rights, &wrong))
 		return cli_usage(cli,
 		                 "unknown permission '%.*s'; expected read, write, create, delete, "
 		                 "lock, watch, admin, all or none",
@@ -204,10 +203,10 @@ plan_revoke(struct cli *cli, struct rights *rights, void *context)
 	return rights_check(cli, rights, before);
 }
 
-static int
-access_revoke(struct cli *cli)
+int
+command_access_revoke(struct cli *cli)
 {
-	struct grant grant = {.subject = cli->words[1], .path = cli->words[2]};
+	struct grant grant = {.subject = cli->words[0], .path = cli->words[1]};
 	int code = check_path(grant.path,
 	                      "expected USER|ROLE PATH, for example: synod access revoke web /app");
 	bool is_delegated = false;
@@ -256,10 +255,10 @@ compare_rules(const void *a, const void *b)
 	return order ? order : strcmp(one->subject, other->subject);
 }
 
-static int
-access_show(struct cli *cli)
+int
+command_access_show(struct cli *cli)
 {
-	const char *path = cli->words[1];
+	const char *path = cli->words[0];
 	struct json_writer json;
 	struct rights rights;
 	struct table table;
@@ -297,12 +296,12 @@ access_show(struct cli *cli)
 	return 0;
 }
 
-static int
-access_check_user(struct cli *cli)
+int
+command_access_check(struct cli *cli)
 {
-	bool is_other = cli->word_count == 3;
-	const char *user = is_other ? cli->words[1] : NULL;
-	const char *path = cli->words[is_other ? 2 : 1];
+	bool is_other = cli->word_count == 2;
+	const char *user = is_other ? cli->words[0] : NULL;
+	const char *path = cli->words[is_other ? 1 : 0];
 	struct json_writer json;
 	struct synod_access *access = NULL;
 	char text[ACCESS_TEXT_SIZE];
@@ -345,20 +344,4 @@ access_check_user(struct cli *cli)
 	table_fini(&table);
 	synod_access_free(access);
 	return 0;
-}
-
-int
-command_access(struct cli *cli)
-{
-	static const struct word words[] = {
-		{"show", " [PATH]", 0, 1, access_show},
-		{"check", " [USER] PATH", 1, 2, access_check_user},
-		{"grant", " USER|ROLE PERMISSIONS PATH", 3, 3, access_grant},
-		{"revoke", " USER|ROLE PATH", 2, 2, access_revoke},
-		{"enable", "", 0, 0, access_enable},
-		{"disable", "", 0, 0, access_disable},
-		{0},
-	};
-
-	return words_run(cli, words);
 }

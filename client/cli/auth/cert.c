@@ -19,8 +19,8 @@
 #define ASK_MS       1000 /* unless --timeout says otherwise: an ensemble may not have begun yet */
 #define RENEW_ASK_MS 3000 /* longer, because keys are replaced if there is no response */
 
-static const char *
-directory_of(const struct cli *cli)
+const char *
+cert_directory(const struct cli *cli)
 {
 	return cli->options.given[OPTION_DIR] ? cli->options.text[OPTION_DIR] : ".";
 }
@@ -210,7 +210,7 @@ open_briefly(struct cli *cli, const char *directory)
 	options.endpoints = cli->options.text[OPTION_ENDPOINTS]; /* or those of the credentials */
 	if (!cli->options.given[OPTION_TIMEOUT])
 		options.call_timeout_ms =
-			strcmp(cli->words[0], "renew") == 0 ? RENEW_ASK_MS : ASK_MS;
+			cli->command->run == command_cert_renew ? RENEW_ASK_MS : ASK_MS;
 	if (has_ensemble(options.credentials))
 		error = synod_open(&options, &cli->synod);
 	free(file);
@@ -221,7 +221,7 @@ bool
 cert_find_revoked(struct cli *cli, struct revoke_list *list)
 {
 	char problem[512] = "";
-	int error = open_briefly(cli, directory_of(cli));
+	int error = open_briefly(cli, cert_directory(cli));
 
 	if (cli->synod != NULL)
 		error = revoke_list_read(cli->synod, list);
@@ -472,35 +472,36 @@ renew(struct cli *cli, const char *directory, const char *name)
 /* ---- the command ---- */
 
 int
-command_cert(struct cli *cli)
+cert_check_options(struct cli *cli)
 {
-	const char *what = cli->words[0];
-	const char *name = cli->word_count > 1 ? cli->words[1] : NULL;
-	const char *directory = directory_of(cli);
-
 	if (cli->options.given[OPTION_DAYS] &&
 	    (cli->options.number[OPTION_DAYS] == 0 || cli->options.number[OPTION_DAYS] > 3650))
 		return cli_usage(cli, "--days must be between 1 and 3650");
 	if (cli->options.given[OPTION_SAN] && !cli->options.given[OPTION_MEMBER])
 		return cli_usage(cli, "--san requires --member NAME=HOST:PORT");
-	if (strcmp(what, "renew") == 0 && name != NULL && strcmp(name, "authority") == 0)
-		return renew_cas(cli, directory);
-	if ((strcmp(what, "issue") == 0 || strcmp(what, "renew") == 0) && !cli->quiet)
-		warn_of_expiring_cas(directory);
-	if (strcmp(what, "issue") == 0)
-		return issue(cli, directory, name);
-	if (strcmp(what, "renew") == 0)
-		return renew(cli, directory, name);
-	if (strcmp(what, "revoke") == 0 && name != NULL)
-		return revoke_run(cli, directory, name);
-	if (strcmp(what, "ls") == 0 && name == NULL)
-		return cert_list(cli, directory);
-	if (strcmp(what, "show") == 0 && name != NULL)
-		return cert_show(cli, directory, name);
-	if (strcmp(what, "rotate") == 0)
-		return cert_rotate(cli, directory, name);
-	return cli_usage(cli,
-	                 "unknown subcommand '%s'; expected issue [NAME], renew [NAME], revoke "
-	                 "NAME, rotate [STEP], ls or show FILE",
-	                 what);
+	return 0;
+}
+
+int
+command_cert_issue(struct cli *cli)
+{
+	if (!cli->quiet)
+		warn_of_expiring_cas(cert_directory(cli));
+	return issue(cli, cert_directory(cli), cli->words[0]);
+}
+
+int
+command_cert_renew(struct cli *cli)
+{
+	if (cli->word_count > 0 && strcmp(cli->words[0], "authority") == 0)
+		return renew_cas(cli, cert_directory(cli));
+	if (!cli->quiet)
+		warn_of_expiring_cas(cert_directory(cli));
+	return renew(cli, cert_directory(cli), cli->words[0]);
+}
+
+int
+command_cert_revoke(struct cli *cli)
+{
+	return revoke_run(cli, cert_directory(cli), cli->words[0]);
 }

@@ -7,7 +7,11 @@
 #define CERT_DAY_S  INT64_C(86400)
 #define CERT_SOON_S (30 * CERT_DAY_S)
 
-/* ---- cert.c ---- */
+/* Check the options that several subcommands take.  Returns 0 or EXIT_USAGE. */
+int cert_check_options(struct cli *cli);
+
+/* Return --dir, or the default. */
+const char *cert_directory(const struct cli *cli);
 
 /* Return --days, or the default. */
 unsigned cert_days(const struct cli *cli);
@@ -19,13 +23,5 @@ char *cert_fallback_credentials(const struct cli *cli, const char *directory);
 /* Read the revocations into LIST, which the caller has zeroed.  Warns and returns false if the
  * ensemble does not respond at once. */
 bool cert_find_revoked(struct cli *cli, struct revoke_list *list);
-
-/* ---- cert_list.c and cert_rotate.c: each returns the exit code ---- */
-
-int cert_list(struct cli *cli, const char *directory);
-int cert_show(struct cli *cli, const char *directory, const char *file);
-
-/* STEP is NULL to show the progress. */
-int cert_rotate(struct cli *cli, const char *directory, const char *step);
 
 #endif

@@ -250,7 +250,7 @@ static struct view *
 view_new(struct cli *cli)
 {
 	static const struct table_column columns[] = {
-		{"NAME", false},  {"FOR", false},         {"ENDS", false},
+		{"NAME", false},  {"FOR", false},         {"EXPIRES", false},
 		{"STATE", false}, {"FINGERPRINT", false}, {"HOSTS", false},
 	};
 	struct view *view = must_calloc(1, sizeof *view);
@@ -274,8 +274,9 @@ view_end(struct view *view, int code)
 }
 
 int
-cert_list(struct cli *cli, const char *directory)
+command_cert_list(struct cli *cli)
 {
+	const char *directory = cert_directory(cli);
 	/* Programs that read --json expect one line for each member and client. */
 	bool has_history = !cli->json || cli->options.given[OPTION_ALL];
 	struct view *view = view_new(cli);
@@ -302,8 +303,9 @@ cert_list(struct cli *cli, const char *directory)
 }
 
 int
-cert_show(struct cli *cli, const char *directory, const char *file)
+command_cert_show(struct cli *cli)
 {
+	const char *directory = cert_directory(cli), *file = cli->words[0];
 	char *found = access(file, F_OK) != 0 ? issued_find_fingerprint(directory, file) : NULL;
 	char why[TLS_WHY_SIZE];
 	struct tls_facts facts;

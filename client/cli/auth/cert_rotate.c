@@ -414,8 +414,9 @@ open_authority(const char *directory, bool is_exclusive, int *fd)
 }
 
 int
-cert_rotate(struct cli *cli, const char *directory, const char *step)
+command_cert_rotate(struct cli *cli)
 {
+	const char *directory = cert_directory(cli), *step = cli->words[0];
 	step_function *function = step != NULL ? find_step(step) : show_progress;
 	struct run *run;
 	int fd, code;

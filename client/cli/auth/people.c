@@ -6,7 +6,6 @@
 #include <time.h>
 
 #include "client/cli/auth/people.h"
-#include "client/cli/auth/presets.h"
 #include "client/cli/auth/revoke.h"
 #include "client/cli/auth/rights.h"
 #include "client/cli/util/json.h"
@@ -14,7 +13,6 @@
 #include "client/cli/util/secret.h"
 #include "client/cli/util/show.h"
 #include "client/cli/util/table.h"
-#include "client/cli/util/words.h"
 #include "shared/base/error.h"
 
 #define TOKEN_ID_SHOWN 12
@@ -114,7 +112,7 @@ ask_for_others(struct cli *cli, bool *sees_others)
 	int error = rights_ask(cli, "/", NULL, &access);
 
 	if (error != SYNOD_OK && error != SYNOD_UNSUPPORTED)
-		return cli_fail(cli, cli->words[1], error, NULL);
+		return cli_fail(cli, cli->words[0], error, NULL);
 	*sees_others = error == SYNOD_UNSUPPORTED || !access->closed ||
 	               (access->rights & SYNOD_MAY_ADMINISTER) != 0;
 	synod_access_free(access);
@@ -144,7 +142,7 @@ change_own(struct cli *cli, const struct secret_change *change)
 static int
 set_password(struct cli *cli, bool is_new, const char *done)
 {
-	struct secret_change change = {.name = cli->words[1], .is_new = is_new};
+	struct secret_change change = {.name = cli->words[0], .is_new = is_new};
 	char *password = NULL, *stored = NULL, *text;
 	int code = people_check_name(change.name);
 	bool sees_others = true;
@@ -173,14 +171,14 @@ set_password(struct cli *cli, bool is_new, const char *done)
 	return code;
 }
 
-static int
-user_add(struct cli *cli)
+int
+command_user_add(struct cli *cli)
 {
-	return set_password(cli, true, "can log in");
+	return set_password(cli, true, "was added as a user");
 }
 
-static int
-user_passwd(struct cli *cli)
+int
+command_user_passwd(struct cli *cli)
 {
 	return set_password(cli, false, "has a new password");
 }
@@ -233,15 +231,15 @@ plan_token(struct cli *cli, struct rights *rights, void *context)
 	return 0;
 }
 
-static int
-user_token(struct cli *cli)
+int
+command_user_token(struct cli *cli)
 {
 	const char *file = cli->options.text[OPTION_FILE];
 	char token[SECRET_ADOPTED_SIZE];
 	struct token_change change = {
-		.user = cli->words[1],
+		.user = cli->words[0],
 		.token = token,
-		.note = cli->words[2],
+		.note = cli->words[1],
 		.ttl_ms = cli->options.number[OPTION_TTL],
 	};
 	int code = people_check_name(change.user);
@@ -302,10 +300,10 @@ plan_revoke(struct cli *cli, struct rights *rights, void *context)
 	return 0;
 }
 
-static int
-user_revoke(struct cli *cli)
+int
+command_user_revoke(struct cli *cli)
 {
-	int code = rights_change(cli, plan_revoke, cli->words[1]);
+	int code = rights_change(cli, plan_revoke, cli->words[0]);
 
 	if (code == 0)
 		say_done(cli, "the token was revoked");
@@ -322,11 +320,14 @@ write_time(uint64_t ms, char text[32])
 	strftime(text, 32, "%Y-%m-%d %H:%M", &parts);
 }
 
-static int
-user_tokens(struct cli *cli)
+int
+command_user_tokens(struct cli *cli)
 {
-	static const struct table_column columns[] = {
-		{"ID", false}, {"USER", false}, {"MADE", false}, {"ENDS", false}, {"NOTE", false}};
+	static const struct table_column columns[] = {{"ID", false},
+	                                              {"USER", false},
+	                                              {"CREATED", false},
+	                                              {"EXPIRES", false},
+	                                              {"NOTE", false}};
 	struct rights rights;
 	int code = rights_read(cli, &rights);
 	struct json_writer json = json_begin('[');
@@ -337,7 +338,7 @@ user_tokens(struct cli *cli)
 		const struct token *token = &rights.tokens[i];
 		char made[32], ends[32] = "-";
 
-		if (cli->words[1] && strcmp(cli->words[1], token->user) != 0)
+		if (cli->words[0] && strcmp(cli->words[0], token->user) != 0)
 			continue;
 		write_time(token->created_ms, made);
 		if (token->ttl_ms)
@@ -381,8 +382,8 @@ roles_of(const struct rights *rights, const char *user)
 	return text;
 }
 
-static int
-user_list(struct cli *cli)
+int
+command_user_list(struct cli *cli)
 {
 	static const struct table_column columns[] = {
 		{"USER", false}, {"PASSWORD", false}, {"TOKENS", true}, {"ROLES", false}};
@@ -461,10 +462,10 @@ plan_removal(struct cli *cli, struct rights *rights, void *context)
 	return rights_check(cli, rights, before);
 }
 
-static int
-user_remove(struct cli *cli)
+int
+command_user_remove(struct cli *cli)
 {
-	const char *name = cli->words[1];
+	const char *name = cli->words[0];
 	struct rights rights;
 	int code = rights_read(cli, &rights);
 	bool is_known = code == 0 && rights_find_person(&rights, name);
@@ -524,10 +525,10 @@ plan_role_add(struct cli *cli, struct rights *rights, void *context)
 	return people_plan_role(cli, rights, change->role, change->user);
 }
 
-static int
-role_add(struct cli *cli)
+int
+command_role_add(struct cli *cli)
 {
-	struct role_change change = {cli->words[1], cli->words[2]};
+	struct role_change change = {cli->words[0], cli->words[1]};
 	int code = people_check_name(change.role);
 	char *text;
 
@@ -581,10 +582,10 @@ plan_role_remove(struct cli *cli, struct rights *rights, void *context)
 	return rights_check(cli, rights, before);
 }
 
-static int
-role_remove(struct cli *cli)
+int
+command_role_remove(struct cli *cli)
 {
-	struct role_change change = {cli->words[1], cli->words[2]};
+	struct role_change change = {cli->words[0], cli->words[1]};
 	int code = rights_change(cli, plan_role_remove, &change);
 	char *text = must_format("%s%s%s", change.user ? change.user : change.role,
 	                         change.user ? " no longer has the role "
@@ -597,8 +598,8 @@ role_remove(struct cli *cli)
 	return code;
 }
 
-static int
-role_list(struct cli *cli)
+int
+command_role_list(struct cli *cli)
 {
 	static const struct table_column columns[] = {{"ROLE", false}, {"USER", false}};
 	struct rights rights;
@@ -620,41 +621,4 @@ role_list(struct cli *cli)
 	show_rows(cli, code, &json, &table);
 	rights_free(&rights);
 	return code;
-}
-
-/* ---- the words ---- */
-
-int
-command_user(struct cli *cli)
-{
-	static const struct word words[] = {
-		{"ls", "", 0, 0, user_list},
-		{"add", " NAME", 1, 1, user_add},
-		{"passwd", " NAME", 1, 1, user_passwd},
-		{"token", " NAME [NOTE]", 1, 2, user_token},
-		{"tokens", " [NAME]", 0, 1, user_tokens},
-		{"revoke", " ID", 1, 1, user_revoke},
-		{"remove", " NAME", 1, 1, user_remove},
-		{0},
-	};
-
-	return words_run(cli, words);
-}
-
-int
-command_role(struct cli *cli)
-{
-	static const struct word words[] = {
-		{"ls", "", 0, 0, role_list},
-		{"add", " ROLE USER", 2, 2, role_add},
-		{"remove", " ROLE [USER]", 1, 2, role_remove},
-		{"preset", " service NAME [USER] | prometheus [USER] | dns", 1, 3, presets_run},
-		{0},
-	};
-
-	if (cli->options.given[OPTION_RESOLVE] &&
-	    (strcmp(cli->words[0], "preset") != 0 || cli->word_count < 2 ||
-	     strcmp(cli->words[1], "service") != 0))
-		return cli_usage(cli, "--resolve applies only to `role preset service`");
-	return words_run(cli, words);
 }

@@ -61,7 +61,7 @@ check_service(const char *name)
 static int
 read_service(const struct cli *cli, struct preset *preset)
 {
-	const char *name = cli->words[2], *others[OPTION_REPEAT_MAX];
+	const char *name = cli->words[1], *others[OPTION_REPEAT_MAX];
 	size_t count = options_list(&cli->options, OPTION_RESOLVE, others);
 	int code = check_service(name);
 
@@ -85,14 +85,18 @@ read_service(const struct cli *cli, struct preset *preset)
 static int
 read_preset(const struct cli *cli, struct preset *preset)
 {
-	const char *kind = cli->words[1];
-	int count = cli->word_count - 2;
+	const char *kind = cli->words[0];
+	int count = cli->word_count - 1;
 
+	if (cli->options.given[OPTION_RESOLVE] && strcmp(kind, "service") != 0) {
+		(void)cli_usage(cli, "--resolve applies only to `role preset service`");
+		return EXIT_USAGE;
+	}
 	if (strcmp(kind, "service") == 0 && count >= 1)
 		return read_service(cli, preset);
 	if (strcmp(kind, "prometheus") == 0 && count <= 1) {
 		preset->role = must_copy(PRESET_PROMETHEUS_ROLE);
-		preset->user = count == 1 ? cli->words[2] : PRESET_PROMETHEUS_USER;
+		preset->user = count == 1 ? cli->words[1] : PRESET_PROMETHEUS_USER;
 	} else if (strcmp(kind, "dns") == 0 && count == 0) {
 		preset->role = must_copy(PRESET_DNS_ROLE);
 		preset->user = LOGIN_USER_DNS;
@@ -246,7 +250,7 @@ print_text(const struct preset *preset)
 }
 
 int
-presets_run(struct cli *cli)
+command_role_preset(struct cli *cli)
 {
 	struct preset preset = {0};
 	int code = read_preset(cli, &preset);

@@ -16,7 +16,4 @@
 
 bool presets_is_service(const char *name);
 
-/* Run `synod role preset`.  Returns the exit code. */
-int presets_run(struct cli *cli);
-
 #endif

@@ -5,17 +5,9 @@
 #include "client/cli/cli.h"
 
 /* Each runs one kind of bench to its end and returns the exit code. */
-int bench_load(struct cli *cli, const char *kind);
 int bench_history(struct cli *cli);
 int bench_gap(struct cli *cli);
 int bench_gap_check(struct cli *cli);
-int bench_watch(struct cli *cli);
-int bench_sessions(struct cli *cli);
-int bench_ephemeral(struct cli *cli);
-int bench_lock(struct cli *cli);
-int bench_list(struct cli *cli);
-int bench_discovery(struct cli *cli);
-int bench_pause(struct cli *cli);
 
 /* The number given with OPTION, or VALUE when it was not given. */
 uint64_t bench_number(const struct cli *cli, enum option_name option, uint64_t value);

@@ -380,7 +380,7 @@ report(const struct discovery_bench *bench)
 }
 
 int
-bench_discovery(struct cli *cli)
+command_bench_discovery(struct cli *cli)
 {
 	struct discovery_bench bench = {
 		.cli = cli,

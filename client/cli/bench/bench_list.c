@@ -76,7 +76,7 @@ list_rounds(struct cli *cli, const char *parent, size_t count, size_t rounds, bo
 }
 
 int
-bench_list(struct cli *cli)
+command_bench_list(struct cli *cli)
 {
 	size_t count = bench_number(cli, OPTION_NODES, CHILDREN_DEFAULT);
 	size_t rounds = bench_number(cli, OPTION_ROUNDS, ROUNDS_DEFAULT);

@@ -205,8 +205,9 @@ prepare_nodes(struct load *load)
 }
 
 int
-bench_load(struct cli *cli, const char *kind)
+command_bench_load(struct cli *cli)
 {
+	const char *kind = cli->command->word;
 	struct load load = {.cli = cli};
 	int code = load_configure(&load, kind);
 

@@ -123,7 +123,7 @@ run(struct lock_bench *bench, struct contender *contenders)
 }
 
 int
-bench_lock(struct cli *cli)
+command_bench_lock(struct cli *cli)
 {
 	struct lock_bench bench = {.cli = cli};
 	size_t count = bench_number(cli, OPTION_CONNECTIONS, 16);

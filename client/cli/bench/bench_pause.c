@@ -442,7 +442,7 @@ run_all(struct pause *pause, const struct kind **chosen, size_t count)
 }
 
 int
-bench_pause(struct cli *cli)
+command_bench_pause(struct cli *cli)
 {
 	struct pause pause = {
 		.cli = cli,

@@ -74,7 +74,7 @@ sessions_report(const struct cli *cli, size_t count, size_t rounds, struct sessi
 }
 
 int
-bench_sessions(struct cli *cli)
+command_bench_sessions(struct cli *cli)
 {
 	size_t count = bench_number(cli, OPTION_CONNECTIONS, 1000);
 	size_t rounds = bench_number(cli, OPTION_ROUNDS, ROUNDS_DEFAULT);
@@ -202,7 +202,7 @@ ephemeral_run(struct ephemeral_bench *bench)
 }
 
 int
-bench_ephemeral(struct cli *cli)
+command_bench_ephemeral(struct cli *cli)
 {
 	struct ephemeral_bench bench = {
 		.cli = cli,

@@ -160,7 +160,7 @@ finish(struct watch_bench *bench)
 }
 
 int
-bench_watch(struct cli *cli)
+command_bench_watch(struct cli *cli)
 {
 	struct watch_bench bench = {
 		.cli = cli,

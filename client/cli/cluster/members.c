@@ -92,8 +92,8 @@ print_members(const struct cli *cli, const struct synod_members *members)
 	table_fini(&table);
 }
 
-static int
-member_list(struct cli *cli)
+int
+command_member_list(struct cli *cli)
 {
 	struct synod_members *members = NULL;
 	int code = ask_members(cli, &members);
@@ -110,10 +110,10 @@ member_list(struct cli *cli)
 
 /* ---- transfer ---- */
 
-static int
-member_transfer(struct cli *cli)
+int
+command_member_transfer(struct cli *cli)
 {
-	const char *name = cli->words[1];
+	const char *name = cli->words[0];
 	int error = synod_transfer(cli->synod, name, (unsigned)cli->options.number[OPTION_TIMEOUT]);
 
 	if (error == SYNOD_BAD_ARGUMENT && name)
@@ -338,7 +338,7 @@ wait_for(struct cli *cli, const char *name, uint64_t standing)
 static int
 change(struct cli *cli, int standing, const char *address, const char *done)
 {
-	const char *name = cli->words[1];
+	const char *name = cli->words[0];
 	struct synod_member_options options = {
 		.call.timeout_ms = (unsigned)cli->options.number[OPTION_TIMEOUT],
 		.standing = standing,
@@ -362,10 +362,10 @@ change(struct cli *cli, int standing, const char *address, const char *done)
 
 /* ---- the words ---- */
 
-static int
-member_add(struct cli *cli)
+int
+command_member_add(struct cli *cli)
 {
-	return add(cli, cli->words[1], cli->words[2], NULL);
+	return add(cli, cli->words[0], cli->words[1], NULL);
 }
 
 /* A member's certificate has every permission, and stays valid after the member has left. */
@@ -379,87 +379,46 @@ advise_revocation(const struct cli *cli, const char *name, const char *when)
 		         when, name);
 }
 
-static int
-member_replace(struct cli *cli)
+int
+command_member_replace(struct cli *cli)
 {
-	int code = add(cli, cli->words[2], cli->words[3], cli->words[1]);
+	int code = add(cli, cli->words[1], cli->words[2], cli->words[0]);
 
 	if (code == 0)
-		advise_revocation(cli, cli->words[1], "once it has left `synod member list`, ");
+		advise_revocation(cli, cli->words[0], "once it has left `synod member list`, ");
 	return code;
 }
 
-static int
-member_remove(struct cli *cli)
+int
+command_member_remove(struct cli *cli)
 {
 	int code = change(cli, SYNOD_GONE, NULL, "was removed from the ensemble");
 
 	if (code == 0)
-		advise_revocation(cli, cli->words[1], "");
+		advise_revocation(cli, cli->words[0], "");
 	return code;
 }
 
-static int
-member_promote(struct cli *cli)
+int
+command_member_promote(struct cli *cli)
 {
 	return change(cli, SYNOD_VOTER, NULL, "is now a voter");
 }
 
-static int
-member_demote(struct cli *cli)
+int
+command_member_demote(struct cli *cli)
 {
 	return change(cli, SYNOD_LEARNER, NULL, "is now a learner");
 }
 
-static int
-member_move(struct cli *cli)
+int
+command_member_move(struct cli *cli)
 {
 	struct synod_members *members = NULL;
 	int code = ask_members(cli, &members);
 
 	if (code == 0)
-		code = check_port(members, cli->words[2]);
+		code = check_port(members, cli->words[1]);
 	synod_members_free(members);
-	return code ? code : change(cli, 0, cli->words[2], "now has the peer address ");
-}
-
-static const struct member_word {
-	const char *name;
-	const char *usage;
-	int least, most; /* words behind it */
-	int (*run)(struct cli *cli);
-} member_words[] = {
-	{"list", "", 0, 0, member_list},
-	{"transfer", " [NAME]", 0, 1, member_transfer},
-	{"add", " NAME HOST:PORT", 2, 2, member_add},
-	{"replace", " OLD NEW HOST:PORT", 3, 3, member_replace},
-	{"remove", " NAME", 1, 1, member_remove},
-	{"promote", " NAME", 1, 1, member_promote},
-	{"demote", " NAME", 1, 1, member_demote},
-	{"move", " NAME HOST:PORT", 2, 2, member_move},
-};
-
-int
-command_member(struct cli *cli)
-{
-	const char *what = cli->words[0];
-	int code;
-
-	for (size_t i = 0; i < sizeof member_words / sizeof member_words[0]; i++) {
-		const struct member_word *word = &member_words[i];
-
-		if (strcmp(what, word->name) != 0)
-			continue;
-		if (cli->word_count - 1 < word->least || cli->word_count - 1 > word->most)
-			return cli_usage(cli, "expected: member %s%s", word->name, word->usage);
-		if (cli->options.given[OPTION_LEARNER] && word->run != member_add)
-			return cli_usage(cli, "--learner applies only to `member add`; use promote "
-			                      "or demote for an existing member");
-		code = cli_open(cli);
-		return code ? code : word->run(cli);
-	}
-	return cli_usage(cli,
-	                 "unknown subcommand '%s'; expected list, transfer, add, replace, remove, "
-	                 "promote, demote or move",
-	                 what);
+	return code ? code : change(cli, 0, cli->words[1], "now has the peer address ");
 }

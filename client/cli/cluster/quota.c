@@ -247,42 +247,44 @@ take_away(struct cli *cli, const char *path)
 
 /* A mistake in what was typed costs no connection. */
 static int
-check_change(const struct cli *cli, bool is_set)
+begin_change(struct cli *cli, bool is_set)
 {
 	const struct options *options = &cli->options;
 	bool has_limits = options->given[OPTION_MOST_NODES] || options->given[OPTION_MOST_BYTES];
 	const char *why = "";
 
-	if (cli->word_count < 2)
-		return cli_usage(cli, "PATH is missing");
-	if (path_check_short(slice_of(cli->words[1]), &why) != SYNOD_OK)
-		return cli_usage(cli, "invalid path '%s': %s", cli->words[1], why);
-	if (path_is_reserved(slice_of(cli->words[1])))
+	if (path_check_short(slice_of(cli->words[0]), &why) != SYNOD_OK)
+		return cli_usage(cli, "invalid path '%s': %s", cli->words[0], why);
+	if (path_is_reserved(slice_of(cli->words[0])))
 		return cli_usage(cli, "quotas do not apply to /synod");
 	if (is_set && !has_limits && !options->given[OPTION_SOFT])
 		return cli_usage(cli, "a limit is missing: give --nodes, --bytes or both");
 	if (!is_set && (has_limits || options->given[OPTION_SOFT]))
 		return cli_usage(cli, "remove deletes the whole quota and takes no limits");
-	return 0;
+	return cli_open(cli);
 }
 
 int
-command_quota(struct cli *cli)
+command_quota_set(struct cli *cli)
 {
-	const char *what = cli->word_count ? cli->words[0] : "/";
-	bool is_set = strcmp(what, "set") == 0;
-	int code = 0;
+	int code = begin_change(cli, true);
 
-	if (is_set || strcmp(what, "remove") == 0)
-		code = check_change(cli, is_set);
-	else if (what[0] != '/' || cli->word_count > 1)
-		code = cli_usage(cli, "unknown subcommand '%s'; expected set, remove or a path",
-		                 what);
-	if (code == 0)
-		code = cli_open(cli);
-	if (code)
-		return code;
-	if (what[0] == '/')
-		return show(cli, what, NULL);
-	return is_set ? set(cli, cli->words[1]) : take_away(cli, cli->words[1]);
+	return code ? code : set(cli, cli->words[0]);
+}
+
+int
+command_quota_remove(struct cli *cli)
+{
+	int code = begin_change(cli, false);
+
+	return code ? code : take_away(cli, cli->words[0]);
+}
+
+int
+command_quota_list(struct cli *cli)
+{
+	const char *path = cli->word_count ? cli->words[0] : "/";
+	int code = path[0] == '/' ? cli_open(cli) : cli_fail(cli, path, SYNOD_BAD_PATH, NULL);
+
+	return code ? code : show(cli, path, NULL);
 }

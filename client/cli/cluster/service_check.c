@@ -76,7 +76,7 @@ check_service(struct cli *cli, const struct host_list *list, size_t *at,
 		add_note(diagnosis, service, "kept",
 		         "they may be dead: check them, and the network between them and the "
 		         "members",
-		         must_format("lookups return silent instances: %zu kept, %zu healthy",
+		         must_format("lookups return silent instances: %zu silent, %zu healthy",
 		                     counts.kept, counts.healthy));
 }
 

@@ -6,6 +6,8 @@
 #include "client/cli/cluster/upgrade.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/show.h"
+#include "client/cli/util/units.h"
+#include "shared/base/duration.h"
 #include "shared/protocol/ensemble_settings.h"
 
 static const struct table_column columns[] = {
@@ -114,15 +116,22 @@ change_setting(struct cli *cli, const struct ensemble_setting *setting, const ch
 	return code;
 }
 
-static int
-run_change(struct cli *cli, const char *name, const char *value)
+/* `settings set`, and `settings reset`, which has no value. */
+int
+command_settings_change(struct cli *cli)
 {
+	const char *name = cli->words[0], *value = cli->words[1];
+	char digits[UNIT_TEXT_SIZE];
 	const struct ensemble_setting *setting = ensemble_setting_find(slice_of(name));
 	uint64_t number;
 	int code;
 
 	if (setting == NULL)
 		return cli_usage(cli, "unknown setting '%s'; `synod settings` lists them", name);
+	if (value != NULL && strstr(name, "_ms") != NULL && duration_parse(value, 1, &number)) {
+		snprintf(digits, sizeof digits, "%" PRIu64, number);
+		value = digits;
+	}
 	if (value != NULL && !ensemble_setting_parse(setting, slice_of(value), &number))
 		return cli_usage(cli, "%s", setting->invalid);
 	code = cli_open(cli);
@@ -130,16 +139,9 @@ run_change(struct cli *cli, const char *name, const char *value)
 }
 
 int
-command_settings(struct cli *cli)
+command_settings_list(struct cli *cli)
 {
-	int code;
+	int code = cli_open(cli);
 
-	if (cli->word_count == 3 && strcmp(cli->words[0], "set") == 0)
-		return run_change(cli, cli->words[1], cli->words[2]);
-	if (cli->word_count == 2 && strcmp(cli->words[0], "reset") == 0)
-		return run_change(cli, cli->words[1], NULL);
-	if (cli->word_count > 0)
-		return cli_usage(cli, "expected `set NAME VALUE`, `reset NAME` or no argument");
-	code = cli_open(cli);
 	return code != 0 ? code : show_settings(cli);
 }

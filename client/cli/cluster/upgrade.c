@@ -246,8 +246,8 @@ report(const struct cli *cli, const struct upgrade *upgrade)
 
 /* ---- the subcommands ---- */
 
-static int
-show(struct cli *cli)
+int
+command_upgrade_status(struct cli *cli)
 {
 	struct upgrade upgrade;
 	int code = look(cli, false, &upgrade);
@@ -270,8 +270,8 @@ place_hold(struct cli *cli, uint64_t level, struct upgrade *upgrade)
 	return code;
 }
 
-static int
-hold(struct cli *cli)
+int
+command_upgrade_hold(struct cli *cli)
 {
 	struct upgrade upgrade;
 	uint64_t level;
@@ -310,15 +310,15 @@ remove_hold(struct cli *cli, uint64_t level)
 	return code;
 }
 
-static int
-release(struct cli *cli)
+int
+command_upgrade_release(struct cli *cli)
 {
 	struct upgrade upgrade;
 	int code = ask_members(cli, &upgrade);
 
 	if (code == 0)
 		code = remove_hold(cli, upgrade.level);
-	return code != 0 ? code : show(cli);
+	return code != 0 ? code : command_upgrade_status(cli);
 }
 
 static int
@@ -335,8 +335,8 @@ refuse_to_finalize(const struct upgrade *upgrade)
 }
 
 /* The leader raises the level when the hold is gone, after it has checked the members itself. */
-static int
-finalize(struct cli *cli)
+int
+command_upgrade_finalize(struct cli *cli)
 {
 	struct upgrade upgrade;
 	int code = look(cli, true, &upgrade);
@@ -352,25 +352,4 @@ finalize(struct cli *cli)
 		code = await_members(cli, 0, upgrade.target, &upgrade);
 	upgrade.is_held = false;
 	return code != 0 ? code : report(cli, &upgrade);
-}
-
-int
-command_upgrade(struct cli *cli)
-{
-	static const struct {
-		const char *name;
-		int (*run)(struct cli *cli);
-	} subcommands[] = {
-		{"status", show}, {"hold", hold}, {"finalize", finalize}, {"release", release}};
-	const char *name = cli->word_count > 0 ? cli->words[0] : "status";
-
-	for (size_t i = 0; i < sizeof subcommands / sizeof subcommands[0]; i++) {
-		if (strcmp(name, subcommands[i].name) == 0) {
-			int code = cli_open(cli);
-
-			return code != 0 ? code : subcommands[i].run(cli);
-		}
-	}
-	return cli_usage(cli, "unknown subcommand '%s'; expected status, hold, finalize or release",
-	                 name);
 }

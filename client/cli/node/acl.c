@@ -28,7 +28,7 @@ note_error(struct walk *walk, const char *path, int error, const struct synod_re
 	int code;
 
 	/* A node below the top may have been deleted since its parent was listed. */
-	if (error == SYNOD_NOT_FOUND && strcmp(path, walk->cli->words[1]) != 0)
+	if (error == SYNOD_NOT_FOUND && strcmp(path, walk->cli->words[0]) != 0)
 		return;
 	code = cli_fail(walk->cli, path, error, result);
 	walk->code = walk->code != 0 ? walk->code : code;
@@ -123,7 +123,7 @@ run_walk(struct cli *cli, const char *text)
 	if (walk.code == 0)
 		walk.code = cli_open(cli);
 	if (walk.code == 0)
-		visit(&walk, cli->words[1], is_recursive);
+		visit(&walk, cli->words[0], is_recursive);
 	acl_list_fini(&walk.acl);
 	return walk.code;
 }
@@ -151,9 +151,10 @@ print_digest(const struct cli *cli, const char *user, const char *password)
 	secret_free(secret);
 }
 
-static int
-run_digest(const struct cli *cli, const char *user)
+int
+command_acl_digest(struct cli *cli)
 {
+	const char *user = cli->words[0];
 	char *password = NULL;
 	int code;
 
@@ -168,15 +169,13 @@ run_digest(const struct cli *cli, const char *user)
 }
 
 int
-command_acl(struct cli *cli)
+command_acl_get(struct cli *cli)
 {
-	const char *word = cli->words[0];
+	return run_walk(cli, NULL);
+}
 
-	if (strcmp(word, "get") == 0 && cli->word_count == 2)
-		return run_walk(cli, NULL);
-	if (strcmp(word, "set") == 0 && cli->word_count == 3)
-		return run_walk(cli, cli->words[2]);
-	if (strcmp(word, "digest") == 0 && cli->word_count == 2)
-		return run_digest(cli, cli->words[1]);
-	return cli_usage(cli, "expected get PATH, set PATH ACL or digest USER");
+int
+command_acl_set(struct cli *cli)
+{
+	return run_walk(cli, cli->words[1]);
 }

@@ -10,6 +10,7 @@
 #include "client/cli/util/signals.h"
 #include "client/cli/util/units.h"
 #include "client/json/ensemble.h"
+#include "shared/base/duration.h"
 #include "shared/base/error.h"
 
 #define LOOK_MS 1000
@@ -26,10 +27,8 @@ static const struct owner_kind sessions = {"session", false};
 static int
 parse_id(const struct cli *cli, const struct owner_kind *kind, uint64_t *id)
 {
-	if (cli->word_count < 2)
-		return cli_usage(cli, "the %s id is missing", kind->name);
-	if (!parse_count(cli->words[1], id) || *id == 0)
-		return cli_usage(cli, "'%s' is not a valid %s id", cli->words[1], kind->name);
+	if (!parse_count(cli->words[0], id) || *id == 0)
+		return cli_usage(cli, "'%s' is not a valid %s id", cli->words[0], kind->name);
 	return 0;
 }
 
@@ -42,7 +41,7 @@ fail_owner(const struct cli *cli, const struct owner_kind *kind, const struct sy
 	if (owner)
 		more.message = kind->is_lease ? "this is the id of a session, not of a lease"
 		                              : "this is the id of a lease, not of a session";
-	return cli_fail(cli, cli->words[1], SYNOD_NO_LEASE, &more);
+	return cli_fail(cli, cli->words[0], SYNOD_NO_LEASE, &more);
 }
 
 static int
@@ -196,7 +195,7 @@ show_kind(struct cli *cli, const struct owner_kind *kind)
 	if (code)
 		return code;
 	owner = find_owner(owners, id);
-	code = owner && owner->is_lease == kind->is_lease ? show_owned(cli, cli->words[1], owner)
+	code = owner && owner->is_lease == kind->is_lease ? show_owned(cli, cli->words[0], owner)
 	                                                  : fail_owner(cli, kind, owner);
 	synod_owners_free(owners);
 	return code;
@@ -219,7 +218,7 @@ end_owner(struct cli *cli, const struct owner_kind *kind)
 	error = (kind->is_lease ? synod_lease_revoke : synod_session_end)(cli->synod, id, NULL,
 	                                                                  &result);
 	if (error) {
-		code = cli_fail(cli, cli->words[1], error, result);
+		code = cli_fail(cli, cli->words[0], error, result);
 	} else if (cli->json) {
 		struct json_writer json = json_begin('{');
 
@@ -236,24 +235,21 @@ end_owner(struct cli *cli, const struct owner_kind *kind)
 
 /* ---- leases ---- */
 
-static int
-grant(struct cli *cli)
+int
+command_lease_grant(struct cli *cli)
 {
 	struct synod_result *result = NULL;
 	uint64_t ttl_ms;
 	int code, error;
 
-	if (cli->word_count < 2)
-		return cli_usage(cli, "SECONDS is missing");
-	if (!parse_seconds(cli->words[1], &ttl_ms))
-		return cli_usage(cli, "'%s' is not a number of seconds such as 30 or 0.5",
-		                 cli->words[1]);
+	if (!duration_parse(cli->words[0], DURATION_SECOND, &ttl_ms))
+		return cli_usage(cli, "'%s' is not " SECONDS_SYNTAX, cli->words[0]);
 	code = cli_open(cli);
 	if (code)
 		return code;
 	error = synod_lease_grant(cli->synod, ttl_ms, NULL, &result);
 	if (error) {
-		code = cli_fail(cli, cli->words[1], error, result);
+		code = cli_fail(cli, cli->words[0], error, result);
 	} else if (cli->json) {
 		struct json_writer json = json_begin('{');
 
@@ -285,7 +281,7 @@ keep_until_signal(struct cli *cli, const struct synod_owner *lease)
 	int error = synod_lease_keep(cli->synod, lease->id, lease->timeout_ms, on_end, &has_ended);
 
 	if (error)
-		return cli_fail(cli, cli->words[1], error, NULL);
+		return cli_fail(cli, cli->words[0], error, NULL);
 	if (!cli->quiet) {
 		printf("renewing lease %" PRIu64 " until interrupted\n", lease->id);
 		fflush(stdout);
@@ -296,11 +292,11 @@ keep_until_signal(struct cli *cli, const struct synod_owner *lease)
 		if (signal)
 			return 128 + signal;
 	}
-	return cli_fail(cli, cli->words[1], SYNOD_NO_LEASE, NULL);
+	return cli_fail(cli, cli->words[0], SYNOD_NO_LEASE, NULL);
 }
 
-static int
-keep(struct cli *cli)
+int
+command_lease_keep(struct cli *cli)
 {
 	struct synod_owners *owners = NULL;
 	const struct synod_owner *owner;
@@ -324,36 +320,39 @@ keep(struct cli *cli)
 }
 
 int
-command_lease(struct cli *cli)
+command_lease_list(struct cli *cli)
 {
-	const char *what = cli->words[0];
-
-	if (strcmp(what, "grant") == 0)
-		return grant(cli);
-	if (strcmp(what, "keep") == 0)
-		return keep(cli);
-	if (strcmp(what, "revoke") == 0)
-		return end_owner(cli, &leases);
-	if (strcmp(what, "show") == 0)
-		return show_kind(cli, &leases);
-	if (strcmp(what, "ls") == 0 && cli->word_count == 1)
-		return list_owners(cli, &leases);
-	return cli_usage(cli, "unknown subcommand '%s'; expected grant, keep, revoke, show or ls",
-	                 what);
+	return list_owners(cli, &leases);
 }
 
 int
-command_session(struct cli *cli)
+command_lease_show(struct cli *cli)
 {
-	const char *what = cli->words[0];
+	return show_kind(cli, &leases);
+}
 
-	if (strcmp(what, "ls") == 0 && cli->word_count == 1)
-		return list_owners(cli, &sessions);
-	if (strcmp(what, "show") == 0)
-		return show_kind(cli, &sessions);
-	if (strcmp(what, "end") == 0)
-		return end_owner(cli, &sessions);
-	return cli_usage(cli, "unknown subcommand '%s'; expected ls, show or end", what);
+int
+command_lease_revoke(struct cli *cli)
+{
+	return end_owner(cli, &leases);
+}
+
+int
+command_session_list(struct cli *cli)
+{
+	return list_owners(cli, &sessions);
+}
+
+int
+command_session_show(struct cli *cli)
+{
+	return show_kind(cli, &sessions);
+}
+
+int
+command_session_end(struct cli *cli)
+{
+	return end_owner(cli, &sessions);
 }
 
 /* ---- who ---- */

@@ -8,6 +8,7 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/units.h"
 #include "client/record/record.h"
+#include "shared/base/duration.h"
 
 #define DEFINITION_FILE_MAX (256U << 10)
 
@@ -61,25 +62,6 @@ after(const char *text, const char *prefix)
 	return strncmp(text, "//", 2) == 0 ? text + 2 : text;
 }
 
-/* Seconds, or a number followed by s, m or h. */
-static bool
-parse_ttl(const char *text, uint64_t *ttl_ms)
-{
-	size_t size = strspn(text, "0123456789.");
-	const char *unit = text + size;
-	char number[UNIT_TEXT_SIZE];
-
-	if (size >= sizeof number ||
-	    (unit[0] != '\0' && (unit[1] != '\0' || !strchr("smh", *unit))))
-		return false;
-	memcpy(number, text, size);
-	number[size] = '\0';
-	if (!parse_seconds(number, ttl_ms))
-		return false;
-	*ttl_ms *= *unit == 'h' ? 3600 : *unit == 'm' ? 60 : 1;
-	return true;
-}
-
 static int
 parse_target(const struct cli *cli, const char *text, struct synod_check_definition *check)
 {
@@ -94,8 +76,8 @@ parse_target(const struct cli *cli, const char *text, struct synod_check_definit
 		check->target = tcp != NULL ? tcp : grpc;
 	} else if (ttl != NULL) {
 		check->kind = SYNOD_CHECK_TTL;
-		if (!parse_ttl(ttl, &check->ttl_ms))
-			return cli_usage(cli, "--check: invalid TTL '%s'; expected 30s, 5m or 2h",
+		if (!duration_parse(ttl, DURATION_SECOND, &check->ttl_ms))
+			return cli_usage(cli, "--check: invalid TTL '%s'; expected " SECONDS_SYNTAX,
 			                 ttl);
 	} else if (strcmp(text, "external") == 0) {
 		check->kind = SYNOD_CHECK_EXTERNAL;

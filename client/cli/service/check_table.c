@@ -39,9 +39,8 @@ add_check(struct table *table, const char *instance, const struct synod_check_re
 	table_add(table, "%s", synod_check_kind_name(check->kind));
 	table_add(table, "%s%s",
 	          host_check_is_drain(check) ? "draining" : synod_health_name(check->status),
-	          check->is_protected                               ? ",kept"
-	          : check_result_silence(check) != CHECK_NOT_SILENT ? ",silent"
-	                                                            : "");
+	          check->is_protected || check_result_silence(check) != CHECK_NOT_SILENT ? ",silent"
+	                                                                                 : "");
 	table_add(table, "%s", check->since_ms != 0 ? format_time(time, check->since_ms) : "-");
 	add_escaped(table, is_pending ? "no result yet" : check->output);
 }

@@ -8,7 +8,7 @@
 #include "client/cli/util/suggest.h"
 #include "client/cli/util/units.h"
 #include "client/record/check_result.h"
-#include "client/record/usable.h"
+#include "client/record/service_tally.h"
 
 #define WORD_SHOWN_MAX 80
 
@@ -71,10 +71,7 @@ const char *
 health_text(char *text, const struct synod_instance *instance)
 {
 	snprintf(text, HEALTH_TEXT_SIZE, "%s%s", synod_health_name(instance_true_health(instance)),
-	         instance->is_suspect                  ? ",silent"
-	         : instance_is_silent(instance)        ? ",kept"
-	         : instance_has_silent_check(instance) ? ",silent"
-	                                               : "");
+	         instance_shows_silent(instance) ? ",silent" : "");
 	return text;
 }
 

@@ -35,7 +35,7 @@ bool parse_percent(const char *text, unsigned *percent);
 /* "10.0.0.7:8080", "[::1]:8080". */
 const char *address_text(char *text, const char *address, unsigned port);
 
-/* "passing", "passing,suspect". */
+/* "passing", "passing,silent". */
 const char *health_text(char *text, const struct synod_instance *instance);
 
 #endif

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "client/cli/service/host_reader.h"
+#include "client/cli/service/services.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
@@ -64,8 +65,16 @@ print_table(const struct cli *cli, const struct host_list *list)
 	table_fini(&table);
 }
 
-static int
-list_hosts(struct cli *cli)
+int
+host_prepare(struct cli *cli)
+{
+	if (cli->word_count > 0 && cli->words[0][0] == '\0')
+		return cli_usage(cli, "HOST is empty: give an address or a node name");
+	return cli_open(cli);
+}
+
+int
+command_host_list(struct cli *cli)
 {
 	struct host_reader reader;
 	int code = host_reader_read(cli, &reader);
@@ -430,44 +439,38 @@ remove_named(struct cli *cli, const struct host_reader *reader, struct change *c
 	return remove_records(cli, change, host);
 }
 
-static int
-remove_host(struct cli *cli, struct change *change)
+int
+command_host_remove(struct cli *cli)
 {
+	struct change change = {.subject = cli->words[0]};
 	struct host_reader reader;
 	int code = host_reader_read(cli, &reader);
 
 	if (code == 0)
-		code = remove_named(cli, &reader, change);
+		code = remove_named(cli, &reader, &change);
 	host_reader_fini(&reader);
 	return code;
 }
 
-int
-command_host(struct cli *cli)
+static int
+set_drained(struct cli *cli, bool is_drain)
 {
-	const char *name = cli->word_count > 0 ? cli->words[0] : "list";
-	bool is_list = strcmp(name, "list") == 0 || strcmp(name, "ls") == 0;
-	bool is_removal = strcmp(name, "remove") == 0;
-	struct change change = {.is_drain = strcmp(name, "drain") == 0,
+	struct change change = {.subject = cli->words[0],
+	                        .is_drain = is_drain,
 	                        .reason = cli->options.text[OPTION_REASON]};
-	int code;
+	int code = require_level(cli, change.subject);
 
-	if (!is_list && !change.is_drain && !is_removal && strcmp(name, "undrain") != 0)
-		return cli_usage(cli,
-		                 "unknown subcommand '%s'; expected list, drain, undrain or remove",
-		                 name);
-	if (!change.is_drain && cli->options.given[OPTION_REASON])
-		return cli_usage(cli, "--reason does not apply to %s", name);
-	if (is_list && cli->word_count > 1)
-		return cli_usage(cli, "unexpected argument '%s'", cli->words[1]);
-	if (!is_list && (cli->word_count < 2 || cli->words[1][0] == '\0'))
-		return cli_usage(cli, "%s needs the HOST: an address or a node name", name);
-	code = cli_open(cli);
-	if (code != 0 || is_list)
-		return code != 0 ? code : list_hosts(cli);
-	change.subject = cli->words[1];
-	if (is_removal)
-		return remove_host(cli, &change);
-	code = require_level(cli, change.subject);
 	return code != 0 ? code : change_host(cli, &change);
+}
+
+int
+command_host_drain(struct cli *cli)
+{
+	return set_drained(cli, true);
+}
+
+int
+command_host_undrain(struct cli *cli)
+{
+	return set_drained(cli, false);
 }

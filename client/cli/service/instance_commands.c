@@ -1,6 +1,4 @@
 /* synod service add, report, drain and undrain. */
-#include "client/cli/service/instance_commands.h"
-
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,7 +34,7 @@ begin_change(struct cli *cli, struct instance_call *call, const char *service)
 {
 	int code = begin_call(cli, call, service, call->found_id);
 
-	return code != 0 ? code : instance_lookup(cli, service, cli->words[2], call->found_id);
+	return code != 0 ? code : instance_lookup(cli, service, cli->words[1], call->found_id);
 }
 
 static bool
@@ -117,8 +115,9 @@ register_instance(struct cli *cli, struct offer *offer, const struct check_optio
 }
 
 int
-instance_command_add(struct cli *cli, const char *service)
+command_service_add(struct cli *cli)
 {
+	const char *service = cli->words[0];
 	struct check_options checks;
 	struct offer offer;
 	int code = check_options_read(cli, &checks);
@@ -134,16 +133,15 @@ instance_command_add(struct cli *cli, const char *service)
 }
 
 int
-instance_command_report(struct cli *cli, const char *service)
+command_service_report(struct cli *cli)
 {
-	const char *check = cli->word_count > 4 ? cli->words[4] : NULL;
+	const char *service = cli->words[0];
+	const char *check = cli->words[3];
 	enum synod_health status = SYNOD_CRITICAL;
 	struct instance_call call;
 	int code, error;
 
-	if (cli->word_count < 4)
-		return cli_usage(cli, "report also needs the status: passing, warning or critical");
-	code = parse_check_status(cli, cli->words[3], &status);
+	code = parse_check_status(cli, cli->words[2], &status);
 	if (code == 0)
 		code = begin_change(cli, &call, service);
 	if (code != 0)
@@ -154,8 +152,9 @@ instance_command_report(struct cli *cli, const char *service)
 }
 
 int
-instance_command_drain(struct cli *cli, const char *service)
+command_service_drain(struct cli *cli)
 {
+	const char *service = cli->words[0];
 	struct instance_call call;
 	int code = begin_change(cli, &call, service), error;
 
@@ -169,8 +168,9 @@ instance_command_drain(struct cli *cli, const char *service)
 }
 
 int
-instance_command_undrain(struct cli *cli, const char *service)
+command_service_undrain(struct cli *cli)
 {
+	const char *service = cli->words[0];
 	struct instance_call call;
 	int code = begin_change(cli, &call, service), error;
 

@@ -137,6 +137,9 @@ instance_print(const struct synod_instance *instance)
 
 	table_init(&table, instance_columns, INSTANCE_COLUMN_COUNT);
 	instance_row(&table, instance);
+	/* Scripts that follow `resolve --watch` know a protected check by this word. */
+	if (!instance->is_suspect && instance_is_silent(instance))
+		memcpy(strchr(table.cells[2], ','), ",kept", sizeof ",kept");
 	for (size_t i = 0; i < table.cell_count; i++) {
 		if (i > 0)
 			putchar(' ');

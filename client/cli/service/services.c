@@ -9,7 +9,6 @@
 
 #include "client/cli/service/check_table.h"
 #include "client/cli/service/discovery_words.h"
-#include "client/cli/service/instance_commands.h"
 #include "client/cli/service/instance_lookup.h"
 #include "client/cli/service/instances.h"
 #include "client/cli/service/offer.h"
@@ -121,6 +120,7 @@ print_services(const struct cli *cli, const struct synod_services *services)
 	table_init(&table, service_columns, SERVICE_COLUMN_COUNT);
 	for (size_t i = 0; i < services->count; i++) {
 		const struct synod_service_summary *service = &services->services[i];
+		size_t silent = service->suspects;
 
 		if (!is_shown(service)) {
 			left_out++;
@@ -128,9 +128,13 @@ print_services(const struct cli *cli, const struct synod_services *services)
 		}
 		table_add(&table, "%s", service->name);
 		table_add(&table, "%zu", service->instances);
-		for (unsigned health = 0; health < HEALTH_COUNT; health++)
-			table_add(&table, "%zu", service->health[health]);
-		table_add(&table, "%zu", service->suspects);
+		for (unsigned health = 0; health < HEALTH_COUNT; health++) {
+			size_t count = service_summary_silent(service, health);
+
+			table_add(&table, "%zu", service->health[health] - count);
+			silent += count;
+		}
+		table_add(&table, "%zu", silent);
 		table_add(&table, "%zu", service->malformed);
 		table_add(&table, "%s%s",
 		          brake_text(text,
@@ -320,15 +324,34 @@ warn_of_own_checks(const struct view *view)
 			check_table_warn(&view->sights[i].record->instance);
 }
 
+/* Say which of the silent instances lookups return. */
+static void
+print_silent(const struct view *view)
+{
+	if (view->counts.kept == 0 || !service_uses_kept(view->counts, view->brake)) {
+		printf("lookups omit the silent instances%s\n",
+		       view->counts.kept > 0 ? ", because a healthy one exists" : "");
+		return;
+	}
+	printf("lookups return the silent instances, because %s\n",
+	       view->counts.healthy == 0 ? "none is healthy" : "the brake was set explicitly");
+	for (size_t i = 0; i < view->counts.instances; i++) {
+		const struct record *record = view->sights[i].record;
+
+		if (record == NULL || !instance_shows_silent(&record->instance) ||
+		    instance_liveness(&record->instance) == LIVENESS_KEPT)
+			continue;
+		fputs("  except ", stdout);
+		cli_print_name(record->instance.id);
+		putchar('\n');
+	}
+}
+
 static void
 print_notes(const struct view *view)
 {
-	if (view->counts.kept > 0 && !service_uses_kept(view->counts, view->brake))
-		puts("lookups omit the silent instances, because a healthy one exists");
-	else if (view->counts.kept > 0)
-		printf("lookups return the silent instances, because %s\n",
-		       view->counts.healthy == 0 ? "none is healthy"
-		                                 : "the brake was set explicitly");
+	if (view->tally.silent > 0)
+		print_silent(view);
 	for (size_t i = 0; i < view->counts.instances; i++) {
 		if (view->sights[i].record == NULL || view->sights[i].is_resolvable)
 			continue;
@@ -405,16 +428,18 @@ print_view_json(const struct view *view)
 	json_end(&json, '}');
 }
 
-static int
-show(struct cli *cli, const char *service)
+int
+command_service_show(struct cli *cli)
 {
+	const char *service = cli->words[0];
 	struct synod_read_options options = {.with_stat = true, .with_data = true};
 	struct synod_result *list = NULL;
 	char path[SERVICE_PATH_SIZE];
 	struct view view;
-	int error;
-	int code = 0;
+	int code = cli_open(cli), error;
 
+	if (code != 0)
+		return code;
 	record_path(path, service, NULL);
 	error = synod_list(cli->synod, path, &options, &list);
 	if (error == SYNOD_NOT_FOUND) {
@@ -475,16 +500,19 @@ remove_service(struct cli *cli, const char *service)
 	return code;
 }
 
-static int
-remove_instance(struct cli *cli, const char *service)
+int
+command_service_remove(struct cli *cli)
 {
+	const char *service = cli->words[0];
 	char id[INSTANCE_ID_SIZE], path[SERVICE_PATH_SIZE];
-	int code, error;
+	int code = cli_open(cli), error;
 	bool has_agent;
 
-	if (cli->word_count == 2)
+	if (code != 0)
+		return code;
+	if (cli->word_count == 1)
 		return remove_service(cli, service);
-	code = instance_lookup(cli, service, cli->words[2], id);
+	code = instance_lookup(cli, service, cli->words[1], id);
 	if (code != 0)
 		return code;
 	record_path(path, service, id);
@@ -500,20 +528,19 @@ remove_instance(struct cli *cli, const char *service)
 	return 0;
 }
 
-static bool
-parse_brake(const char *text, unsigned *percent)
+int
+command_service_brake(struct cli *cli)
 {
-	*percent = 0;
-	return strcmp(text, "default") == 0 || parse_percent(text, percent);
-}
+	const char *service = cli->words[0];
+	unsigned percent = 0;
+	int code, error;
 
-static int
-brake(struct cli *cli, const char *service)
-{
-	unsigned percent;
-	int error;
-
-	parse_brake(cli->words[2], &percent); /* which has been checked */
+	if (strcmp(cli->words[1], "default") != 0 && !parse_percent(cli->words[1], &percent))
+		return cli_usage(cli, "'%s' is not a percentage between 1 and 100, or 'default'",
+		                 cli->words[1]);
+	code = cli_open(cli);
+	if (code != 0)
+		return code;
 	error = synod_services_brake(cli->synod, service, percent);
 	if (error)
 		return fail_change(cli, service, NULL, error,
@@ -525,103 +552,14 @@ brake(struct cli *cli, const char *service)
 	return 0;
 }
 
-#define ADD_OPTIONS (~OPTION_BIT(REASON))
-
-static const struct subcommand {
-	option_set options; /* besides the global ones */
-	const char *name;
-	int (*run)(struct cli *cli, const char *service);
-	const char *more; /* what follows the service; NULL: nothing */
-	int words_max;
-	bool connects; /* it calls cli_open() itself, after it has checked its arguments */
-} subcommands[] = {
-	{0, "show", show, NULL, 2, false},
-	{ADD_OPTIONS, "add", instance_command_add, NULL, 2, true},
-	{OPTION_BIT(REASON), "report", instance_command_report, "ID", 5, true},
-	{OPTION_BIT(REASON), "drain", instance_command_drain, "ID", 3, true},
-	{0, "undrain", instance_command_undrain, "ID", 3, true},
-	{0, "remove", remove_instance, "ID", 3, false},
-	{0, "brake", brake, "PERCENT", 3, false},
-};
-
-#define SUBCOMMAND_COUNT (sizeof subcommands / sizeof subcommands[0])
-#define SUBCOMMAND_NAMES "show, add, report, drain, undrain, remove or brake"
-
-static int
-refuse_subcommand(const struct cli *cli, const char *name)
-{
-	const char *names[SUBCOMMAND_COUNT + 1] = {NULL};
-	const char *near;
-
-	for (size_t i = 0; i < SUBCOMMAND_COUNT; i++)
-		names[i] = subcommands[i].name;
-	near = suggest(name, names);
-	if (near)
-		return cli_usage(cli,
-		                 "unknown subcommand '%s'; expected " SUBCOMMAND_NAMES
-		                 "; did you mean '%s'?",
-		                 name, near);
-	return cli_usage(cli, "unknown subcommand '%s'; expected " SUBCOMMAND_NAMES, name);
-}
-
-static int
-check_words(const struct cli *cli, const struct subcommand *subcommand)
-{
-	unsigned percent;
-	int code;
-
-	if (cli->word_count < 2)
-		return cli_usage(cli, "%s needs the service NAME", subcommand->name);
-	code = subcommand->run == instance_command_add || subcommand->run == brake ||
-	                       !record_name_can_exist(cli->words[1])
-	               ? check_discovery_name(cli, "a service", cli->words[1])
-	               : 0;
-	if (code)
-		return code;
-	if (cli->word_count > subcommand->words_max)
-		return cli_usage(cli, "unexpected argument '%s'",
-		                 cli->words[subcommand->words_max]);
-	if (subcommand->more == NULL || (cli->word_count < 3 && subcommand->run == remove_instance))
-		return 0;
-	if (cli->word_count < 3)
-		return cli_usage(cli, "%s also needs the %s", subcommand->name, subcommand->more);
-	if (strcmp(subcommand->more, "ID") == 0)
-		return 0; /* an ID of Consul's API is any text */
-	if (!parse_brake(cli->words[2], &percent))
-		return cli_usage(cli, "'%s' is not a percentage between 1 and 100, or 'default'",
-		                 cli->words[2]);
-	return 0;
-}
-
-static int
-check_option_set(const struct cli *cli, const struct subcommand *subcommand)
-{
-	for (int option = 0; option < OPTION_COUNT; option++)
-		if (cli->options.given[option] &&
-		    !((subcommand->options | OPTIONS_GLOBAL) >> option & 1))
-			return cli_usage(cli, "--%s does not apply to %s", option_word(option),
-			                 subcommand->name);
-	return 0;
-}
-
+/* Other protocols allow more names, so only a subcommand that creates the service is strict. */
 int
-command_service(struct cli *cli)
+service_check_name(struct cli *cli)
 {
-	int code;
+	bool creates = cli->command->run == command_service_add ||
+	               cli->command->run == command_service_brake;
 
-	if (cli->word_count == 0)
-		return cli_usage(cli, "the subcommand is missing: " SUBCOMMAND_NAMES);
-	for (size_t i = 0; i < SUBCOMMAND_COUNT; i++) {
-		const struct subcommand *subcommand = &subcommands[i];
-
-		if (strcmp(subcommand->name, cli->words[0]) != 0)
-			continue;
-		code = check_words(cli, subcommand);
-		if (code == 0)
-			code = check_option_set(cli, subcommand);
-		if (code == 0 && !subcommand->connects)
-			code = cli_open(cli);
-		return code ? code : subcommand->run(cli, cli->words[1]);
-	}
-	return refuse_subcommand(cli, cli->words[0]);
+	if (cli->word_count == 0 || (!creates && record_name_can_exist(cli->words[0])))
+		return 0;
+	return check_discovery_name(cli, "a service", cli->words[0]);
 }

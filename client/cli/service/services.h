@@ -10,4 +10,10 @@
  */
 int fail_missing(struct cli *cli, const char *service, const char *id);
 
+/* Check the NAME that a subcommand of `synod service` was given.  Returns 0 or EXIT_USAGE. */
+int service_check_name(struct cli *cli);
+
+/* Check the HOST of a subcommand of `synod host`, and connect.  Returns 0 or an exit code. */
+int host_prepare(struct cli *cli);
+
 #endif

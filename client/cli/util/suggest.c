@@ -33,7 +33,6 @@ static const struct habit commands_elsewhere[] = {
 	{"touch", "create"},
 	{"add", "create"},
 	{"mk", "create"},
-	{"list", "ls"},
 	{"dir", "ls"},
 	{"ll", "ls -l"},
 	{"ls2", "ls -l"},

@@ -56,25 +56,6 @@ parse_size(const char *text, uint64_t *bytes)
 	return true;
 }
 
-bool
-parse_seconds(const char *text, uint64_t *milliseconds)
-{
-	uint64_t whole;
-	uint64_t fraction_ms = 0;
-	const char *end = digits(text, &whole);
-
-	if (!end || whole > 1000000)
-		return false;
-	if (*end == '.') {
-		uint64_t weight = 100;
-
-		for (end++; *end >= '0' && *end <= '9'; end++, weight /= 10)
-			fraction_ms += (uint64_t)(*end - '0') * weight;
-	}
-	*milliseconds = whole * 1000 + fraction_ms;
-	return *end == '\0';
-}
-
 const char *
 format_size(char *text, uint64_t bytes)
 {

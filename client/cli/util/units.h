@@ -13,8 +13,8 @@ bool parse_count(const char *text, uint64_t *number);
 /* A count of bytes, of KiB with k or K, of MiB with m or M, or of GiB with g or G. */
 bool parse_size(const char *text, uint64_t *bytes);
 
-/* A decimal number of seconds, at most a million, as milliseconds. */
-bool parse_seconds(const char *text, uint64_t *milliseconds);
+/* What an error message expects instead of an invalid duration. */
+#define SECONDS_SYNTAX "a number of seconds or a duration such as 500ms, 5m or 2h"
 
 /* Each returns TEXT, which has UNIT_TEXT_SIZE bytes. */
 const char *format_size(char *text, uint64_t bytes);      /* "12.3 MiB" */

@@ -278,9 +278,9 @@ bad_input() {
 	refuses 2 'SECONDS is missing' lease grant
 	refuses 2 'expected grant' lease fly
 	refuses 2 "'x' is not a valid lease id" lease show x
-	refuses 2 'session id is missing' session end
+	refuses 2 'SESSION is missing' session end
 	refuses 2 'at least 1 ms' put --ttl 0 /x y
-	refuses 2 '999999999999' put --ttl 999999999999 /x y
+	refuses 2 'ttl of a node must be' put --ttl 999999999999 /x y
 	refuses 2 'cannot be used together' put --ttl 5 --container /x y
 	refuses 2 'not absolute' watch no/slash
 	refuses 2 'in the future' watch --from 99999999 /x
@@ -291,7 +291,7 @@ bad_input() {
 	refuses 2 'trailing "/"' lock /locks/a/ -- true
 	refuses 2 ': PATH is missing' import /etc
 	refuses 2 ': PATH is missing' get
-	refuses 2 ': an argument is missing' lease
+	refuses 2 ': the subcommand is missing' lease
 	synod put -q /plain x
 	exits 1 synod put /plain <&- 2>"$out/closed"
 	has "$out/closed" 'standard input: Bad file descriptor'

@@ -51,6 +51,7 @@ unreached() {
 guesses() {
 	refuses 2 "did you mean 'delete'" rm /a
 	refuses 2 "did you mean 'delete -r'" rmr /a
+	refuses 2 'such as /app/config, .* components$' get config/x
 	refuses 2 "did you mean 'get'" cat /a
 	refuses 2 "did you mean 'create -p'" mkdir /a
 	refuses 2 "did you mean 'status'" stauts
@@ -84,6 +85,17 @@ narrow() {
 	[ "$(grep -c '^web ' "$out/narrow-services")" = 2 ]
 	has "$out/narrow-services" '^SERVICE .*BRAKE'
 	[ "$(grep -c '^web ' "$out/services")" = 1 ]
+}
+
+# tests/unit/cli/commands.c covers the options; these durations are arguments, or exceed 32 bits.
+durations() {
+	synod lease grant 5m --json | grep -q '"ttl_ms":300000}'
+	refuses 2 '1 second to 7 days' lease grant 50d
+	synod put -q /lasting 1 --ttl 90d
+	synod stat /lasting | grep -q 'ttl_ms: *7776000000$'
+	synod settings set container_linger_ms 5m | grep -q '^container_linger_ms  *300000 '
+	synod settings set container_linger_ms 5 | grep -q '^container_linger_ms  *5 '
+	synod settings reset -q container_linger_ms
 }
 
 dumps() {
@@ -166,7 +178,7 @@ nested_locks() {
 # The manual has every command, and every option by its long name or its letter.
 whole_manual() {
 	local command word line long
-	for command in $(synod --help | sed -n '/^commands:/,/^$/s/^  \([a-z]*\) .*/\1/p'); do
+	for command in $(synod --help | sed -n 's/^  \([a-z][a-z]*\) .*/\1/p'); do
 		grep -q "Cm $command\b" etc/man/synod.1 || fail "$command is not in synod(1)"
 		for word in $(synod "$command" --help | tee -a "$out/pages" | sed -n '/^subcommands:/,/^$/s/^  \([a-z]*\) .*/\1/p'); do
 			synod "$command" "$word" --help >>"$out/pages"
@@ -189,7 +201,7 @@ whole_manual() {
 help_examples() {
 	local command line refused=()
 	local -A running=()
-	for command in $(synod --help | sed -n '/^commands:/,/^$/s/^  \([a-z]*\) .*/\1/p'); do
+	for command in $(synod --help | sed -n 's/^  \([a-z][a-z]*\) .*/\1/p'); do
 		synod "$command" --help | sed '1,/^examples:/d'
 	done | sed -n 's/^  \(.*synod .*\)/\1/p' | grep -v ' -e \|^curl\|synod bench' |
 		sed "s/\b10\.\([01]\.0\.\)/127.\1/g; s/zk1,zk2,zk3/127.0.0.1:$(free_port)/" >"$out/examples"
@@ -224,6 +236,7 @@ export SYNOD_ENDPOINTS=$ENDPOINTS PATH=$SYNOD_BIN:$PATH
 nobody_there
 guesses
 narrow
+durations
 dumps
 from_the_future
 text_stays_text

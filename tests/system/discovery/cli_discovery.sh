@@ -486,10 +486,10 @@ bad_input() {
 	refuses 2 'unexpected argument' services web
 	refuses 2 'subcommand is missing' service
 	refuses 2 "did you mean 'show'" service shwo web
-	refuses 2 'needs the service NAME' service show
+	refuses 2 'NAME is missing' service show
 	refuses 2 'unexpected argument' service show web a
-	refuses 2 'needs the ID' service drain web
-	refuses 2 'needs the PERCENT' service brake web
+	refuses 2 'ID is missing' service drain web
+	refuses 2 'PERCENT is missing' service brake web
 	refuses 2 'not a percentage' service brake web 0
 	refuses 2 'not a percentage' service brake web half
 	refuses 2 "$grammar" service remove web a/b

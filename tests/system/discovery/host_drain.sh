@@ -192,5 +192,5 @@ until_true record imported/2 '.state == "passing"'
 
 synod host drain 127.0.0.9 2>&1 | grep 'has no instances'
 refuses 3 'no such host' host drain unknown
-refuses 2 'needs the HOST' host drain
+refuses 2 'HOST is missing' host drain
 refuses 2 'does not apply' host undrain 127.0.0.9 --reason x

@@ -73,6 +73,23 @@ protection_is_shown() {
 	synod set /services/guarded/a "$(synod get /services/guarded/a |
 		jq -c '.state = "warning" | .checks[0] += {status: "critical", source: "probe", protected: true}')"
 	synod service show guarded | grep '^silent instances are kept for an hour'
+
+	# b is silent too, but not kept, and c has reported a failure.
+	synod get /services/guarded/a | jq -c '.state = "critical" | .port = 2 | .checks[0] += {protected: false, since_ms: 1, silent_since_ms: 1}' |
+		synod put /services/guarded/b
+	synod put /services/guarded/c '{"address": "h", "port": 3, "state": "critical"}'
+	synod service show guarded >"$out/guarded"
+	[ "$(grep -c ' critical,silent ' "$out/guarded")" = 4 ] # two instances and their checks
+	has "$out/guarded" '^3 instances, 2 silent; '
+	[ "$(sed '1,/^lookups return the silent/d' "$out/guarded")" = '  except b' ]
+	[ "$(synod resolve --all guarded | grep -c ',silent ')" = 2 ]
+	[ "$(synod services | awk '$1 == "guarded" { print $2, $6, $8 }')" = '3 1 2' ]
+	synod services --json | jq -e '.[] | select(.service == "guarded") | .critical == 3 and .suspect == 0'
+	spawn watched resolve --watch guarded
+	until_true grep -q '^added  *a h:1 critical,kept ' "$out/watched"
+	kill "$pid"
+	synod service remove guarded a
+	synod service show guarded | grep -x 'lookups omit the silent instances'
 }
 
 # Removing a check revokes its lease, but not another lease whose id was written into the record.
@@ -185,7 +202,7 @@ usage() {
 	refuses 2 'requires an HTTP' service add web --port 1 --check ttl:5 --header A:b
 	refuses 2 'NAME: VALUE' service add web --port 1 --check http://h/ --header A
 	refuses 2 'two checks have the id' service add web --port 1 --check a=ttl:5 --check a=external
-	refuses 2 'does not apply to show' service show web --port 1
+	refuses 2 'service show: --port does not apply' service show web --port 1
 	refuses 2 'invalid status' service report web a draining
 	exits 3 synod get /services/web
 }

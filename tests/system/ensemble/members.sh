@@ -55,8 +55,8 @@ client=${MEMBER_CLIENTS[a]}
 refused 4 'client address of an existing member' synod member add e "$client"
 refused 4 'client address of an existing member' synod member move b "$client"
 refused 2 'its address must be HOST:PORT' synod member add e 127.0.0.1
-refused 2 'member --help' synod member add e 0.0.0.0:7401
-refused 2 'applies only to .member add' synod member remove c --learner
+refused 2 'member add --help' synod member add e 0.0.0.0:7401
+refused 2 'learner does not apply' synod member remove c --learner
 refused 1 'synod member add' joins wrong --token 0123456789abcdef0123456789abcdef
 refused 1 'no member with this name has been added' joins wrong --name nobody
 refused 2 'cannot be used with peers' joins wrong --peers a=127.0.0.1:1

@@ -18,12 +18,29 @@ static const struct page {
 	option_set options;
 	const char *command, *word, *title;
 } pages[] = {
-#define COMMAND(name, function, usage, options, ...)   {options, name, "", name},
-#define SUBCOMMAND(command, name, usage, options, ...) {options, command, name, command " " name},
+#define COMMAND(name, function, usage, options, ...) {options, name, "", name},
+#define GROUP(name, ...)                             {0, name, "", name},
+#define SUBCOMMAND(command, name, function, usage, options, ...)                                   \
+	{options, command, name, command " " name},
 #include "client/cli/commands.def"
-#undef COMMAND
 	{.command = NULL},
 };
+
+/* Check that no line above the examples exceeds 100 columns, and join the wrapped descriptions. */
+static char *
+unwrap(char *text)
+{
+	for (const char *line = text; *line && strncmp(line, "examples:", 9) != 0;
+	     line += strcspn(line, "\n") + 1)
+		if (strcspn(line, "\n") > 100)
+			fail_msg("too wide: %.120s", line);
+	for (char *at = text; (at = strstr(at, "\n        ")) != NULL;) {
+		const char *rest = at + strspn(at + 1, " ");
+
+		memmove(at, rest, strlen(rest) + 1);
+	}
+	return text;
+}
 
 /* Return the text of PAGE, which is valid until the next call. */
 static char *
@@ -35,7 +52,7 @@ render(const struct page *page)
 	assert_non_null(out);
 	help_print_command(out, command_find(page->command), page->word);
 	assert_int_equal(fclose(out), 0);
-	return text;
+	return unwrap(text);
 }
 
 static const struct page *
@@ -63,7 +80,7 @@ listed_options(const struct page *page)
 			if (strncmp(at - strlen("\n  -x,"), "\n  ", 3) == 0)
 				listed |= (option_set)1 << i;
 	}
-	return listed & (command_find(page->command)->options | OPTIONS_GLOBAL);
+	return listed & (command_options(command_find(page->command)) | OPTIONS_GLOBAL);
 }
 
 /* Split the shell command at the start of LINE in place.  Quotes stay in the words. */
@@ -99,13 +116,17 @@ check_example(const struct page *page, char *line)
 	assert_in_range(name, 1, count - 1);
 	assert_string_equal(words[name], command->name);
 	first = options_parse(&options, count - name, words + name,
-	                      OPTIONS_GLOBAL | (page->word[0] ? page->options : command->options),
+	                      OPTIONS_GLOBAL |
+	                              (page->word[0] ? page->options : command_options(command)),
 	                      0, false);
 	if (first < 0)
 		fail_msg("an example of %s: %s", page->title, options.problem);
-	assert_in_range(count - name - first, command->words_min, command->words_max);
-	if (page->word[0])
-		assert_string_equal(words[name + first], page->word);
+	if (page->word[0]) {
+		assert_string_equal(words[name + first++], page->word);
+		command = subcommand_find(command, page->word);
+	}
+	if (!command->is_group)
+		assert_in_range(count - name - first, command->words_min, command->words_max);
 }
 
 static void
@@ -143,7 +164,7 @@ pages_list_exactly_the_options_of_their_command(void **state)
 			if (page->word[0] && listed_options(page) != page->options)
 				fail_msg("%s lists the wrong options", page->title);
 		}
-		if (listed != command->options)
+		if (listed != command_options(command))
 			fail_msg("the pages of %s do not match its options", command->name);
 	}
 }
@@ -194,24 +215,27 @@ specific_descriptions_appear_on_their_pages(void **state)
 	assert_null(strstr(render(find_page("set")), "earlier run"));
 }
 
-/* The usage of a command with subcommands is a list such as "ls | add NAME". */
 static void
-every_subcommand_in_a_usage_line_has_a_page(void **state)
+overview_begins_with_the_four_uses(void **state)
 {
-	(void)state;
-	for (const struct command *command = commands; command->name; command++) {
-		if (command->run == command_completion) /* its alternatives are shells */
-			continue;
-		for (const char *at = command->usage; at; at = strchr(at, '|')) {
-			char word[32], title[LINE_SIZE];
+	static const char *const headings[] = {"service discovery", "leader election", "locks",
+	                                       "configuration"};
+	char text[TEXT_SIZE];
+	FILE *out = fmemopen(text, sizeof text, "w");
+	const char *at;
 
-			at += strspn(at, "[| ");
-			if (sscanf(at, "%31[a-z]", word) != 1)
-				continue;
-			snprintf(title, sizeof title, "%s %s", command->name, word);
-			assert_non_null(strstr(render(find_page(title)), title));
-		}
+	(void)state;
+	assert_non_null(out);
+	help_print_overview(out);
+	assert_int_equal(fclose(out), 0);
+	at = unwrap(text);
+	for (size_t i = 0; i < sizeof headings / sizeof *headings; i++) {
+		at = strstr(at + 1, ":\n");
+		assert_non_null(at);
+		assert_memory_equal(at - strlen(headings[i]), headings[i], strlen(headings[i]));
 	}
+	for (const struct command *command = commands; command->name; command++)
+		assert_non_null(strstr(text, command->help));
 }
 
 int
@@ -222,7 +246,7 @@ main(void)
 		cmocka_unit_test(pages_list_exactly_the_options_of_their_command),
 		cmocka_unit_test(no_option_is_described_for_another_command),
 		cmocka_unit_test(specific_descriptions_appear_on_their_pages),
-		cmocka_unit_test(every_subcommand_in_a_usage_line_has_a_page),
+		cmocka_unit_test(overview_begins_with_the_four_uses),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -139,8 +139,8 @@ says_what_is_wrong(void **state)
 	assert_refused("set /a --json=yes", "--json takes no argument");
 	assert_refused("set /a --if-version x", "--if-version: 'x' is not a whole number");
 	assert_refused("set /a --size 1Q", "--size: '1Q' is not a size such as 256, 64k or 1M");
-	assert_refused("set --timeout soon",
-	               "--timeout: 'soon' is not a number of seconds such as 5 or 0.5");
+	assert_refused("set --timeout soon", "--timeout: 'soon' is not a number of seconds or a "
+	                                     "duration such as 500ms, 5m or 2h");
 }
 
 static void

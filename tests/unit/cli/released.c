@@ -52,7 +52,7 @@ assert_means(const struct command *command, char *word, int option)
 
 	memset(&options, 0, sizeof options);
 	snprintf(text, sizeof text, "%s%s", word, rows[option].argument ? "=1" : "");
-	if (options_parse(&options, 2, arguments, command->options | OPTIONS_GLOBAL,
+	if (options_parse(&options, 2, arguments, command_options(command) | OPTIONS_GLOBAL,
 	                  command_released(command->name), false) != 2 ||
 	    !options.given[option])
 		fail_msg("synod %s %s: was --%s; %s", command->name, text, rows[option].word,

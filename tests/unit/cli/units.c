@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "client/cli/util/units.h"
+#include "shared/base/duration.h"
 
 static void
 reads_whole_numbers_and_nothing_else(void **state)
@@ -41,16 +42,35 @@ reads_sizes_with_units(void **state)
 static void
 reads_seconds_as_milliseconds(void **state)
 {
+	static const struct {
+		const char *text;
+		uint64_t ms;
+	} good[] = {{"5", 5000},        {"0.25", 250},      {"1.0019", 1001}, {"5.", 5000},
+	            {"500ms", 500},     {"1s", 1000},       {"5m", 300000},   {"0.0005h", 1800},
+	            {"1h30m", 5400000}, {"90d", 7776000000}};
+	static const char *const bad[] = {"",
+	                                  "-1",
+	                                  ".5",
+	                                  "m",
+	                                  "5M",
+	                                  "5 m",
+	                                  "5min",
+	                                  "1h30",
+	                                  "1e9",
+	                                  "1.2.3",
+	                                  "0.5ms",
+	                                  "18446744073709552",
+	                                  "18446744073709551615ms1ms"};
 	uint64_t ms;
 
 	(void)state;
-	assert_true(parse_seconds("5", &ms) && ms == 5000);
-	assert_true(parse_seconds("0.25", &ms) && ms == 250);
-	assert_true(parse_seconds("1.0019", &ms) && ms == 1001);
-	assert_false(parse_seconds("-1", &ms));
-	assert_false(parse_seconds("1s", &ms));
-	assert_false(parse_seconds(".5", &ms));
-	assert_false(parse_seconds("1000001", &ms));
+	for (size_t i = 0; i < sizeof good / sizeof *good; i++) {
+		assert_true(duration_parse(good[i].text, DURATION_SECOND, &ms));
+		assert_int_equal(ms, good[i].ms);
+	}
+	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
+		if (duration_parse(bad[i], DURATION_SECOND, &ms))
+			fail_msg("'%s' was accepted", bad[i]);
 }
 
 static void
