@@ -31,7 +31,8 @@ help_print_overview(FILE *to)
 	fputs("usage: synod [OPTION...] COMMAND [ARGUMENT...]\n\n"
 	      "The client of Synod: service discovery, leader election, locks and configuration.\n",
 	      out);
-#define SECTION(heading)   fprintf(out, "\n%s:\n", heading);
+/* Completion scripts, also saved ones of earlier releases, read from each "commands:" on. */
+#define SECTION(heading)   fprintf(out, "\ncommands: %s\n", heading);
 #define COMMAND(name, ...) fprintf(out, "  %-10s %s\n", name, command_find(name)->help);
 #define GROUP              COMMAND
 #include "client/cli/commands.def"

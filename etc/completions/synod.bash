@@ -15,7 +15,7 @@ _synod_options()
 
 _synod_commands()
 {
-	synod --help 2>/dev/null | sed -n 's/^  \([a-z][a-z]*\) .*/\1/p'
+	synod --help 2>/dev/null | sed -n '/^commands:/,/^$/s/^  \([a-z]*\) .*/\1/p'
 }
 
 _synod_subcommands()

@@ -5,7 +5,7 @@
 # the command line.
 
 function __synod_commands
-    synod --help 2>/dev/null | sed -n 's/^  \([a-z][a-z]*\)  *\(.*\)$/\1\t\2/p'
+    synod --help 2>/dev/null | sed -n '/^commands:/,/^$/s/^  \([a-z]*\)  *\(.*\)$/\1\t\2/p'
 end
 
 function __synod_options # __synod_options [COMMAND [ARGUMENT...]]

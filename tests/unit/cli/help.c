@@ -230,9 +230,9 @@ overview_begins_with_the_four_uses(void **state)
 	assert_int_equal(fclose(out), 0);
 	at = unwrap(text);
 	for (size_t i = 0; i < sizeof headings / sizeof *headings; i++) {
-		at = strstr(at + 1, ":\n");
+		at = strstr(at + 1, "\ncommands: ");
 		assert_non_null(at);
-		assert_memory_equal(at - strlen(headings[i]), headings[i], strlen(headings[i]));
+		assert_memory_equal(at + strlen("\ncommands: "), headings[i], strlen(headings[i]));
 	}
 	for (const struct command *command = commands; command->name; command++)
 		assert_non_null(strstr(text, command->help));
