@@ -7,7 +7,7 @@ import re
 import sys
 from pathlib import Path
 
-TABLE = Path("server/namespace/op/legacy_texts.def")
+TABLE = Path("server/namespace/legacy_texts.def")
 
 
 def read_with_literals_joined(path):

@@ -24,8 +24,10 @@ includes() {
 # The layers that each layer may include, besides itself.  A subfolder that is not listed belongs to its parent.
 shared='shared/base shared/protocol shared/net shared/tls'
 library="client client/internal client/base $shared" # "client" itself: the public headers
-storage="server/storage server/paxos server/namespace server/base $shared"
-network="server/network server/zookeeper shared/zookeeper $storage"
+namespace='server/namespace shared/base shared/protocol shared/consul shared/net' # only net/naming.h, which does no I/O
+storage="server/storage server/paxos server/namespace server/namespace/tree server/namespace/membership server/base $shared"
+connections="server/network server/zookeeper shared/zookeeper $storage"
+network="server/network/peer server/network/client $connections"
 gateway="server/gateway server/base client/json client/record $shared"
 catalog="server/gateway/catalog server/gateway/consul_format $gateway"
 declare -A may_include=(
@@ -50,9 +52,15 @@ declare -A may_include=(
 	[server/base]=$shared
 	[server/zookeeper]="shared/zookeeper server/base $shared"
 	[server/paxos]='shared/base shared/protocol'
-	[server/namespace]='shared/base shared/protocol shared/consul shared/net' # only net/naming.h, which does no I/O
+	[server/namespace]=$namespace
+	[server/namespace/tree]=$namespace
+	[server/namespace/lock]="server/namespace/tree $namespace"
+	[server/namespace/membership]="server/namespace/tree $namespace"
+	[server/namespace/discovery]="server/namespace/membership server/namespace/tree $namespace"
 	[server/storage]=$storage
-	[server/network]=$network
+	[server/network]=$connections
+	[server/network/peer]=$connections
+	[server/network/client]=$connections
 	[server/member/pending]=$network
 	[server/watch]="server/member/pending $network"
 	[server/auth]=$network
@@ -80,6 +88,9 @@ declare -A may_include=(
 gateway_headers='client/synod.h client/discovery.h client/internal/local.h client/internal/lease_grant.h client/internal/lease_renew.h
 	client/internal/watch_resume.h client/discovery/instance/instance_update.h client/discovery/health/http_transfer.h
 	client/discovery/health/check_run.h'
+
+# The four layers within the namespace use its common state, and the rest of it calls them through these headers.
+namespace_entries='server/namespace/@(tree/*|lock/*|membership/*|discovery/@(discovery|brake|record_scan|state).h)'
 
 # tsort names the layers of a cycle, and ignores a layer that lists itself.
 check_cycles() {
@@ -121,16 +132,28 @@ check_layer() {
 			$file:$included == server/gateway/consul/agent/*/inference.h ]] ||
 			complain "$file: \"$included\": only consul/agent may infer hosts, through inference.h"
 		;;
+	server/namespace/tree/mutation.h) # it bypasses locks and discovery
+		check_library "$file" "$included" server/namespace/{write,tree/node}.c
+		;;
+	server/namespace/write.h | server/namespace/legacy.h | server/namespace/op/operation.h)
+		[[ $file != server/namespace/@(tree/*|state.h) ]] || complain "$file: \"$included\": the tree must not call its users"
+		;;
+	server/namespace/discovery/* | server/namespace/lock/*)
+		[[ $file != server/namespace/state.h || $included == */state.h ]] ||
+			complain "$file: \"$included\": this would declare its functions in the tree"
+		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too
 	*/*) ;;
 	*) complain "$file: \"$included\": include from the root of the repository" ;;
 	esac
 	find_layer "$file"
 	own=$layer
+	# shellcheck disable=SC2053 # a pattern is meant
+	[[ $own != server/namespace || $included != $namespace_entries ]] || return
 	find_layer "$included"
 	[[ " $own ${may_include[$own]-} " == *[[:space:]]"$layer"[[:space:]]* ]] ||
 		complain "$file: \"$included\": $own must not include $layer"
-	[[ $own != server/namespace || $layer != shared/net || $included == */naming.h ]] ||
+	[[ $own != server/namespace* || $layer != shared/net || $included == */naming.h ]] ||
 		complain "$file: \"$included\": server/namespace does no I/O"
 }
 
@@ -191,6 +214,21 @@ check_names() {
 	found=$(comm -12 "$list.client" "$list.server")
 	rm "$list.client" "$list.server"
 	[ -z "$found" ] || complain "defined in both client and server: $found"
+}
+
+# Code asks for a rule of levels.def: it neither compares a feature level with a number nor defines one.
+check_levels() {
+	local level='(?<![a-z_])(?!fts_|cmsg_|log_|pending_)(\w*level|levels_of)(\((?:[^()]|(?2))*\))?\)?' found rule
+	local patterns="$level ([<>]=?|[=!]=) \d|#define \w*_LEVEL +\d|(level_has|_has_rule)\([^,]*, \d|_decode_at\(\d"
+	# In these files, 0 stands for a missing value or for the outermost array.
+	local zero='^(server/namespace/level|client/cli/service/host_reader|shared/protocol/pack)\.c:.*level (==|>) 0'
+	found=$(grep -rnP --include='*.[ch]' "$patterns" shared server client | grep -vE "$zero")
+	[ -z "$found" ] || complain "name a rule in shared/protocol/levels.def, and use level_has():
+$found"
+	grep -rhoE --include='*.[ch]' '\bRULE_\w+' shared server client >"$list"
+	while read -r rule; do
+		complain "shared/protocol/levels.def: no code asks for $rule"
+	done < <(sed -n 's/^RULE(\(\w*\),.*/RULE_\1/p' shared/protocol/levels.def | grep -vxFf "$list")
 }
 
 check_version() {
@@ -290,6 +328,7 @@ check_cycles
 check_includes
 check_references
 check_legacy_texts
+check_levels
 check_words
 check_names
 check_version

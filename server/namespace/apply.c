@@ -4,8 +4,7 @@
 #include "server/namespace/access/quotas.h"
 #include "server/namespace/acl/table.h"
 #include "server/namespace/collect.h"
-#include "server/namespace/discovery/check_tree.h"
-#include "server/namespace/discovery/drain.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/history/change.h"
 #include "server/namespace/lock/lock.h"
 #include "server/namespace/membership/configure.h"
@@ -248,7 +247,7 @@ apply_command(struct namespace *namespace, const struct command *command, struct
 	case COMMAND_SILENCE: return silence_apply(namespace, command, answer);
 	case COMMAND_START:
 		take_ballot(&namespace->ballot, &command->ballot);
-		namespace->outages.has_new_leader = true;
+		discovery_on_new_leader(namespace);
 		pack_array(answer->result, 0);
 		return SYNOD_OK;
 	default: CHECK(!"a known type of command"); return SYNOD_BAD_MESSAGE;
@@ -277,9 +276,7 @@ end(struct namespace *namespace)
 	meter_begin_slice(namespace, METER_SLICE_SMALL);
 	error = locks_settle(namespace);
 	if (error == SYNOD_OK)
-		error = check_tree_settle(namespace);
-	if (error == SYNOD_OK)
-		error = drain_settle(namespace);
+		error = discovery_settle_deletions(namespace);
 	if (error == SYNOD_OK)
 		error = quotas_settle(namespace);
 	if (error == SYNOD_OK)
@@ -288,7 +285,7 @@ end(struct namespace *namespace)
 		error = access_refresh(namespace);
 	error = meter_end(namespace, error);
 	if (error == SYNOD_OK)
-		error = outage_settle(namespace);
+		error = discovery_settle_writes(namespace);
 	if (error == SYNOD_OK)
 		error = history_end_command(namespace);
 	if (error == SYNOD_OK)
@@ -350,7 +347,7 @@ namespace_apply_start(struct namespace *namespace, uint64_t slot, struct command
 {
 	begin(namespace, slot);
 	namespace->ballot = ballot;
-	namespace->outages.has_new_leader = true;
+	discovery_on_new_leader(namespace);
 	return end(namespace);
 }
 

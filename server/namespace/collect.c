@@ -18,13 +18,13 @@
 #include "server/namespace/lifetime.h"
 #include "server/namespace/lock/lock_grant.h"
 #include "server/namespace/op/operation.h"
-#include "server/namespace/revision.h"
 #include "server/namespace/session/ending.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/cut.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -33,86 +33,6 @@
 
 /* Rows that are due, those which cuts hide included, looked at in one COLLECT. */
 #define HIDDEN_MAX 4000
-
-uint64_t
-due_after(uint64_t uptime_ms, uint64_t ttl_ms)
-{
-	if (uptime_ms > INT64_MAX || ttl_ms > INT64_MAX - uptime_ms)
-		return INT64_MAX;
-	return uptime_ms + ttl_ms;
-}
-
-/* What the index of the rows holds. */
-static bool
-goes_by_itself(const struct node_stat *stat)
-{
-	return stat->expires_ms != 0 && (stat->children == 0 || stat->kind == NODE_LOCK);
-}
-
-static uint64_t
-linger_ms_of(const struct namespace *namespace, const struct node_stat *stat)
-{
-	uint64_t setting = namespace->settings.values[SETTING_CONTAINER_LINGER];
-
-	/* A new database has loaded no settings. */
-	return stat->kind == NODE_CONTAINER && setting != 0 ? setting : CONTAINER_LINGER_MS;
-}
-
-static bool
-is_kept_by_content(const struct namespace *namespace, const struct node_stat *stat)
-{
-	return lifetime_is_automatic(namespace, stat) &&
-	       ((stat->has_data && !PLANTED(COLLECT_IGNORES_DATA)) ||
-	        (stat->acl != 0 && !PLANTED(COLLECT_IGNORES_ACL)));
-}
-
-static void
-set_linger(const struct namespace *namespace, struct node_stat *stat)
-{
-	if (stat->children > 0 || stat->sequence == 0 || is_kept_by_content(namespace, stat))
-		stat->expires_ms = 0;
-	else if (stat->expires_ms == 0)
-		stat->expires_ms = due_after(namespace->uptime_ms, linger_ms_of(namespace, stat));
-}
-
-/* Only a write counts, which is told by its revision: children that come and go do not. */
-static void
-set_ttl(const struct namespace *namespace, struct node_stat *stat)
-{
-	if (PLANTED(TTL_NOT_RENEWED) && stat->expires_ms != 0)
-		return;
-	if (stat->modified == revision_of_command(namespace))
-		stat->expires_ms = due_after(namespace->uptime_ms, stat->ttl_ms);
-}
-
-void
-node_set_due(struct namespace *namespace, struct node *node)
-{
-	struct node_stat *stat = &node->stat;
-
-	lifetime_end_lock_if_idle(namespace, stat);
-	switch (stat->kind) {
-	case NODE_PERSISTENT:
-		if (stat->mode == NODE_IMPLICIT)
-			set_linger(namespace, stat);
-		break;
-	case NODE_TTL: set_ttl(namespace, stat); break;
-	case NODE_CONTAINER:
-	case NODE_SERVICE: set_linger(namespace, stat); break;
-	case NODE_SUSPECT: break;
-	case NODE_LOCK:
-		if (stat->delay_ms == 0 &&
-		    (stat->children == 0 || !level_has(namespace->level, RULE_AUTOMATIC_LIFETIMES)))
-			set_linger(namespace, stat);
-		break;
-	default: return;
-	}
-	if (goes_by_itself(stat) && stat->expires_ms < namespace->next_due_ms) {
-		namespace->next_due_ms = stat->expires_ms;
-	}
-}
-
-/* ---- collecting ---- */
 
 static int
 find_next_due(struct namespace *namespace)
@@ -207,10 +127,11 @@ collect_one(struct namespace *namespace, struct brake *brake, struct slice path,
 	error = node_find_with_parent(namespace, path, &node, &parent);
 	if (error != SYNOD_OK)
 		return error;
-	CHECK(goes_by_itself(&node->stat));
+	CHECK(lifetime_is_scheduled(&node->stat));
 	if (node->stat.kind == NODE_LOCK && (node->stat.delay_ms != 0 || node->stat.children > 0))
 		return lock_on_due(namespace, node);
-	if (is_kept_by_content(namespace, &node->stat)) { /* scheduled below feature level 3 */
+	if (lifetime_is_kept_by_content(namespace,
+	                                &node->stat)) { /* scheduled below feature level 3 */
 		reschedule(namespace, node, 0);
 		return SYNOD_OK;
 	}

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/membership/member.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
@@ -157,7 +158,7 @@ level_apply(struct namespace *namespace, const struct command *record)
 
 	if (level_has(namespace->level, RULE_LEVEL_ONLY_RISES) && level < namespace->level)
 		return SYNOD_OK;
-	namespace->outages.reviews_all = !level_has(namespace->level, RULE_SERVICE_OUTAGES);
+	discovery_before_level_change(namespace);
 	return level_has(level, RULE_LATER_LEVEL_RECORD) ? write_later_level(namespace, record)
 	                                                 : write_level(namespace, record);
 }

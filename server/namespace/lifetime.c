@@ -1,4 +1,4 @@
-/* Classifies nodes by what ends them, and converts between persistent nodes and locks. */
+/* Decides what ends a node and when, and converts between persistent nodes and locks. */
 #include "server/namespace/lifetime.h"
 
 #include "server/namespace/state.h"
@@ -98,11 +98,91 @@ lifetime_end_lock(struct node_stat *stat)
 	stat->expires_ms = 0;
 }
 
-void
-lifetime_end_lock_if_idle(const struct namespace *namespace, struct node_stat *stat)
+static void
+end_lock_if_idle(const struct namespace *namespace, struct node_stat *stat)
 {
 	if (level_has(namespace->level, RULE_AUTOMATIC_LIFETIMES) && stat->kind == NODE_LOCK &&
 	    stat->children == 0 && stat->delay_ms == 0 &&
 	    (stat->token == LOCK_WAS_PERSISTENT || lifetime_has_content(stat)))
 		lifetime_end_lock(stat);
+}
+
+/* ---- expiry times ---- */
+
+uint64_t
+due_after(uint64_t uptime_ms, uint64_t ttl_ms)
+{
+	if (uptime_ms > INT64_MAX || ttl_ms > INT64_MAX - uptime_ms)
+		return INT64_MAX;
+	return uptime_ms + ttl_ms;
+}
+
+bool
+lifetime_is_scheduled(const struct node_stat *stat)
+{
+	return stat->expires_ms != 0 && (stat->children == 0 || stat->kind == NODE_LOCK);
+}
+
+static uint64_t
+linger_ms_of(const struct namespace *namespace, const struct node_stat *stat)
+{
+	uint64_t setting = namespace->settings.values[SETTING_CONTAINER_LINGER];
+
+	/* A new database has loaded no settings. */
+	return stat->kind == NODE_CONTAINER && setting != 0 ? setting : CONTAINER_LINGER_MS;
+}
+
+bool
+lifetime_is_kept_by_content(const struct namespace *namespace, const struct node_stat *stat)
+{
+	return lifetime_is_automatic(namespace, stat) &&
+	       ((stat->has_data && !PLANTED(COLLECT_IGNORES_DATA)) ||
+	        (stat->acl != 0 && !PLANTED(COLLECT_IGNORES_ACL)));
+}
+
+static void
+set_linger(const struct namespace *namespace, struct node_stat *stat)
+{
+	if (stat->children > 0 || stat->sequence == 0 ||
+	    lifetime_is_kept_by_content(namespace, stat))
+		stat->expires_ms = 0;
+	else if (stat->expires_ms == 0)
+		stat->expires_ms = due_after(namespace->uptime_ms, linger_ms_of(namespace, stat));
+}
+
+/* Only a write counts, which is told by its revision: children that come and go do not. */
+static void
+set_ttl(const struct namespace *namespace, struct node_stat *stat)
+{
+	if (PLANTED(TTL_NOT_RENEWED) && stat->expires_ms != 0)
+		return;
+	if (stat->modified == revision_of_command(namespace))
+		stat->expires_ms = due_after(namespace->uptime_ms, stat->ttl_ms);
+}
+
+void
+node_set_due(struct namespace *namespace, struct node *node)
+{
+	struct node_stat *stat = &node->stat;
+
+	end_lock_if_idle(namespace, stat);
+	switch (stat->kind) {
+	case NODE_PERSISTENT:
+		if (stat->mode == NODE_IMPLICIT)
+			set_linger(namespace, stat);
+		break;
+	case NODE_TTL: set_ttl(namespace, stat); break;
+	case NODE_CONTAINER:
+	case NODE_SERVICE: set_linger(namespace, stat); break;
+	case NODE_SUSPECT: break;
+	case NODE_LOCK:
+		if (stat->delay_ms == 0 &&
+		    (stat->children == 0 || !level_has(namespace->level, RULE_AUTOMATIC_LIFETIMES)))
+			set_linger(namespace, stat);
+		break;
+	default: return;
+	}
+	if (lifetime_is_scheduled(stat) && stat->expires_ms < namespace->next_due_ms) {
+		namespace->next_due_ms = stat->expires_ms;
+	}
 }

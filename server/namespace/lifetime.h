@@ -1,5 +1,5 @@
 /*
- * When nodes that the server created are collected, from feature level 3 on.
+ * When nodes are collected.  The rules for those that the server created begin at feature level 3.
  *
  * Locks, services and the parents that ACQUIRE creates are *automatic*: they are collected when
  * they have neither children nor *content*, which is data or an ACL.  Earlier clients know no other
@@ -41,6 +41,25 @@ bool lifetime_is_disposable(const struct namespace *namespace, const struct node
 /* These change STAT, so call them between node_begin_change() and node_end_change(). */
 void lifetime_begin_lock(struct node_stat *stat);
 void lifetime_end_lock(struct node_stat *stat);
-void lifetime_end_lock_if_idle(const struct namespace *namespace, struct node_stat *stat);
+
+/*
+ * A node's stat.expires_ms is its expiry time, in the ensemble's uptime:
+ *   ttl        its last write plus its ttl; if it has children then, once they are deleted
+ *   container, service, implicit node
+ *              CONTAINER_LINGER_MS after its last child was deleted; not before it has had one.
+ *              For a container, the setting container_linger_ms replaces that time
+ *   suspect    stat.suspect_ms after its owner's end, or the end of its mass expiry: see brake.c
+ *   lock       while its stat.delay_ms is not 0: the end of the delay after a holder expired,
+ *              which lock.c sets together with it, and ends; with contenders: see lock_grant.c;
+ *              else as a container
+ * An automatic node with content has none.
+ * Recompute it after every relevant change to NODE, before node_end_change().
+ */
+void node_set_due(struct namespace *namespace, struct node *node);
+/* Return UPTIME_MS + TTL_MS, capped at the largest integer of SQLite. */
+uint64_t due_after(uint64_t uptime_ms, uint64_t ttl_ms);
+/* Return true if the index of expiry times has the node with STAT. */
+bool lifetime_is_scheduled(const struct node_stat *stat);
+bool lifetime_is_kept_by_content(const struct namespace *namespace, const struct node_stat *stat);
 
 #endif

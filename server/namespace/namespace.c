@@ -9,6 +9,7 @@
 #include "server/namespace/collect.h"
 #include "server/namespace/counts.h"
 #include "server/namespace/deferred/sweep.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/history/change.h"
 #include "server/namespace/kv/budget.h"
 #include "server/namespace/lock/lock.h"
@@ -388,7 +389,7 @@ namespace_close(struct namespace *namespace)
 	sessions_fini(&namespace->sessions);
 	locks_fini(&namespace->locks);
 	counts_fini(&namespace->counts);
-	outages_fini(&namespace->outages);
+	discovery_fini(namespace);
 	cuts_fini(&namespace->cuts);
 	quotas_fini(&namespace->quotas);
 	meter_fini(&namespace->meter);
@@ -399,8 +400,6 @@ namespace_close(struct namespace *namespace)
 	listings_fini(&namespace->listings);
 	name_cache_fini(&namespace->names);
 	kv_results_fini(&namespace->kv_results);
-	buffer_fini(&namespace->deleted_records);
-	buffer_fini(&namespace->deleted_drains);
 	buffer_fini(&namespace->items);
 	buffer_fini(&namespace->results);
 	buffer_fini(&namespace->previous);

@@ -25,12 +25,6 @@ namespace_applied_revision(const struct namespace *namespace)
 	return namespace->applied + namespace->revision_offset;
 }
 
-uint64_t
-revision_of_command(const struct namespace *namespace)
-{
-	return namespace->slot + namespace->revision_offset;
-}
-
 int
 revision_take_offset(struct namespace *namespace, const struct command *record)
 {

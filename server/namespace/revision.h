@@ -27,9 +27,6 @@ uint64_t namespace_revision_offset(const struct namespace *namespace);
 /* Return the revision of the last applied slot.  It is at least namespace_revision(). */
 uint64_t namespace_applied_revision(const struct namespace *namespace);
 
-/* Return the revision of the command that is being applied. */
-uint64_t revision_of_command(const struct namespace *namespace);
-
 /* Apply REVISION_RAISE: the revision of its response, and all later ones, exceed its argument. */
 int revision_raise(struct namespace *namespace, const struct command *command,
                    struct answer *answer);

@@ -5,7 +5,6 @@
 
 #include "server/namespace/access/access.h"
 #include "server/namespace/acl/table.h"
-#include "server/namespace/discovery/host_drain.h"
 #include "server/namespace/discovery/record_scan.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"

@@ -12,11 +12,11 @@
 #include "server/namespace/access/quotas.h"
 #include "server/namespace/counts.h"
 #include "server/namespace/deferred/deferred.h"
-#include "server/namespace/discovery/outage.h"
+#include "server/namespace/discovery/state.h"
 #include "server/namespace/history/change.h"
 #include "server/namespace/history/held.h"
 #include "server/namespace/kv/results.h"
-#include "server/namespace/lock/lock.h"
+#include "server/namespace/lock/state.h"
 #include "server/namespace/membership/configuration.h"
 #include "server/namespace/meter.h"
 #include "server/namespace/namespace.h"
@@ -75,9 +75,7 @@ struct namespace
 	uint64_t previous_owner; /* of the node that is being taken over, or becomes suspect */
 	struct safety safety;
 	struct meter meter;
-	bool is_standalone_read;       /* a GET, STAT or LIST outside a transaction is running */
-	struct buffer deleted_records; /* for check_tree_settle() */
-	struct buffer deleted_drains;  /* for drain_settle() */
+	bool is_standalone_read; /* a GET, STAT or LIST outside a transaction is running */
 
 	MEMBER_LOCAL struct node_cache cache;
 	MEMBER_LOCAL struct deferred deferred;
@@ -91,7 +89,7 @@ struct namespace
 	struct undo undo;
 	struct lock_table locks;
 	struct counts counts;
-	struct outages outages;
+	struct discovery_state discovery;
 	struct access access;
 	struct acl_table *acls;
 	MEMBER_LOCAL struct listings listings;     /* not part of the state */
@@ -104,5 +102,12 @@ struct namespace
 	struct buffer previous; /* the node as it was */
 	struct buffer name;     /* the path that the server chose */
 };
+
+/* Return the revision of the command that is being applied. */
+static inline uint64_t
+revision_of_command(const struct namespace *namespace)
+{
+	return namespace->slot + namespace->revision_offset;
+}
 
 #endif

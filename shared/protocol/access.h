@@ -101,7 +101,7 @@ void access_login_path(struct buffer *out, const struct access_login *login);
 
 /*
  * The text of SYNOD_DENIED for an anonymous client.  Clients of 0.1.0 know neither that error nor
- * logins, but they show the text.  Sessions store it: see server/namespace/op/legacy_texts.def.
+ * logins, but they show the text.  Sessions store it: see server/namespace/legacy_texts.def.
  */
 #define ACCESS_LOG_IN "access control is enabled: log in first (needs client 0.2.0 or later)"
 

@@ -6,7 +6,7 @@
 
 #include "server/namespace/access/quota_table.h"
 #include "server/namespace/access/quotas.h"
-#include "server/namespace/discovery/check_tree.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
@@ -29,7 +29,7 @@ recount_node(void *context, const struct state_item *item)
 	    !quota_has_counted(quota, path_parent(item->path), path_name(item->path)))
 		return true;
 	recount->nodes++;
-	recount->bytes += item->data.size + check_tree_bytes(item->path, &item->stat);
+	recount->bytes += item->data.size + discovery_check_bytes(item->path, &item->stat);
 	return true;
 }
 

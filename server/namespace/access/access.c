@@ -12,8 +12,8 @@
 #include "server/namespace/access/consul_keys.h"
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/rules.h"
-#include "server/namespace/discovery/check_tree.h"
-#include "server/namespace/discovery/mass_expiry.h"
+#include "server/namespace/discovery/brake.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/lock/lock.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/session.h"
@@ -397,7 +397,7 @@ void
 namespace_mask(const struct namespace *namespace, struct slice user, struct slice path,
                struct node_stat *stat)
 {
-	if (check_tree_bytes(path, stat) != 0 || stat->kind == NODE_LOCK)
+	if (discovery_check_bytes(path, stat) != 0 || stat->kind == NODE_LOCK)
 		stat->token = 0;
 	if (stat->kind == NODE_SERVICE)
 		stat->brake_mark &= BRAKE_MARK_EXPLICIT;
@@ -660,15 +660,13 @@ answer_rules(struct buffer *out, const struct access *access, const struct asker
 }
 
 int
-op_access(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+access_describe(struct namespace *namespace, const struct operation *operation,
+                struct answer *answer)
 {
 	const struct access *access = &namespace->access;
 	struct slice user = operation->user.bytes != NULL ? operation->user : namespace->user;
 	struct asker asker = asker_of(access, user);
-	int error = operation_check(namespace, operation, answer);
 
-	if (error != SYNOD_OK || answer->error != SYNOD_OK)
-		return error;
 	if (!slice_equal(user, namespace->user) &&
 	    !access_permits(namespace, ACCESS_ADMIN, operation->path))
 		return deny(answer,

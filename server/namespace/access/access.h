@@ -56,5 +56,8 @@ bool access_permits_condition(const struct namespace *namespace, const struct co
 /* Set DENIED in ANSWER unless namespace->user may run OPERATION. */
 int access_check(struct namespace *namespace, const struct operation *operation,
                  struct answer *answer);
+/* Respond to the ACCESS in OPERATION: a user's permissions, and the rules that grant them. */
+int access_describe(struct namespace *namespace, const struct operation *operation,
+                    struct answer *answer);
 
 #endif

@@ -1,7 +1,7 @@
 /* Counting what was below a path before it had a quota: see quotas.h. */
 #include "server/namespace/access/quota_table.h"
 #include "server/namespace/access/quotas.h"
-#include "server/namespace/discovery/check_tree.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
@@ -36,7 +36,8 @@ quota_begin(struct namespace *namespace, struct quota *quota)
 	set(&quota->name, slice_of(""));
 	if (node != NULL)
 		quota_add(namespace, quota, 1,
-		          node->stat.data_size + check_tree_bytes(node_path(node), &node->stat));
+		          node->stat.data_size +
+		                  discovery_check_bytes(node_path(node), &node->stat));
 	return SYNOD_OK;
 }
 
@@ -72,7 +73,7 @@ charged_bytes(sqlite3_stmt *row)
 		return bytes;
 	path_of_row(&path, row);
 	CHECK(!path.failed);
-	bytes += check_tree_bytes(buffer_slice(&path), &stat);
+	bytes += discovery_check_bytes(buffer_slice(&path), &stat);
 	buffer_fini(&path);
 	return bytes;
 }

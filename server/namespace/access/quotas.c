@@ -4,6 +4,7 @@
 
 #include "server/namespace/access/quota_table.h"
 #include "server/namespace/access/quotas.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/op/undo.h"
 #include "server/namespace/safety.h"
@@ -11,6 +12,7 @@
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/cut.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -49,14 +51,14 @@ set_warning_node(struct namespace *namespace, struct slice path, struct slice te
 	if (error != SYNOD_OK || parent == NULL)
 		return error;
 	if (node != NULL)
-		return text.size > 0              ? node_write(namespace, node, text)
+		return text.size > 0 ? node_write(namespace, node, stored_verbatim(text))
 		       : node->stat.children == 0 ? node_delete(namespace, parent, node)
 		                                  : SYNOD_OK;
 	if (text.size == 0)
 		return SYNOD_OK;
 	error = cuts_make_way(namespace, path);
 	if (error == SYNOD_OK)
-		node_create(namespace, parent, path, text, NULL, &node);
+		node_create(namespace, parent, path, stored_verbatim(text), NULL, &node);
 	return error;
 }
 
@@ -191,7 +193,7 @@ quotas_judge(struct namespace *namespace, struct answer *answer)
 	}
 	while ((quota = find_exceeded(namespace)) != NULL) {
 		bool has_deleted;
-		int error = outage_make_room(namespace, quota->limits.path, &has_deleted);
+		int error = discovery_make_room(namespace, quota->limits.path, &has_deleted);
 
 		if (error != SYNOD_OK)
 			return error;

@@ -29,7 +29,7 @@
  * that is now above its limit, so deleting and shrinking nodes always succeed.  A refused write is
  * undone like a transaction (undo.c).
  * Limits that a transaction sets apply from the next write on.  Taking an instance out of service
- * is exempt from the byte limit: see safety.h.  Kept instances make room: see session/outage.h.
+ * is exempt from the byte limit: see safety.h.  Kept instances make room: see discovery/outage.h.
  *
  * Soft limit.  At the end of each command, a quota that has reached its soft limit gets the child
  * node KEY/warning, which is deleted when usage falls a tenth below that limit.  Watchers of

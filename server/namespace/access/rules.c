@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "server/namespace/access/access.h"
-#include "server/namespace/revision.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/node.h"

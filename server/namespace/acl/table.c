@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "server/namespace/acl/past.h"
-#include "server/namespace/revision.h"
 #include "server/namespace/state.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"

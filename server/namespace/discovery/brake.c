@@ -9,14 +9,14 @@
  */
 #include <stdlib.h>
 
-#include "server/namespace/collect.h"
 #include "server/namespace/discovery/brake.h"
+#include "server/namespace/discovery/mass_expiry.h"
+#include "server/namespace/discovery/outage.h"
 #include "server/namespace/history/change.h"
-#include "server/namespace/revision.h"
-#include "server/namespace/sql/statement.h"
+#include "server/namespace/legacy.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
-#include "server/namespace/tree/cut.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
@@ -84,41 +84,12 @@ brake_suspect(struct namespace *namespace, struct node *node, uint64_t timeout_m
 
 /* ---- judging ---- */
 
-static int
-count_suspects(struct namespace *namespace, struct slice service, uint64_t *count)
-{
-	uint64_t horizon = cuts_horizon(namespace, service);
-	enum statement which = horizon != 0 ? STATEMENT_SUSPECTS_OF_ERA : STATEMENT_SUSPECTS;
-	sqlite3_stmt *statement = statement_of(namespace, which);
-	bool has_row;
-	int error;
-
-	bind_text(statement, 1, service);
-	if (horizon != 0)
-		bind_u64(statement, 2, horizon);
-	error = statement_step(namespace, which, &has_row);
-	if (error != SYNOD_OK)
-		return error;
-	CHECK(has_row);
-	*count = column_u64(statement, 0);
-	statement_reset(namespace, which);
-	return SYNOD_OK;
-}
-
-static int
-look_at(struct namespace *namespace, const struct node *parent, bool *holds)
-{
-	uint64_t suspects;
-	int error;
-
-	*holds = false;
-	if (parent->stat.kind != NODE_SERVICE || PLANTED(BRAKE_NEVER_HOLDS))
-		return SYNOD_OK;
-	error = count_suspects(namespace, node_path(parent), &suspects);
-	if (error == SYNOD_OK)
-		*holds = brake_holds(suspects, parent->stat.children, parent->stat.brake_percent);
-	return error;
-}
+struct brake_verdict {
+	struct slice service; /* its path */
+	bool holds;           /* below feature level 3 */
+	struct mass_expiry event;
+	struct outage_verdict outage;
+};
 
 static struct brake_verdict *
 find_verdict(const struct brake *brake, struct slice service)
@@ -143,7 +114,7 @@ verdict_on(struct namespace *namespace, struct brake *brake, const struct node *
 	**verdict = (struct brake_verdict){.service = service};
 	return level_has(namespace->level, RULE_MASS_EXPIRY_EVENTS)
 	               ? SYNOD_OK
-	               : look_at(namespace, parent, &(*verdict)->holds);
+	               : legacy_brake_holds(namespace, parent, &(*verdict)->holds);
 }
 
 int
@@ -151,7 +122,6 @@ brake_judge(struct namespace *namespace, struct brake *brake, struct slice path,
             struct node *parent, struct node *node, bool *stays)
 {
 	struct brake_verdict *verdict;
-	uint64_t limit_ms;
 	int error;
 
 	CHECK(node->stat.kind == NODE_SUSPECT);
@@ -163,16 +133,7 @@ brake_judge(struct namespace *namespace, struct brake *brake, struct slice path,
 		return outage_judge(namespace, &verdict->outage, node, stays);
 	if (level_has(namespace->level, RULE_MASS_EXPIRY_EVENTS))
 		return mass_expiry_judge(namespace, &verdict->event, parent, node, stays);
-	CHECK(node->stat.expires_ms >= node->stat.suspect_ms);
-	limit_ms = due_after(node->stat.expires_ms - node->stat.suspect_ms, BRAKE_MS);
-	*stays = verdict->holds && limit_ms > namespace->uptime_ms;
-	if (!*stays)
-		return SYNOD_OK;
-	node_begin_change(namespace, node);
-	node->stat.suspect_ms = BRAKE_MS;
-	node->stat.expires_ms = limit_ms;
-	node_set_due(namespace, node);
-	node_end_change(namespace, node);
+	*stays = verdict->holds && legacy_keep_suspect(namespace, node);
 	return SYNOD_OK;
 }
 

@@ -2,14 +2,18 @@
 #ifndef SERVER_NAMESPACE_DISCOVERY_BRAKE_H
 #define SERVER_NAMESPACE_DISCOVERY_BRAKE_H
 
-#include "server/namespace/discovery/mass_expiry.h"
-#include "server/namespace/discovery/outage.h"
+#include "server/namespace/namespace.h"
 
+struct node;
 struct node_life;
 struct operation;
 
 /* The stat.mode of an ephemeral node that was created with OP_NO_BRAKE. */
 #define BRAKE_EXEMPT 1
+
+/* Clients see only this bit of a service's stat.brake_mark.  The higher bits hold the `loss_ms` of
+ * struct silence: the uptime at which a suspect was last deleted instead of kept. */
+#define BRAKE_MARK_EXPLICIT 1
 
 /* Return the lifetime of a service that OPERATION creates or takes over. */
 struct node_life brake_service_life(const struct namespace *namespace,
@@ -23,13 +27,6 @@ bool brake_spares(const struct namespace *namespace, const struct node *parent,
                   const struct node *node);
 /* Make NODE suspect.  TIMEOUT_MS is its owner's timeout. */
 void brake_suspect(struct namespace *namespace, struct node *node, uint64_t timeout_ms);
-
-struct brake_verdict {
-	struct slice service; /* its path */
-	bool holds;           /* below feature level 3 */
-	struct mass_expiry event;
-	struct outage_verdict outage;
-};
 
 /* The decisions per service during one COLLECT.  All zero is empty. */
 struct brake {

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/op/operation.h"
-#include "server/namespace/revision.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
@@ -27,14 +27,6 @@ check_tree_path(struct buffer *out, struct slice path)
 	CHECK(!out->failed);
 }
 
-uint64_t
-check_tree_bytes(struct slice path, const struct node_stat *stat)
-{
-	return stat->token != 0 && stat->kind != NODE_CONTENDER && check_is_record_path(path)
-	               ? stat->token
-	               : 0;
-}
-
 int
 check_tree_delete(struct namespace *namespace, struct slice path)
 {
@@ -47,6 +39,17 @@ check_tree_delete(struct namespace *namespace, struct slice path)
 }
 
 /* ---- counting ---- */
+
+int
+check_tree_set_bytes(struct namespace *namespace, struct node *node, uint64_t bytes)
+{
+	uint64_t had = node->stat.token;
+
+	node_begin_change(namespace, node);
+	node->stat.token = bytes;
+	node_end_change(namespace, node);
+	return PLANTED(CHECKS_FREE_OF_QUOTA) ? SYNOD_OK : node_charge(namespace, node, bytes - had);
+}
 
 int
 check_tree_count(struct namespace *namespace, struct slice directory, uint64_t *count)
@@ -114,15 +117,15 @@ check_tree_note_deletion(struct namespace *namespace, const struct node *node)
 	if (!level_has(namespace->level, RULE_CHECK_NODES) ||
 	    !path_is_within(path, slice_of(SERVICES_PATH)))
 		return;
-	if (path_depth(path) > 2 && check_tree_bytes(path, &node->stat) == 0)
+	if (path_depth(path) > 2 && discovery_check_bytes(path, &node->stat) == 0)
 		return;
 	if (PLANTED(CHECKS_OUTLIVE_RECORD) && namespace->cause != CAUSE_REQUEST)
 		return;
-	charge_checks(namespace, path, check_tree_bytes(path, &node->stat));
-	buffer_append(&namespace->deleted_records, path.bytes, path.size);
-	buffer_append(&namespace->deleted_records, &path.size,
+	charge_checks(namespace, path, discovery_check_bytes(path, &node->stat));
+	buffer_append(&namespace->discovery.deleted_records, path.bytes, path.size);
+	buffer_append(&namespace->discovery.deleted_records, &path.size,
 	              sizeof path.size); /* read backwards */
-	CHECK(!namespace->deleted_records.failed);
+	CHECK(!namespace->discovery.deleted_records.failed);
 }
 
 static bool
@@ -206,7 +209,7 @@ settle_one(struct namespace *namespace, struct slice path, struct slice director
 int
 check_tree_settle(struct namespace *namespace)
 {
-	struct buffer *deleted = &namespace->deleted_records;
+	struct buffer *deleted = &namespace->discovery.deleted_records;
 	struct buffer directory = BUFFER_EMPTY;
 	int error = SYNOD_OK;
 

@@ -21,8 +21,8 @@ struct node;
 /* Append the path below CHECK_NODES_PATH that corresponds to PATH, which is within /services. */
 void check_tree_path(struct buffer *out, struct slice path);
 
-/* Return the size of the check nodes of the node at PATH; 0 unless it is a record. */
-uint64_t check_tree_bytes(struct slice path, const struct node_stat *stat);
+/* Set the size of the check nodes of the record NODE, and charge the difference to quotas. */
+int check_tree_set_bytes(struct namespace *namespace, struct node *node, uint64_t bytes);
 
 /* Read the number of check nodes below DIRECTORY, which may be missing. */
 int check_tree_count(struct namespace *namespace, struct slice directory, uint64_t *count);

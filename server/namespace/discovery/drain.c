@@ -5,10 +5,9 @@
 #include <string.h>
 
 #include "server/namespace/discovery/record_scan.h"
-#include "server/namespace/op/operation.h"
-#include "server/namespace/revision.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -131,9 +130,9 @@ drain_note_deletion(struct namespace *namespace, const struct node *node)
 		return;
 	append_drain(&drain, node_data(node), REASON_SIZE_MAX);
 	append(&drain, slice_of("}"));
-	pack_binary(&namespace->deleted_drains, node_path(node));
-	pack_binary(&namespace->deleted_drains, buffer_slice(&drain));
-	CHECK(!namespace->deleted_drains.failed);
+	pack_binary(&namespace->discovery.deleted_drains, node_path(node));
+	pack_binary(&namespace->discovery.deleted_drains, buffer_slice(&drain));
+	CHECK(!namespace->discovery.deleted_drains.failed);
 	buffer_fini(&drain);
 }
 
@@ -152,11 +151,11 @@ store_drain(struct namespace *namespace, struct slice record, struct slice drain
 	if (error != SYNOD_OK)
 		return error;
 	if (node != NULL)
-		return node_write(namespace, node, drain);
+		return node_write(namespace, node, stored_verbatim(drain));
 	error = node_find(namespace, slice_of(DRAINS_PATH), &node);
 	if (error != SYNOD_OK || (node != NULL && node->stat.children >= DRAINS_MAX))
 		return error;
-	return create_with_parents(namespace, path, drain, &life, &node);
+	return create_with_parents(namespace, path, stored_verbatim(drain), &life, &node);
 }
 
 int
@@ -165,9 +164,9 @@ drain_settle(struct namespace *namespace)
 	struct cursor deleted;
 	int error = SYNOD_OK;
 
-	if (namespace->deleted_drains.size == 0)
+	if (namespace->discovery.deleted_drains.size == 0)
 		return SYNOD_OK;
-	cursor_init(&deleted, buffer_slice(&namespace->deleted_drains));
+	cursor_init(&deleted, buffer_slice(&namespace->discovery.deleted_drains));
 	while (error == SYNOD_OK && deleted.at < deleted.end) {
 		struct slice record = cursor_binary(&deleted);
 		struct slice drain = cursor_binary(&deleted);
@@ -178,6 +177,6 @@ drain_settle(struct namespace *namespace)
 		if (error == SYNOD_OK)
 			error = history_relieve(namespace);
 	}
-	buffer_clear(&namespace->deleted_drains);
+	buffer_clear(&namespace->discovery.deleted_drains);
 	return error;
 }

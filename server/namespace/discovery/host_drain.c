@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/namespace/discovery/record_scan.h"
 #include "server/namespace/membership/member.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"

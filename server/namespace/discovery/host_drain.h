@@ -12,9 +12,6 @@
 
 #include "server/namespace/namespace.h"
 #include "shared/consul/names.h"
-#include "shared/protocol/check_nodes.h"
-
-#define HOSTS_PATH SERVICES_PATH "/" CONSUL_NODES_DIRECTORY
 
 /* Append what host_drain_find() needs of the record TEXT to PACKED. */
 void host_drain_pack(const struct namespace *namespace, struct buffer *packed, struct slice text);

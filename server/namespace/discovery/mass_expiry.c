@@ -1,7 +1,9 @@
 /* Groups the suspects of a service by the time at which they fell silent. */
 #include "server/namespace/discovery/mass_expiry.h"
 
-#include "server/namespace/collect.h"
+#include "server/namespace/discovery/brake.h"
+#include "server/namespace/discovery/outage.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"

@@ -20,10 +20,6 @@
 
 struct node;
 
-/* Clients see only this bit of a service's stat.brake_mark.  The higher bits hold the `loss_ms` of
- * struct silence: the uptime at which a suspect was last deleted instead of kept. */
-#define BRAKE_MARK_EXPLICIT 1
-
 /* The state of one service during one COLLECT.  It begins as all zero. */
 struct mass_expiry {
 	uint64_t until_ms; /* when the suspects of the newest one are due; 0: there is none */

@@ -4,12 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/namespace/collect.h"
+#include "server/namespace/discovery/brake.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/discovery/host_drain.h"
 #include "server/namespace/discovery/mass_expiry.h"
 #include "server/namespace/discovery/record_scan.h"
 #include "server/namespace/kv/lifecycle.h"
-#include "server/namespace/revision.h"
+#include "server/namespace/legacy.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
@@ -60,35 +62,6 @@ is_healthy(struct slice path, const struct node_stat *stat, struct slice data)
 	return stat->kind != NODE_SUSPECT && record_scan_is_usable(data) &&
 	       !record_scan_is_protected(data) &&
 	       (!check_is_record_path(path) || record_scan_field(data, 1, "address").bytes != NULL);
-}
-
-/* Without RULE_ATOMIC_HOST_DRAINS, an instance has one host: its Consul node, or else its address.
- */
-static struct slice
-host_of(struct slice data)
-{
-	struct slice node = record_scan_field(data, 2, "node");
-
-	return node.size > 0 ? node : record_scan_field(data, 1, "address");
-}
-
-static int
-find_drain_of_host(struct namespace *namespace, struct slice host, bool *is_drained)
-{
-	char path[sizeof HOSTS_PATH + 64] = HOSTS_PATH "/";
-	size_t size = strlen(path);
-	struct node *node = NULL;
-	int error = SYNOD_OK;
-
-	for (size_t i = 0; i < host.size && size < sizeof path; i++) {
-		uint8_t letter = host.bytes[i];
-
-		path[size++] = (char)(letter >= 'A' && letter <= 'Z' ? letter - 'A' + 'a' : letter);
-	}
-	if (size < sizeof path && path_check_component(host, NULL) == SYNOD_OK)
-		error = node_find(namespace, slice_of(path), &node);
-	*is_drained = error == SYNOD_OK && node != NULL && record_scan_is_draining(node_data(node));
-	return error;
 }
 
 static bool
@@ -197,10 +170,11 @@ add_hints_of(void *context, const struct state_item *item)
 void
 outage_note_suspect(struct namespace *namespace, const struct node *node)
 {
-	if (node->stat.kind == NODE_SUSPECT && namespace->outages.are_hints_loaded)
-		add_hints_of(&namespace->outages, &(struct state_item){.path = node_path(node),
-		                                                       .stat = node->stat,
-		                                                       .data = node_data(node)});
+	if (node->stat.kind == NODE_SUSPECT && namespace->discovery.outages.are_hints_loaded)
+		add_hints_of(&namespace->discovery.outages,
+		             &(struct state_item){.path = node_path(node),
+		                                  .stat = node->stat,
+		                                  .data = node_data(node)});
 }
 
 static void
@@ -231,14 +205,14 @@ static int
 load_hints(struct namespace *namespace, struct slice service)
 {
 	return namespace_each_node(namespace, service, WATCH_CHILDREN, add_hints_of,
-	                           &namespace->outages);
+	                           &namespace->discovery.outages);
 }
 
 /* Read the hints at first, and again when most of them may be stale. */
 static int
 refresh_hints(struct namespace *namespace)
 {
-	struct outages *outages = &namespace->outages;
+	struct outages *outages = &namespace->discovery.outages;
 	size_t count = outages->services.count + outages->endpoints.count;
 	int error;
 
@@ -382,7 +356,7 @@ gather_kept(void *context, const struct state_item *item)
 		if (level_has(scan->namespace->level, RULE_ATOMIC_HOST_DRAINS))
 			host_drain_pack(scan->namespace, &scan->hosts, item->data);
 		else
-			pack_string(&scan->hosts, host_of(item->data));
+			pack_string(&scan->hosts, legacy_host_of(item->data));
 	}
 	if (is_kept(scan->namespace, &item->stat) && ++scan->kept <= DROPS_MAX)
 		pack_string(&scan->paths, item->path);
@@ -403,8 +377,8 @@ find_healthy(struct scan *scan)
 		char name[CONSUL_NAME_SIZE];
 
 		if (!level_has(scan->namespace->level, RULE_ATOMIC_HOST_DRAINS)) {
-			error = find_drain_of_host(scan->namespace, cursor_string(&cursor),
-			                           &is_drained);
+			error = legacy_find_drain_of_host(scan->namespace, cursor_string(&cursor),
+			                                  &is_drained);
 			continue;
 		}
 		error = host_drain_find(scan->namespace, &cursor, name);
@@ -418,7 +392,7 @@ find_healthy(struct scan *scan)
 static int
 review_service(struct namespace *namespace, struct slice path)
 {
-	struct hash_map *hints = &namespace->outages.services;
+	struct hash_map *hints = &namespace->discovery.outages.services;
 	struct hash_entry *hint = find_hint(hints, hash_bytes(path), path);
 	struct scan scan = {.namespace = namespace, .service_size = path.size};
 	struct node *node = NULL;
@@ -466,7 +440,7 @@ drop_if_at(struct namespace *namespace, struct slice path, struct endpoint endpo
 static int
 drop_at_endpoint(struct namespace *namespace, struct endpoint endpoint)
 {
-	struct hash_map *hints = &namespace->outages.endpoints;
+	struct hash_map *hints = &namespace->discovery.outages.endpoints;
 	struct hash_entry *hint = hash_map_find(hints, endpoint_hash(endpoint));
 	int error = SYNOD_OK;
 
@@ -486,7 +460,7 @@ void
 outage_note_write(struct namespace *namespace, struct slice path, struct slice old,
                   struct slice data)
 {
-	struct outages *outages = &namespace->outages;
+	struct outages *outages = &namespace->discovery.outages;
 	bool has_hints = !outages->are_hints_loaded ||
 	                 outages->services.count + outages->endpoints.count > 0;
 	bool is_record;
@@ -511,7 +485,7 @@ outage_note_write(struct namespace *namespace, struct slice path, struct slice o
 static int
 settle_write(struct namespace *namespace, struct slice path, bool has_new_endpoint)
 {
-	const struct hash_map *services = &namespace->outages.services;
+	const struct hash_map *services = &namespace->discovery.outages.services;
 	struct slice parent = path_is_root(path) ? path : path_parent(path);
 	struct endpoint endpoint;
 	struct node *node;
@@ -535,7 +509,7 @@ settle_write(struct namespace *namespace, struct slice path, bool has_new_endpoi
 int
 outage_settle(struct namespace *namespace)
 {
-	struct outages *outages = &namespace->outages;
+	struct outages *outages = &namespace->discovery.outages;
 	struct cursor cursor;
 	int error = level_has(namespace->level, RULE_SERVICE_OUTAGES) ? refresh_hints(namespace)
 	                                                              : SYNOD_OK;
@@ -590,13 +564,13 @@ delete_victim(struct namespace *namespace, struct slice path)
 }
 
 int
-outage_make_room(struct namespace *namespace, struct slice quota_path, bool *has_deleted)
+discovery_make_room(struct namespace *namespace, struct slice quota_path, bool *has_deleted)
 {
 	struct scan scan = {.namespace = namespace};
 	struct cursor cursor;
 	int error = SYNOD_OK;
 
-	cursor_init(&cursor, buffer_slice(&namespace->outages.written));
+	cursor_init(&cursor, buffer_slice(&namespace->discovery.outages.written));
 	while (error == SYNOD_OK && scan.paths.size == 0 && cursor.at < cursor.end) {
 		struct slice path = cursor_string(&cursor);
 

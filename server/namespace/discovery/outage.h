@@ -17,24 +17,10 @@
 #ifndef SERVER_NAMESPACE_DISCOVERY_OUTAGE_H
 #define SERVER_NAMESPACE_DISCOVERY_OUTAGE_H
 
+#include "server/namespace/discovery/state.h"
 #include "server/namespace/namespace.h"
-#include "shared/base/hash_map.h"
 
 struct node;
-
-/* The hints spare most commands every lookup.  They list at least what the rows contain, and may
- * list more.  So they differ between members, and work that depends on them is never metered. */
-struct outages {
-	struct hash_map services;  /* with kept suspects, by path */
-	struct hash_map endpoints; /* the paths of suspects, by address and port */
-	bool are_hints_loaded;
-	size_t loaded_count;
-
-	/* Of the current command: */
-	struct buffer written; /* packed: a path, and whether its address and port are new */
-	bool reviews_all;      /* it has raised the feature level, or written a drained host */
-	bool has_new_leader;
-};
 
 /* The decision for one service during one COLLECT.  It begins as all zero. */
 struct outage_verdict {
@@ -61,10 +47,6 @@ void outage_note_write(struct namespace *namespace, struct slice path, struct sl
 void outage_note_suspect(struct namespace *namespace, const struct node *node);
 /* Apply the consequences of the command's writes.  The meter must be off. */
 int outage_settle(struct namespace *namespace);
-
-/* Delete one kept suspect or silent checked instance below QUOTA_PATH, of a service in which this
- * command wrote a record. */
-int outage_make_room(struct namespace *namespace, struct slice quota_path, bool *has_deleted);
 
 void outages_fini(struct outages *outages);
 

@@ -10,7 +10,10 @@
 #include <stdbool.h>
 
 #include "shared/base/buffer.h"
+#include "shared/consul/names.h"
+#include "shared/protocol/check_nodes.h"
 
+#define HOSTS_PATH        SERVICES_PATH "/" CONSUL_NODES_DIRECTORY
 #define CHECK_FIELD_DEPTH 3 /* in an object in the array "checks" */
 
 /* Return the content of the JSON string that begins at *AT, and move *AT to its closing quote. */

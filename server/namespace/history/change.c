@@ -11,7 +11,6 @@
 #include "server/namespace/history/change.h"
 #include "server/namespace/history/held.h"
 #include "server/namespace/history_limit.h"
-#include "server/namespace/revision.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cut.h"

@@ -1,10 +1,15 @@
 /* Mutual exclusion between Consul's locks and native locks. */
 #include "server/namespace/kv/exclusion.h"
 
-#include "server/namespace/collect.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "server/namespace/lifetime.h"
+#include "server/namespace/lock/lock.h"
 #include "server/namespace/lock/lock_delays.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/hash.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -53,7 +58,7 @@ kv_blocks_native_lock(struct namespace *namespace, struct slice path, uint64_t *
 	if (!level_has(namespace->level, RULE_ONE_HOLDER_PER_PATH) ||
 	    PLANTED(LOCK_IGNORES_KV_HOLDER))
 		return SYNOD_OK;
-	lock_delays_metadata_of(namespace, path, &metadata);
+	kv_delay_metadata_of(namespace, path, &metadata);
 	error = holder_at(namespace, path, &session);
 	if (error == SYNOD_OK && session == 0)
 		error = kv_metadata_find(namespace, &metadata, KV_DELAY, &delay_path, &delay);
@@ -126,4 +131,37 @@ kv_protect_holder(struct namespace *namespace, const struct operation *operation
 	return answer_error(answer, SYNOD_BAD_ARGUMENT,
 	                    "a Consul session holds this key, and the write would end its lock: "
 	                    "release or delete the key first");
+}
+
+/* ---- where the delay of a native lock is kept: see lock/lock_delays.h ---- */
+
+bool
+kv_delays_cover_all_paths(const struct namespace *namespace)
+{
+	return level_has(namespace->level, RULE_DELAY_AT_EVERY_PATH) &&
+	       !PLANTED(DELAY_LOST_AT_ODD_PATH);
+}
+
+_Static_assert(sizeof KV_METADATA_PATH KV_DELAY - 1 <= SEQUENCE_DIGITS_MAX,
+               "a path that is short enough for a contender is short enough for a delay");
+
+static bool
+has_delay_node(struct slice path, const struct kv_text *metadata)
+{
+	return !kv_shadows_metadata(path) && path_depth(kv_slice(metadata)) < PATH_DEPTH_MAX;
+}
+
+void
+kv_delay_metadata_of(const struct namespace *namespace, struct slice path, struct kv_text *metadata)
+{
+	struct state_hash hash;
+
+	kv_metadata_of(path, metadata);
+	if (!kv_delays_cover_all_paths(namespace) || has_delay_node(path, metadata))
+		return;
+	hash = hash_of(path);
+	metadata->size = (size_t)snprintf(metadata->bytes, sizeof metadata->bytes,
+	                                  KV_METADATA_PATH LOCK_DELAYS_SUBSTITUTES "/%016" PRIx64
+	                                                                           "%016" PRIx64,
+	                                  hash.high, hash.low);
 }

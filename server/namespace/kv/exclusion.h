@@ -24,4 +24,9 @@ int kv_check_native_lock(struct namespace *namespace, const struct kv_key *key,
 int kv_protect_holder(struct namespace *namespace, const struct operation *operation,
                       struct answer *answer);
 
+/* Compute the parent of the KV_DELAY node for the native lock at PATH. */
+void kv_delay_metadata_of(const struct namespace *namespace, struct slice path,
+                          struct kv_text *metadata);
+bool kv_delays_cover_all_paths(const struct namespace *namespace);
+
 #endif

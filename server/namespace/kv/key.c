@@ -251,3 +251,16 @@ kv_key_index(struct namespace *namespace, const struct kv_key *key, uint64_t *in
 		error = raise_by_metadata(namespace, key, index);
 	return error;
 }
+
+bool
+kv_shadows_metadata(struct slice path)
+{
+	for (; path_depth(path) > 1; path = path_parent(path)) {
+		struct slice name = path_name(path);
+
+		if (slice_equal(name, slice_of(KV_LOCK_NODE)) ||
+		    slice_equal(name, slice_of(KV_DELAY)) || slice_equal(name, slice_of(KV_FLAGS)))
+			return true;
+	}
+	return false;
+}

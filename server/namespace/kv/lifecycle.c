@@ -194,19 +194,6 @@ kv_on_holder_end(struct namespace *namespace, struct slice path, const struct se
 
 /* ---- native deletions ---- */
 
-bool
-kv_shadows_metadata(struct slice path)
-{
-	for (; path_depth(path) > 1; path = path_parent(path)) {
-		struct slice name = path_name(path);
-
-		if (slice_equal(name, slice_of(KV_LOCK_NODE)) ||
-		    slice_equal(name, slice_of(KV_DELAY)) || slice_equal(name, slice_of(KV_FLAGS)))
-			return true;
-	}
-	return false;
-}
-
 int
 kv_on_deleted(struct namespace *namespace, struct slice path, bool is_recursive)
 {

@@ -28,8 +28,5 @@ int kv_on_holder_end(struct namespace *namespace, struct slice path, const struc
 int kv_on_operation(struct namespace *namespace, const struct operation *operation);
 /* The node at PATH was deleted, with all below it if IS_RECURSIVE: remove their metadata. */
 int kv_on_deleted(struct namespace *namespace, struct slice path, bool is_recursive);
-/* Is PATH at or below a native node such as /a/!lock?  No key is stored there, and its place below
- * KV_METADATA_PATH belongs to the key "a". */
-bool kv_shadows_metadata(struct slice path);
 
 #endif

@@ -7,10 +7,11 @@
 #include "server/namespace/access/permission.h"
 #include "server/namespace/kv/exclusion.h"
 #include "server/namespace/lifetime.h"
+#include "server/namespace/lock/lock.h"
 #include "server/namespace/op/operation.h"
-#include "server/namespace/revision.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -26,7 +27,7 @@ modify(struct namespace *namespace, struct node *node, struct slice data)
 	int error;
 
 	namespace->cause = CAUSE_REQUEST;
-	error = node_write(namespace, node, data);
+	error = node_write(namespace, node, stored_verbatim(data));
 	namespace->cause = cause;
 	return error;
 }
@@ -112,7 +113,7 @@ put_node(struct namespace *namespace, struct slice path, struct slice data,
 	if (error != SYNOD_OK || answer.error != SYNOD_OK ||
 	    !kv_layout_allows(kv_layout_of(namespace), path))
 		return error;
-	return create_with_parents(namespace, path, data, life, &node);
+	return create_with_parents(namespace, path, stored_verbatim(data), life, &node);
 }
 
 static int
@@ -264,8 +265,9 @@ make_persistent(struct namespace *namespace, struct node *node)
 	namespace->cause = level_has(namespace->level, RULE_KV_HELD_KEYS_PERSIST)
 	                           ? CAUSE_REQUEST
 	                           : cause; /* see modify() */
-	error = node_take_over(namespace, node,
-	                       value.size > 0 ? buffer_slice(&value) : slice_of(""), &persistent);
+	error = node_take_over(
+		namespace, node,
+		stored_verbatim(value.size > 0 ? buffer_slice(&value) : slice_of("")), &persistent);
 	namespace->cause = cause;
 	buffer_fini(&value);
 	return error;

@@ -2,6 +2,7 @@
 #ifndef SERVER_NAMESPACE_LOCK_LOCK_H
 #define SERVER_NAMESPACE_LOCK_LOCK_H
 
+#include "server/namespace/lock/state.h"
 #include "server/namespace/namespace.h"
 #include "shared/base/hash_map.h"
 
@@ -27,15 +28,6 @@ struct lock {
 	bool is_touched; /* settled at the end of the command */
 	uint16_t path_size;
 	char path[];
-};
-
-struct lock_table {
-	struct hash_map by_path;
-	size_t contender_count; /* of all of them */
-	size_t size_max;        /* locks and contenders that stay indexed between commands */
-	struct lock **touched;
-	size_t touched_count, touched_capacity;
-	bool is_releasing; /* RELEASE is deleting a contender of the caller's user */
 };
 
 void locks_fini(struct lock_table *locks);

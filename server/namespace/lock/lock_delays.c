@@ -1,15 +1,13 @@
 /* Keeps lock delays across a DELETE. */
 #include "server/namespace/lock/lock_delays.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
-#include "server/namespace/collect.h"
+#include "server/namespace/kv/exclusion.h"
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/kv/store.h"
+#include "server/namespace/lifetime.h"
+#include "server/namespace/lock/lock.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
-#include "server/namespace/tree/hash.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -20,44 +18,12 @@ struct search {
 	struct buffer *saved; /* pairs of a metadata path and the end of its delay */
 };
 
-static bool
-covers_all_paths(const struct namespace *namespace)
-{
-	return level_has(namespace->level, RULE_DELAY_AT_EVERY_PATH) &&
-	       !PLANTED(DELAY_LOST_AT_ODD_PATH);
-}
-
-_Static_assert(sizeof KV_METADATA_PATH KV_DELAY - 1 <= SEQUENCE_DIGITS_MAX,
-               "a path that is short enough for a contender is short enough for a delay");
-
-static bool
-has_delay_node(struct slice path, const struct kv_text *metadata)
-{
-	return !kv_shadows_metadata(path) && path_depth(kv_slice(metadata)) < PATH_DEPTH_MAX;
-}
-
-void
-lock_delays_metadata_of(const struct namespace *namespace, struct slice path,
-                        struct kv_text *metadata)
-{
-	struct state_hash hash;
-
-	kv_metadata_of(path, metadata);
-	if (!covers_all_paths(namespace) || has_delay_node(path, metadata))
-		return;
-	hash = hash_of(path);
-	metadata->size = (size_t)snprintf(metadata->bytes, sizeof metadata->bytes,
-	                                  KV_METADATA_PATH LOCK_DELAYS_SUBSTITUTES "/%016" PRIx64
-	                                                                           "%016" PRIx64,
-	                                  hash.high, hash.low);
-}
-
 /* Every write of a key may delete these nodes, without looking for locks in them. */
 void
 lock_delays_check(const struct namespace *namespace, const struct operation *operation,
                   struct answer *answer)
 {
-	if (covers_all_paths(namespace) && operation->delay_ms != 0 &&
+	if (kv_delays_cover_all_paths(namespace) && operation->delay_ms != 0 &&
 	    path_is_within(operation->path, slice_of(KV_METADATA_PATH)) &&
 	    kv_shadows_metadata(operation->path))
 		answer_error(
@@ -81,8 +47,8 @@ save_lock(const struct search *search, struct slice path, uint64_t end_ms)
 {
 	struct kv_text metadata;
 
-	lock_delays_metadata_of(search->namespace, path, &metadata);
-	if (covers_all_paths(search->namespace) || !kv_shadows_metadata(path))
+	kv_delay_metadata_of(search->namespace, path, &metadata);
+	if (kv_delays_cover_all_paths(search->namespace) || !kv_shadows_metadata(path))
 		save(search, kv_slice(&metadata), end_ms);
 }
 
@@ -133,7 +99,7 @@ lock_delays_save(struct namespace *namespace, const struct operation *operation,
 {
 	struct search search = {namespace, saved};
 	struct slice path = operation->path;
-	bool is_complete = covers_all_paths(namespace);
+	bool is_complete = kv_delays_cover_all_paths(namespace);
 	struct kv_text metadata;
 	int error;
 
@@ -168,7 +134,7 @@ restore(struct namespace *namespace, const struct kv_text *metadata, uint64_t en
 	if (error != SYNOD_OK || (delay != NULL && delay->stat.expires_ms >= end_ms))
 		return error;
 	error = kv_delay_start(namespace, metadata, end_ms - namespace->uptime_ms);
-	if (error != SYNOD_OK || !covers_all_paths(namespace))
+	if (error != SYNOD_OK || !kv_delays_cover_all_paths(namespace))
 		return error;
 	error = node_find(namespace, kv_slice(&path), &delay);
 	if (error != SYNOD_OK || delay != NULL)

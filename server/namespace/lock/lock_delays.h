@@ -18,10 +18,6 @@
 
 struct answer;
 
-/* Compute the parent of the KV_DELAY node for the native lock at PATH. */
-void lock_delays_metadata_of(const struct namespace *namespace, struct slice path,
-                             struct kv_text *metadata);
-
 /* Set an error in ANSWER if the delay of the ACQUIRE in OPERATION could not be kept. */
 void lock_delays_check(const struct namespace *namespace, const struct operation *operation,
                        struct answer *answer);

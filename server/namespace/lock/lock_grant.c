@@ -7,11 +7,10 @@
  * container or, while contenders wait for a Consul lock, the time to check that again.
  */
 #include "server/namespace/lock/lock_grant.h"
-#include "server/namespace/collect.h"
 #include "server/namespace/history/change.h"
 #include "server/namespace/kv/exclusion.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/lock/lock.h"
-#include "server/namespace/revision.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/node.h"

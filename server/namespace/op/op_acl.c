@@ -1,10 +1,8 @@
 /* GET_ACL and SET_ACL. */
 #include "server/namespace/acl/check.h"
 #include "server/namespace/acl/table.h"
-#include "server/namespace/collect.h"
 #include "server/namespace/lifetime.h"
 #include "server/namespace/op/operation.h"
-#include "server/namespace/revision.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"

@@ -11,6 +11,7 @@
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/cut.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
@@ -196,8 +197,7 @@ make_lock(struct namespace *namespace, const struct operation *operation, struct
 	int error = node_find(namespace, operation->path, node);
 
 	if (error == SYNOD_OK && *node == NULL)
-		error = create_with_parents(namespace, operation->path, (struct slice){NULL, 0},
-		                            &life, node);
+		error = create_with_parents(namespace, operation->path, NO_DATA, &life, node);
 	if (error == SYNOD_OK &&
 	    ((*node)->stat.kind != NODE_LOCK || (*node)->stat.holders != life.holders)) {
 		node_begin_change(namespace, *node);
@@ -255,8 +255,8 @@ op_acquire(struct namespace *namespace, const struct operation *operation, struc
 	error = cuts_make_way(namespace, buffer_slice(&namespace->name));
 	if (error != SYNOD_OK)
 		return error;
-	node_create(namespace, node, buffer_slice(&namespace->name), operation->data, &life,
-	            &contender);
+	node_create(namespace, node, buffer_slice(&namespace->name),
+	            stored_verbatim(operation->data), &life, &contender);
 	lock_gain(namespace, lock, contender);
 	error = lock_let_in(namespace, lock, node);
 	if (error == SYNOD_OK)

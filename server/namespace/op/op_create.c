@@ -4,14 +4,13 @@
 
 #include "server/namespace/access/permission.h"
 #include "server/namespace/acl/check.h"
-#include "server/namespace/discovery/drain.h"
-#include "server/namespace/discovery/host_drain.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/lifetime.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
-#include "server/namespace/tree/cut.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -53,47 +52,6 @@ parent_check(struct namespace *namespace, const struct operation *operation, str
 	if (parent->stat.kind == NODE_LOCK)
 		return answer_error(answer, SYNOD_BAD_ARGUMENT,
 		                    "cannot create a node below a lock: acquire the lock instead");
-	return SYNOD_OK;
-}
-
-int
-create_with_parents(struct namespace *namespace, struct slice path, struct slice data,
-                    const struct node_life *life, struct node **node)
-{
-	struct slice missing[PATH_DEPTH_MAX + 1];
-	struct node_life parent_life = {.kind = NODE_PERSISTENT};
-	unsigned count = 0;
-
-	if (life != NULL && life->kind == NODE_LOCK &&
-	    lifetime_has_implicit_parents(namespace, path))
-		parent_life.mode = NODE_IMPLICIT;
-	/* Up to the first that is there; the root always is. */
-	for (;;) {
-		int error;
-
-		CHECK(count <= PATH_DEPTH_MAX);
-		missing[count++] = path;
-		path = path_parent(path);
-		error = node_find(namespace, path, node);
-		if (error != SYNOD_OK)
-			return error;
-		if (*node != NULL)
-			break;
-	}
-	if (lifetime_is_unused_lock(namespace, &(*node)->stat)) {
-		node_begin_change(namespace, *node);
-		lifetime_end_lock(&(*node)->stat);
-		node_end_change(namespace, *node);
-	}
-	while (count-- > 0) {
-		int error = cuts_make_way(namespace, missing[count]);
-
-		if (error != SYNOD_OK)
-			return error;
-		node_create(namespace, *node, missing[count],
-		            count == 0 ? data : (struct slice){NULL, 0},
-		            count == 0 ? life : &parent_life, node);
-	}
 	return SYNOD_OK;
 }
 
@@ -178,8 +136,8 @@ check_absent(struct namespace *namespace, const struct operation *operation, str
 int
 op_create(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
-	struct slice path = operation->path, data = operation->data;
-	struct buffer merged = BUFFER_EMPTY, drained = BUFFER_EMPTY;
+	struct slice path = operation->path;
+	struct stored_data data;
 	struct node_life life;
 	struct node *node;
 	uint64_t number = 0;
@@ -200,13 +158,9 @@ op_create(struct namespace *namespace, const struct operation *operation, struct
 	if (number > 0)
 		error = skip_numbers(namespace, path, number);
 	if (error == SYNOD_OK)
-		error = drain_on_create(namespace, path, &data, &merged);
-	if (error == SYNOD_OK)
-		error = host_drain_apply(namespace, path, &data, &drained);
+		error = discovery_prepare(namespace, path, NULL, operation->data, &data);
 	if (error == SYNOD_OK)
 		error = create_with_parents(namespace, path, data, &life, &node);
-	buffer_fini(&merged);
-	buffer_fini(&drained);
 	if (error != SYNOD_OK)
 		return error;
 	operation_count(namespace, operation, node);

@@ -18,6 +18,7 @@
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -118,7 +119,8 @@ create_both(struct namespace *namespace, const struct operation *operation, stru
 	size = namespace->name.size - operation->path.size;
 	CHECK(size <= sizeof digits);
 	memcpy(digits, namespace->name.bytes + operation->path.size, size);
-	return create_with_parents(namespace, path, (struct slice){digits, size}, &life, &key);
+	return create_with_parents(namespace, path, stored_verbatim((struct slice){digits, size}),
+	                           &life, &key);
 }
 
 int

@@ -6,118 +6,19 @@
  */
 #include <string.h>
 
-#include "server/namespace/counts.h"
-#include "server/namespace/history/change.h"
+#include "server/namespace/legacy.h"
 #include "server/namespace/lifetime.h"
 #include "server/namespace/lock/lock.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/op/undo.h"
-#include "server/namespace/session/session.h"
-#include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/cut.h"
-#include "server/namespace/tree/hash.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
-
-/* ---- at level 0 ---- */
-
-/* What is below a node is read and deleted in its rows: it may be far more than fits in memory. */
-struct below {
-	struct slice first; /* parents from here on */
-	struct slice end;   /* up to here, exclusive */
-};
-
-static int
-forget_row(struct namespace *namespace, sqlite3_stmt *statement, struct buffer *path)
-{
-	struct node_stat stat;
-	struct slice data;
-	int error;
-
-	buffer_clear(path);
-	path_of_row(path, statement);
-	CHECK(!path->failed);
-	node_of_row(statement, 2, &stat, &data);
-	hash_subtract(&namespace->hash, node_hash_of(buffer_slice(path), &stat, hash_of(data)));
-	counts_add(namespace, buffer_slice(path), &stat, -1);
-	history_append(namespace, CHANGE_DELETED, buffer_slice(path), &stat,
-	               (struct slice){NULL, 0});
-	session_count_owned(namespace, &stat, -1);
-	namespace->nodes--;
-	node_evict(namespace, buffer_slice(path));
-	if (stat.kind == NODE_CONTENDER) {
-		error = lock_lose(namespace, buffer_slice(path), &stat, namespace->cause);
-		if (error != SYNOD_OK)
-			return error;
-	}
-	return history_relieve(namespace);
-}
-
-static int
-delete_below(struct namespace *namespace, const struct below *below, uint64_t *count)
-{
-	sqlite3_stmt *rows = statement_of(namespace, STATEMENT_BELOW);
-	sqlite3_stmt *delete = statement_of(namespace, STATEMENT_BELOW_DELETE);
-	struct buffer path = BUFFER_EMPTY;
-	bool has_row;
-	int error;
-
-	bind_text(rows, 1, below->first);
-	bind_text(rows, 2, below->end);
-	while ((error = statement_step(namespace, STATEMENT_BELOW, &has_row)) == SYNOD_OK &&
-	       has_row) {
-		error = forget_row(namespace, rows, &path);
-		if (error != SYNOD_OK)
-			break;
-		(*count)++;
-	}
-	statement_reset(namespace, STATEMENT_BELOW);
-	buffer_fini(&path);
-	if (error != SYNOD_OK)
-		return error;
-	bind_text(delete, 1, below->first);
-	bind_text(delete, 2, below->end);
-	return statement_run(namespace, STATEMENT_BELOW_DELETE);
-}
-
-static struct slice
-joined(struct buffer *buffer, struct slice path, char last)
-{
-	buffer_append(buffer, path.bytes, path.size);
-	buffer_append(buffer, &last, 1);
-	CHECK(!buffer->failed);
-	return buffer_slice(buffer);
-}
-
-/*
- * Everything below PATH.  First what is deeper than its children: parents that
- * begin with "PATH/", which are those before "PATH0".  Then its children: the one
- * parent PATH, which is all before "PATH" and U+0001, since paths have no control
- * characters.
- */
-static int
-delete_rows(struct namespace *namespace, struct slice path, uint64_t *count)
-{
-	struct buffer slash = BUFFER_EMPTY;
-	struct buffer zero = BUFFER_EMPTY;
-	struct buffer one = BUFFER_EMPTY;
-	struct below deeper = {joined(&slash, path, '/'), joined(&zero, path, '0')};
-	struct below children = {path, joined(&one, path, '\1')};
-	int error = delete_below(namespace, &deeper, count);
-
-	if (error == SYNOD_OK)
-		error = delete_below(namespace, &children, count);
-	buffer_fini(&slash);
-	buffer_fini(&zero);
-	buffer_fini(&one);
-	return error;
-}
-
-/* ---- from level 1 on ---- */
 
 /* Paths, each with its size behind it, so that they can be taken from the end. */
 struct paths {
@@ -180,7 +81,10 @@ delete_or_cut(struct namespace *namespace, struct slice path, uint64_t count, ui
 	if (error == SYNOD_OK && (count >= least || paths.weight >= least)) {
 		buffer_fini(&paths.bytes);
 		error = undo_savepoint(namespace);
-		return error == SYNOD_OK ? cut_off(namespace, path, count, bytes) : error;
+		if (error != SYNOD_OK)
+			return error;
+		locks_cut_off(namespace, path);
+		return cut_off(namespace, path, count, bytes);
 	}
 	/* Backwards, so that children come before their parents.  The first is the top, which
 	 * stays. */
@@ -218,8 +122,6 @@ delete_unused_locks(struct namespace *namespace, struct slice path)
 	return error;
 }
 
-/* ---- both ---- */
-
 static int
 delete_descendants(struct namespace *namespace, struct slice path, uint64_t *count)
 {
@@ -232,7 +134,7 @@ delete_descendants(struct namespace *namespace, struct slice path, uint64_t *cou
 	if (error != SYNOD_OK)
 		return error;
 	if (!level_has(namespace->level, RULE_SUBTREE_TOMBSTONES))
-		return delete_rows(namespace, path, count);
+		return legacy_delete_rows(namespace, path, count);
 	error = node_find(namespace, path, &node);
 	if (error != SYNOD_OK)
 		return error;

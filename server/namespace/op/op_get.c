@@ -1,4 +1,4 @@
-/* GET, STAT and CHECK: one node, as it is. */
+/* GET, STAT, CHECK and ACCESS: one node, as it is. */
 #include "server/namespace/access/access.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/owner_view.h"
@@ -80,4 +80,14 @@ op_check(struct namespace *namespace, const struct operation *operation, struct 
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
 		pack_array(answer->result, 0);
 	return error;
+}
+
+int
+op_access(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+{
+	int error = operation_check(namespace, operation, answer);
+
+	if (error != SYNOD_OK || answer->error != SYNOD_OK)
+		return error;
+	return access_describe(namespace, operation, answer);
 }

@@ -2,31 +2,28 @@
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/permission.h"
-#include "server/namespace/discovery/drain.h"
-#include "server/namespace/discovery/host_drain.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
 
 int
 op_set(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
-	struct buffer merged = BUFFER_EMPTY, drained = BUFFER_EMPTY;
-	struct slice previous, data = operation->data;
+	struct stored_data data;
+	struct slice previous;
 	struct node *node;
 	int error = operation_target(namespace, operation, answer, &node);
 
 	if (node == NULL)
 		return error;
 	previous = previous_of(namespace, operation, node);
-	drain_on_set(namespace, node, &data, &merged);
-	error = host_drain_apply(namespace, operation->path, &data, &drained);
+	error = discovery_prepare(namespace, operation->path, node, operation->data, &data);
 	if (error == SYNOD_OK)
 		error = node_write(namespace, node, data);
-	buffer_fini(&merged);
-	buffer_fini(&drained);
 	if (error != SYNOD_OK)
 		return error;
 	operation_count(namespace, operation, node);
@@ -51,7 +48,8 @@ check_take_over(struct namespace *namespace, const struct node *node, const stru
 }
 
 static int
-put_over(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+put_over(struct namespace *namespace, const struct operation *operation, struct stored_data data,
+         struct answer *answer)
 {
 	struct node_life life;
 	struct slice previous;
@@ -66,7 +64,7 @@ put_over(struct namespace *namespace, const struct operation *operation, struct 
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
 	previous = previous_of(namespace, operation, node);
-	error = node_take_over(namespace, node, operation->data, &life);
+	error = node_take_over(namespace, node, data, &life);
 	if (error != SYNOD_OK)
 		return error;
 	operation_count(namespace, operation, node);
@@ -76,7 +74,8 @@ put_over(struct namespace *namespace, const struct operation *operation, struct 
 
 /* PUT of a node that is missing: its conditions can still be about that, or about other nodes. */
 static int
-put_new(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+put_new(struct namespace *namespace, const struct operation *operation, struct stored_data data,
+        struct answer *answer)
 {
 	struct node_life life;
 	struct node *node;
@@ -92,7 +91,7 @@ put_new(struct namespace *namespace, const struct operation *operation, struct a
 		error = operation_life(namespace, operation, answer, &life);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
-	error = create_with_parents(namespace, operation->path, operation->data, &life, &node);
+	error = create_with_parents(namespace, operation->path, data, &life, &node);
 	if (error != SYNOD_OK)
 		return error;
 	operation_count(namespace, operation, node);
@@ -103,8 +102,7 @@ put_new(struct namespace *namespace, const struct operation *operation, struct a
 int
 op_put(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
-	struct buffer drained = BUFFER_EMPTY;
-	struct operation put = *operation;
+	struct stored_data data;
 	struct node *node;
 	int error = node_find(namespace, operation->path, &node);
 
@@ -112,10 +110,9 @@ op_put(struct namespace *namespace, const struct operation *operation, struct an
 		return error;
 	if (node != NULL && operation->kind == NODE_PERSISTENT)
 		return op_set(namespace, operation, answer);
-	error = host_drain_apply(namespace, put.path, &put.data, &drained);
-	if (error == SYNOD_OK)
-		error = node == NULL ? put_new(namespace, &put, answer)
-		                     : put_over(namespace, &put, answer);
-	buffer_fini(&drained);
-	return error;
+	error = discovery_prepare_registration(namespace, operation->path, operation->data, &data);
+	if (error != SYNOD_OK)
+		return error;
+	return node == NULL ? put_new(namespace, operation, data, answer)
+	                    : put_over(namespace, operation, data, answer);
 }

@@ -9,7 +9,7 @@
 #include "server/namespace/acl/check.h"
 #include "server/namespace/history/change.h"
 #include "server/namespace/op/operation.h"
-#include "server/namespace/revision.h"
+#include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

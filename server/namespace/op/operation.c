@@ -1,6 +1,5 @@
 /* The table of operations, and what several of them share. */
-#include <string.h>
-
+#include "server/namespace/op/operation.h"
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/permission.h"
@@ -8,8 +7,8 @@
 #include "server/namespace/discovery/brake.h"
 #include "server/namespace/kv/exclusion.h"
 #include "server/namespace/kv/lifecycle.h"
+#include "server/namespace/legacy.h"
 #include "server/namespace/lock/lock_delays.h"
-#include "server/namespace/op/operation.h"
 #include "server/namespace/safety.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/state.h"
@@ -73,40 +72,13 @@ operation_run(struct namespace *namespace, const struct operation *operation, st
 	return run_permitted(namespace, operation, answer);
 }
 
-int
-answer_error(struct answer *answer, int error, const char *why)
-{
-	answer->error = error;
-	answer->why = why;
-	return SYNOD_OK;
-}
-
-const char *
-answer_wording(const struct namespace *namespace, const char *text)
-{
-	static const struct {
-		unsigned level;
-		const char *text, *old_text;
-	} legacy[] = {
-#define LEGACY_TEXT(level, text, old_text) {level, text, old_text},
-#include "server/namespace/op/legacy_texts.def"
-	};
-
-	for (size_t i = 0; !level_has(namespace->level, RULE_LOCAL_ERROR_TEXTS) &&
-	                   i < sizeof legacy / sizeof *legacy;
-	     i++)
-		if (namespace->level < legacy[i].level && strcmp(text, legacy[i].text) == 0)
-			return legacy[i].old_text;
-	return text;
-}
-
 void
 answer_finish(const struct namespace *namespace, struct answer *answer, size_t start)
 {
 	if (answer->error != SYNOD_OK && answer->result->size == start) {
 		if (answer->why != NULL)
 			pack_string(answer->result,
-			            slice_of(answer_wording(namespace, answer->why)));
+			            slice_of(legacy_wording(namespace, answer->why)));
 		else
 			pack_nil(answer->result);
 	}

@@ -20,8 +20,6 @@ struct answer {
  * enters the state hash: see legacy_texts.def before changing a WHY.
  */
 int answer_error(struct answer *answer, int error, const char *why);
-/* Return the wording of TEXT that the ensemble's feature level requires. */
-const char *answer_wording(const struct namespace *namespace, const char *text);
 /* If ANSWER is an error with no result from START on, append its reason as the result. */
 void answer_finish(const struct namespace *namespace, struct answer *answer, size_t start);
 
@@ -70,9 +68,6 @@ int operation_life(struct namespace *namespace, const struct operation *operatio
 /* Raise the sequence counter of NODE as OPERATION requests, from feature level 1 on. */
 void operation_count(struct namespace *namespace, const struct operation *operation,
                      struct node *node);
-/* Create PATH, which must be absent, and its missing ancestors: see lifetime.h for a lock's. */
-int create_with_parents(struct namespace *namespace, struct slice path, struct slice data,
-                        const struct node_life *life, struct node **node);
 
 /* Append the stat of NODE as GET and STAT show it.  Returns SYNOD_OK, or a fault. */
 int operation_show_stat(struct namespace *namespace, struct buffer *out, const struct node *node);

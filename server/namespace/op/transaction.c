@@ -2,32 +2,24 @@
  * the same with reads, each of which may fail by itself. */
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/quotas.h"
+#include "server/namespace/legacy.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/op/undo.h"
 #include "server/namespace/state.h"
-#include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
-#include "shared/protocol/path.h"
 
 /* What stands around the results of the operations. */
 #define ENVELOPE_SIZE        64
 
 #define BULK_RESULT_SIZE_MAX (24U << 20)
 
-/* A small request can cause much work, with recursive deletes, missing parents or large values.  At
- * feature level 2 a branch with more than TXN_OPERATIONS_LEGACY_MAX operations fails beyond these.
- * From level 3 on, meter.h decides. */
-#define WORK_NODES_MAX 100000       /* created or deleted */
-#define WORK_BYTES_MAX (128U << 20) /* of the existing values that undoing may have to restore */
-
 struct branch {
 	bool is_then;
 	uint32_t count;
 	struct cursor operations;
-	uint64_t work_nodes, work_bytes;
-	struct slice last_parent; /* of the last write that was measured */
+	struct legacy_work work;
 };
 
 /* Without its lock a transaction has no branch: FENCED in ANSWER. */
@@ -52,63 +44,6 @@ choose(struct namespace *namespace, const struct transaction *transaction, struc
 	return SYNOD_OK;
 }
 
-static int
-add_value_size(struct namespace *namespace, struct branch *branch, struct slice path)
-{
-	struct node *node;
-	int error = node_find(namespace, path, &node);
-
-	if (error == SYNOD_OK && node != NULL)
-		branch->work_bytes += node->stat.data_size;
-	return error;
-}
-
-/* Add the values of the existing nodes that OPERATION changes: its own, and its parent's. */
-static int
-measure_values(struct namespace *namespace, struct branch *branch,
-               const struct operation *operation)
-{
-	struct slice path = operation->path;
-	struct slice parent = path_is_root(path) ? path : path_parent(path);
-	int error = SYNOD_OK;
-
-	if (op_class(operation->op) != OP_CLASS_WRITE)
-		return SYNOD_OK;
-	if (operation->op != OP_CREATE)
-		error = add_value_size(namespace, branch, path);
-	if (error != SYNOD_OK || operation->op == OP_SET ||
-	    slice_equal(parent, branch->last_parent))
-		return error;
-	branch->last_parent = parent;
-	return add_value_size(namespace, branch, parent);
-}
-
-static int
-run_measured(struct namespace *namespace, struct branch *branch, const struct operation *operation,
-             struct answer *answer)
-{
-	uint64_t before = namespace->nodes;
-	int error = measure_values(namespace, branch, operation);
-
-	if (error == SYNOD_OK)
-		error = operation_run(namespace, operation, answer);
-	if (error != SYNOD_OK || answer->error != SYNOD_OK)
-		return error;
-	branch->work_nodes +=
-		namespace->nodes > before ? namespace->nodes - before : before - namespace->nodes;
-	if (branch->work_nodes > WORK_NODES_MAX)
-		return answer_error(
-			answer, SYNOD_TOO_LARGE,
-			"a transaction of more than 128 operations can create or delete "
-			"at most 100000 nodes: split it");
-	if (branch->work_bytes > WORK_BYTES_MAX)
-		return answer_error(
-			answer, SYNOD_TOO_LARGE,
-			"a transaction of more than 128 operations can change nodes with "
-			"at most 128 MiB of data: split it");
-	return SYNOD_OK;
-}
-
 /* One operation, as [error, result] at the end of namespace->results. */
 static int
 run_one(struct namespace *namespace, struct branch *branch, struct answer *answer)
@@ -119,10 +54,11 @@ run_one(struct namespace *namespace, struct branch *branch, struct answer *answe
 	pack_array(answer->result, 2);
 	pack_u64(answer->result, SYNOD_OK);
 	operation_next(&branch->operations, &operation);
-	error = !level_has(namespace->level, RULE_METERED_WRITES) &&
-	                        branch->count > TXN_OPERATIONS_LEGACY_MAX
-	                ? run_measured(namespace, branch, &operation, answer)
-	                : operation_run(namespace, &operation, answer);
+	if (!level_has(namespace->level, RULE_METERED_WRITES) &&
+	    branch->count > TXN_OPERATIONS_LEGACY_MAX)
+		error = legacy_run_measured(namespace, &branch->work, &operation, answer);
+	else
+		error = operation_run(namespace, &operation, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK &&
 	    answer->result->size > RESPONSE_SIZE_MAX - ENVELOPE_SIZE)
 		answer_error(answer, SYNOD_TOO_LARGE, NULL);
@@ -163,7 +99,7 @@ answer_branch(const struct namespace *namespace, struct buffer *out, const struc
 	if (!has_failed)
 		pack_raw(out, buffer_slice(each->result));
 	if (has_text)
-		pack_string(out, slice_of(answer_wording(namespace, each->why)));
+		pack_string(out, slice_of(legacy_wording(namespace, each->why)));
 }
 
 int

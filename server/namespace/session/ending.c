@@ -7,6 +7,7 @@
 #include "server/namespace/session/owned.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/kv_key.h"

@@ -33,8 +33,6 @@
 #include "server/namespace/access/quotas.h"
 #include "server/namespace/acl/table.h"
 #include "server/namespace/history/change.h"
-#include "server/namespace/lock/lock.h"
-#include "server/namespace/revision.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
@@ -370,7 +368,6 @@ cut_off(struct namespace *namespace, struct slice path, uint64_t count, uint64_t
 	CHECK(id / CUTS_PER_SLOT == namespace->slot);
 	meter_charge(namespace, METER_COST_CUT, 0);
 	cache_remove_below(&namespace->cache, path);
-	locks_cut_off(namespace, path);
 	access_note_below(namespace, path);
 	cut = table_add(cuts, path);
 	cut->id = id;

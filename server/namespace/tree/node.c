@@ -5,14 +5,10 @@
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/quotas.h"
 #include "server/namespace/acl/table.h"
-#include "server/namespace/collect.h"
 #include "server/namespace/counts.h"
-#include "server/namespace/discovery/check_tree.h"
-#include "server/namespace/discovery/drain.h"
 #include "server/namespace/history/change.h"
-#include "server/namespace/lock/lock.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/op/undo.h"
-#include "server/namespace/revision.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
@@ -20,6 +16,7 @@
 #include "server/namespace/tree/cut.h"
 #include "server/namespace/tree/hash.h"
 #include "server/namespace/tree/listings.h"
+#include "server/namespace/tree/mutation.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -503,18 +500,16 @@ appear(struct namespace *namespace, struct node *node, struct slice data,
 }
 
 void
-node_create(struct namespace *namespace, struct node *parent, struct slice path, struct slice data,
+tree_create(struct namespace *namespace, struct node *parent, struct slice path, struct slice data,
             const struct node_life *life, struct node **result)
 {
 	struct node *node = cache_find(&namespace->cache, path);
 	uint64_t size = data.size;
 
 	CHECK(parent->stat.owner == 0);
-	CHECK(parent->stat.kind != NODE_SUSPECT);
 
 	if (node == NULL)
 		node = cache_add(&namespace->cache, path);
-	outage_note_write(namespace, path, (struct slice){NULL, 0}, data);
 	appear(namespace, node, data, life != NULL ? life : &persistent);
 	gain_child(namespace, parent);
 	if (quotas_charge(namespace, path, 1, size))
@@ -523,9 +518,8 @@ node_create(struct namespace *namespace, struct node *parent, struct slice path,
 	*result = node;
 }
 
-/* NODE has so many BYTES more, modulo 2^64. */
-static int
-charge_data(struct namespace *namespace, const struct node *node, uint64_t bytes)
+int
+node_charge(struct namespace *namespace, const struct node *node, uint64_t bytes)
 {
 	struct slice path = node_path(node);
 	struct node *parent;
@@ -546,17 +540,6 @@ charge_data(struct namespace *namespace, const struct node *node, uint64_t bytes
 	return SYNOD_OK;
 }
 
-int
-node_set_check_bytes(struct namespace *namespace, struct node *node, uint64_t bytes)
-{
-	uint64_t had = node->stat.token;
-
-	node_begin_change(namespace, node);
-	node->stat.token = bytes;
-	node_end_change(namespace, node);
-	return PLANTED(CHECKS_FREE_OF_QUOTA) ? SYNOD_OK : charge_data(namespace, node, bytes - had);
-}
-
 static void
 write_data(struct namespace *namespace, struct node *node, struct slice data)
 {
@@ -570,17 +553,15 @@ write_data(struct namespace *namespace, struct node *node, struct slice data)
 }
 
 int
-node_write(struct namespace *namespace, struct node *node, struct slice data)
+tree_write(struct namespace *namespace, struct node *node, struct slice data)
 {
 	uint64_t had = node->stat.data_size;
 
-	outage_note_write(namespace, node_path(node), node_data(node), data);
 	node_begin_change(namespace, node);
 	write_data(namespace, node, data);
 	node_end_change(namespace, node);
-	outage_note_suspect(namespace, node);
 	history_append(namespace, CHANGE_MODIFIED, node_path(node), &node->stat, data);
-	return charge_data(namespace, node, data.size - had);
+	return node_charge(namespace, node, data.size - had);
 }
 
 /* Whoever watches what the previous owner owns is told by this one change that it lost the node. */
@@ -598,18 +579,15 @@ tell_superseded(struct namespace *namespace, const struct node *node, uint64_t p
 }
 
 int
-node_take_over(struct namespace *namespace, struct node *node, struct slice data,
+tree_take_over(struct namespace *namespace, struct node *node, struct slice data,
                const struct node_life *life)
 {
 	uint64_t previous_owner = node->stat.owner;
 	uint64_t had = node->stat.data_size;
 
-	CHECK(node->stat.kind != NODE_LOCK);
-	CHECK(node->stat.kind != NODE_CONTENDER);
 	if (life->owner != 0)
 		CHECK(node->stat.children == 0);
 
-	outage_note_write(namespace, node_path(node), node_data(node), data);
 	node_begin_change(namespace, node);
 	node->stat.kind = life->kind;
 	node->stat.owner =
@@ -624,23 +602,17 @@ node_take_over(struct namespace *namespace, struct node *node, struct slice data
 		tell_superseded(namespace, node, previous_owner, data);
 	else
 		history_append(namespace, CHANGE_MODIFIED, node_path(node), &node->stat, data);
-	return charge_data(namespace, node, data.size - had);
+	return node_charge(namespace, node, data.size - had);
 }
 
-int
-node_delete(struct namespace *namespace, struct node *parent, struct node *node)
+void
+tree_delete(struct namespace *namespace, struct node *parent, struct node *node,
+            uint64_t extra_bytes)
 {
-	uint64_t size = node->stat.data_size + check_tree_bytes(node_path(node), &node->stat);
-	int error = SYNOD_OK;
+	uint64_t size = node->stat.data_size + extra_bytes;
 
 	CHECK(node->stat.children == 0);
 
-	if (node->stat.kind == NODE_CONTENDER)
-		error = lock_lose(namespace, node_path(node), &node->stat, namespace->cause);
-	if (error != SYNOD_OK)
-		return error;
-	check_tree_note_deletion(namespace, node);
-	drain_note_deletion(namespace, node);
 	acls_release(namespace, node_path(node), &node->stat, revision_of_command(namespace));
 	history_append(namespace, CHANGE_DELETED, node_path(node), &node->stat,
 	               (struct slice){NULL, 0});
@@ -653,7 +625,6 @@ node_delete(struct namespace *namespace, struct node *parent, struct node *node)
 	node_lose_child(namespace, parent);
 	if (quotas_charge(namespace, node_path(node), (uint64_t)-1, 0 - size))
 		parent->child_bytes -= size;
-	return SYNOD_OK;
 }
 
 void

@@ -1,4 +1,4 @@
-/* Finding, creating, changing and deleting nodes, through the cache. */
+/* Finds nodes through the cache.  server/namespace/write.h creates, writes and deletes them. */
 #ifndef SERVER_NAMESPACE_TREE_NODE_H
 #define SERVER_NAMESPACE_TREE_NODE_H
 
@@ -35,23 +35,8 @@ struct node_life {
 	uint64_t acl; /* of a new node; the caller has retained it: acl/table.h */
 };
 
-/*
- * Change a node and all that derives from it: the counters of its PARENT, the history, the state
- * hash, the undo image, its expiry time and its owner's number of contenders.
- */
-void node_create(struct namespace *namespace, struct node *parent, struct slice path,
-                 struct slice data, const struct node_life *life, struct node **result);
-int node_write(struct namespace *namespace, struct node *node, struct slice data);
-/* Set the size of the check nodes of a record, and charge the difference: see check_tree.h. */
-int node_set_check_bytes(struct namespace *namespace, struct node *node, uint64_t bytes);
-/* Write DATA and give NODE the kind and owner in LIFE, regardless of its previous owner. */
-int node_take_over(struct namespace *namespace, struct node *node, struct slice data,
-                   const struct node_life *life);
-/*
- * Delete NODE with namespace->cause.  NODE and PARENT may be written back, but stay in the cache
- * until the function is about to return.
- */
-int node_delete(struct namespace *namespace, struct node *parent, struct node *node);
+/* Charge BYTES more, modulo 2^64, to the quotas above NODE. */
+int node_charge(struct namespace *namespace, const struct node *node, uint64_t bytes);
 /* Call these before and after every change to a node's fields. */
 void node_begin_change(struct namespace *namespace, struct node *node);
 void node_end_change(struct namespace *namespace, struct node *node);

@@ -1,5 +1,6 @@
 /* Nodes whose time has come. */
 #include "server/namespace/collect.h"
+#include "server/namespace/lifetime.h"
 #include "shared/protocol/legacy_limits.h"
 #include "tests/unit/namespace/living.h"
 

@@ -1,6 +1,6 @@
 /* Thousands of random operations, against a model that is too simple to be wrong. */
 #include "server/namespace/collect.h"
-#include "server/namespace/discovery/mass_expiry.h"
+#include "server/namespace/discovery/brake.h"
 #include "shared/protocol/outage.h"
 #include "shared/protocol/silence.h"
 #include "tests/unit/namespace/living.h"

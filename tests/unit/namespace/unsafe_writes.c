@@ -1,6 +1,7 @@
 /* Writes that stop, stall or split members of 0.3.0, at that release's level and the newest. */
 #include "server/namespace/screen.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "tests/unit/namespace/acls.h"
 
 static const char *
@@ -46,7 +47,8 @@ roll_back_evicted_nodes(unsigned level)
 		                 SYNOD_OK);
 		node_count_from(fixture.namespace, node, i + 1);
 		if (i == 10 || i == 14)
-			assert_int_equal(node_write(fixture.namespace, node, slice_of("new")),
+			assert_int_equal(node_write(fixture.namespace, node,
+			                            stored_verbatim(slice_of("new"))),
 			                 SYNOD_OK);
 		assert_int_equal(nodes_trim(fixture.namespace), SYNOD_OK);
 	}

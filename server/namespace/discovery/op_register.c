@@ -10,11 +10,12 @@
 #include "server/namespace/access/permission.h"
 #include "server/namespace/discovery/brake.h"
 #include "server/namespace/discovery/check_tree.h"
-#include "server/namespace/discovery/host_drain.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/safety.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/check_nodes.h"
@@ -25,6 +26,7 @@
 
 struct plan {
 	const struct operation *operation;
+	struct stored_data record;
 	struct buffer directory;
 	struct buffer origin; /* the first line of each node that is set */
 	struct check_node_change changes[CHECK_CHANGES_MAX];
@@ -194,25 +196,24 @@ check_record(struct namespace *namespace, const struct operation *operation, str
 		                    denial_below(namespace, ACCESS_READ, operation->path, NULL));
 	if (life->owner != 0 && node->stat.children > 0)
 		return answer_error(answer, SYNOD_NOT_EMPTY, NULL);
-	*had_bytes = check_tree_bytes(operation->path, &node->stat);
+	*had_bytes = discovery_check_bytes(operation->path, &node->stat);
 	return SYNOD_OK;
 }
 
 static int
-create_record(struct namespace *namespace, const struct operation *operation,
-              const struct node_life *life)
+create_record(struct namespace *namespace, const struct plan *plan, const struct node_life *life)
 {
+	const struct operation *operation = plan->operation;
 	const struct node_life service = brake_service_life(namespace, operation);
 	struct slice parent = path_parent(operation->path);
 	struct node *node;
 	int error = node_find(namespace, parent, &node);
 
 	if (error == SYNOD_OK && node == NULL)
-		error = create_with_parents(namespace, parent, (struct slice){NULL, 0}, &service,
-		                            &node);
+		error = create_with_parents(namespace, parent, NO_DATA, &service, &node);
 	if (error != SYNOD_OK)
 		return error;
-	return create_with_parents(namespace, operation->path, operation->data, life, &node);
+	return create_with_parents(namespace, operation->path, plan->record, life, &node);
 }
 
 static int
@@ -225,19 +226,20 @@ write_record(struct namespace *namespace, const struct plan *plan, const struct 
 	if (error != SYNOD_OK)
 		return error;
 	if (node == NULL)
-		return create_record(namespace, operation, life);
+		return create_record(namespace, plan, life);
 	if (changes_life(operation, node, life))
-		return node_take_over(namespace, node, operation->data, life);
-	if (!plan->has_effect && node->stat.has_data == (operation->data.bytes != NULL) &&
-	    slice_equal(node_data(node), operation->data))
+		return node_take_over(namespace, node, plan->record, life);
+	if (!plan->has_effect && node->stat.has_data == (plan->record.slice.bytes != NULL) &&
+	    slice_equal(node_data(node), plan->record.slice))
 		return SYNOD_OK;
-	return node_write(namespace, node, operation->data);
+	return node_write(namespace, node, plan->record);
 }
 
 /* ---- the check nodes ---- */
 
 static int
-write_check_node(struct namespace *namespace, struct slice path, struct slice data, uint64_t lease)
+write_check_node(struct namespace *namespace, struct slice path, struct stored_data data,
+                 uint64_t lease)
 {
 	const struct node_life life = {.kind = lease != 0 ? NODE_LEASED : NODE_PERSISTENT,
 	                               .owner = lease};
@@ -262,8 +264,8 @@ set_check_node(struct namespace *namespace, const struct plan *plan,
 	buffer_append(&data, change->content.bytes, change->content.size);
 	CHECK(!path.failed);
 	CHECK(!data.failed);
-	error = write_check_node(namespace, buffer_slice(&path), buffer_slice(&data),
-	                         change->lease);
+	error = write_check_node(namespace, buffer_slice(&path),
+	                         stored_verbatim(buffer_slice(&data)), change->lease);
 	buffer_fini(&path);
 	buffer_fini(&data);
 	return error;
@@ -308,7 +310,7 @@ run(struct namespace *namespace, struct plan *plan, struct answer *answer)
 	if (error == SYNOD_OK)
 		error = node_find(namespace, operation->path, &record);
 	if (error == SYNOD_OK && plan->bytes != had_bytes)
-		error = node_set_check_bytes(namespace, record, plan->bytes);
+		error = check_tree_set_bytes(namespace, record, plan->bytes);
 	if (error == SYNOD_OK)
 		answer_written(namespace, answer->result, operation, record,
 		               (struct slice){NULL, 0});
@@ -318,9 +320,7 @@ run(struct namespace *namespace, struct plan *plan, struct answer *answer)
 int
 op_register(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
-	struct operation registration = *operation;
-	struct plan plan = {.operation = &registration};
-	struct buffer drained = BUFFER_EMPTY;
+	struct plan plan = {.operation = operation};
 	const char *why = NULL;
 	int error;
 
@@ -329,10 +329,10 @@ op_register(struct namespace *namespace, const struct operation *operation, stru
 	/* The paths of the check nodes are longer, and must stay within PATH_SIZE_MAX. */
 	if (path_check_short(operation->path, &why) != SYNOD_OK)
 		return answer_error(answer, SYNOD_BAD_PATH, why);
-	error = host_drain_apply(namespace, operation->path, &registration.data, &drained);
+	error = discovery_prepare_registration(namespace, operation->path, operation->data,
+	                                       &plan.record);
 	if (error == SYNOD_OK)
 		error = run(namespace, &plan, answer);
-	buffer_fini(&drained);
 	buffer_fini(&plan.directory);
 	buffer_fini(&plan.origin);
 	buffer_fini(&plan.removed);

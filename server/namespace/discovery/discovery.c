@@ -1,0 +1,96 @@
+/* Passes the events of a command to the modules of service discovery, in a fixed order. */
+#include "server/namespace/discovery/discovery.h"
+
+#include "server/namespace/discovery/check_tree.h"
+#include "server/namespace/discovery/drain.h"
+#include "server/namespace/discovery/host_drain.h"
+#include "server/namespace/discovery/outage.h"
+#include "server/namespace/state.h"
+#include "shared/base/error.h"
+
+int
+discovery_prepare(struct namespace *namespace, struct slice path, const struct node *node,
+                  struct slice data, struct stored_data *stored)
+{
+	struct buffer *merged = &namespace->discovery.merged;
+	int error = SYNOD_OK;
+
+	stored->slice = data;
+	if (!check_is_record_path(path))
+		return SYNOD_OK;
+	buffer_clear(merged);
+	if (node != NULL)
+		drain_on_set(namespace, node, &data, merged);
+	else
+		error = drain_on_create(namespace, path, &data, merged);
+	return error == SYNOD_OK ? discovery_prepare_registration(namespace, path, data, stored)
+	                         : error;
+}
+
+int
+discovery_prepare_registration(struct namespace *namespace, struct slice path, struct slice data,
+                               struct stored_data *stored)
+{
+	stored->slice = data;
+	buffer_clear(&namespace->discovery.drained);
+	return host_drain_apply(namespace, path, &stored->slice, &namespace->discovery.drained);
+}
+
+void
+discovery_before_write(struct namespace *namespace, struct slice path, struct slice old,
+                       struct slice data)
+{
+	outage_note_write(namespace, path, old, data);
+}
+
+void
+discovery_after_write(struct namespace *namespace, const struct node *node)
+{
+	outage_note_suspect(namespace, node);
+}
+
+void
+discovery_before_delete(struct namespace *namespace, const struct node *node)
+{
+	check_tree_note_deletion(namespace, node);
+	drain_note_deletion(namespace, node);
+}
+
+void
+discovery_on_new_leader(struct namespace *namespace)
+{
+	namespace->discovery.outages.has_new_leader = true;
+}
+
+void
+discovery_before_level_change(struct namespace *namespace)
+{
+	namespace->discovery.outages.reviews_all =
+		!level_has(namespace->level, RULE_SERVICE_OUTAGES);
+}
+
+int
+discovery_settle_deletions(struct namespace *namespace)
+{
+	int error = check_tree_settle(namespace);
+
+	return error == SYNOD_OK ? drain_settle(namespace) : error;
+}
+
+int
+discovery_settle_writes(struct namespace *namespace)
+{
+	return outage_settle(namespace);
+}
+
+void
+discovery_fini(struct namespace *namespace)
+{
+	struct discovery_state *discovery = &namespace->discovery;
+
+	outages_fini(&discovery->outages);
+	buffer_fini(&discovery->deleted_records);
+	buffer_fini(&discovery->deleted_drains);
+	buffer_fini(&discovery->merged);
+	buffer_fini(&discovery->drained);
+}
