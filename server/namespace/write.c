@@ -18,7 +18,7 @@ node_create(struct namespace *namespace, struct node *parent, struct slice path,
 	CHECK(parent->stat.kind != NODE_SUSPECT);
 
 	discovery_before_write(namespace, path, (struct slice){NULL, 0}, data.slice);
-	tree_create(namespace, parent, path, data.slice, life, result);
+	mutation_create(namespace, parent, path, data.slice, life, result);
 }
 
 int
@@ -67,7 +67,7 @@ node_write(struct namespace *namespace, struct node *node, struct stored_data da
 	int error;
 
 	discovery_before_write(namespace, node_path(node), node_data(node), data.slice);
-	error = tree_write(namespace, node, data.slice);
+	error = mutation_write(namespace, node, data.slice);
 	discovery_after_write(namespace, node);
 	return error;
 }
@@ -80,7 +80,7 @@ node_take_over(struct namespace *namespace, struct node *node, struct stored_dat
 	CHECK(node->stat.kind != NODE_CONTENDER);
 
 	discovery_before_write(namespace, node_path(node), node_data(node), data.slice);
-	return tree_take_over(namespace, node, data.slice, life);
+	return mutation_take_over(namespace, node, data.slice, life);
 }
 
 int
@@ -93,6 +93,7 @@ node_delete(struct namespace *namespace, struct node *parent, struct node *node)
 	if (error != SYNOD_OK)
 		return error;
 	discovery_before_delete(namespace, node);
-	tree_delete(namespace, parent, node, discovery_check_bytes(node_path(node), &node->stat));
+	mutation_delete(namespace, parent, node,
+	                discovery_check_bytes(node_path(node), &node->stat));
 	return SYNOD_OK;
 }

@@ -9,13 +9,13 @@
 
 #include "server/namespace/tree/node.h"
 
-void tree_create(struct namespace *namespace, struct node *parent, struct slice path,
-                 struct slice data, const struct node_life *life, struct node **result);
-int tree_write(struct namespace *namespace, struct node *node, struct slice data);
-int tree_take_over(struct namespace *namespace, struct node *node, struct slice data,
-                   const struct node_life *life);
+void mutation_create(struct namespace *namespace, struct node *parent, struct slice path,
+                     struct slice data, const struct node_life *life, struct node **result);
+int mutation_write(struct namespace *namespace, struct node *node, struct slice data);
+int mutation_take_over(struct namespace *namespace, struct node *node, struct slice data,
+                       const struct node_life *life);
 /* EXTRA_BYTES is what node_charge() has charged for NODE besides its data. */
-void tree_delete(struct namespace *namespace, struct node *parent, struct node *node,
-                 uint64_t extra_bytes);
+void mutation_delete(struct namespace *namespace, struct node *parent, struct node *node,
+                     uint64_t extra_bytes);
 
 #endif

@@ -500,8 +500,8 @@ appear(struct namespace *namespace, struct node *node, struct slice data,
 }
 
 void
-tree_create(struct namespace *namespace, struct node *parent, struct slice path, struct slice data,
-            const struct node_life *life, struct node **result)
+mutation_create(struct namespace *namespace, struct node *parent, struct slice path,
+                struct slice data, const struct node_life *life, struct node **result)
 {
 	struct node *node = cache_find(&namespace->cache, path);
 	uint64_t size = data.size;
@@ -553,7 +553,7 @@ write_data(struct namespace *namespace, struct node *node, struct slice data)
 }
 
 int
-tree_write(struct namespace *namespace, struct node *node, struct slice data)
+mutation_write(struct namespace *namespace, struct node *node, struct slice data)
 {
 	uint64_t had = node->stat.data_size;
 
@@ -579,8 +579,8 @@ tell_superseded(struct namespace *namespace, const struct node *node, uint64_t p
 }
 
 int
-tree_take_over(struct namespace *namespace, struct node *node, struct slice data,
-               const struct node_life *life)
+mutation_take_over(struct namespace *namespace, struct node *node, struct slice data,
+                   const struct node_life *life)
 {
 	uint64_t previous_owner = node->stat.owner;
 	uint64_t had = node->stat.data_size;
@@ -606,8 +606,8 @@ tree_take_over(struct namespace *namespace, struct node *node, struct slice data
 }
 
 void
-tree_delete(struct namespace *namespace, struct node *parent, struct node *node,
-            uint64_t extra_bytes)
+mutation_delete(struct namespace *namespace, struct node *parent, struct node *node,
+                uint64_t extra_bytes)
 {
 	uint64_t size = node->stat.data_size + extra_bytes;
 
