@@ -11,6 +11,9 @@
 #if __has_include("server/namespace/tree/hash.h")
 #include "server/namespace/tree/hash.h"
 #include "shared/base/error.h"
+#elif __has_include("server/namespace/hash.h") /* 0.3.0 to 0.6.0 */
+#include "server/namespace/hash.h"
+#include "shared/base/error.h"
 #else /* the layout of the first release */
 #include "server/namespace/internal.h"
 #include "shared/error.h"
