@@ -339,7 +339,7 @@ code_round(struct coder *coder, struct read_round *round)
 }
 
 static void
-code_reads(struct coder *coder, struct read_index *reads)
+code_reads(struct coder *coder, struct reads *reads)
 {
 	uint32_t count = reads->round_count;
 
