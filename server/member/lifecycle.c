@@ -164,9 +164,9 @@ repair_source(void *context)
 {
 	const struct member *member = context;
 
-	if (recorder_is_whole(member->recorder))
-		return REPAIR_FROM_JOURNAL;
-	return member->has_others ? REPAIR_FROM_PEER : REPAIR_NONE;
+	if (!member->has_others)
+		return recorder_keep_whole(member->recorder) ? REPAIR_FROM_JOURNAL : REPAIR_NONE;
+	return recorder_is_whole(member->recorder) ? REPAIR_FROM_JOURNAL : REPAIR_FROM_PEER;
 }
 
 static void

@@ -1,6 +1,7 @@
 /* The recorder: group commit of the journal and the promise file, in an actor of its own. */
 #include "server/worker/recorder.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -62,6 +63,8 @@ struct recorder {
 	struct actor_item tick_item;
 	_Atomic uint64_t journal_bytes;
 	atomic_bool is_whole;
+	pthread_mutex_t trim_mutex; /* held from a trim until is_whole reflects it */
+	atomic_bool is_trimming_paused;
 	_Atomic uint64_t latency[LATENCY_BUCKETS];
 };
 
@@ -515,8 +518,11 @@ tick(struct recorder *recorder)
 	int error;
 
 	stall_begin(&recorder->meter);
-	trim(recorder);
+	pthread_mutex_lock(&recorder->trim_mutex);
+	if (!recorder->is_trimming_paused || PLANTED(TRIMMED_DURING_REBUILD))
+		trim(recorder);
 	recorder->is_whole = journal_is_whole(recorder->options.journal);
+	pthread_mutex_unlock(&recorder->trim_mutex);
 	if (now_ms >= recorder->space_ms + SPACE_INTERVAL_MS && !recorder->has_missing_files) {
 		look_at_space(recorder);
 		if (recorder->is_full)
@@ -601,6 +607,7 @@ recorder_new(const struct recorder_options *options)
 	recorder->is_marked = true;
 	recorder->journal_bytes = journal_bytes(options->journal);
 	recorder->is_whole = journal_is_whole(options->journal);
+	pthread_mutex_init(&recorder->trim_mutex, NULL);
 	stall_meter_init(&recorder->meter, options->stalls, options->mode == ACTOR_THREAD);
 	journal_work_beside(options->journal, options->mode);
 	recorder->actor = actor_new("recorder", options->mode, &handler, recorder);
@@ -662,6 +669,27 @@ recorder_trim(struct recorder *recorder, uint64_t slot)
 	recorder->idle_slot = slot;
 }
 
+bool
+recorder_keep_whole(struct recorder *recorder)
+{
+	bool is_whole;
+
+	pthread_mutex_lock(&recorder->trim_mutex);
+	is_whole = recorder->is_whole;
+	recorder->is_trimming_paused = is_whole;
+	pthread_mutex_unlock(&recorder->trim_mutex);
+	return is_whole;
+}
+
+void
+recorder_resume_trimming(struct recorder *recorder)
+{
+	if (!recorder->is_trimming_paused)
+		return;
+	recorder->idle_slot = 0; /* that was a fact about the old database */
+	recorder->is_trimming_paused = false;
+}
+
 void
 recorder_tick(struct recorder *recorder)
 {
@@ -710,6 +738,7 @@ recorder_free(struct recorder *recorder)
 	journal_close(recorder->options.journal);
 	identity_close(recorder->options.identity_store);
 	space_close(recorder->options.space);
+	pthread_mutex_destroy(&recorder->trim_mutex);
 	free(recorder);
 }
 

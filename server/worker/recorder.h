@@ -113,6 +113,12 @@ void recorder_free(struct recorder *recorder);
 
 void loaded_free(struct loaded_item *item);
 
+/* Return recorder_is_whole().  If that is true, pause trimming, so that the database can be rebuilt
+ * from the journal.  Waits for a trim in progress, so the member actor must not call it. */
+bool recorder_keep_whole(struct recorder *recorder);
+/* Call on the member actor once the database has been reopened. */
+void recorder_resume_trimming(struct recorder *recorder);
+
 /* For status; any thread. */
 uint64_t recorder_journal_bytes(const struct recorder *recorder);
 /* Any thread: the journal has everything from the first slot on, as far as is known. */

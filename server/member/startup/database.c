@@ -36,8 +36,12 @@ can_rebuild(struct member *member)
 {
 	char path[STARTUP_PATH_SIZE];
 
+	if (member->has_others)
+		return true;
+	if (member->recorder != NULL) /* the executor reopens the database */
+		return recorder_keep_whole(member->recorder);
 	startup_path(&member->options, "journal", path);
-	return member->has_others || journal_begins_at_first(member->options.disk, path);
+	return journal_begins_at_first(member->options.disk, path);
 }
 
 void

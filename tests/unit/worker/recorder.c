@@ -809,6 +809,26 @@ a_journal_that_has_filled_the_disk_is_trimmed_and_resumes(void **state)
 	fixture_free(fixture);
 }
 
+static void
+a_journal_that_rebuilds_the_database_is_not_trimmed(void **state)
+{
+	struct fixture *fixture = fixture_new();
+
+	(void)state;
+	fill_segments(fixture);
+	assert_true(recorder_keep_whole(fixture->recorder));
+	recorder_trim(fixture->recorder, fixture->length); /* still about the old database */
+	tick_after(fixture, 10);
+	recorder_resume_trimming(fixture->recorder);
+	tick_after(fixture, 10);
+	assert_int_equal(fixture->trimmed, 0);
+	recorder_trim(fixture->recorder, fixture->length);
+	tick_after(fixture, 10);
+	assert_true(fixture->trimmed > 0);
+	assert_false(recorder_keep_whole(fixture->recorder));
+	fixture_free(fixture);
+}
+
 /* With a margin that keeps every segment. */
 static void
 the_journal_begins_behind_damage_that_the_database_has(void **state)
@@ -850,6 +870,7 @@ main(void)
 		cmocka_unit_test(nearly_full_is_told_once_and_so_is_its_end),
 		cmocka_unit_test(refused_overwrites_are_acknowledged_only_once_there_is_space),
 		cmocka_unit_test(a_journal_that_has_filled_the_disk_is_trimmed_and_resumes),
+		cmocka_unit_test(a_journal_that_rebuilds_the_database_is_not_trimmed),
 		cmocka_unit_test(loads_return_what_was_posted_before_them_durably),
 		cmocka_unit_test(a_load_of_what_is_not_there_returns_nothing),
 		cmocka_unit_test(binding_a_disk_saves_it_with_the_promise_that_is_current),
