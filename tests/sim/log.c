@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tests/sim/check/check_divergence.h"
 #include "tests/sim/run.h"
 
 enum log_level log_threshold = LOG_LEVEL_INFO;
@@ -58,6 +59,7 @@ log_write(enum log_level level, const char *format, ...)
 	struct world *world = run_world();
 	char text[2 * LINE_SIZE];
 	va_list arguments;
+	uint64_t installed;
 
 	(void)level;
 	if (!world)
@@ -65,7 +67,10 @@ log_write(enum log_level level, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(text, sizeof text, format, arguments);
 	va_end(arguments);
+	installed = world->statistics.snapshots_installed;
 	count(&world->statistics, text);
+	if (world->divergence != NULL && world->statistics.snapshots_installed > installed)
+		check_divergence_on_snapshot(world->divergence, world->running);
 	world_trace(world, world->running, "%s", text);
 }
 

@@ -154,6 +154,13 @@ check_divergence_on_fatal(struct check_divergence *check, const struct host *hos
 	enter(check, STEP_REBUILD);
 }
 
+void
+check_divergence_on_snapshot(struct check_divergence *check, const struct host *host)
+{
+	if (host == check->victim && check->step == STEP_OUTVOTED && !check->lacks_majority)
+		enter(check, STEP_REBUILD);
+}
+
 /* Leave a quorum that includes the victim, and so has no majority without it. */
 static void
 stop_spare_voters(struct check_divergence *check)

@@ -18,6 +18,9 @@ void check_divergence_on_command(struct check_divergence *check, struct namespac
 /* Call when HOST has stopped itself.  Fails the seed unless a majority contradicts its state. */
 void check_divergence_on_fatal(struct check_divergence *check, const struct host *host);
 
+/* Call when HOST has installed a snapshot.  That repairs a lagging member before it is outvoted. */
+void check_divergence_on_snapshot(struct check_divergence *check, const struct host *host);
+
 /* Return true if HOST is running with the corrupted state. */
 bool check_divergence_is_corrupt(const struct host *host);
 
