@@ -47,6 +47,9 @@ subcommand_find(const struct command *group, const char *word)
 {
 	if (word && word[0] == '\0')
 		return NULL;
+	/* These only list, so each is its own "ls". */
+	if (group->run == command_services || group->run == command_locks)
+		return word && strcmp(canonical(word), "ls") == 0 ? group : NULL;
 	for (const struct command *row = subcommands; row->name; row++)
 		if (strcmp(row->group, group->name) == 0 &&
 		    strcmp(canonical(row->word), word ? canonical(word) : "") == 0)

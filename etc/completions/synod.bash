@@ -127,6 +127,11 @@ _synod_words()
 	_synod_offer printf '%s\n' "$@"
 }
 
+_synod_services()
+{
+	"${synod[@]}" ls /services | sed '/^@nodes$/d'
+}
+
 _synod_paths()
 {
 	local parent="${typed%/*}" below
@@ -180,7 +185,7 @@ _synod_value()
 	--health) _synod_words passing warning starting critical draining any ;;
 	--initial-status) _synod_words passing warning critical ;;
 	--pick) _synod_words two-choices round-robin random weighted least hash: ;;
-	--service) _synod_offer "${synod[@]}" ls /services ;;
+	--service) _synod_offer _synod_services ;;
 	--guard | --prefix) _synod_paths ;;
 	--load) _synod_words idle wide hot delete large storm sessions ;;
 	--check)
@@ -217,7 +222,7 @@ _synod_argument()
 	"acl 1") [[ ${arguments[0]} == digest ]] || _synod_paths ;;
 	"settings 1") _synod_words container_linger_ms leader_site ;;
 	"host 1") [[ ${arguments[0]} == list || ${arguments[0]} == ls ]] || _synod_offer "${synod[@]}" ls /services/@nodes ;;
-	"resolve 0" | "register 0" | "service 1") _synod_offer "${synod[@]}" ls /services ;;
+	"resolve 0" | "register 0" | "service 1") _synod_offer _synod_services ;;
 	"service 2")
 		[[ ${arguments[0]} == add || ${arguments[0]} == brake ]] ||
 			_synod_offer "${synod[@]}" ls -- "/services/${arguments[1]}"

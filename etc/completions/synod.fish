@@ -41,7 +41,7 @@ function __synod_paths # __synod_paths TYPED SYNOD...
 end
 
 function __synod_services
-    $argv ls -- /services 2>/dev/null
+    $argv ls -- /services 2>/dev/null | string match -v @nodes
 end
 
 # Complete the argument of an option.

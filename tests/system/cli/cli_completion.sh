@@ -49,6 +49,7 @@ synod put -pq '/only/$(touch ran) "/$(touch ran)' deep
 synod put -pq '/twins/$(touch ran)' 1
 synod put -pq '/twins/"quoted"' 2
 synod service brake -q ended 50 # a service without instances
+synod put -q /services/@nodes ""
 mkdir "$out/place"
 
 # shell_start COMMAND: an interactive shell on a terminal; what is typed there goes to descriptor 5.
@@ -102,6 +103,7 @@ every_name() {
 
 # The second word of some commands depends on the first.
 second_words() {
+	completes $'synod service show \t' 'synod service show ended ' # not @nodes
 	completes $'synod role pre\tpro\t' 'synod role preset prometheus '
 	completes $'synod cert rot\tsw\t' 'synod cert rotate switch '
 	completes $'synod bench gap --r\t' 'synod bench gap --record ' # --rounds belongs to other workloads

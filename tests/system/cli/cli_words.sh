@@ -172,6 +172,8 @@ singular_counts() {
 }
 
 nested_locks() {
+	synod lock /listed -- synod locks ls | grep /listed
+	synod lock /listed -- synod locks list /listed | grep /listed
 	refuses 2 'locks cannot be nested' lock /outer -- synod lock /outer/inner -- true
 }
 
