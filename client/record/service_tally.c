@@ -27,7 +27,9 @@ instance_classify(const struct synod_instance *instance)
 bool
 instance_shows_silent(const struct synod_instance *instance)
 {
-	return instance->is_suspect || instance_has_silent_check(instance);
+	/* A drained instance is expected to stop responding. */
+	return instance->is_suspect || (instance_has_silent_check(instance) &&
+	                                instance_true_health(instance) != SYNOD_DRAINING);
 }
 
 const char *

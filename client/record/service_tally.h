@@ -20,7 +20,7 @@ enum instance_state {
 /* INSTANCE is NULL if the record is malformed. */
 enum instance_state instance_classify(const struct synod_instance *instance);
 
-/* Return true if commands and the console show INSTANCE as silent, whatever its state. */
+/* Return true if commands and the console show INSTANCE as silent. */
 bool instance_shows_silent(const struct synod_instance *instance);
 
 const char *instance_state_name(enum instance_state state);
@@ -45,7 +45,7 @@ struct service_tally {
 	/* Every suspect counts as such, and other withheld records not at all. */
 	size_t states[INSTANCE_STATES];
 	size_t silent_states[INSTANCE_STATES]; /* how many of those are silent */
-	size_t silent;                         /* suspects, and instances with a silent check */
+	size_t silent;                         /* their sum */
 	size_t protected;                      /* instances with a protected check */
 	bool has_kept_suspect, has_consul_instance;
 };

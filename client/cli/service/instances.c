@@ -8,6 +8,7 @@
 #include "client/cli/service/discovery_words.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/memory.h"
+#include "client/record/check_result.h"
 #include "client/record/record.h"
 #include "client/record/usable.h"
 
@@ -137,9 +138,13 @@ instance_print(const struct synod_instance *instance)
 
 	table_init(&table, instance_columns, INSTANCE_COLUMN_COUNT);
 	instance_row(&table, instance);
-	/* Scripts that follow `resolve --watch` know a protected check by this word. */
-	if (!instance->is_suspect && instance_is_silent(instance))
-		memcpy(strchr(table.cells[2], ','), ",kept", sizeof ",kept");
+	/* Scripts that follow `resolve --watch` rely on these words, also during a drain. */
+	if (!instance->is_suspect && instance_has_silent_check(instance)) {
+		free(table.cells[2]);
+		table.cells[2] =
+			must_format("%s,%s", synod_health_name(instance_true_health(instance)),
+		                    instance_is_silent(instance) ? "kept" : "silent");
+	}
 	for (size_t i = 0; i < table.cell_count; i++) {
 		if (i > 0)
 			putchar(' ');

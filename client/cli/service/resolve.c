@@ -14,6 +14,7 @@
 #include "client/cli/util/units.h"
 #include "client/json/instance.h"
 #include "client/record/check_result.h"
+#include "client/record/service_tally.h"
 
 #define HEAR_MS       30000
 #define LOOK_MS       1000
@@ -131,7 +132,10 @@ static char *
 census(const struct lookup *lookup, const struct synod_resolver_status *status)
 {
 	struct synod_instances *all = NULL;
-	size_t health[SYNOD_DRAINING + 1] = {0};
+	enum {
+		SILENT = SYNOD_DRAINING + 1
+	};
+	size_t health[SILENT + 1] = {0};
 	char *text = NULL;
 	const char *comma = "";
 	size_t size;
@@ -140,13 +144,17 @@ census(const struct lookup *lookup, const struct synod_resolver_status *status)
 	if (synod_resolver_list(lookup->resolver, NULL, &all) != SYNOD_OK)
 		must(NULL);
 	for (size_t i = 0; i < all->count; i++)
-		health[instance_true_health(all->instances[i])]++;
+		if (instance_shows_silent(all->instances[i]))
+			health[SILENT]++;
+		else
+			health[instance_true_health(all->instances[i])]++;
 	synod_instances_free(all);
 	out = must(open_memstream(&text, &size));
-	for (size_t i = 0; i <= SYNOD_DRAINING; i++) {
+	for (size_t i = 0; i <= SILENT; i++) {
 		if (health[i] == 0)
 			continue;
-		fprintf(out, "%s%zu %s", comma, health[i], synod_health_name((enum synod_health)i));
+		fprintf(out, "%s%zu %s", comma, health[i],
+		        i == SILENT ? "silent" : synod_health_name((enum synod_health)i));
 		comma = ", ";
 	}
 	if (status->malformed > 0)

@@ -229,7 +229,7 @@ urgency_of(const struct host_page *page, const struct host *host)
 	const char *state = host_state_name(host);
 
 	for (size_t i = 0; i < host->instance_count && strcmp(state, "passing") == 0; i++)
-		if (instance_state_of(entry_of(page, host->instances[i])) <= INSTANCE_WARNING)
+		if (instance_urgency_of(entry_of(page, host->instances[i])) <= INSTANCE_WARNING)
 			return "failing";
 	return state;
 }
@@ -298,7 +298,7 @@ collect_instances(struct catalog_document *document)
 		for (size_t i = 0; i < host->instance_count; i++) {
 			const struct catalog_instance *entry = entry_of(page, host->instances[i]);
 
-			if (instance_state_of(entry) == state &&
+			if (instance_urgency_of(entry) == state &&
 			    inventory_query_matches(&page->query, entry->service, entry))
 				add_match(page, entry);
 		}

@@ -20,6 +20,13 @@ instance_state_of(const struct catalog_instance *entry)
 	return instance_classify(is_instance ? &entry->instance : NULL);
 }
 
+enum instance_state
+instance_urgency_of(const struct catalog_instance *entry)
+{
+	return instance_shows_silent(&entry->instance) ? INSTANCE_SUSPECT
+	                                               : instance_state_of(entry);
+}
+
 bool
 instance_states_parse(const char *text, unsigned *states)
 {

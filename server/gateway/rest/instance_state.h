@@ -8,6 +8,9 @@
 
 enum instance_state instance_state_of(const struct catalog_instance *entry);
 
+/* Return the state by which ENTRY is sorted: every silent record ranks as a suspect. */
+enum instance_state instance_urgency_of(const struct catalog_instance *entry);
+
 /* Parse comma-separated names of states into a set of bits.  Return false for another word. */
 bool instance_states_parse(const char *text, unsigned *states);
 

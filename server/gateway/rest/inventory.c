@@ -92,7 +92,7 @@ add_to_summary(void *context, const struct catalog_instance *entry)
 {
 	struct summary *summary = context;
 	const struct inventory *inventory = summary->inventory;
-	enum instance_state state = instance_state_of(entry);
+	enum instance_state state = instance_urgency_of(entry);
 
 	if (!catalog_permits_instance(inventory->grant, ACCESS_READ, entry))
 		return true;
@@ -261,7 +261,7 @@ collect_record(void *context, const struct catalog_instance *entry)
 
 	if (catalog_permits_instance(inventory->grant, ACCESS_READ, entry) &&
 	    inventory_query_matches(&inventory->query, "", entry))
-		add_match(inventory, entry, instance_state_of(entry));
+		add_match(inventory, entry, instance_urgency_of(entry));
 	return true;
 }
 

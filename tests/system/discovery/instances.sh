@@ -90,6 +90,13 @@ protection_is_shown() {
 	kill "$pid"
 	synod service remove guarded a
 	synod service show guarded | grep -x 'lookups omit the silent instances'
+	refuses 3 'there are 1 critical, 1 silent' resolve guarded
+	synod service drain guarded b
+	refuses 3 'there are 1 critical, 1 draining' resolve guarded
+	[ "$(synod services ls | awk '$1 == "guarded" { print $6, $7, $8 }')" = '1 1 0' ]
+	spawn drained resolve --watch --all guarded
+	until_true grep -q '^added  *b h:2 draining,silent ' "$out/drained"
+	kill "$pid"
 }
 
 # Removing a check revokes its lease, but not another lease whose id was written into the record.

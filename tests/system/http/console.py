@@ -266,6 +266,8 @@ def protection_says_what_lookups_return():
     ADMIN.ok("PUT", "/v1/tree/services/cut/live", record)
     browser.see("Lookups return only healthy instances", absent=("may be down",))
     picture("protection")
+    synod("service", "drain", "cut", "silent")
+    browser.see("1 draining", "Drained without a reason. (1 more reason)", absent=("1 silent",))
     ADMIN.ok("DELETE", "/v1/tree/services/cut?recurse")
 
 

@@ -77,7 +77,9 @@ def silent_instances_are_counted_and_keep_their_state():
     ask("admin", "PUT", "/v1/tree/services/cut/a?parents", json.dumps({**record, "checks": [check]}), 201)
     ask("admin", "PUT", "/v1/tree/services/cut/b", json.dumps(record), 201)
     cut = get("admin", "/v1/inventory/cut")
-    assert [(row["state"], row.get("silent")) for row in cut["records"]] == [("critical", True), ("critical", None)]
+    assert [(row["state"], row.get("silent")) for row in cut["records"]] == [("critical", None), ("critical", True)]
+    assert cut["service"]["worst"]["id"] == "b"
+    assert [row["id"] for row in get("admin", "/v1/hosts/10.0.0.1?search=cut")["records"]] == ["b", "a"]
     assert (cut["service"]["counts"]["critical"], cut["service"]["silent_counts"]["critical"]) == (2, 1)
     assert ids("cut?silent=true") == ["a"] and ids("cut?silent=false") == ["b"]
     get("admin", "/v1/inventory?silent=maybe", 400)

@@ -1,5 +1,5 @@
 // The states of services and instances, and the reasons for them.
-import { duration, number } from "../core/format.js";
+import { duration, number, plural } from "../core/format.js";
 import { joinPath, pageUrl } from "../core/paths.js";
 import { bar } from "./chart.js";
 import { badge, dim, excerpt, link, make, notice, text } from "./dom.js";
@@ -195,7 +195,7 @@ export function reasons(record) {
  */
 export function mainReason(record) {
   const [first, ...others] = reasons(record);
-  return [first, others.length > 0 && dim(` and ${others.length} more`)];
+  return [first, others.length > 0 && dim(` (${plural(others.length, "more reason")})`)];
 }
 
 /** @param {Service} service */
