@@ -519,7 +519,7 @@ tick(struct recorder *recorder)
 
 	stall_begin(&recorder->meter);
 	pthread_mutex_lock(&recorder->trim_mutex);
-	if (!recorder->is_trimming_paused || PLANTED(TRIMMED_DURING_REBUILD))
+	if (!recorder->is_trimming_paused)
 		trim(recorder);
 	recorder->is_whole = journal_is_whole(recorder->options.journal);
 	pthread_mutex_unlock(&recorder->trim_mutex);
@@ -676,7 +676,7 @@ recorder_keep_whole(struct recorder *recorder)
 
 	pthread_mutex_lock(&recorder->trim_mutex);
 	is_whole = recorder->is_whole;
-	recorder->is_trimming_paused = is_whole;
+	recorder->is_trimming_paused = is_whole && !PLANTED(TRIMMED_DURING_REBUILD);
 	pthread_mutex_unlock(&recorder->trim_mutex);
 	return is_whole;
 }
