@@ -271,6 +271,12 @@ executor_lease_guard(const struct executor *executor)
 	return executor->lease_guard;
 }
 
+uint64_t
+executor_generation(const struct executor *executor)
+{
+	return executor->generation;
+}
+
 bool
 executor_is_corrupt(const struct executor *executor)
 {

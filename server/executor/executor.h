@@ -218,6 +218,8 @@ void executor_install(struct executor *executor, const struct snapshot_facts *fa
 uint64_t executor_checkpointed(const struct executor *executor);
 /* Any thread: return true if the database is corrupt, but in use until a snapshot arrives. */
 bool executor_is_corrupt(const struct executor *executor);
+/* For its callbacks.  It rises before the database is closed: see struct rewound_item. */
+uint64_t executor_generation(const struct executor *executor);
 /* Any thread: the slot before which a crash loop has paused the executor, or 0. */
 uint64_t executor_paused_slot(const struct executor *executor);
 /* While the journal is damaged, the change history does not rely on it. */

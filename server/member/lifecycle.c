@@ -163,9 +163,11 @@ static enum repair_source
 repair_source(void *context)
 {
 	const struct member *member = context;
+	uint64_t next = executor_generation(member->executor) + 1;
 
 	if (!member->has_others)
-		return recorder_keep_whole(member->recorder) ? REPAIR_FROM_JOURNAL : REPAIR_NONE;
+		return recorder_keep_whole(member->recorder, next) ? REPAIR_FROM_JOURNAL
+		                                                   : REPAIR_NONE;
 	return recorder_is_whole(member->recorder) ? REPAIR_FROM_JOURNAL : REPAIR_FROM_PEER;
 }
 

@@ -269,7 +269,7 @@ on_rewound(struct member *member, struct rewound_item *item)
 	uint64_t before = member->applied;
 
 	member->applied = item->applied;
-	recorder_resume_trimming(member->recorder);
+	recorder_resume_trimming(member->recorder, item->generation);
 	feed_begin(member, item->generation);
 	checkpoints_forget(member, member->identity.self);
 	snapshots_on_rewound(member, before);

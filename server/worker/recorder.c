@@ -63,8 +63,8 @@ struct recorder {
 	struct actor_item tick_item;
 	_Atomic uint64_t journal_bytes;
 	atomic_bool is_whole;
-	pthread_mutex_t trim_mutex; /* held from a trim until is_whole reflects it */
-	atomic_bool is_trimming_paused;
+	pthread_mutex_t trim_mutex;              /* held from a trim until is_whole reflects it */
+	_Atomic(uint64_t) trims_from_generation; /* 0: trimming is not paused */
 	_Atomic uint64_t latency[LATENCY_BUCKETS];
 };
 
@@ -519,7 +519,7 @@ tick(struct recorder *recorder)
 
 	stall_begin(&recorder->meter);
 	pthread_mutex_lock(&recorder->trim_mutex);
-	if (!recorder->is_trimming_paused)
+	if (recorder->trims_from_generation == 0)
 		trim(recorder);
 	recorder->is_whole = journal_is_whole(recorder->options.journal);
 	pthread_mutex_unlock(&recorder->trim_mutex);
@@ -670,24 +670,27 @@ recorder_trim(struct recorder *recorder, uint64_t slot)
 }
 
 bool
-recorder_keep_whole(struct recorder *recorder)
+recorder_keep_whole(struct recorder *recorder, uint64_t generation)
 {
 	bool is_whole;
 
 	pthread_mutex_lock(&recorder->trim_mutex);
 	is_whole = recorder->is_whole;
-	recorder->is_trimming_paused = is_whole && !PLANTED(TRIMMED_DURING_REBUILD);
+	recorder->trims_from_generation =
+		is_whole && !PLANTED(TRIMMED_DURING_REBUILD) ? generation : 0;
 	pthread_mutex_unlock(&recorder->trim_mutex);
 	return is_whole;
 }
 
 void
-recorder_resume_trimming(struct recorder *recorder)
+recorder_resume_trimming(struct recorder *recorder, uint64_t generation)
 {
-	if (!recorder->is_trimming_paused)
+	uint64_t awaited = recorder->trims_from_generation;
+
+	if (awaited == 0 || generation < awaited)
 		return;
 	recorder->idle_slot = 0; /* that was a fact about the old database */
-	recorder->is_trimming_paused = false;
+	atomic_compare_exchange_strong(&recorder->trims_from_generation, &awaited, 0);
 }
 
 void

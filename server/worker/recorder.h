@@ -114,10 +114,11 @@ void recorder_free(struct recorder *recorder);
 void loaded_free(struct loaded_item *item);
 
 /* Return recorder_is_whole().  If that is true, pause trimming, so that the database can be rebuilt
- * from the journal.  Waits for a trim in progress, so the member actor must not call it. */
-bool recorder_keep_whole(struct recorder *recorder);
-/* Call on the member actor once the database has been reopened. */
-void recorder_resume_trimming(struct recorder *recorder);
+ * from the journal.  GENERATION is the executor's first with the new database.  Waits for a trim in
+ * progress, so the member actor must not call it. */
+bool recorder_keep_whole(struct recorder *recorder, uint64_t generation);
+/* Call on the member actor once the database has been reopened in GENERATION. */
+void recorder_resume_trimming(struct recorder *recorder, uint64_t generation);
 
 /* For status; any thread. */
 uint64_t recorder_journal_bytes(const struct recorder *recorder);

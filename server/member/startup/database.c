@@ -39,7 +39,7 @@ can_rebuild(struct member *member)
 	if (member->has_others)
 		return true;
 	if (member->recorder != NULL) /* the executor reopens the database */
-		return recorder_keep_whole(member->recorder);
+		return recorder_keep_whole(member->recorder, executor_generation(member->executor));
 	startup_path(&member->options, "journal", path);
 	return journal_begins_at_first(member->options.disk, path);
 }

@@ -816,16 +816,17 @@ a_journal_that_rebuilds_the_database_is_not_trimmed(void **state)
 
 	(void)state;
 	fill_segments(fixture);
-	assert_true(recorder_keep_whole(fixture->recorder));
+	assert_true(recorder_keep_whole(fixture->recorder, 2));
+	recorder_resume_trimming(fixture->recorder, 1); /* a late report of an earlier rollback */
 	recorder_trim(fixture->recorder, fixture->length); /* still about the old database */
 	tick_after(fixture, 10);
-	recorder_resume_trimming(fixture->recorder);
+	recorder_resume_trimming(fixture->recorder, 2);
 	tick_after(fixture, 10);
 	assert_int_equal(fixture->trimmed, 0);
 	recorder_trim(fixture->recorder, fixture->length);
 	tick_after(fixture, 10);
 	assert_true(fixture->trimmed > 0);
-	assert_false(recorder_keep_whole(fixture->recorder));
+	assert_false(recorder_keep_whole(fixture->recorder, 3));
 	fixture_free(fixture);
 }
 
