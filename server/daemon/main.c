@@ -18,6 +18,7 @@
 #include "server/base/log.h"
 #include "server/base/log_priority.h"
 #include "server/base/member_hosts.h"
+#include "server/base/memory_limit.h"
 #include "server/config/config.h"
 #include "server/daemon/changed_settings.h"
 #include "server/daemon/encryption.h"
@@ -40,6 +41,9 @@
 #include "shared/base/error.h"
 #include "shared/net/poller.h"
 #include "shared/net/transport_local.h"
+
+/* Of the memory that the process may use.  Below 1 GiB the page cache keeps its default size. */
+#define PAGE_CACHE_SHARE 32
 
 #ifndef SYNOD_RELEASE
 #define SYNOD_RELEASE "unknown"
@@ -205,6 +209,7 @@ fill_options(const struct config *config, struct member_options *options)
 				[LIMIT_SESSIONS] = config->limit_sessions,
 				[LIMIT_WATCHES] = config->limit_watches,
 			},
+		.page_cache_bytes = memory_limit_bytes("") / PAGE_CACHE_SHARE,
 		.segment_bytes = config->segment_bytes,
 		.journal_keep = config->journal_keep,
 		.space_reserve = config->space_reserve_bytes,

@@ -2,6 +2,7 @@
 #include "server/executor/executor.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "server/executor/internal.h"
 #include "server/executor/lease_guard.h"
@@ -15,6 +16,9 @@
 /* A network thread applies only batches that cost about as much as waking a thread.  One that uses
  * much CPU time is scheduled late on a busy host, which delays every connection. */
 #define OFFERED_BYTES_MAX 4096
+
+/* Larger values are stored apart from their nodes. */
+#define NODE_ROW_BYTES_MAX 1024
 
 struct install_item {
 	struct actor_item item;
@@ -40,6 +44,17 @@ publish_memory(const struct executor *executor)
 	tallies->held_history = usage.held_history_bytes;
 }
 
+/* The cache is for the rows of nodes.  The history would fill any size without a gain. */
+static void
+size_page_cache(struct executor *executor)
+{
+	if (executor->is_down || executor->has_failed)
+		return;
+	database_size_cache(executor->database,
+	                    MIN(namespace_nodes(executor->namespace) * NODE_ROW_BYTES_MAX,
+	                        executor->options.page_cache_bytes));
+}
+
 static void
 on_tick(struct executor *executor)
 {
@@ -54,6 +69,7 @@ on_tick(struct executor *executor)
 	crash_loop_tick(executor);
 	commit_reclaim_space(executor);
 	held_history_tick(executor);
+	size_page_cache(executor);
 	publish_memory(executor);
 	recover_scrub(executor);
 	backups_tick(&executor->backups, clock_now_ms(executor->options.clock));

@@ -170,6 +170,7 @@ struct executor_options {
 	struct ballot promised;      /* at the start */
 	unsigned commit_interval_ms; /* default 100 */
 	size_t watch_output_max;     /* default WATCH_OUTPUT_MAX */
+	uint64_t page_cache_bytes;   /* the limit for database_size_cache() */
 	uint64_t scrub_interval_ms;  /* default SCRUB_INTERVAL_MS */
 	uint64_t log_pages;          /* see copying.h */
 	struct crash_loop_options crash_loop;

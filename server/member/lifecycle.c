@@ -246,6 +246,7 @@ start_actors(struct member *member, struct opened *opened)
 		.promised = member->identity.promised,
 		.watch_output_max = options->watch_output_max,
 		.commit_interval_ms = COMMIT_INTERVAL_MS,
+		.page_cache_bytes = options->page_cache_bytes,
 		.scrub_interval_ms = options->scrub_interval_ms,
 		.log_pages = log_pages(options),
 		.crash_loop.program_id = options->program_id,

@@ -168,6 +168,7 @@ struct member_options {
 	unsigned expiry_grace_ms;   /* by at most this much */
 	uint64_t snapshot_lag;      /* a member that is further behind fetches a snapshot; default
 	                               SNAPSHOT_LAG */
+	uint64_t page_cache_bytes;  /* the limit for database_size_cache() */
 	uint64_t scrub_interval_ms; /* default SCRUB_INTERVAL_MS */
 	uint64_t log_pages;         /* of the database: see copying.h */
 };

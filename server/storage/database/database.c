@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -59,6 +60,7 @@ struct database {
 	char *vfs;
 	bool is_copied; /* by the caller, beside the work: see database_open_beside() */
 	uint64_t checked_ms;
+	uint64_t extra_cache_kib; /* beyond CACHE_KIB */
 	bool is_protected;
 	bool has_no_room; /* for making it so, or no time */
 	unsigned holders;
@@ -186,6 +188,23 @@ uint64_t
 database_free_bytes(const struct database *database)
 {
 	return free_bytes(database, NULL);
+}
+
+/* A commit may have to write the whole cache, so that stays well below the free disk space. */
+void
+database_size_cache(struct database *database, uint64_t bytes)
+{
+	uint64_t kib = bytes >> 10;
+	char sql[64];
+
+	if (kib > CACHE_KIB)
+		kib = MIN(kib, database_free_bytes(database) / 4 >> 10);
+	kib = MAX(kib - kib % CACHE_KIB, CACHE_KIB);
+	if (kib == CACHE_KIB + database->extra_cache_kib)
+		return;
+	snprintf(sql, sizeof sql, "PRAGMA cache_size=-%lu", (unsigned long)kib);
+	if (sqlite3_exec(database->handle, sql, NULL, NULL, NULL) == SQLITE_OK)
+		database->extra_cache_kib = kib - CACHE_KIB;
 }
 
 /* The log's file keeps its blocks when the log is reset, so it has room even on a full disk. */

@@ -85,6 +85,9 @@ bool database_is_log_oversized(const struct database *database);
  * space that is missing.  The open transaction keeps it from restarting, but closing removes it. */
 bool database_reopening_makes_room(const struct database *database);
 
+/* Let SQLite's page cache grow to about BYTES, or to its default size if that is more. */
+void database_size_cache(struct database *database, uint64_t bytes);
+
 /* More commits, even of nothing, would make the file shorter: see shrink.h. */
 bool database_is_shrinking(const struct database *database);
 /* IS_TIGHT: the disk is nearly full: commits give all back that is free in the file. */
