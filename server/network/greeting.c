@@ -203,7 +203,8 @@ greeting_read_number(const struct frame *frame, uint64_t *number)
 }
 
 static void
-write_pong(struct connection *connection, uint64_t number, const struct greeting_news *news)
+write_pong(struct connection *connection, uint64_t number, const struct greeting_news *news,
+           void (*write)(struct connection *connection, struct slice frames))
 {
 	struct buffer out = BUFFER_EMPTY;
 	size_t begin = frame_begin(&out, FRAME_PONG);
@@ -216,9 +217,8 @@ write_pong(struct connection *connection, uint64_t number, const struct greeting
 	}
 	frame_end(&out, begin);
 	if (!out.failed)
-		connection_write(connection, buffer_slice(&out));
+		write(connection, buffer_slice(&out));
 	buffer_fini(&out);
-	connection_flush(connection);
 }
 
 int
@@ -229,14 +229,15 @@ greeting_answer_ping(struct connection *connection, const struct frame *frame,
 
 	if (greeting_read_number(frame, &number) != SYNOD_OK)
 		return SYNOD_BAD_MESSAGE;
-	write_pong(connection, number, news);
+	write_pong(connection, number, news, connection_reply);
 	return SYNOD_OK;
 }
 
 void
 greeting_tell_news(struct connection *connection, const struct greeting_news *news)
 {
-	write_pong(connection, 0, news);
+	write_pong(connection, 0, news, connection_write);
+	connection_flush(connection);
 }
 
 void

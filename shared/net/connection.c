@@ -333,6 +333,9 @@ connection_on_item(struct actor_item *item, uint64_t now_ms)
 
 		if (!connection->is_closing)
 			read_frames(connection, connection->arrived, now_ms);
+		if (connection->has_replies)
+			connection_flush(connection);
+		connection->has_replies = false;
 		note_arrival(connection, now_ms);
 		if (connection->on_input != NULL && !connection->is_closing)
 			connection->on_input(connection, connection->arrived.size, now_ms);
@@ -372,6 +375,13 @@ void
 connection_write(struct connection *connection, struct slice frames)
 {
 	stream_write(connection->stream, frames);
+}
+
+void
+connection_reply(struct connection *connection, struct slice frames)
+{
+	connection_write(connection, frames);
+	connection->has_replies = true;
 }
 
 void

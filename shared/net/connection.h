@@ -57,6 +57,7 @@ struct connection {
 	struct slice arrived;   /* valid between on_data and stream_receive */
 	struct buffer partial;  /* the start of a frame that has not arrived whole */
 	size_t charged;         /* for `partial`: shared/net/budget.h */
+	bool has_replies;       /* to `arrived`, which are not flushed yet */
 	int close_error;        /* the stream's */
 	int refuse_error;       /* ours, if we refused */
 	const char *refuse_why; /* a static text, if it says more than the error */
@@ -98,6 +99,10 @@ void connection_write(struct connection *connection, struct slice frames);
 void connection_flush(struct connection *connection);
 /* Bytes that were written and that the system has not taken yet. */
 size_t connection_unsent(const struct connection *connection);
+
+/* (actor) In on_frame: write FRAMES.  The replies to all frames that arrived together leave
+ * together. */
+void connection_reply(struct connection *connection, struct slice frames);
 
 /* (actor) Send REFUSED with ERROR and TEXT (NULL: the error's own), let it arrive, and close. */
 void connection_refuse(struct connection *connection, int error, const char *text);

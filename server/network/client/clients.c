@@ -379,8 +379,7 @@ on_hello(struct entry *entry, const struct frame *frame)
 	greeting_append(&clients->scratch, HELLO_CLIENT, clients->options.identity, NULL,
 	                clients->options.software);
 	CHECK(!clients->scratch.failed);
-	connection_write(connection, buffer_slice(&clients->scratch));
-	connection_flush(connection);
+	connection_reply(connection, buffer_slice(&clients->scratch));
 	connection->is_up = true;
 	entry->client.upload.needs_padding = progress_needs_padding(hello.software);
 	/* The ZooKeeper filter measures its own input. */
