@@ -4,9 +4,11 @@
 #include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
-#define CHUNK_SIZE      4096
-#define CHUNK_SIZE_KEPT 65536
+#define FIRST_CHUNK_SIZE 512 /* most results are small */
+#define CHUNK_SIZE       4096
+#define CHUNK_SIZE_KEPT  65536
 
 struct arena_chunk {
 	struct arena_chunk *next;
@@ -18,7 +20,7 @@ struct arena_chunk {
 static struct arena_chunk *
 chunk_new(struct arena *arena, size_t needed)
 {
-	size_t size = needed > CHUNK_SIZE ? needed : CHUNK_SIZE;
+	size_t size = MAX(needed, arena->chunks != NULL ? CHUNK_SIZE : FIRST_CHUNK_SIZE);
 	struct arena_chunk *chunk = NULL;
 
 	if (size <= PTRDIFF_MAX - sizeof *chunk)

@@ -17,6 +17,7 @@
 #include "client/session/result.h"
 #include "client/session/trace.h"
 #include "shared/base/actor.h"
+#include "shared/base/hash_map.h"
 
 /* A thread that waits for one call. */
 struct waiter {
@@ -50,8 +51,9 @@ struct call {
 	unsigned timeout_ms;
 	uint64_t sent_us; /* the last time */
 	uint64_t deadline_us;
-	uint64_t at_least;    /* SYNOD_AT_LEAST; 0: what the handle has seen */
-	uint64_t xid;         /* while an answer is awaited, else 0 */
+	uint64_t at_least; /* SYNOD_AT_LEAST; 0: what the handle has seen */
+	uint64_t xid;      /* while an answer is awaited, else 0 */
+	struct hash_entry by_xid;
 	uint64_t seq;         /* once sent: of a write, or of the write after an ordered read */
 	uint64_t unknown_seq; /* the session's, when the call was made */
 	struct buffer body;   /* one packed element */

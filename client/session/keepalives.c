@@ -47,6 +47,7 @@ send_keepalive(struct session *session)
 	leases_pack(&session->leases, number, session->now_us, output);
 	frame_end(output, begin);
 	session->keepalive_sent_us[number % KEEPALIVES_REMEMBERED] = session->now_us;
+	uplink_set_waiting(&session->uplink, true, session->now_us);
 	if (!session->is_attached)
 		return;
 	if (session->keepalive_unanswered_us == 0)

@@ -573,7 +573,6 @@ life_on_unreachable(struct session *session)
 void
 life_on_time(struct session *session)
 {
-	keepalives_on_time(session);
 	if (session->now_us >= session->learn_us)
 		life_ask_members(session);
 	probe(session);

@@ -280,7 +280,7 @@ drain(struct session *session)
 	if (move->state == MOVE_READY)
 		move->held_us = session->now_us;
 	move->state = MOVE_DRAINING;
-	if (session->awaited_count > 0 && !PLANTED(MOVE_WITHOUT_DRAINING))
+	if (session->awaited.count > 0 && !PLANTED(MOVE_WITHOUT_DRAINING))
 		return;
 	if (is_receiving_state(session))
 		move->state = MOVE_READY;

@@ -90,7 +90,7 @@ explain(struct session *session, struct synod_state_info *info, char *why, size_
 	} else if (info->state == SYNOD_SUSPENDED) {
 		info->error = uplink->error;
 		if (info->member != NULL)
-			snprintf(why, size, "%s", uplink->problems[session->member_index]);
+			snprintf(why, size, "%s", uplink_problem(uplink, session->member_index));
 		else
 			uplink_describe(uplink, why, size);
 	}

@@ -45,15 +45,12 @@ is_our_own(const struct session *session, const struct call *call)
 static void
 await(struct session *session, struct call *call)
 {
-	do
-		session->last_xid++;
-	while (session->awaited[session->last_xid % AWAITED_SLOTS] != NULL);
-	call->xid = session->last_xid;
-	session->awaited[call->xid % AWAITED_SLOTS] = call;
-	if (session->awaited_count++ == 0)
+	call->xid = ++session->last_xid;
+	hash_map_insert(&session->awaited, &call->by_xid, call->xid);
+	if (session->awaited.count == 1)
 		session->progress_us = session->now_us;
 	session->awaited_bytes += call->body.size;
-	meter_set(&session->meter.awaited, session->awaited_count);
+	meter_set(&session->meter.awaited, session->awaited.count);
 }
 
 void
@@ -61,10 +58,9 @@ requests_unawait(struct session *session, struct call *call)
 {
 	if (call->xid == 0)
 		return;
-	session->awaited[call->xid % AWAITED_SLOTS] = NULL;
-	session->awaited_count--;
+	hash_map_remove(&session->awaited, &call->by_xid);
 	session->awaited_bytes -= call->body.size;
-	meter_set(&session->meter.awaited, session->awaited_count);
+	meter_set(&session->meter.awaited, session->awaited.count);
 	call->xid = 0;
 }
 
@@ -150,7 +146,7 @@ requests_fail_writes(struct session *session, bool was_sent, int error, const ch
 bool
 requests_can_send(const struct session *session)
 {
-	return session->uplink.state == UPLINK_UP && session->awaited_count < AWAITED_MAX &&
+	return session->uplink.state == UPLINK_UP && session->awaited.count < AWAITED_MAX &&
 	       session->awaited_bytes < AWAITED_BYTES_MAX && !move_holds_requests(&session->move);
 }
 
@@ -570,8 +566,8 @@ requests_on_response(struct session *session, const struct frame *frame)
 
 	if (response_decode(frame->body, &response) != SYNOD_OK)
 		return SYNOD_BAD_MESSAGE;
-	call = session->awaited[response.xid % AWAITED_SLOTS];
-	if (call == NULL || call->xid != response.xid)
+	call = HASH_ITEM(hash_map_find(&session->awaited, response.xid), struct call, by_xid);
+	if (call == NULL)
 		return SYNOD_OK; /* its caller has given up */
 	requests_unawait(session, call);
 	meter_round_trip(&session->meter, session->now_us - call->sent_us);
@@ -715,7 +711,7 @@ stalled_us(const struct session *session)
 static void
 check_progress(struct session *session)
 {
-	if (session->uplink.state != UPLINK_UP || session->awaited_count == 0 ||
+	if (session->uplink.state != UPLINK_UP || session->awaited.count == 0 ||
 	    session->now_us < stalled_us(session))
 		return;
 	session->progress_us = session->now_us;
@@ -854,7 +850,7 @@ requests_next_us(const struct session *session)
 	for (unsigned i = 0; i < BACKLOG_COUNT; i++)
 		if (session->backlogs[i].retry_us != 0 && session->backlogs[i].retry_us < next_us)
 			next_us = session->backlogs[i].retry_us;
-	if (session->uplink.state == UPLINK_UP && session->awaited_count > 0 &&
+	if (session->uplink.state == UPLINK_UP && session->awaited.count > 0 &&
 	    stalled_us(session) < next_us)
 		next_us = stalled_us(session);
 	return next_us;
@@ -873,4 +869,5 @@ void
 requests_fini(struct session *session)
 {
 	outcome_free(session->scratch);
+	hash_map_fini(&session->awaited);
 }

@@ -106,7 +106,7 @@ on_failure(void *owner, unsigned index, bool was_up, bool is_news)
 
 	session_log(session, was_up || is_news ? SYNOD_LOG_INFO : SYNOD_LOG_DEBUG, "%s %s: %s",
 	            was_up ? "disconnected from" : "cannot connect to",
-	            endpoints_at(session->options.endpoints, index), uplink->problems[index]);
+	            endpoints_at(session->options.endpoints, index), uplink_problem(uplink, index));
 	if (!was_up && uplink->state != UPLINK_UP)
 		life_on_unreachable(session);
 }
@@ -194,6 +194,7 @@ on_tick(struct session *session)
 	session->timer_us = UINT64_MAX;
 	if (session->is_stopped)
 		return;
+	keepalives_on_time(session); /* first, because a keepalive makes a PING unnecessary */
 	uplink_on_time(&session->uplink, session->now_us);
 	requests_on_time(session);
 	renewals_on_time(session);
@@ -334,7 +335,7 @@ on_idle(void *owner)
 	uplink->is_listening = atomic_load(&session->watches.count) > 0 ||
 	                       session->watches.one_shots.by_path.count > 0;
 	set_expiry(session);
-	uplink_set_waiting(uplink, session->awaited_count > 0 || keepalives_are_awaited(session),
+	uplink_set_waiting(uplink, session->awaited.count > 0 || keepalives_are_awaited(session),
 	                   session->now_us);
 	uplink_flush(uplink, session->now_us);
 	trouble_look(session);

@@ -41,7 +41,6 @@
 /* Answers awaited at a time, and the bytes of their requests: within what a member grants to one
  * connection. */
 #define AWAITED_MAX       SESSION_WINDOW
-#define AWAITED_SLOTS     2048 /* a power of two, so that a free one is always near */
 #define AWAITED_BYTES_MAX (8u << 20)
 
 enum backlog_kind {
@@ -140,8 +139,7 @@ struct session {
 
 	/* Requests. */
 	struct backlog backlogs[BACKLOG_COUNT];
-	struct call *awaited[AWAITED_SLOTS]; /* by xid modulo AWAITED_SLOTS */
-	unsigned awaited_count;
+	struct hash_map awaited; /* calls; their xids are consecutive, so they serve as hashes */
 	size_t awaited_bytes;
 	uint64_t last_xid;
 	uint64_t earliest_deadline_us; /* no call's deadline is before it */

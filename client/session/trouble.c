@@ -109,7 +109,7 @@ error_of_member(const struct session *session)
 	}
 	if (session->uplink.away_ms >= TROUBLE_AFTER_MS)
 		return SYNOD_RETRY;
-	if (session->awaited_count > 0 && is_long_ago(session, waiting_since_us(session)))
+	if (session->awaited.count > 0 && is_long_ago(session, waiting_since_us(session)))
 		return SYNOD_TIMEOUT;
 	return SYNOD_OK;
 }
@@ -165,7 +165,7 @@ trouble_next_us(const struct session *session)
 {
 	uint64_t due_us = waiting_since_us(session) + TROUBLE_AFTER_MS * UINT64_C(1000);
 
-	if (session->uplink.state != UPLINK_UP || session->awaited_count == 0 ||
+	if (session->uplink.state != UPLINK_UP || session->awaited.count == 0 ||
 	    due_us <= session->now_us)
 		return UINT64_MAX;
 	return due_us;

@@ -1,7 +1,7 @@
 /* The uplink: its current connection, and the record of failures. */
 #include "client/session/uplink.h"
 
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/session/uplink_internal.h"
@@ -24,6 +24,19 @@ uplink_is_mismatch(int error)
 	       error == SYNOD_UNTRUSTED || error == SYNOD_WRONG_LOGIN;
 }
 
+const char *
+uplink_problem(const struct uplink *uplink, unsigned index)
+{
+	return uplink->problems[index] != NULL ? uplink->problems[index] : "";
+}
+
+void
+uplink_forget_problem(struct uplink *uplink, unsigned index)
+{
+	free(uplink->problems[index]);
+	uplink->problems[index] = NULL;
+}
+
 static void
 remember_problem(struct uplink *uplink, unsigned index, int error, const char *why)
 {
@@ -32,7 +45,8 @@ remember_problem(struct uplink *uplink, unsigned index, int error, const char *w
 
 	uplink->error = error;
 	uplink->is_revoked = error == SYNOD_UNTRUSTED && strstr(why, TLS_OWN_IS_REVOKED) != NULL;
-	snprintf(uplink->problems[index], UPLINK_WHY_MAX, "%s", why);
+	uplink_forget_problem(uplink, index);
+	uplink->problems[index] = strndup(why, UPLINK_WHY_MAX - 1);
 	if (error == SYNOD_WRONG_LOGIN || uplink->is_revoked ||
 	    (uplink_is_mismatch(error) && is_sampled))
 		uplink->mismatches |= route_bit(index);
@@ -75,7 +89,7 @@ double_timeouts(struct uplink *uplink)
 void
 uplink_note_problem(struct uplink *uplink, unsigned index, bool was_up, int error, const char *why)
 {
-	bool is_new = strncmp(uplink->problems[index], why, UPLINK_WHY_MAX - 1) != 0;
+	bool is_new = strncmp(uplink_problem(uplink, index), why, UPLINK_WHY_MAX - 1) != 0;
 
 	remember_problem(uplink, index, error, why);
 	uplink->failures++;
@@ -166,7 +180,7 @@ uplink_on_renewed(struct uplink *uplink, uint64_t changed)
 		uplink_note_address(uplink, clock_now_us(uplink->clock));
 	for (unsigned i = 0; i < ENDPOINTS_MAX; i++)
 		if ((changed & UINT64_C(1) << i) != 0)
-			uplink->problems[i][0] = '\0';
+			uplink_forget_problem(uplink, i);
 }
 
 void
@@ -203,7 +217,7 @@ uplink_describe(const struct uplink *uplink, char *text, size_t size)
 
 	for (unsigned i = 0; i < count; i++)
 		problems[i] = (struct endpoint_problem){endpoints_at(uplink->endpoints, i),
-		                                        uplink->problems[i]};
+		                                        uplink_problem(uplink, i)};
 	endpoints_describe(problems, count, text, size);
 }
 
@@ -326,4 +340,6 @@ uplink_fini(struct uplink *uplink)
 {
 	buffer_fini(&uplink->output);
 	logins_fini(&uplink->logins);
+	for (unsigned i = 0; i < ENDPOINTS_MAX; i++)
+		uplink_forget_problem(uplink, i);
 }

@@ -167,9 +167,8 @@ struct uplink {
 	bool knows_cluster;
 	bool is_bound; /* the owner has results from that ensemble */
 	uint8_t cluster_id[CLUSTER_ID_SIZE];
-	int error; /* why the last attempt failed; SYNOD_OK: none has */
-	/* The last failure of each endpoint since it was last up, or "". */
-	char problems[ENDPOINTS_MAX][UPLINK_WHY_MAX];
+	int error;                     /* why the last attempt failed; SYNOD_OK: none has */
+	char *problems[ENDPOINTS_MAX]; /* see uplink_problem(); NULL: none */
 	uint64_t mismatches; /* bit i: endpoint i failed for a reason that retrying cannot fix */
 };
 
@@ -235,6 +234,9 @@ void uplink_adopt(struct uplink *uplink, struct connection *connection, unsigned
 void uplink_write_hello(struct buffer *out);
 
 void uplink_flush(struct uplink *uplink, uint64_t now_us);
+
+/* Return the last failure of endpoint INDEX since it was last up, or "". */
+const char *uplink_problem(const struct uplink *uplink, unsigned index);
 
 /* What is wrong with which endpoints, "HOST:PORT, HOST:PORT: connection refused; HOST:PORT: ...";
  * empty: nothing that is known. */

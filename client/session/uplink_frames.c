@@ -104,7 +104,7 @@ uplink_go_up(struct uplink *uplink, uint64_t now_us)
 	logins_on_accepted(&uplink->logins);
 	uplink->wrong_logins = 0;
 	uplink->is_revoked = false;
-	uplink->problems[uplink->index][0] = '\0';
+	uplink_forget_problem(uplink, uplink->index);
 	uplink->state = UPLINK_UP;
 	uplink->connection->is_up = true;
 	uplink->up_since_us = now_us;

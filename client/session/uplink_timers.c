@@ -143,7 +143,7 @@ regular_ping_us(const struct uplink *uplink)
 {
 	if (pings_regularly(uplink))
 		return uplink->next_ping_us;
-	if (!uplink->is_listening || PLANTED(QUIET_WATCHER_STAYS))
+	if (!uplink->is_listening || uplink->output.size > 0 || PLANTED(QUIET_WATCHER_STAYS))
 		return UINT64_MAX;
 	return uplink->sent_us + UPLINK_QUIET_MS * UINT64_C(1000);
 }

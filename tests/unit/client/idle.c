@@ -69,6 +69,25 @@ a_watcher_with_a_session_sends_only_keepalives(void **state)
 }
 
 static void
+a_late_keepalive_needs_no_ping(void **state)
+{
+	struct session *session;
+	uint64_t before;
+
+	(void)state;
+	open_watcher(LEVEL_NEWEST, true);
+	session = setting->synod->session;
+	fake_world_run_for(setting->world, 1000);
+	before = session->uplink.ping_number;
+	fake_world_remove_actor(setting->world, session->actor);
+	fake_world_run_for(setting->world, UPLINK_QUIET_MS);
+	fake_world_add_actor(setting->world, session->actor);
+	fake_world_run_for(setting->world, 100);
+	assert_int_equal(fake_member_keepalives(setting->members[0]), 2);
+	assert_int_equal(session->uplink.ping_number, before);
+}
+
+static void
 a_watcher_without_a_session_pings_a_quiet_member(void **state)
 {
 	(void)state;
@@ -147,6 +166,7 @@ main(void)
 #define TEST(name) cmocka_unit_test_teardown(name, tear_down)
 	const struct CMUnitTest tests[] = {
 		TEST(a_watcher_with_a_session_sends_only_keepalives),
+		TEST(a_late_keepalive_needs_no_ping),
 		TEST(a_watcher_without_a_session_pings_a_quiet_member),
 		TEST(a_watcher_without_a_session_pings_a_member_that_keeps_sending),
 		TEST(a_watcher_pings_a_released_member_every_two_seconds),
