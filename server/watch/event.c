@@ -95,6 +95,8 @@ write_frame(struct watches *watches, struct subscriber *subscriber, const struct
 {
 	if (admission_end(subscriber->admission) && !PLANTED(WATCH_OUTLIVES_LOGIN))
 		return;
+	if (frame->size >= FLUSH_AT_ONCE_BYTES) /* behind a delayed frame, it would be copied */
+		connection_flush(subscriber->connection);
 	connection_write(subscriber->connection, buffer_slice(frame));
 	subscriber->unlooked_size += (uint32_t)frame->size;
 	if (frame->size >= FLUSH_AT_ONCE_BYTES)
@@ -135,7 +137,7 @@ event_mark(struct watches *watches, struct subscriber *subscriber, uint64_t revi
 {
 	encode_event(&watches->scratch, NULL, EVENT_MARK, revision, false, (struct slice){0}, 0,
 	             false);
-	write_frame(watches, subscriber, &watches->scratch, false);
+	write_frame(watches, subscriber, &watches->scratch, true);
 }
 
 /* ---- changes ---- */

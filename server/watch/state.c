@@ -4,6 +4,7 @@
 #include "server/watch/node_acls.h"
 #include "server/watch/table.h"
 #include "shared/base/check.h"
+#include "shared/base/deadlines.h"
 #include "shared/base/error.h"
 #include "shared/net/budget.h"
 
@@ -125,6 +126,34 @@ begin_piece(struct state *state)
 	buffer_append(&state->pieces, &state->piece, sizeof state->piece);
 }
 
+/*
+ * Send the complete pieces that the connection takes at once, so that the client decodes them while
+ * the rest is read.  The response waits behind them, so a large piece or a slow client ends this.
+ */
+static void
+send_early(struct watches *watches, struct watch *watch)
+{
+	struct state *state = &watches->state;
+	struct connection *connection = watch->subscriber->connection;
+	struct spool ready = {.memory = state->pieces, .size_bytes = state->pieces.size};
+	struct slice items;
+	uint32_t count;
+
+	if (state->piece.size_bytes > 2 * state->piece_bytes || ready.size_bytes >= EVENT_SIZE_MAX)
+		watch->takes_early_state = false;
+	if (!watch->takes_early_state || state->size_bytes <= state->at_once_bytes)
+		return;
+	while (spool_has_more(&ready) && connection_unsent(connection) < state->piece_bytes &&
+	       transfer_queue_admits(watches->transfers, connection, state->piece_bytes)) {
+		CHECK(spool_read(&ready, NULL, &items, &count) == SYNOD_OK);
+		event_write(watches, watch, EVENT_STATE, state->revision, true, items, count,
+		            false);
+		transfer_queue_note_write(watches->transfers, connection, items.size);
+	}
+	state->pieces.size -= ready.read_bytes;
+	memmove(state->pieces.bytes, state->pieces.bytes + ready.read_bytes, state->pieces.size);
+}
+
 /* Only a file can take a state beyond WATCH_STATE_SIZE_MAX, and it is written in large steps. */
 static bool
 end_piece(struct state *state, bool is_last)
@@ -133,6 +162,8 @@ end_piece(struct state *state, bool is_last)
 
 	CHECK(!state->pieces.failed);
 	memcpy(state->pieces.bytes + state->piece_at, &state->piece, sizeof state->piece);
+	if (!is_last)
+		send_early(CONTAINER_OF(state, struct watches, state), state->watch);
 	if (!state->needs_file || (!is_last && state->pieces.size < EVENT_SIZE_MAX))
 		return true;
 	error = spool_write(&state->spools, &state->watch->spool, buffer_slice(&state->pieces));
@@ -158,7 +189,7 @@ add_item(struct state *state, const struct state_item *item, size_t size)
 		return false;
 	}
 	if ((state->piece.size_bytes >= state->piece_bytes &&
-	     state->size_bytes > state->at_once_bytes) ||
+	     (state->size_bytes > state->at_once_bytes || state->watch->takes_early_state)) ||
 	    (state->piece.count > 0 && state->piece.size_bytes + size > EVENT_SIZE_MAX)) {
 		if (!end_piece(state, false))
 			return false;
@@ -242,6 +273,7 @@ state_gather(struct watches *watches, struct namespace *namespace, struct watch 
 		failure = namespace_acl_fault(namespace);
 	if (failure == SYNOD_OK && state->refusal == SYNOD_OK)
 		end_piece(state, true);
+	watch->takes_early_state = false;
 	state->tick_bytes += state->size_bytes;
 	if (state->tick_bytes >= TICK_BYTES_MAX)
 		state->pause_ticks = PAUSE_TICKS;

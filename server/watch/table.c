@@ -192,6 +192,8 @@ watch_table_add(struct watch_table *table, struct subscriber *subscriber,
 	watch->scope = request->scope;
 	watch->with_data = (request->flags & WATCH_WITH_DATA) != 0;
 	watch->with_acl_changes = (request->flags & WATCH_WITH_ACL_CHANGES) != 0;
+	watch->takes_early_state =
+		(request->flags & WATCH_INITIAL) != 0 && (request->flags & WATCH_EARLY_STATE) != 0;
 	watch->is_of_locks = (request->flags & WATCH_LOCKS) != 0;
 	if (watch->is_of_locks)
 		subscriber->lock_watch = watch;

@@ -49,10 +49,11 @@ struct watch {
 	bool with_acl_changes;
 	bool was_withheld; /* node ACLs have hidden something since it last received the state */
 	bool bypasses_acls;
-	bool is_of_contender; /* of its user: the lock permission suffices */
-	bool is_of_locks;     /* WATCH_LOCKS */
-	bool is_paid_for;     /* it counts against the limit of watches */
-	bool owes_rest;       /* its last event said that more of the revision follows */
+	bool is_of_contender;   /* of its user: the lock permission suffices */
+	bool takes_early_state; /* WATCH_EARLY_STATE, until its first state has been read */
+	bool is_of_locks;       /* WATCH_LOCKS */
+	bool is_paid_for;       /* it counts against the limit of watches */
+	bool owes_rest;         /* its last event said that more of the revision follows */
 	/* Changes that its user might not know of: of nodes that the ensemble uses itself, and of
 	 * others at or below a place (NULL: none). */
 	bool has_missed_reserved;

@@ -556,7 +556,8 @@ is_due(const struct watches *watches, const struct subscriber *subscriber)
 	return watches->now_ms >= subscriber->marked_ms + WATCH_MARK_MS;
 }
 
-/* A part of all connections in each tick, so that a thousand marks do not leave at once. */
+/* A part of all connections in each tick, so that a thousand marks do not leave at once.  A mark
+ * leaves with the connection's next frame, usually ALIVE, or else at the next visit. */
 static void
 send_marks(struct watches *watches)
 {
@@ -574,6 +575,7 @@ send_marks(struct watches *watches)
 
 		watches->mark_next = subscriber->next;
 		subscriber_check_identities(watches, subscriber);
+		connection_flush(subscriber->connection);
 		if (!is_due(watches, subscriber))
 			continue;
 		event_mark(watches, subscriber, watches->told);

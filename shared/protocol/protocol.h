@@ -454,7 +454,8 @@ enum watch_flags {
 	WATCH_WITH_DATA = 1 << 1,
 	WATCH_WITH_ACL_CHANGES = 1 << 2,
 	WATCH_LOCKS = 1 << 3, /* alone, with WATCH_OWNED: follow the contenders of the session */
-	WATCH_FLAGS_KNOWN = (1 << 4) - 1,
+	WATCH_EARLY_STATE = 1 << 4, /* pieces of the initial state may precede the response */
+	WATCH_FLAGS_KNOWN = (1 << 5) - 1,
 };
 
 enum event_kind {

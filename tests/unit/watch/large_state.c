@@ -126,6 +126,64 @@ holds_response(uint64_t revision)
 	return watches_must_hold(hall.watches, &pending, revision);
 }
 
+/* The nodes begin with COUNT small ones.  Returns the bytes that precede the response. */
+static size_t
+watch_with_small_nodes(unsigned count, uint32_t flags, int error)
+{
+	char path[16];
+
+	for (unsigned i = 0; i < count; i++) {
+		snprintf(path, sizeof path, "/a/-%03u", i);
+		hall_put_bytes(&hall, path, 10000);
+	}
+	assert_int_equal(watch_from(&hall, &reader, 1, "/a", WATCH_SUBTREE,
+	                            WATCH_INITIAL | WATCH_WITH_DATA | flags, 0),
+	                 error);
+	return reader.sink.sent.size + reader.sink.written.size;
+}
+
+static void
+assert_one_whole_state(unsigned small_count)
+{
+	receive_all();
+	assert_int_equal(received.complete_states, 1);
+	assert_int_equal(received.nodes, 1 + small_count + NODE_COUNT);
+}
+
+static void
+small_pieces_are_sent_while_the_state_is_read(void **state)
+{
+	(void)state;
+	reader.sink.is_stuck = false;
+	assert_in_range(watch_with_small_nodes(300, WATCH_EARLY_STATE, SYNOD_OK), 2900000, 3100000);
+	assert_one_whole_state(300);
+}
+
+static void
+a_slow_client_gets_one_early_piece(void **state)
+{
+	(void)state;
+	assert_in_range(watch_with_small_nodes(300, WATCH_EARLY_STATE, SYNOD_OK), 1, 80000);
+	assert_one_whole_state(300);
+}
+
+static void
+no_piece_is_early_without_the_flag(void **state)
+{
+	(void)state;
+	assert_int_equal(watch_with_small_nodes(300, 0, SYNOD_OK), 0);
+}
+
+static void
+a_refusal_can_follow_early_pieces(void **state)
+{
+	(void)state;
+	memory_disk_set_capacity(disk, SPOOLS_FREE_BYTES_MIN);
+	assert_true(watch_with_small_nodes(100, WATCH_EARLY_STATE, SYNOD_TOO_LARGE) > 0);
+	receive_all();
+	assert_int_equal(received.complete_states, 0);
+}
+
 static void
 a_large_event_does_not_wait_for_the_flusher(void **state)
 {
@@ -378,6 +436,10 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+		TEST(small_pieces_are_sent_while_the_state_is_read),
+		TEST(a_slow_client_gets_one_early_piece),
+		TEST(no_piece_is_early_without_the_flag),
+		TEST(a_refusal_can_follow_early_pieces),
 		TEST(a_large_event_does_not_wait_for_the_flusher),
 		TEST(a_spooled_state_shows_one_revision_and_precedes_later_changes),
 		TEST(the_watch_is_live_after_the_last_part),

@@ -602,6 +602,9 @@ marks_say_what_has_been_told_and_never_more(void **state)
 		hall_put_bytes(&hall, "/a", 100000);
 	hall_tick(&hall, 1);
 	hear_all(&hall, &quiet);
+	assert_int_equal(quiet.mark_count, 0); /* it waits for another frame, or the next visit */
+	connection_flush(quiet.sink.connection);
+	hear_all(&hall, &quiet);
 	assert_int_equal(quiet.mark_count, 1);
 	assert_int_equal(quiet.marked, hall.fixture.slot);
 	hear_all(&hall, &slow);
@@ -616,6 +619,7 @@ marks_say_what_has_been_told_and_never_more(void **state)
 	hear_all(&hall, &slow);
 	hall_put(&hall, "/a", "x");
 	hall_tick(&hall, WATCH_MARK_MS);
+	hall_tick(&hall, 1);
 	assert_all_told(&hall, &slow);
 	assert_int_equal(slow.marked, hall.fixture.slot);
 	hear_all(&hall, &quiet);
@@ -640,10 +644,12 @@ a_watch_of_a_past_without_anything_for_it_gets_a_mark(void **state)
 	watch_from(&hall, &onlooker, 1, "/other", WATCH_NODE, 0, 1);
 	hall_settle(&hall);
 	hall_tick(&hall, WATCH_MARK_MS);
+	hall_tick(&hall, 1);
 	hear_all(&hall, &onlooker);
 	assert_int_equal(onlooker.mark_count, 1);
 	assert_int_equal(onlooker.marked, hall.fixture.slot);
 	hall_tick(&hall, WATCH_MARK_MS);
+	hall_tick(&hall, 1);
 	hear_all(&hall, &onlooker);
 	assert_int_equal(onlooker.mark_count, 1);
 	onlooker_go(&hall, &onlooker);

@@ -485,6 +485,7 @@ watch_from(struct hall *hall, struct onlooker *onlooker, uint64_t number, const 
 	uint64_t revision, first;
 	struct cursor cursor;
 
+	connection_flush(pending.connection); /* a delayed mark precedes the response */
 	hear_all(hall, onlooker);
 	watch_request_encode(&body, &request);
 	pending.body = body.bytes;
