@@ -38,7 +38,6 @@ type Client struct {
 	cancel    context.CancelFunc
 	workers   sync.WaitGroup
 	names     *nameTable
-	wake      signal // of runTimers
 	callbacks goroutineSet
 	logs      callbackQueue
 
@@ -57,6 +56,7 @@ type Client struct {
 	isHolder   bool  // it has had a hold or a lease
 	conn       *conn // nil while disconnected
 	route      route
+	wake       alarm         // of runTimers
 	late       time.Duration // the recent lateness of the timers
 	namesAge   stopwatch     // since the members' names were resolved
 	refusal    error         // of the login, while it is refused
@@ -107,7 +107,7 @@ func NewClient(config Config) (*Client, error) {
 
 func newClient(settings *settings) *Client {
 	c := &Client{
-		settings: settings, uptime: uptime, wake: newSignal(), route: newRoute(settings.Endpoints),
+		settings: settings, uptime: uptime, route: newRoute(settings.Endpoints),
 		leases: set[*owner]{}, holds: set[*hold]{}, streams: set[*stream]{}, locks: set[*Lock]{},
 		leasesByID: map[uint64][]*owner{}, turns: map[string]*turn{}, registered: map[string]*Registration{},
 		listeners: set[*statusListener]{}, announced: Disconnected, closing: make(chan struct{}), closed: make(chan struct{}),
@@ -120,8 +120,8 @@ func newClient(settings *settings) *Client {
 }
 
 func (c *Client) startWorkers() {
+	c.locked(func() { c.wake.start(c.pollPause(c.uptime()), c.runTimers) })
 	goIn(&c.workers, c.runConnections)
-	goIn(&c.workers, c.runTimers)
 }
 
 func (c *Client) start(ctx context.Context) error {
@@ -153,6 +153,7 @@ func (c *Client) unlock() {
 		c.sendReady()
 		c.sendWrites()
 	}
+	c.flush()
 	c.mu.Unlock()
 }
 
@@ -217,40 +218,37 @@ func pollInterval(wanted, late, safe time.Duration) time.Duration {
 	return interval
 }
 
-// idleInterval returns a longer time between polls if nothing is held or overdue, and otherwise 0.
+// idleInterval returns a longer time between polls if nothing is held or nearly overdue, and otherwise 0.
+// It is at most a quarter of any time that a member has for a response.
 func (c *Client) idleInterval() time.Duration {
-	conn := c.conn
-	if conn == nil || conn.stall != nil || conn.away > 0 || c.isHolder || len(c.delayed) > 0 ||
-		conn.silent.exceeds(probeDelay) || conn.unanswered.exceeds(probeDelay) || conn.unrenewed.exceeds(probeDelay) {
+	conn, idle := c.conn, clamp(c.settings.SessionTimeout/20, 0, responseLimit/4)
+	if c.isHolder || len(c.delayed) > 0 || conn != nil && (conn.stall != nil || conn.away > 0 ||
+		conn.silent.exceeds(2*idle) || conn.unanswered.exceeds(2*idle) || conn.unrenewed.exceeds(2*idle)) {
 		return 0
 	}
-	return clamp(c.settings.SessionTimeout/20, 0, pingInterval/4)
+	return idle
 }
+
+func (c *Client) pollPause(now time.Duration) time.Duration {
+	return pollInterval(c.idleInterval(), c.late, c.ownerExpiry(now)-now)
+}
+
+func (c *Client) noteLateness(late time.Duration) { c.late = clamp(late, c.late*15/16, time.Second) }
 
 // runTimers does all work that is due at some time. It polls, because Go's timers stand still
 // while the machine is suspended.
 func (c *Client) runTimers() {
-	pause := pollInterval(0, 0, 0)
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	for slept := time.Now(); ; slept = time.Now() {
-		select {
-		case <-timer.C: // a tick from before the Reset only causes another poll
-		case <-c.wake:
-		case <-c.ctx.Done():
-			return
-		}
-		c.locked(func() {
-			c.late = clamp(time.Since(slept)-pause, c.late*15/16, time.Second)
-			pause = c.poll(c.uptime())
-		})
-		timer.Reset(pause)
+	c.mu.Lock()
+	defer c.unlock()
+	if c.ctx.Err() == nil {
+		c.noteLateness(c.wake.take())
+		c.wake.set(c.poll(c.uptime()))
 	}
 }
 
 // poll returns the time until the next one.
 func (c *Client) poll(now time.Duration) (pause time.Duration) {
-	pause = c.expireHolds(now, pollInterval(c.idleInterval(), c.late, c.ownerExpiry(now)-now))
+	pause = c.expireHolds(now, c.pollPause(now))
 	pause = c.resumeCalls(now, pause)
 	if c.conn != nil {
 		c.renew(now)

@@ -63,6 +63,32 @@ func (s *stopwatch) precedes(other stopwatch) bool {
 	return !s.since.IsZero() && !s.since.After(other.since)
 }
 
+// An alarm calls a function, and needs no goroutine in between. It needs its owner's mutex.
+type alarm struct {
+	timer *time.Timer // nil until start
+	due   time.Time   // zero from take until set
+}
+
+func (a *alarm) start(d time.Duration, f func()) {
+	a.due, a.timer = time.Now().Add(d), time.AfterFunc(d, f)
+}
+
+// set asks for a call after d, unless one is due earlier.
+func (a *alarm) set(d time.Duration) {
+	if due := time.Now().Add(d); a.timer != nil && (a.due.IsZero() || due.Before(a.due)) {
+		a.due = due
+		a.timer.Reset(d)
+	}
+}
+
+func (a *alarm) notify() { a.set(0) }
+
+// take returns how late the call is. The function begins with it, and ends with set.
+func (a *alarm) take() (late time.Duration) {
+	late, a.due = time.Since(a.due), time.Time{}
+	return late
+}
+
 // A backoff yields pauses that double from 20 ms to 1 s, with jitter.
 type backoff struct{ limit time.Duration }
 

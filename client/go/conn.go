@@ -18,12 +18,14 @@ const (
 
 var errMoving = errors.New("moving to another member")
 
-// A conn is a connection to one member. After the handshake it has a reading and a writing goroutine.
+// A conn is a connection to one member. After the handshake it has a reading goroutine, and a writing one
+// while there is something to send.
 type conn struct {
 	address       string
 	socket        net.Conn // closing it never blocks, unlike closing TLS
 	output        net.Conn
 	input         *bufio.Reader
+	decoded       []byte // the body of the previous frame, if the reading goroutine may use it again
 	transfer      transferMeter
 	identity      identity
 	cluster       string
@@ -34,7 +36,8 @@ type conn struct {
 	cancel    context.CancelFunc
 	err       error // why it was closed
 	unsent    []byte
-	hasUnsent signal
+	spare     []byte // the memory of the previous batch
+	isWriting bool
 	moves     chan uint64 // the member that this one suggests
 
 	lastXID, lastPing, lastPong, lastRenewal, lastWatch uint64
@@ -56,7 +59,6 @@ type conn struct {
 
 func (conn *conn) send(kind byte, body []byte) {
 	conn.unsent = wire.AppendFrame(conn.unsent, kind, body)
-	conn.hasUnsent.notify()
 }
 
 func (conn *conn) sendCall(call *call) {
@@ -66,7 +68,6 @@ func (conn *conn) sendCall(call *call) {
 	conn.inFlight[call.xid] = call
 	conn.unanswered.start()
 	conn.unsent = call.appendFrame(conn.unsent)
-	conn.hasUnsent.notify()
 }
 
 // forget ignores the responses to these calls.
@@ -85,13 +86,18 @@ func (c *Client) adopt(conn *conn) {
 		c.forgetEnsemble(haveSameLineage(c.route.cluster, conn.cluster))
 	}
 	conn.ctx, conn.cancel = context.WithCancel(c.ctx)
-	conn.hasUnsent, conn.moves, conn.interrupt = newSignal(), make(chan uint64, 1), func() {}
+	conn.moves, conn.interrupt = make(chan uint64, 1), func() {}
 	conn.inFlight, conn.renewals, conn.streams = map[uint64]*call{}, map[uint64]renewal{}, map[uint64]*stream{}
 	conn.age.start()
 	c.conn, c.refusal, c.route.cluster, c.route.level = conn, nil, conn.cluster, conn.level
 	c.announce(Connected, nil)
 	c.requestMembers()
-	c.ping(true)
+	if conn.pinged = c.uptime(); conn.away == 0 {
+		c.route.onLeader()
+	}
+	if c.profile.isWriter {
+		c.ping(true)
+	}
 	for s := range c.streams {
 		s.request()
 	}
@@ -150,43 +156,53 @@ func (c *Client) checkStall() {
 	}
 }
 
-func (c *Client) runWriter(conn *conn) {
-	var batch []byte
-	for isBusy := false; ; {
-		select {
-		case <-conn.hasUnsent:
-		case <-conn.ctx.Done():
-			return
-		}
-		if isBusy {
-			runtime.Gosched() // other callers add their requests to this system call
-		}
-		c.mu.Lock()
-		batch, conn.unsent, isBusy = conn.unsent, batch[:0], len(conn.inFlight) > 2
-		c.mu.Unlock()
-		if len(batch) == 0 {
-			continue
-		}
-		if _, err := conn.output.Write(batch); err != nil {
-			return // the reader fails too, and may first get the member's reason
-		}
-		if cap(batch) > 256<<10 {
-			batch = nil
-		}
+// flush starts the writing goroutine if that is needed.
+func (c *Client) flush() {
+	if conn := c.conn; conn != nil && len(conn.unsent) > 0 && !conn.isWriting {
+		conn.isWriting = true
+		goIn(&c.workers, func() { c.runWriter(conn) })
 	}
 }
 
+func (c *Client) runWriter(conn *conn) {
+	c.mu.Lock()
+	for len(conn.unsent) > 0 {
+		if len(conn.inFlight) > 2 {
+			c.mu.Unlock()
+			runtime.Gosched() // other callers add their requests to this system call
+			c.mu.Lock()
+		}
+		batch := conn.unsent
+		conn.unsent, conn.spare = conn.spare, nil
+		c.mu.Unlock()
+		if _, err := conn.output.Write(batch); err != nil {
+			return // the reader fails too, and may first get the member's reason
+		}
+		if c.mu.Lock(); cap(batch) <= 256<<10 {
+			conn.spare = batch[:0]
+		}
+	}
+	conn.isWriting = false
+	c.mu.Unlock()
+}
+
+func (conn *conn) readFrame() (kind byte, body []byte, err error) {
+	body, conn.decoded = conn.decoded, nil
+	return wire.ReadFrameInto(conn.input, body)
+}
+
+// runReader handles the frames that have arrived together in one step, so that their readers wake once.
 func (c *Client) runReader(conn *conn) {
 	for isCurrent := true; isCurrent; {
-		kind, body, err := wire.ReadFrame(conn.input)
+		kind, body, err := conn.readFrame()
 		c.locked(func() {
-			if isCurrent = c.conn == conn; !isCurrent {
-				return
+			for err == nil && c.conn == conn {
+				if err = c.onFrame(kind, body); err != nil || !wire.HasFrame(conn.input) {
+					break
+				}
+				kind, body, err = conn.readFrame()
 			}
-			if err == nil {
-				err = c.onFrame(kind, body)
-			}
-			if err != nil {
+			if isCurrent = c.conn == conn; isCurrent && err != nil {
 				c.disconnect(err)
 			}
 		})
@@ -206,7 +222,10 @@ func (c *Client) onFrame(kind byte, body []byte) error {
 		c.onResponse(r)
 		return nil // the result, and with it f.Err, now belongs to the caller's goroutine
 	case wire.Event:
-		c.onEvent(&f, len(body))
+		conn := c.conn
+		if more := c.onEvent(&f, len(body)); !f.IsShared() && (more || cap(body) <= 1024) {
+			conn.decoded = body
+		}
 	case wire.Alive:
 		c.onAlive(&f)
 	case wire.Ended:
@@ -236,17 +255,20 @@ func decodeRefusal(f *wire.Fields) error {
 	return &Error{Code: orDefault(Code(f.Uint()), ErrBadMessage), Message: f.Str()}
 }
 
-// ping may add the profile, which asks the member to suggest better ones, if the client can follow.
 func (c *Client) ping(withProfile bool) {
 	conn := c.conn
 	conn.lastPing++
 	conn.pinged = c.uptime()
 	conn.silent.start()
-	if s := c.settings; withProfile && (s.Moves == "any" || s.Moves == "named" && len(s.Endpoints) > 1) {
-		conn.send(wire.Ping, wire.Array(3).Uint(conn.lastPing).Bool(true).Array(2).Str(s.Site).Bool(c.profile.isWriter))
-	} else {
-		conn.send(wire.Ping, wire.Array(2).Uint(conn.lastPing).Bool(true))
+	conn.send(wire.Ping, c.settings.encodePing(conn.lastPing, withProfile, c.profile.isWriter))
+}
+
+// encodePing may add the profile, which asks the member to suggest better ones, if the client can follow.
+func (s *settings) encodePing(number uint64, withProfile, isWriter bool) []byte {
+	if withProfile && (s.Moves == "any" || s.Moves == "named" && len(s.Endpoints) > 1) {
+		return wire.Array(3).Uint(number).Bool(true).Array(2).Str(s.Site).Bool(isWriter)
 	}
+	return wire.Array(2).Uint(number).Bool(true)
 }
 
 func (c *Client) onPong(f *wire.Fields) {

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
+	"runtime"
 	"sync"
 	"time"
 
@@ -22,8 +23,6 @@ const (
 )
 
 var hello = wire.Array(9).Uint(1).Uint(1).Uint(1).Nil().Uint(0).Nil().Uint(0).Str("").Str("synod-go")
-
-var greeting = wire.AppendFrame(wire.AppendFrame(nil, wire.Hello, hello), wire.Ping, wire.Array(1).Uint(1))
 
 // runConnections keeps the client connected until it is closed.
 func (c *Client) runConnections() {
@@ -65,7 +64,6 @@ func (c *Client) runConnection(conn *conn) (next *conn) {
 		c.refreshNames()
 	})
 	goIn(&c.workers, func() { c.runReader(conn) })
-	goIn(&c.workers, func() { c.runWriter(conn) })
 	c.logf("synod: connected to %s", conn.address)
 	for next == nil && conn.ctx.Err() == nil {
 		next = c.awaitSuccessor(c.ctx, conn)
@@ -149,7 +147,7 @@ func (c *Client) reachAny(ctx context.Context) *conn {
 			a := &attempt{target: target, began: now, cancel: cancel}
 			s.begin(a)
 			goIn(&attempts, func() { c.runAttempt(ctx, a, began, ended) })
-		} else if a := awaitAttempt(ctx, ended, at-now); a != nil && a.conn != nil {
+		} else if a := c.awaitAttempt(ctx, ended, at-now); a != nil && a.conn != nil {
 			return a.conn
 		} else if a != nil {
 			s.fail(a, c.uptime())
@@ -158,12 +156,16 @@ func (c *Client) reachAny(ctx context.Context) *conn {
 	return nil
 }
 
-func awaitAttempt(ctx context.Context, ended <-chan *attempt, limit time.Duration) (a *attempt) {
+func (c *Client) awaitAttempt(ctx context.Context, ended <-chan *attempt, limit time.Duration) (a *attempt) {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	select {
 	case a = <-ended:
-	case <-timer.C:
+	case due := <-timer.C:
+		// A timer's goroutine runs ahead of the others, which may have a response and wait for the CPU.
+		const turns = 8 // that a handshake takes in that queue
+		runtime.Gosched()
+		c.locked(func() { c.noteLateness(time.Since(due) * turns / lateFactor) })
 	case <-ctx.Done():
 	}
 	return a
@@ -244,6 +246,7 @@ func (c *Client) greet(ctx context.Context, address string) (*conn, error) {
 	}
 	conn.transfer.source = conn.output
 	conn.input = bufio.NewReaderSize(&conn.transfer, 4<<10)
+	greeting := wire.AppendFrame(wire.AppendFrame(nil, wire.Hello, hello), wire.Ping, c.settings.encodePing(1, true, false))
 	if err := conn.exchange(ctx, greeting, conn.readGreeting); err != nil {
 		socket.Close()
 		err = classifyHandshake(err)

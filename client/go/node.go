@@ -69,18 +69,20 @@ type Node struct {
 // Name returns the last component of the path.
 func (n Node) Name() string { return n.Path[strings.LastIndexByte(n.Path, '/')+1:] }
 
-func decodeStat(f wire.Fields) Stat {
+func decodeStat(f *wire.Fields) Stat {
+	outer := f.Enter()
 	s := Stat{Created: f.Uint(), Modified: f.Uint(), ChildrenModified: f.Uint(), Version: f.Uint(), ChildrenVersion: f.Uint()}
 	f.Skip(1)
 	s.CreateTime, s.ModifyTime = time.UnixMilli(int64(f.Uint())), time.UnixMilli(int64(f.Uint()))
 	s.Owner, s.Size, s.Children = f.Uint(), int(f.Uint()), int(f.Uint())
 	f.Skip(1)
 	s.Kind, s.TTL, s.Token, s.mode = Kind(f.Uint()), fromMillis(f.Uint()), f.Uint(), f.Uint()
+	f.Leave(outer)
 	return s
 }
 
 func decodeNode(path string, revision uint64, f *wire.Fields) Node {
-	return Node{Path: path, Revision: revision, Stat: decodeStat(f.Array()), Data: f.Bin()}
+	return Node{Path: path, Revision: revision, Stat: decodeStat(f), Data: f.Bin()}
 }
 
 // checkPath refuses what cannot be sent. The member checks the other rules.
@@ -166,7 +168,7 @@ func (c *Client) Get(ctx context.Context, path string, options ...ReadOption) (N
 	if err != nil {
 		return Node{Path: path, Revision: r.revision, isMissing: isAny(err, ErrNotFound)}, opError("get", path, err)
 	}
-	node := Node{Path: path, Revision: r.revision, Stat: decodeStat(r.result.Array())}
+	node := Node{Path: path, Revision: r.revision, Stat: decodeStat(&r.result)}
 	if !o.omitsData {
 		node.Data = r.result.Bin()
 	}
@@ -212,8 +214,9 @@ func (c *Client) listPage(ctx context.Context, path string, o readOptions, listi
 	}
 	r.result.Skip(1)
 	for children, parent := r.result.Array(), strings.TrimSuffix(path, "/"); children.More(); {
-		f := children.Array()
-		listing.Children = append(listing.Children, decodeNode(parent+"/"+f.Str(), listing.Revision, &f))
+		outer := children.Enter()
+		listing.Children = append(listing.Children, decodeNode(parent+"/"+children.Str(), listing.Revision, &children))
+		children.Leave(outer)
 	}
 	return r.result.Bool(), r.result.Err()
 }

@@ -152,7 +152,7 @@ func busyClient() *Client {
 	c := newClient(&settings{})
 	c.locked(func() {
 		socket, _ := net.Pipe()
-		c.adopt(&conn{socket: socket})
+		c.adopt(&conn{socket: socket, isWriting: true})
 		l := &Lock{client: c}
 		l.relyOn(&c.needSession().owner)
 		c.addLease(&owner{id: 21})
@@ -240,7 +240,6 @@ func TestOnlyAClientThatHoldsNothingAndIsServedPollsRarely(t *testing.T) {
 		"a lease":           func(c *Client) { c.addLease(&owner{id: 22}) },
 		"an overdue answer": func(c *Client) { c.conn.unanswered.since = time.Now().Add(-time.Second) },
 		"no leader":         func(c *Client) { c.conn.away = time.Millisecond },
-		"no connection":     func(c *Client) { c.conn = nil },
 	} {
 		c := newClient(&settings{Config: Config{SessionTimeout: 4 * time.Second}})
 		c.conn, c.session = &conn{}, &session{}

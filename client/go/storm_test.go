@@ -1,9 +1,15 @@
 package synod
 
 import (
+	"bufio"
+	"bytes"
 	"context"
+	"runtime"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"example.org/synod.git/client/go/internal/wire"
 )
 
 func TestAnOverloadedClientPollsLessOften(t *testing.T) {
@@ -63,5 +69,50 @@ func TestOnlyAnOverloadedClientKeepsAnOverdueHandshake(t *testing.T) {
 		if isDone != row.wantDone || checks != row.wantChecks {
 			t.Errorf("%+v: got %v after %d timeouts", row, isDone, checks)
 		}
+	}
+}
+
+func TestASearchNoticesGoroutinesThatWaitForTheCPU(t *testing.T) {
+	var isOver atomic.Bool
+	defer isOver.Store(true)
+	for i := 0; i < 8*runtime.GOMAXPROCS(0); i++ {
+		go func() {
+			for !isOver.Load() {
+				random()
+			}
+		}()
+	}
+	c := newClient(&settings{})
+	for i := 0; c.lateness() < 5*time.Millisecond; i++ {
+		if c.awaitAttempt(context.Background(), nil, time.Millisecond); i == 100 {
+			t.Fatal("a second attempt would not be delayed")
+		}
+	}
+}
+
+func TestOnlyDataThatCanDelayAnAnswerCausesAPing(t *testing.T) {
+	c := busyClient()
+	c.conn.unanswered.since = time.Now().Add(-time.Second)
+	for _, wantPings := range []uint64{0, 1} {
+		c.conn.transfer.arrived.Add(probeBytes / 2)
+		if c.creditTransfer(uptime() + time.Second); c.conn.lastPing != wantPings {
+			t.Fatalf("%d pings instead of %d", c.conn.lastPing, wantPings)
+		}
+	}
+}
+
+func TestLaterFramesDoNotOverwriteTheDataOfAnEvent(t *testing.T) {
+	c := busyClient()
+	var input []byte
+	var want, got [][]byte
+	c.conn.streams[1].onEvent = func(event Event, _ int) { got = append(got, event.Changes[0].Data) }
+	for i, size := range []int{900, 900, 20, 10, 20, 800, 5} {
+		want = append(want, bytes.Repeat([]byte{byte(i)}, size))
+		change := wire.Array(8).Uint(9).Uint(0).Str("/a").Uint(2).Uint(0).Uint(0).Uint(0).Bin(want[i])
+		input = wire.AppendFrame(input, wire.Event, wire.Array(5).Uint(1).Uint(eventChanges).Uint(9).Bool(false).Array(1), change)
+	}
+	c.conn.input = bufio.NewReader(bytes.NewReader(input))
+	if c.runReader(c.conn); !bytes.Equal(bytes.Join(got, nil), bytes.Join(want, nil)) {
+		t.Error(got)
 	}
 }

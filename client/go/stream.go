@@ -9,9 +9,10 @@ const (
 	scopeSubtree  = 3
 	scopeOwned    = 4
 
-	watchInitial = 1
-	watchData    = 2
-	watchLocks   = 8
+	watchInitial    = 1
+	watchData       = 2
+	watchLocks      = 8
+	watchEarlyState = 16
 
 	eventChanges = 1
 	eventState   = 2
@@ -21,6 +22,9 @@ const (
 
 // maxEventBytes limits the frames of one revision or state.
 const maxEventBytes = 256 << 20
+
+// earlyStateLevel is the feature level of the first members that know watchEarlyState.
+const earlyStateLevel = 6
 
 // A stream is a watch that resumes on every connection. Its callbacks run with mu held.
 type stream struct {
@@ -43,6 +47,7 @@ type stream struct {
 	hasGap      bool
 	partial     Event
 	partialSize int
+	partialXID  uint64 // of its WATCH; one that is refused and sent again begins the state again
 	backoff     backoff
 }
 
@@ -70,6 +75,9 @@ func (s *stream) newRequest() *call {
 	}
 	if s.from != 0 {
 		flags &^= watchInitial
+	}
+	if flags&watchInitial != 0 && conn.level >= earlyStateLevel {
+		flags |= watchEarlyState
 	}
 	conn.lastWatch++
 	id := conn.lastWatch
@@ -148,11 +156,26 @@ func (s *stream) end(err error) {
 	}
 }
 
-func (c *Client) onEvent(f *wire.Fields, size int) {
-	s, kind := c.conn.streams[f.Uint()], f.Uint()
-	revision, more, items, compacted := f.Uint(), f.Bool(), f.Array(), f.Bool()
+// startingStream returns the stream whose WATCH has this number and no response yet, or nil.
+func (c *Client) startingStream(id uint64) *stream {
+	for s := range c.streams {
+		if s.id == id && s.pending != nil && c.conn.inFlight[s.pending.xid] == s.pending {
+			return s
+		}
+	}
+	return nil
+}
+
+// onEvent reports whether the event continues in another frame.
+func (c *Client) onEvent(f *wire.Fields, size int) bool {
+	id, kind := f.Uint(), f.Uint()
+	revision, more, outer := f.Uint(), f.Bool(), f.Enter()
 	if f.Err() != nil {
-		return
+		return false
+	}
+	s := c.conn.streams[id]
+	if s == nil && kind == eventState && more {
+		s = c.startingStream(id)
 	}
 	raise(&c.revision, revision)
 	if s == nil || s.scope != scopeOwned { // the events of locks belong to their writes
@@ -167,9 +190,11 @@ func (c *Client) onEvent(f *wire.Fields, size int) {
 		}
 	case s == nil:
 	case kind == eventEnd:
-		s.end(decodeRefusal(&items))
+		s.end(decodeRefusal(f))
 	case kind == eventChanges || kind == eventState:
-		s.collect(Event{Revision: revision, IsState: kind == eventState, Compacted: compacted || s.hasGap}, &items, size)
+		s.collect(Event{Revision: revision, IsState: kind == eventState, Compacted: s.hasGap}, f, size)
+		f.Leave(outer)
+		s.partial.Compacted = f.Bool() || s.partial.Compacted
 		if s.partialSize > maxEventBytes {
 			s.end(errorf(ErrTooLarge, "revision %d has more than 256 MiB of changes", revision))
 		} else if !more && f.Err() == nil {
@@ -178,11 +203,12 @@ func (c *Client) onEvent(f *wire.Fields, size int) {
 			s.onEvent(event, size)
 		}
 	}
+	return more
 }
 
 // collect adds a frame's items to those of the unfinished event, unless a new state supersedes them.
 func (s *stream) collect(event Event, items *wire.Fields, size int) {
-	if p := s.partial; p.IsState == event.IsState && (!p.IsState || p.Revision == event.Revision) {
+	if p := s.partial; s.partialXID == s.pending.xid && p.IsState == event.IsState && (!p.IsState || p.Revision == event.Revision) {
 		event.Nodes, event.Changes, event.Compacted = p.Nodes, p.Changes, event.Compacted || p.Compacted
 		size += s.partialSize
 	}
@@ -190,13 +216,15 @@ func (s *stream) collect(event Event, items *wire.Fields, size int) {
 		event.Nodes = withRoom(event.Nodes, items.Len())
 	}
 	for items.More() {
-		if f := items.Array(); event.IsState {
-			event.Nodes = append(event.Nodes, decodeNode(f.Str(), event.Revision, &f))
+		outer := items.Enter()
+		if event.IsState {
+			event.Nodes = append(event.Nodes, decodeNode(items.Str(), event.Revision, items))
 		} else {
-			event.Changes = append(event.Changes, decodeChange(&f))
+			event.Changes = append(event.Changes, decodeChange(items))
 		}
+		items.Leave(outer)
 	}
-	s.partial, s.partialSize = event, size
+	s.partial, s.partialSize, s.partialXID = event, size, s.pending.xid
 }
 
 // withRoom at least doubles a slice that is too short. By itself, append would copy a large state about five times.

@@ -9,16 +9,20 @@ import (
 // probeDelay is how long an answer may be missing, while data arrives, before a PING tests why.
 const probeDelay = 200 * time.Millisecond
 
+// probeBytes must have arrived by then. Less delays no answer, and a PING would only add to a busy member's load.
+const probeBytes = 1024
+
 // A transferMeter notes the arrival of bytes, also within a frame.
 type transferMeter struct {
-	source     io.Reader
-	hasArrived atomic.Bool
-	counted    time.Time // the waiting time is accounted for up to here
+	source  io.Reader
+	arrived atomic.Int64 // bytes since the last poll
+	ahead   int64        // bytes that have arrived while an answer was overdue
+	counted time.Time    // the waiting time is accounted for up to here
 }
 
 func (m *transferMeter) Read(buffer []byte) (n int, err error) {
 	if n, err = m.source.Read(buffer); n > 0 {
-		m.hasArrived.Store(true)
+		m.arrived.Add(int64(n))
 	}
 	return n, err
 }
@@ -27,7 +31,11 @@ func (m *transferMeter) Read(buffer []byte) (n int, err error) {
 // slow link. They are behind it if a PONG is too. A member that sends events and PONGs, but no answers, gets no credit.
 func (c *Client) creditTransfer(now time.Duration) {
 	conn, m := c.conn, &c.conn.transfer
-	hasArrived, awaitsPong := m.hasArrived.Swap(false), conn.lastPong < conn.lastPing
+	arrived := m.arrived.Swap(0)
+	hasArrived, awaitsPong := arrived > 0, conn.lastPong < conn.lastPing
+	if m.ahead += arrived; !conn.unanswered.exceeds(probeDelay) && !conn.unrenewed.exceeds(probeDelay) {
+		m.ahead = 0
+	}
 	if hasArrived {
 		conn.silent.stop()
 	}
@@ -37,7 +45,7 @@ func (c *Client) creditTransfer(now time.Duration) {
 	case awaitsPong:
 		conn.unanswered.discount(time.Since(m.counted))
 		conn.unrenewed.discount(time.Since(m.counted))
-	case hasArrived && now-conn.pinged >= 2*probeDelay && (conn.unanswered.exceeds(probeDelay) || conn.unrenewed.exceeds(probeDelay)):
+	case hasArrived && now-conn.pinged >= 2*probeDelay && m.ahead >= probeBytes:
 		c.ping(false)
 	}
 	m.counted = time.Now()

@@ -14,6 +14,7 @@ check_sources() {
 	found=$(gofmt -l . ../../tests/system/go ../../tests/bench ../../tests/applications ../../tests/conformance)
 	[ -z "$found" ] || fail "run gofmt -w on: $found"
 	go vet ./...
+	go vet -tags purego ./internal/wire
 	go vet ../../tests/conformance/adapters/go/*.go
 	[ "$(go list -m all)" = "$GO_MODULE" ] || fail "the module may use only the standard library"
 	[ -z "$(CGO_ENABLED=1 go list -f '{{join .CgoFiles ""}}' ./...)" ] || fail "the module must not use cgo"
@@ -48,6 +49,7 @@ start_secured() {
 
 cd client/go
 check_sources
+CC=cc CGO_ENABLED=1 go test -race -vet=off ./internal/wire
 CC=cc CGO_ENABLED=1 go test -race -vet=off -c -o "$SYNOD_BIN/go.test" # the race detector itself needs cgo
 start_secured
 suspended=()

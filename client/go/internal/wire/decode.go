@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"encoding/binary"
 	"fmt"
 	"unicode/utf8"
 )
@@ -30,13 +31,14 @@ type Fields struct {
 }
 
 type bodyState struct {
-	size int
-	err  error
+	size     int // of its memory
+	isShared bool
+	err      error
 }
 
 // Decode checks the structure of a frame's body, and returns its fields.
 func Decode(body []byte) Fields {
-	top := Fields{rest: body, count: 1, body: &bodyState{size: len(body)}}
+	top := Fields{rest: body, count: 1, body: &bodyState{size: cap(body)}}
 	isArray := top.Peek() == TypeArray
 	fields := top.Array()
 	if !isArray || len(top.rest) != 0 {
@@ -45,41 +47,61 @@ func Decode(body []byte) Fields {
 	return fields
 }
 
-// head splits off a value's header. The number is the value itself, or its length.
+// A format is what the first byte of a value says.
+type format struct {
+	kind     uint8 // a Type
+	number   uint8 // unless that follows,
+	width    uint8 // in so many bytes
+	isSigned bool
+}
+
+var formats = func() (all [256]format) {
+	for tag := range all {
+		t, number, width := typeInvalid, 0, 0
+		switch {
+		case tag < 0x80:
+			t, number = TypeUint, tag
+		case tag&0xf0 == 0x90:
+			t, number = TypeArray, tag&0x0f
+		case tag&0xe0 == 0xa0:
+			t, number = TypeStr, tag&0x1f
+		case tag == 0xc0:
+			t = TypeNil
+		case tag == 0xc2 || tag == 0xc3:
+			t, number = TypeBool, tag&1
+		case tag >= 0xc4 && tag <= 0xc6:
+			t, width = TypeBin, 1<<(tag-0xc4)
+		case tag >= 0xcc && tag <= 0xd3:
+			t, width = TypeUint, 1<<(tag&3)
+		case tag >= 0xd9 && tag <= 0xdb:
+			t, width = TypeStr, 1<<(tag-0xd9)
+		case tag == 0xdc || tag == 0xdd:
+			t, width = TypeArray, 2<<(tag-0xdc)
+		}
+		all[tag] = format{uint8(t), uint8(number), uint8(width), tag&0xfc == 0xd0}
+	}
+	return all
+}()
+
+// head splits off a value's header. The number is the value itself, or its length. No number is negative.
 func head(b []byte) (t Type, number uint64, rest []byte) {
 	if len(b) == 0 {
 		return typeInvalid, 0, nil
 	}
-	tag, rest, width := b[0], b[1:], 0
+	f, rest := formats[b[0]], b[1:]
 	switch {
-	case tag < 0x80:
-		return TypeUint, uint64(tag), rest
-	case tag&0xf0 == 0x90:
-		return TypeArray, uint64(tag & 0x0f), rest
-	case tag&0xe0 == 0xa0:
-		return TypeStr, uint64(tag & 0x1f), rest
-	case tag == 0xc0:
-		return TypeNil, 0, rest
-	case tag == 0xc2 || tag == 0xc3:
-		return TypeBool, uint64(tag & 1), rest
-	case tag >= 0xc4 && tag <= 0xc6:
-		t, width = TypeBin, 1<<(tag-0xc4)
-	case tag >= 0xcc && tag <= 0xcf:
-		t, width = TypeUint, 1<<(tag-0xcc)
-	case tag >= 0xd0 && tag <= 0xd3 && len(rest) > 0 && rest[0] < 0x80: // signed, but not negative
-		t, width = TypeUint, 1<<(tag-0xd0)
-	case tag >= 0xd9 && tag <= 0xdb:
-		t, width = TypeStr, 1<<(tag-0xd9)
-	case tag == 0xdc || tag == 0xdd:
-		t, width = TypeArray, 2<<(tag-0xdc)
-	}
-	if width == 0 || width > len(rest) {
+	case f.width == 0:
+		return Type(f.kind), uint64(f.number), rest
+	case int(f.width) > len(rest) || f.isSigned && rest[0] >= 0x80:
 		return typeInvalid, 0, nil
+	case len(rest) >= 8:
+		number = binary.BigEndian.Uint64(rest) >> (64 - 8*f.width)
+	default:
+		for _, digit := range rest[:f.width] {
+			number = number<<8 | uint64(digit)
+		}
 	}
-	for _, digit := range rest[:width] {
-		number = number<<8 | uint64(digit)
-	}
-	return t, number, rest[width:]
+	return Type(f.kind), number, rest[f.width:]
 }
 
 // skipContent returns what follows a value, given the results of head.
@@ -162,6 +184,10 @@ func (f *Fields) Skip(n int) {
 // Uint reads an integer.
 func (f *Fields) Uint() uint64 {
 	if f.More() {
+		if n := f.rest[0]; n < 0x80 {
+			f.rest, f.count = f.rest[1:], f.count-1
+			return uint64(n)
+		}
 		if t, n, rest := head(f.rest); t == TypeUint {
 			f.rest, f.count = rest, f.count-1
 			return n
@@ -194,13 +220,36 @@ func (f *Fields) Bin() []byte {
 		return nil
 	}
 	if len(data) > f.body.size/4*3 {
+		f.body.isShared = true
 		return data[:len(data):len(data)]
 	}
 	return append([]byte{}, data...)
 }
 
+// IsShared reports whether Bin has returned a part of the body.
+func (f *Fields) IsShared() bool { return f.body.isShared }
+
 // Array reads a nested array.
 func (f *Fields) Array() Fields {
 	n, content := f.next(TypeArray)
 	return Fields{rest: content, count: int(n), body: f.body}
+}
+
+// Enter makes f read the elements of a nested array, until its result is passed to Leave. Unlike
+// Array, it does not have to find the array's end first.
+func (f *Fields) Enter() (outer int) {
+	t, n, content := head(f.rest)
+	if t == TypeArray && f.More() {
+		outer, f.rest, f.count = f.count-1, content, int(n)
+		return outer
+	}
+	f.next(TypeArray)
+	outer, f.count = f.count, 0
+	return outer
+}
+
+// Leave skips the rest of the array that Enter has begun.
+func (f *Fields) Leave(outer int) {
+	f.Skip(f.count)
+	f.count = outer
 }

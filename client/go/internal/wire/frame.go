@@ -2,6 +2,7 @@
 package wire
 
 import (
+	"bufio"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -53,8 +54,17 @@ func AppendFrame(out []byte, kind byte, parts ...[]byte) []byte {
 	return out
 }
 
+// HasFrame reports whether ReadFrame would return without waiting.
+func HasFrame(r *bufio.Reader) bool {
+	ready, _ := r.Peek(r.Buffered())
+	return len(ready) >= headerSize && uint32(len(ready)-headerSize) >= binary.BigEndian.Uint32(ready)
+}
+
 // ReadFrame reads one frame, and verifies its header and checksum.
-func ReadFrame(r io.Reader) (kind byte, body []byte, err error) {
+func ReadFrame(r io.Reader) (kind byte, body []byte, err error) { return ReadFrameInto(r, nil) }
+
+// ReadFrameInto is like ReadFrame, but puts the body into memory if it fits.
+func ReadFrameInto(r io.Reader, memory []byte) (kind byte, body []byte, err error) {
 	header := make([]byte, headerSize)
 	if _, err := io.ReadFull(r, header); err != nil {
 		return 0, nil, err
@@ -63,7 +73,10 @@ func ReadFrame(r io.Reader) (kind byte, body []byte, err error) {
 	if string(header[4:7]) != magic || size > MaxBody {
 		return 0, nil, fmt.Errorf("%w: %q is not a header of Synod's client protocol", ErrMalformed, header)
 	}
-	body = make([]byte, size)
+	if int(size) > cap(memory) {
+		memory = make([]byte, size)
+	}
+	body = memory[:size]
 	if _, err := io.ReadFull(r, body); err != nil {
 		return 0, nil, err
 	}

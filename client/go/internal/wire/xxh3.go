@@ -118,8 +118,8 @@ func hashLarge(in []byte, seed uint64) uint64 {
 	return avalanche(sum)
 }
 
-// accumulate adds the whole stripes of in. It is unrolled, and uses arrays to avoid bounds checks.
-func accumulate(lanes *[8]uint64, in, keys []byte) {
+// accumulatePortably adds the whole stripes of in. It is unrolled, and uses arrays to avoid bounds checks.
+func accumulatePortably(lanes *[8]uint64, in, keys []byte) {
 	for i := 0; i < len(in)/stripeSize; i++ {
 		stripe, key := (*[stripeSize]byte)(in[i*stripeSize:])[:], (*[stripeSize]byte)(keys[i*8:])[:]
 		addPair(lanes[0:], le64(stripe, 0), le64(stripe, 8), le64(key, 0), le64(key, 8))
