@@ -40,8 +40,10 @@ export class Connection {
   /** How long the member has had no leader. */
   awayMs = 0;
   pingedAt = 0;
-  /** Bytes have arrived since the last check, if only part of a frame. */
-  hasReceived = false;
+  /** The bytes since the last check, if only part of a frame. */
+  receivedBytes = 0;
+  /** Those that have arrived while an answer was overdue. */
+  bytesAhead = 0;
   /** The time spent waiting for answers is accounted for up to here. */
   countedAt = 0;
   readonly age = new Stopwatch();
@@ -73,7 +75,7 @@ export class Connection {
     this.#socket.on('error', (error) => this.close(error));
     this.#socket.on('close', () => this.close(new Error('the member has closed the connection')));
     this.#socket.on('data', (chunk: Buffer) => {
-      this.hasReceived = true;
+      this.receivedBytes += chunk.length;
       this.#reader.push(chunk);
       this.#input.notify();
     });
@@ -124,17 +126,18 @@ export class Connection {
   }
 
   /** Exchanges HELLO, and asks whether the member has a leader. */
-  async greet(scope: Scope): Promise<void> {
+  async greet(scope: Scope, profile: Value[]): Promise<void> {
     try {
       this.send(Frame.HELLO, HELLO);
-      this.send(Frame.PING, [1]);
+      this.send(Frame.PING, [1, true, ...profile]);
       const hello = await this.#expect(scope, Frame.HELLO);
       const [oldest, newest, role] = [hello.number(), hello.number(), hello.number()];
       if (oldest > 1 || newest < 1 || role !== 2) throw new SynodError('WRONG_PROTOCOL');
       this.cluster = hello.bytes()?.toString('hex') ?? '';
       this.member = hello.bigint();
       this.level = hello.skip(4).number();
-      this.awayMs = (await this.#expect(scope, Frame.PONG)).skip(1).number();
+      const pong = (await this.#expect(scope, Frame.PONG)).skip(1);
+      [this.awayMs, this.membership] = [pong.number(), pong.bigint()];
     } catch (error) {
       throw this.#classify(toError(error));
     }

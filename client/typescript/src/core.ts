@@ -377,7 +377,7 @@ export class Core {
     route.level = connection.level;
     connection.age.start();
     this.announce('connected');
-    this.monitor.ping(connection);
+    this.monitor.start(connection);
     for (const stream of this.streams) stream.request();
     connection.listen(
       (message) => this.#onMessage(connection, message),

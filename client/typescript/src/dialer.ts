@@ -136,7 +136,8 @@ export class Dialer {
     const socket = await names.dial(scope, address, CONNECT_TIMEOUT_MS, route.historyOf(address).dials++);
     try {
       const connection = new Connection(address, settings.source.load(settings.log), socket);
-      await connection.greet(scope).catch((error: Error) => this.#onRejected(connection, error));
+      const profile = this.core.monitor.profileFields(false);
+      await connection.greet(scope, profile).catch((error: Error) => this.#onRejected(connection, error));
       return connection;
     } catch (error) {
       socket.destroy();

@@ -5,13 +5,14 @@ import { clamp, now } from './clock';
 import { type Connection, HANDSHAKE_TIMEOUT_MS } from './connection';
 import type { Core } from './core';
 import { Frame } from './frame';
-import type { Fields } from './pack';
+import type { Fields, Value } from './pack';
 import { AWAY_LIMIT_MS, decodeMembers, NO_LEADER } from './route';
 import { LATE_FACTOR } from './search';
 
 const PING_INTERVAL_MS = 2000;
 const RESPONSE_LIMIT_MS = 2000;
 const PROBE_DELAY_MS = 200; // how long an answer may be missing, while data arrives, before a PING tests why
+const PROBE_BYTES = 1024; // less data delays no answer, and a PING would only add to a busy member's load
 const NAME_REFRESH_MS = 300_000;
 
 export class Monitor {
@@ -22,6 +23,13 @@ export class Monitor {
   #refreshedAt = 0;
 
   constructor(readonly core: Core) {}
+
+  /** The handshake has made the first PING. */
+  start(connection: Connection): void {
+    connection.pingedAt = now();
+    if (connection.awayMs === 0) this.core.route.onLeader();
+    this.#requestMembers(connection);
+  }
 
   ping(connection: Connection): void {
     connection.pingedAt = now();
@@ -34,14 +42,18 @@ export class Monitor {
     connection.lastPong = number;
     connection.awayMs = awayMs;
     if (awayMs === 0) this.core.route.onLeader();
-    if (number !== 1 && membership === connection.membership) return;
+    if (membership === connection.membership) return;
     connection.membership = membership;
+    this.#requestMembers(connection);
+  }
+
+  #requestMembers(connection: Connection): void {
     const call = Object.assign(new Call(Op.MEMBERS, []), { connection });
     call.onFinish = ({ error, result }) => {
       if (error) return;
       this.core.route.learn(decodeMembers(result));
       this.#refreshNames();
-      this.#reportProfile(connection);
+      if (this.profile.isWriter) this.#reportProfile(connection);
     };
     this.core.submit(call);
   }
@@ -54,12 +66,15 @@ export class Monitor {
     }
   }
 
-  /** Asks the member to suggest better ones, if the client may follow. */
-  #reportProfile(connection: Connection): void {
+  /** Returns the end of a PING, which asks the member to suggest better ones if the client may follow. */
+  profileFields(isWriter: boolean): Value[] {
     const { moves, endpoints, site } = this.core.settings;
-    if (moves === 'any' || (moves === 'named' && endpoints.length > 1)) {
-      connection.send(Frame.PING, [++connection.lastPing, true, [site, this.profile.isWriter]]);
-    }
+    return moves === 'any' || (moves === 'named' && endpoints.length > 1) ? [[site, isWriter]] : [];
+  }
+
+  #reportProfile(connection: Connection): void {
+    const profile = this.profileFields(this.profile.isWriter);
+    if (profile.length > 0) connection.send(Frame.PING, [++connection.lastPing, true, ...profile]);
   }
 
   #updateProfile(connection: Connection, time: number): void {
@@ -98,15 +113,18 @@ export class Monitor {
    * behind it if a PONG is too. A member that sends events and PONGs, but no answers, gets no credit.
    */
   #creditTransfer(connection: Connection, time: number): void {
-    const { hasReceived, unanswered, unrenewed } = connection;
-    connection.hasReceived = false;
+    const { receivedBytes, unanswered, unrenewed } = connection;
+    const hasReceived = receivedBytes > 0;
+    const isOverdue = unanswered.exceeds(PROBE_DELAY_MS) || unrenewed.exceeds(PROBE_DELAY_MS);
+    connection.bytesAhead = isOverdue ? connection.bytesAhead + receivedBytes : 0;
+    connection.receivedBytes = 0;
     if (hasReceived) connection.silent.stop();
     if (connection.lastPong < connection.lastPing) {
       if (!hasReceived) return;
       unanswered.discount(time - connection.countedAt);
       unrenewed.discount(time - connection.countedAt);
     } else if (hasReceived && time - connection.pingedAt >= 2 * PROBE_DELAY_MS) {
-      if (unanswered.exceeds(PROBE_DELAY_MS) || unrenewed.exceeds(PROBE_DELAY_MS)) this.ping(connection);
+      if (connection.bytesAhead >= PROBE_BYTES) this.ping(connection);
     }
     connection.countedAt = time;
   }

@@ -11,7 +11,8 @@ import type { SessionState } from './session';
 import type { Change, WatchEvent } from './watch';
 
 const SCOPES = { node: 1, children: 2, subtree: 3, owned: 4 };
-const [INITIAL, WITH_DATA, LOCKS] = [1, 2, 8];
+const [INITIAL, WITH_DATA, LOCKS, EARLY_STATE] = [1, 2, 8, 16];
+const EARLY_STATE_LEVEL = 6;
 const [CHANGES, STATE, MARK, END] = [1, 2, 3, 4];
 const CHANGE_KINDS = ['other', 'created', 'modified', 'deleted', 'granted'] as const;
 const CAUSES = ['request', 'closed', 'expired', 'revoked', 'superseded'] as const;
@@ -59,7 +60,8 @@ export class Stream {
   #id = 0;
   #isPaused = false;
   #hasGap = false;
-  #partial?: { event: WatchEvent; size: number };
+  /** `xid` is that of its WATCH. One that is refused and sent again begins the state again. */
+  #partial?: { event: WatchEvent; size: number; xid: number | undefined };
   readonly #backoff = new Backoff();
 
   constructor(
@@ -80,6 +82,12 @@ export class Stream {
     return this.core.connection?.streams.get(this.#id) === this;
   }
 
+  /** Its WATCH has this number, and no response yet. */
+  isStarting(id: number): boolean {
+    const call = this.#pending;
+    return this.#id === id && call !== undefined && this.core.connection?.inFlight.get(call.xid) === call;
+  }
+
   get from(): bigint {
     return this.#from;
   }
@@ -98,7 +106,8 @@ export class Stream {
     const { path, scope, withData, locksOf, isBlocked } = this.options;
     if (!connection || this.#isPaused || (locksOf && locksOf.boundTo !== connection)) return;
     const id = (this.#id = ++connection.lastWatch);
-    const flags = (withData ? WITH_DATA : 0) | (this.#wantsState && !this.#from ? INITIAL : 0) | (locksOf ? LOCKS : 0);
+    const initial = INITIAL | (connection.level >= EARLY_STATE_LEVEL ? EARLY_STATE : 0);
+    const flags = (withData ? WITH_DATA : 0) | (this.#wantsState && !this.#from ? initial : 0) | (locksOf ? LOCKS : 0);
     const call = new Call(Op.WATCH, [wide(id), path, SCOPES[scope], flags, this.#from]);
     Object.assign(call, { a: consistency, b: revision, connection, isBlocked, notBefore });
     call.onFinish = (response) => {
@@ -160,9 +169,10 @@ export class Stream {
 
   /** Adds a frame's items to those of the unfinished event, unless a new state supersedes them. */
   onPart(part: WatchEvent, items: Fields, size: number, hasMore: boolean): void {
-    const old = this.#partial?.event;
+    const xid = this.#pending?.xid;
+    const old = this.#partial?.xid === xid ? this.#partial?.event : undefined;
     const continues = old?.isState === part.isState && (!old.isState || old.revision === part.revision);
-    const partial = (continues && this.#partial) || { event: part, size: 0 };
+    const partial = (continues && this.#partial) || { event: part, size: 0, xid };
     const { event } = partial;
     event.revision = part.revision;
     event.compacted ||= part.compacted || this.#hasGap;
@@ -180,9 +190,11 @@ export class Stream {
 }
 
 export function onEvent(core: Core, connection: Connection, fields: Fields, size: number): void {
-  const [stream, kind, revision] = [connection.streams.get(fields.number()), fields.number(), fields.bigint()];
+  const [id, kind, revision] = [fields.number(), fields.number(), fields.bigint()];
   if (kind < CHANGES || kind > END) return;
   const [hasMore, items, compacted] = [fields.boolean(), fields.array(), fields.boolean()];
+  let stream = connection.streams.get(id);
+  if (kind === STATE && hasMore) stream ??= [...core.streams].find((each) => each.isStarting(id));
   if (revision > core.revision) core.revision = revision;
   if (!stream?.options.locksOf) core.monitor.profile.others++; // the events of locks belong to their writes
   if (kind === MARK) for (const each of connection.streams.values()) each.onMark(revision);

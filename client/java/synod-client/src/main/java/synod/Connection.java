@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -23,6 +23,8 @@ final class Connection implements AutoCloseable {
     private static final long RESPONSE_LIMIT = 2 * SECOND;
     /** How long an answer may be missing, while data arrives, before a PING tests why. */
     private static final long PROBE_DELAY = SECOND / 5;
+    /** Less data delays no answer, and a PING would only add to a busy member's load. */
+    private static final long PROBE_BYTES = 1024;
 
     private static final int BATCH_BYTES = 64 << 10;
 
@@ -31,6 +33,7 @@ final class Connection implements AutoCloseable {
     String cluster;
     long member;
     long level;
+    long membership;
     /** How long the member has had no leader. */
     long away;
 
@@ -56,11 +59,12 @@ final class Connection implements AutoCloseable {
     private final Queue<byte[]> unsent = new ConcurrentLinkedQueue<>();
     private volatile Thread writer;
     private volatile boolean isClosed;
-    private long membership;
     private long pingedAt;
     private long lastPong;
-    /** Bytes have arrived since the last check, if only part of a frame. */
-    private final AtomicBoolean hasReceived = new AtomicBoolean();
+    /** The bytes since the last check, if only part of a frame. */
+    private final AtomicLong received = new AtomicLong();
+    /** Those that have arrived while an answer was overdue. */
+    private long bytesAhead;
     /** The time spent waiting for answers is accounted for up to here. */
     private long countedAt;
 
@@ -131,7 +135,7 @@ final class Connection implements AutoCloseable {
             @Override
             public int read(byte[] buffer, int offset, int length) throws IOException {
                 int count = super.read(buffer, offset, length);
-                hasReceived.set(true);
+                received.addAndGet(Math.max(count, 0));
                 return count;
             }
         };
@@ -182,7 +186,17 @@ final class Connection implements AutoCloseable {
         core.connector.disconnect(refusal);
     }
 
-    void ping() {
+    /** The handshake has made the first PING. */
+    void start() {
+        age.start();
+        pingedAt = Clock.now();
+        if (away == 0) {
+            core.route.onLeader();
+        }
+        requestMembers();
+    }
+
+    private void ping() {
         pingedAt = Clock.now();
         silent.start();
         send(Wire.PING, ++lastPing, true);
@@ -194,16 +208,20 @@ final class Connection implements AutoCloseable {
         if (away == 0) {
             core.route.onLeader();
         }
-        if (fields.id(0) == 1 || fields.id(2) != membership) {
+        if (fields.id(2) != membership) {
             membership = fields.id(2);
-            core.requests.submit(new Call(Wire.MEMBERS, Wire.encode()).on(this).onFinish((response, error) -> {
-                if (error == null) {
-                    core.route.learn(Route.Member.decodeAll(response.result()));
-                    core.connector.refreshNames();
-                    core.mover.reportProfile();
-                }
-            }));
+            requestMembers();
         }
+    }
+
+    private void requestMembers() {
+        core.requests.submit(new Call(Wire.MEMBERS, Wire.encode()).on(this).onFinish((response, error) -> {
+            if (error == null) {
+                core.route.learn(Route.Member.decodeAll(response.result()));
+                core.connector.refreshNames();
+                core.mover.onMembers();
+            }
+        }));
     }
 
     /** Disconnects from a slow member. The next gets more time, in case all are overloaded. */
@@ -243,7 +261,9 @@ final class Connection implements AutoCloseable {
      * it if a PONG is too. A member that sends events and PONGs, but no answers, gets no credit.
      */
     private void creditTransfer(long now) {
-        boolean hasArrived = hasReceived.getAndSet(false);
+        long bytes = received.getAndSet(0);
+        boolean hasArrived = bytes > 0;
+        bytesAhead = unanswered.exceeds(PROBE_DELAY) || unrenewed.exceeds(PROBE_DELAY) ? bytesAhead + bytes : 0;
         if (hasArrived) {
             silent.stop();
         }
@@ -253,10 +273,8 @@ final class Connection implements AutoCloseable {
             }
             unanswered.discount(now - countedAt);
             unrenewed.discount(now - countedAt);
-        } else if (hasArrived && now - pingedAt >= 2 * PROBE_DELAY) {
-            if (unanswered.exceeds(PROBE_DELAY) || unrenewed.exceeds(PROBE_DELAY)) {
-                ping();
-            }
+        } else if (hasArrived && now - pingedAt >= 2 * PROBE_DELAY && bytesAhead >= PROBE_BYTES) {
+            ping();
         }
         countedAt = now;
     }

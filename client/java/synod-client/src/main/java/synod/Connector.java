@@ -163,8 +163,7 @@ final class Connector {
         core.route.cluster = connection.cluster;
         core.route.level = connection.level;
         core.memberNames.noteWorking(connection.endpoint.host(), connection.handshake.peer());
-        connection.age.start();
-        connection.ping();
+        connection.start();
         List.copyOf(core.subscriptions).forEach(Subscription::request);
         core.changed.fire();
         core.timers.wake();

@@ -61,10 +61,12 @@ final class Handshake {
         ByteArrayOutputStream frames = new ByteArrayOutputStream();
         frames.writeBytes(
                 Wire.frame(Wire.HELLO, Wire.encode(VERSION, VERSION, ROLE_CLIENT, null, 0, null, 0, "", "synod-java")));
-        frames.writeBytes(Wire.frame(Wire.PING, Wire.encode(1)));
+        frames.writeBytes(Wire.frame(Wire.PING, Wire.encode(core.mover.ping(1, false))));
         try {
             onHello(exchange(frames.toByteArray(), Wire.HELLO));
-            connection.away = exchange(new byte[0], Wire.PONG).duration(1);
+            Fields pong = exchange(new byte[0], Wire.PONG);
+            connection.away = pong.duration(1);
+            connection.membership = pong.id(2);
         } catch (SSLException | SynodException e) {
             SynodException error = classify(e);
             if (SynodException.has(error, ErrorCode.UNTRUSTED, ErrorCode.WRONG_LOGIN, ErrorCode.DENIED)

@@ -49,12 +49,24 @@ final class Mover {
         }
     }
 
-    /** Asks the member to suggest better ones, if the client may follow. */
-    void reportProfile() {
+    /** The handshake has described the client as a reader. */
+    void onMembers() {
+        if (isWriter) {
+            reportProfile();
+        }
+    }
+
+    /** Returns the fields of a PING that asks for better members, if the client may follow. It needs no lock. */
+    Object[] ping(long number, boolean asWriter) {
         Config.Moves moves = core.settings.moves;
         if (moves == Config.Moves.ANY || moves == Config.Moves.NAMED && core.route.given.size() > 1) {
-            core.connection.send(Wire.PING, ++core.connection.lastPing, true, List.of(core.settings.site, isWriter));
+            return new Object[] {number, true, List.of(core.settings.site, asWriter)};
         }
+        return new Object[] {number, true};
+    }
+
+    private void reportProfile() {
+        core.connection.send(Wire.PING, ping(++core.connection.lastPing, isWriter));
     }
 
     /** Switching is like any reconnection. The member repeats a suggestion that failed, with growing pauses. */

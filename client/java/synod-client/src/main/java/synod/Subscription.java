@@ -9,6 +9,7 @@ import java.util.function.Consumer;
 final class Subscription {
     static final int NODE = 1, CHILDREN = 2, SUBTREE = 3, OWNED = 4;
     static final int INITIAL = 1, WITH_DATA = 2, LOCKS = 8;
+    private static final int EARLY_STATE = 16, EARLY_STATE_LEVEL = 6;
     private static final int CHANGES = 1, STATE = 2, MARK = 3, END = 4;
     private static final long MAX_EVENT_BYTES = 256 << 20;
 
@@ -42,6 +43,8 @@ final class Subscription {
     private Event partial;
 
     private long partialSize;
+    /** That of its WATCH. One that is refused and sent again begins the state again. */
+    private long partialXid;
 
     Subscription(Core core, String path) {
         this.core = core;
@@ -76,7 +79,11 @@ final class Subscription {
 
     private void request(int level, long notBefore) {
         long number = ++core.connection.lastWatch;
-        Call call = new Call(Wire.WATCH, Wire.encode(number, path, scope, from == 0 ? flags : flags & ~INITIAL, from));
+        int sentFlags = from == 0 ? flags : flags & ~INITIAL;
+        if ((sentFlags & INITIAL) != 0 && core.connection.level >= EARLY_STATE_LEVEL) {
+            sentFlags |= EARLY_STATE;
+        }
+        Call call = new Call(Wire.WATCH, Wire.encode(number, path, scope, sentFlags, from));
         call.a = level;
         call.b = core.revision;
         call.barrier = barrier;
@@ -147,11 +154,24 @@ final class Subscription {
         }
     }
 
+    /** Returns the one whose WATCH has this number and no response yet, or null. */
+    private static Subscription findStarting(Core core, long id) {
+        for (Subscription each : core.subscriptions) {
+            if (each.id == id && each.pending != null && core.connection.inFlight.containsValue(each.pending)) {
+                return each;
+            }
+        }
+        return null;
+    }
+
     /** Handles the frame EVENT. */
     static void onEvent(Core core, Fields fields, int size) {
         Subscription target = core.connection.subscriptions.get(fields.id(0));
         long kind = fields.number(1);
         long revision = fields.number(2);
+        if (target == null && kind == STATE && fields.flag(3)) {
+            target = findStarting(core, fields.id(0));
+        }
         core.revision = Math.max(core.revision, revision);
         if (target == null || target.scope != OWNED) { // the events of locks belong to their writes
             core.mover.others++;
@@ -171,9 +191,11 @@ final class Subscription {
 
     /** Adds a frame's items to those of the unfinished event, unless a new state supersedes them. */
     private void collect(boolean isState, long revision, Fields fields, int size) {
-        if (partial == null || partial.isState() != isState || isState && partial.revision() != revision) {
+        boolean hasBegun = partial != null && partialXid == pending.xid;
+        if (!hasBegun || partial.isState() != isState || isState && partial.revision() != revision) {
             partial = new Event(revision, new ArrayList<>(), isState, new ArrayList<>(), hasGap);
             partialSize = 0;
+            partialXid = pending.xid;
         }
         partial = new Event(
                 revision, partial.changes(), isState, partial.nodes(), partial.isCompacted() || fields.flag(5));
