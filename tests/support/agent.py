@@ -75,9 +75,11 @@ class Agent:
              headers: Optional[dict[str, str]] = None) -> http.client.HTTPConnection:
         """A BODY that is a dictionary is sent as JSON.  HEADERS replace the token."""
         connection = http.client.HTTPConnection("127.0.0.1", 8500, timeout=120)
-        with self.host.entered():
+        with self.host.entered(), contextlib.ExitStack() as on_failure:
+            on_failure.callback(connection.close)
             connection.request(method, target, json.dumps(body) if isinstance(body, dict) else body,
                                {"X-Consul-Token": self.token} if headers is None else headers)
+            on_failure.pop_all()
         return connection
 
     def request(self, *arguments: Any, **options: Any) -> tuple[int, bytes]:

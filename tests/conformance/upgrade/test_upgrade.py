@@ -1,4 +1,4 @@
-"""The steps of docs/operating/upgrades.md, while the libraries of the latest release and Consul clients work."""
+"""The steps of docs/operating/upgrades.md, while the libraries, agents and proxies of the latest release work."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Iterator
 import pytest
 
 from cluster import RELEASED_SYNODD, Cluster
-from consul_fleet import Fleet
+from consul_fleet import Client, Fleet
 from program import Program, until
 from steps import register
 from workload import DATA, Workload, read_history
@@ -19,7 +19,13 @@ DEFAULT_SESSION = 10
 
 @pytest.fixture(scope="module")
 def fleet(ensemble: Cluster) -> Iterator[Fleet]:
-    with Fleet(ensemble) as started:
+    with Fleet(ensemble, has_agents=False) as started:
+        yield started
+
+
+@pytest.fixture(scope="module")
+def agents(ensemble: Cluster) -> Iterator[Fleet]:
+    with Fleet(ensemble, has_agents=True) as started:
         yield started
 
 
@@ -64,7 +70,13 @@ def roll(ensemble: Cluster, synodd: str, level: int, names: str) -> Iterator[str
         yield f"{name} supports level {level}"
 
 
-def operate(ensemble: Cluster, fleet: Fleet) -> Iterator[str]:
+def replace_agents(clients: list[Client], synodd: str) -> Iterator[str]:
+    for client in clients:
+        client.change_to_agent(synodd)
+        yield f"{client.name} has the {'released' if synodd == RELEASED_SYNODD else 'new'} agent"
+
+
+def operate(ensemble: Cluster, fleet: Fleet, agents: Fleet) -> Iterator[str]:
     """Yields after each step.  The learner is d."""
     def levels() -> set[int]:
         return set(reports(ensemble, "level").values())
@@ -77,35 +89,40 @@ def operate(ensemble: Cluster, fleet: Fleet) -> Iterator[str]:
     ensemble.leader().restart()
     yield "the leader has crashed"
     assert levels() == {old_level}
+    yield from replace_agents(agents.clients, ensemble.synodd)
     yield from roll(ensemble, RELEASED_SYNODD, old_level, "dcba")
+    yield from replace_agents(agents.clients, RELEASED_SYNODD)
     yield from roll(ensemble, ensemble.synodd, old_level + 1, "dbca")
     assert levels() == {old_level}
     ensemble.run("upgrade", "finalize")
     until(lambda: levels() == {old_level + 1}, "all members have the new level")
     yield "finalized"
-    for client in fleet.clients:
-        client.change_to_agent()
-        yield f"{client.name} has an agent"
+    yield from replace_agents(fleet.clients + agents.clients, ensemble.synodd)
     ensemble.leader().restart()
     yield "the leader has crashed"
+    fleet.retire_host()
+    agents.retire_host()
     fleet.await_host_timeout()
-    yield "the proxies' heartbeats have expired"
+    agents.await_host_timeout()
+    yield "the earlier heartbeats have expired"
     for client in fleet.clients:
         client.register()
     yield "the instances have moved to the agents' nodes"
 
 
-def test_an_upgrade_with_a_rollback_loses_nothing(program: Program, ensemble: Cluster, fleet: Fleet) -> None:
+def test_an_upgrade_with_a_rollback_loses_nothing(program: Program, ensemble: Cluster, fleet: Fleet,
+                                                  agents: Fleet) -> None:
     after, workloads = program.together(lambda: (ensemble.admin.put(DATA, parents=True), {}))
     workload = workloads[program.library] = Workload(program, after)
     holders = [Holder(program, ensemble, ensemble.endpoints, "anywhere", fleet),
                Holder(program, ensemble, ensemble["d"].endpoint, "at-learner", fleet)]
 
-    steps = program.together(lambda: operate(ensemble, fleet))
+    steps = program.together(lambda: operate(ensemble, fleet, agents))
     while step := program.together(lambda: next(steps, None)):
         program.together(lambda: print(step))
         workload.await_progress(workloads)
         program.together(fleet.check)
+        program.together(agents.check)
         for holder in holders:
             holder.check()
 
@@ -115,6 +132,7 @@ def test_an_upgrade_with_a_rollback_loses_nothing(program: Program, ensemble: Cl
     workload.check_writes(history)
     workload.check_watch(history)
     program.together(fleet.finish)
+    program.together(agents.finish)
     for holder in holders:
         holder.await_undrained()
     print(f"{program.library}: {sum(workload.written.values())} of {len(workload.written)} writes applied")

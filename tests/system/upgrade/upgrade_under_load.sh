@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # An upgrade from the latest release, with a hold and a rollback, loses nothing of its five libraries or of Consul clients.
-# The ensemble has three voters and a learner.  Afterwards the hosts change from HAProxy to the agent.
+# The ensemble has three voters and a learner.  Agents are upgraded and rolled back too, and other hosts change from HAProxy to the agent.
 # test: suite=nightly needs=released-clients
 set -eu
 # shellcheck source=tests/support/skip.sh
