@@ -1,8 +1,8 @@
-"""Registering, resolving and locking take no more round trips and writes than the protocol needs."""
+"""Registrations, resolvers and locks take no more connections, round trips, packets and writes than needed."""
 
 import itertools
 import time
-from typing import Callable
+from typing import Callable, Optional
 
 import pytest
 
@@ -18,17 +18,18 @@ SERVICE_KIND = 7
 
 
 def on_one_connection(program: Program, ensemble: Cluster,
-                      steps: Callable[[RoundTripRelay, str], None]) -> RoundTripRelay:
+                      steps: Callable[[RoundTripRelay, str], Optional[str]]) -> RoundTripRelay:
     """Run STEPS, with a new relay and a new name, until the client needs no second connection for them.
 
-    A pause of the machine can cause one.  A client that waits for a further round trip always needs it."""
+    STEPS may also return what else was too much.  A pause of the machine can cause either.
+    A client that waits for a further round trip always needs it."""
     deadline = time.monotonic() + WAIT
     for number in itertools.count():
         relay = program.cleanup.enter_context(RoundTripRelay(ensemble))
-        steps(relay, f"{program.name}-{number}")
-        if not relay.has_reconnected:
+        excess = steps(relay, f"{program.name}-{number}")
+        if not excess and not relay.has_reconnected:
             break
-        assert time.monotonic() < deadline, f"the client waits for a further round trip: {relay.sent}"
+        assert time.monotonic() < deadline, f"{relay.connections} connections, excess: {excess}, for {relay.sent}"
     return relay
 
 
@@ -41,15 +42,19 @@ def connect_with_session(program: Program, relay: RoundTripRelay) -> Remote:
 @pytest.mark.parametrize("service", ["new", "existing"])
 def test_a_program_connects_registers_and_resolves_in_four_round_trips(program: Program, ensemble: Cluster,
                                                                        service: str) -> None:
-    def steps(relay: RoundTripRelay, name: str) -> None:
+    def steps(relay: RoundTripRelay, name: str) -> Optional[str]:
         if service == "existing":
             ensemble.admin.set_brake(name, None)
         with relay.allowing(["HELLO", "PING"], ["SESSION_OPEN"], ["TXN"], [f"WATCH /services/{name}"]):
             client = program.connect(endpoints=relay.address, background=True)  # some adapters would add a read
             registration = register(client, program, service=name)
             client.resolve(service=name).has(instances=["one"])
+            of_client, of_member = relay.packets
+            if of_client > 5 or of_member > 7 or relay.handshake_packets > 1 or relay.sent.count("PING") > 1:
+                return f"{of_client} and {of_member} packets, {relay.handshake_packets} for the handshake"
         assert ensemble.admin.stat(f"/services/{name}").stat.kind == SERVICE_KIND
         registration.until(active=True)
+        return None
 
     assert on_one_connection(program, ensemble, steps).writes == ["SESSION_OPEN", "TXN"]
 

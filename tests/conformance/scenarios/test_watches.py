@@ -1,9 +1,12 @@
 """Watches report each change once and in order, or else a state."""
 
+import os
+
 import pytest
 
 import synod
 from cluster import Cluster
+from early_state import RefusingRelay
 from program import Program, until
 from protocol import fails
 from steps import changes, state_of
@@ -52,6 +55,15 @@ def test_a_watch_begins_with_a_state_or_after_a_revision(program: Program, ensem
     revisions.append(ensemble.admin.put(node, "3"))
     assert [change["revision"] for change in changes(current, 1)] == revisions[3:]
     assert [change["revision"] for change in changes(resumed, 3)] == revisions[1:]
+
+
+def test_the_early_pieces_of_a_refused_watch_are_dropped(program: Program, ensemble: Cluster) -> None:
+    ensemble.admin.put(program.path, "once")
+    relay = program.cleanup.enter_context(RefusingRelay(ensemble))
+    watch = program.connect(endpoints=relay.address).watch(path=program.path, scope="node", initial=True)
+    assert state_of(watch.next()) == {program.path: "once"}
+    if not os.environ.get("RELEASED_MEMBERS") and not os.environ.get("RELEASED_ADAPTERS"):
+        assert relay.has_refused == (program.library in ("go", "java", "typescript"))
 
 
 def test_a_watch_has_no_gap_when_members_fail(program: Program, ensemble: Cluster) -> None:

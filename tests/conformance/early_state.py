@@ -1,0 +1,56 @@
+"""A relay that refuses a WATCH after an early piece of its state, as a member does whose spools are full."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import io
+
+from frame_relay import FrameRelay, frame, read_frames
+from round_trips import name_of, read_head
+
+_RESPONSE, _EVENT = 11, 14
+_BUSY, _EARLY_STATE = 42, 16
+
+
+class RefusingRelay(FrameRelay):
+    """For one watch with a small state.  The second WATCH gets the member's frames for the first."""
+
+    has_refused = False
+    _xid = b""  # of a WATCH with the flag
+
+    async def _copy_requests(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with contextlib.closing(writer):
+            async for kind, body in read_frames(reader):
+                if name_of(kind, body).startswith("WATCH") and _flags_of(body) & _EARLY_STATE:
+                    self._xid = body[1:2]
+                    if self.has_refused:
+                        self._client.write(frame(_RESPONSE, b"\x95" + self._xid + self._response[2:]) + self._state)
+                        continue
+                writer.write(frame(kind, body))
+
+    async def _copy_responses(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._client = writer
+        with contextlib.closing(writer):
+            async for kind, body in read_frames(reader):
+                if kind == _RESPONSE and body[1:2] == self._xid:
+                    self._response = body
+                elif kind == _EVENT and self._xid and not self.has_refused:
+                    self._state, self.has_refused = frame(kind, body), True
+                    writer.write(frame(kind, _with_more(body)))
+                    writer.write(frame(_RESPONSE, b"\x95" + self._xid + bytes([_BUSY, 0, 0, 0xC0])))
+                else:
+                    writer.write(frame(kind, body))
+
+
+def _flags_of(watch: bytes) -> int:
+    fields = io.BytesIO(watch)
+    *_, path_size = (read_head(fields) for _ in range(8))
+    return fields.read(path_size + 2)[-1]
+
+
+def _with_more(event: bytes) -> bytes:
+    fields = io.BytesIO(event)
+    _count, _watch, _kind, _revision = (read_head(fields) for _ in range(4))
+    fields.write(b"\xc3")
+    return fields.getvalue()
