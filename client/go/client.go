@@ -120,6 +120,7 @@ func newClient(settings *settings) *Client {
 }
 
 func (c *Client) startWorkers() {
+	c.profile.since = c.uptime()
 	c.locked(func() { c.wake.start(c.pollPause(c.uptime()), c.runTimers) })
 	goIn(&c.workers, c.runConnections)
 }
@@ -218,15 +219,14 @@ func pollInterval(wanted, late, safe time.Duration) time.Duration {
 	return interval
 }
 
-// idleInterval returns a longer time between polls if nothing is held or nearly overdue, and otherwise 0.
-// It is at most a quarter of any time that a member has for a response.
+// idleInterval returns a longer time between polls if nothing is held or overdue, and otherwise 0.
 func (c *Client) idleInterval() time.Duration {
-	conn, idle := c.conn, clamp(c.settings.SessionTimeout/20, 0, responseLimit/4)
+	conn := c.conn
 	if c.isHolder || len(c.delayed) > 0 || conn != nil && (conn.stall != nil || conn.away > 0 ||
-		conn.silent.exceeds(2*idle) || conn.unanswered.exceeds(2*idle) || conn.unrenewed.exceeds(2*idle)) {
+		conn.silent.exceeds(probeDelay) || conn.unanswered.exceeds(probeDelay) || conn.unrenewed.exceeds(probeDelay)) {
 		return 0
 	}
-	return idle
+	return clamp(c.settings.SessionTimeout/20, 0, pingInterval/4)
 }
 
 func (c *Client) pollPause(now time.Duration) time.Duration {

@@ -38,6 +38,7 @@ type conn struct {
 	unsent    []byte
 	spare     []byte // the memory of the previous batch
 	isWriting bool
+	wasBusy   bool        // at the previous batch
 	moves     chan uint64 // the member that this one suggests
 
 	lastXID, lastPing, lastPong, lastRenewal, lastWatch uint64
@@ -167,13 +168,13 @@ func (c *Client) flush() {
 func (c *Client) runWriter(conn *conn) {
 	c.mu.Lock()
 	for len(conn.unsent) > 0 {
-		if len(conn.inFlight) > 2 {
+		if conn.wasBusy {
 			c.mu.Unlock()
 			runtime.Gosched() // other callers add their requests to this system call
 			c.mu.Lock()
 		}
 		batch := conn.unsent
-		conn.unsent, conn.spare = conn.spare, nil
+		conn.unsent, conn.spare, conn.wasBusy = conn.spare, nil, len(conn.inFlight) > 2
 		c.mu.Unlock()
 		if _, err := conn.output.Write(batch); err != nil {
 			return // the reader fails too, and may first get the member's reason

@@ -62,8 +62,8 @@ func (c *Client) runConnection(conn *conn) (next *conn) {
 	c.locked(func() {
 		c.adopt(conn)
 		c.refreshNames()
+		goIn(&c.workers, func() { c.runReader(conn) }) // before the writer, because the newest goroutine runs first
 	})
-	goIn(&c.workers, func() { c.runReader(conn) })
 	c.logf("synod: connected to %s", conn.address)
 	for next == nil && conn.ctx.Err() == nil {
 		next = c.awaitSuccessor(c.ctx, conn)
@@ -157,14 +157,17 @@ func (c *Client) reachAny(ctx context.Context) *conn {
 }
 
 func (c *Client) awaitAttempt(ctx context.Context, ended <-chan *attempt, limit time.Duration) (a *attempt) {
-	timer := time.NewTimer(limit)
+	due, expired := time.Now().Add(limit), make(chan struct{})
+	timer := time.AfterFunc(limit, func() {
+		// A timer's goroutine runs ahead of the others, which may have a response and wait for the CPU.
+		runtime.Gosched()
+		close(expired)
+	})
 	defer timer.Stop()
 	select {
 	case a = <-ended:
-	case due := <-timer.C:
-		// A timer's goroutine runs ahead of the others, which may have a response and wait for the CPU.
+	case <-expired:
 		const turns = 8 // that a handshake takes in that queue
-		runtime.Gosched()
 		c.locked(func() { c.noteLateness(time.Since(due) * turns / lateFactor) })
 	case <-ctx.Done():
 	}
