@@ -225,8 +225,7 @@ wait_for_instances(struct cli *cli, struct host_reader *reader, const char *subj
 		int code;
 
 		monotonic_sleep_ms(pause_ms);
-		host_reader_fini(reader);
-		code = host_reader_read(cli, reader);
+		code = host_reader_read_again(cli, reader);
 		named = find_named(reader, subject);
 		for (size_t i = 0; i < reader->list.count; i++)
 			must_wait |= is_meant(reader->list.hosts[i], named, subject) &&
@@ -361,6 +360,8 @@ change_host(struct cli *cli, struct change *change)
 	for (size_t i = 0; i < reader.list.count && code == 0; i++)
 		if (is_meant(reader.list.hosts[i], named, change->subject))
 			code = write_node(cli, change, reader.list.hosts[i], edit_node);
+	if (!change->is_drain)
+		host_reader_keep_addresses(&reader);
 	if (code == 0)
 		code = wait_for_instances(cli, &reader, change->subject);
 	if (code == 0)

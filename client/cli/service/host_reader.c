@@ -85,8 +85,12 @@ static const char *
 agent_at(const struct host_reader *reader, const char *address)
 {
 	char name[CONSUL_NAME_SIZE];
+	const char *node;
 
-	return consul_alias_name(address, name) ? find_name(&reader->agents, name) : NULL;
+	if (!consul_alias_name(address, name))
+		return NULL;
+	node = find_name(&reader->agents, name);
+	return node != NULL ? node : find_name(&reader->earlier_agents, name);
 }
 
 static bool
@@ -380,9 +384,26 @@ host_reader_read_records(struct cli *cli, struct host_reader *reader)
 int
 host_reader_read(struct cli *cli, struct host_reader *reader)
 {
+	*reader = (struct host_reader){0};
+	return host_reader_read_again(cli, reader);
+}
+
+void
+host_reader_keep_addresses(struct host_reader *reader)
+{
+	reader->earlier_agents = reader->agents;
+	reader->agents = (struct hash_map){0};
+}
+
+int
+host_reader_read_again(struct cli *cli, struct host_reader *reader)
+{
+	struct hash_map earlier = reader->earlier_agents;
 	int code;
 
-	*reader = (struct host_reader){0};
+	reader->earlier_agents = (struct hash_map){0};
+	host_reader_fini(reader);
+	reader->earlier_agents = earlier;
 	code = read_members(cli, reader);
 	return code != 0 ? code : host_reader_read_records(cli, reader);
 }
@@ -395,6 +416,7 @@ host_reader_fini(struct host_reader *reader)
 		free(reader->aliases[i].text);
 	free(reader->aliases);
 	free_names(&reader->agents);
+	free_names(&reader->earlier_agents);
 	free_names(&reader->moved_drains);
 	*reader = (struct host_reader){0};
 }

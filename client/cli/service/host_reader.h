@@ -18,8 +18,9 @@ struct host_reader {
 	/* By the names of records below @nodes: the nodes of agents, also by their aliases
 	 * (shared/protocol/hosts.h), and the nodes that have taken over a drain. */
 	struct hash_map agents, moved_drains;
-	bool is_partial; /* the user may not read some records */
-	uint64_t level;  /* the feature level, or 0 while it has not mattered */
+	struct hash_map earlier_agents; /* see host_reader_keep_addresses() */
+	bool is_partial;                /* the user may not read some records */
+	uint64_t level;                 /* the feature level, or 0 while it has not mattered */
 };
 
 /* Read all records that the user may read.  Returns 0 or an exit code; call host_reader_fini() in
@@ -27,6 +28,10 @@ struct host_reader {
 int host_reader_read(struct cli *cli, struct host_reader *reader);
 /* The same for a zeroed READER, but without the members, whose names may be slow to resolve. */
 int host_reader_read_records(struct cli *cli, struct host_reader *reader);
+int host_reader_read_again(struct cli *cli, struct host_reader *reader);
+/* Call it at most once, before reading again.  Hosts then keep their present addresses, which a
+ * removed member loses when its drain ends. */
+void host_reader_keep_addresses(struct host_reader *reader);
 void host_reader_fini(struct host_reader *reader);
 
 /* Store the ensemble's feature level.  Returns 0 or an exit code. */
