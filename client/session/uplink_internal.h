@@ -18,8 +18,8 @@ uplink_is_connected(const struct uplink *uplink)
 /* Return true if retrying at the same member cannot fix ERROR. */
 bool uplink_is_mismatch(int error);
 
-/* Record and report a problem of endpoint INDEX. */
 void uplink_forget_problem(struct uplink *uplink, unsigned index);
+/* Record and report a problem of endpoint INDEX. */
 void uplink_note_problem(struct uplink *uplink, unsigned index, bool was_up, int error,
                          const char *why);
 /* The same for a connection that has ended; this also starts the endpoint's backoff. */
