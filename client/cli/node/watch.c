@@ -19,13 +19,14 @@ struct follow {
 	struct cli *cli;
 	bool has_command; /* else it prints */
 	struct watch_command command;
-	uint64_t left; /* changes still to be shown */
+	struct snapshot state; /* the pieces received so far */
+	uint64_t left;         /* changes still to be shown */
 };
 
 /* ---- printing ---- */
 
 static void
-print_node(const struct cli *cli, uint64_t revision, const struct synod_node *node)
+print_node(const struct cli *cli, uint64_t revision, const struct snapshot_node *node)
 {
 	char *preview;
 
@@ -36,7 +37,7 @@ print_node(const struct cli *cli, uint64_t revision, const struct synod_node *no
 		json_string(&json, "kind", "state");
 		json_string(&json, "path", node->path);
 		json_data(&json, "data", node->data, node->size);
-		json_stat(&json, node);
+		json_stat(&json, &(struct synod_node){.stat = node->stat, .has_stat = true});
 		json_end(&json, '}');
 		return;
 	}
@@ -49,18 +50,29 @@ print_node(const struct cli *cli, uint64_t revision, const struct synod_node *no
 	free(preview);
 }
 
+/* An incomplete state is not shown: if it starts again, its deleted nodes would never be reported.
+ */
 static int
 take_state(struct follow *follow, const struct synod_event *event)
 {
+	struct snapshot *state = &follow->state;
+	int code = 0;
+
+	if (!snapshot_add_state(state, event))
+		return 0;
 	if (event->compacted)
 		cli_warn(follow->cli->words[0],
 		         "changes were missed because the history was trimmed or permissions "
 		         "changed; continuing from the current state");
-	if (follow->has_command)
-		return watch_command_state(&follow->command, event);
-	for (size_t i = 0; i < event->node_count; i++)
-		print_node(follow->cli, event->revision, &event->nodes[i]);
-	return 0;
+	if (follow->has_command) {
+		code = watch_command_state(&follow->command, state, event->compacted);
+	} else {
+		for (size_t i = 0; i < state->count; i++)
+			print_node(follow->cli, state->revision, &state->nodes[i]);
+	}
+	snapshot_fini(state);
+	*state = (struct snapshot){0};
+	return code;
 }
 
 /* ---- following ---- */
@@ -155,6 +167,7 @@ command_watch(struct cli *cli)
 		return cli_fail(cli, cli->words[0], error, NULL);
 	code = follow_events(&follow, watch);
 	synod_watch_close(watch);
+	snapshot_fini(&follow.state);
 	watch_command_fini(&follow.command);
 	return code;
 }

@@ -190,19 +190,17 @@ run_for_missing(struct watch_command *command, uint64_t revision)
 }
 
 int
-watch_command_state(struct watch_command *command, const struct synod_event *event)
+watch_command_state(struct watch_command *command, const struct snapshot *state, bool is_compacted)
 {
-	const char *kind = event->compacted ? change_kind_name(SYNOD_MODIFIED) : "state";
-	const char *cause = event->compacted ? "missed" : "initial";
+	const char *kind = is_compacted ? change_kind_name(SYNOD_MODIFIED) : "state";
+	const char *cause = is_compacted ? "missed" : "initial";
 	int code = 0;
 
-	if (!command->is_within_state)
-		command->pass++;
-	command->is_within_state = event->more;
-	for (size_t i = 0; i < event->node_count && code == 0 && command->signal == 0; i++) {
-		const struct synod_node *node = &event->nodes[i];
+	command->pass++;
+	for (size_t i = 0; i < state->count && code == 0 && command->signal == 0; i++) {
+		const struct snapshot_node *node = &state->nodes[i];
 		struct synod_change change = {
-			.revision = event->revision,
+			.revision = state->revision,
 			.path = node->path,
 			.version = node->stat.version,
 			.data = node->data,
@@ -212,7 +210,7 @@ watch_command_state(struct watch_command *command, const struct synod_event *eve
 		learn(command, node->path);
 		code = run(command, &change, kind, cause);
 	}
-	if (code == 0 && !event->more)
-		code = run_for_missing(command, event->revision);
+	if (code == 0)
+		code = run_for_missing(command, state->revision);
 	return code;
 }

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "client/cli/transfer/snapshot.h"
 #include "client/synod.h"
 
 struct watch_command {
@@ -15,7 +16,6 @@ struct watch_command {
 	int signal;    /* that has come for it and ends the watch; 0: none */
 	void *known;   /* paths of nodes that are there, as far as we were told */
 	uint64_t pass; /* counts the states */
-	bool is_within_state;
 };
 
 /* To be ended with watch_command_fini().  PATH, which is watched, counts as known unless its state
@@ -28,6 +28,7 @@ void watch_command_fini(struct watch_command *command);
 int watch_command_change(struct watch_command *command, const struct synod_change *change);
 
 /* Run it for each node of the state, and for each known one that is not in it any more. */
-int watch_command_state(struct watch_command *command, const struct synod_event *event);
+int watch_command_state(struct watch_command *command, const struct snapshot *state,
+                        bool is_compacted);
 
 #endif

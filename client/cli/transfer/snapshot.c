@@ -94,6 +94,17 @@ snapshot_end(const struct snapshot *snapshot, size_t index)
 
 /* ---- the state with which a watch begins ---- */
 
+bool
+snapshot_add_state(struct snapshot *snapshot, const struct synod_event *event)
+{
+	if (event->revision != snapshot->revision)
+		snapshot_clear(snapshot);
+	snapshot->revision = event->revision;
+	for (size_t i = 0; i < event->node_count; i++)
+		snapshot_add(snapshot, must_copy(event->nodes[i].path), &event->nodes[i]);
+	return !event->more;
+}
+
 /* Take in the events of WATCH until its state is complete. */
 static int
 gather_state(struct snapshot *snapshot, struct synod_watch *watch, unsigned timeout_ms)
@@ -104,14 +115,7 @@ gather_state(struct snapshot *snapshot, struct synod_watch *watch, unsigned time
 	while ((error = synod_watch_next(watch, timeout_ms, &event)) == SYNOD_OK) {
 		if (event->kind == SYNOD_EVENT_END)
 			return event->error;
-		if (event->kind != SYNOD_EVENT_STATE)
-			continue;
-		if (event->revision != snapshot->revision)
-			snapshot_clear(snapshot);
-		snapshot->revision = event->revision;
-		for (size_t i = 0; i < event->node_count; i++)
-			snapshot_add(snapshot, must_copy(event->nodes[i].path), &event->nodes[i]);
-		if (!event->more)
+		if (event->kind == SYNOD_EVENT_STATE && snapshot_add_state(snapshot, event))
 			return SYNOD_OK;
 	}
 	return error;

@@ -38,6 +38,10 @@ void snapshot_fini(struct snapshot *snapshot);
 void snapshot_add(struct snapshot *snapshot, char *path, const struct synod_node *node);
 void snapshot_remove(struct snapshot *snapshot, const char *path);
 
+/* Add a piece of a watch's state, in the order of its nodes, and return whether it is the last.
+ * A state that starts again after a reconnection replaces the incomplete one. */
+bool snapshot_add_state(struct snapshot *snapshot, const struct synod_event *event);
+
 /* The name of the node at PATH: what follows its last '/'. */
 const char *snapshot_name(const struct snapshot_node *node);
 
