@@ -226,6 +226,20 @@ a_resent_batch_still_accepts_the_answer_to_its_first_copy(void **state)
 }
 
 static void
+a_dropped_batch_is_resent_when_the_same_member_leads_again(void **state)
+{
+	(void)state;
+	stage = stage_new(3);
+	send_unanswered_batch();
+	/* The batch arrives between two terms. */
+	stage->members[0].member->view.role = ROLE_FOLLOWER;
+	assert_null(caller_alive(callers, 1, 5 * HOUSEKEEPING_MS));
+	assert_int_equal(stage_leader(stage), 0);
+	stage->members[1].member->leadership.known_leader = 0;
+	assert_non_null(caller_alive(callers, 1, 5 * HOUSEKEEPING_MS));
+}
+
+static void
 a_restarted_member_does_not_reuse_batch_ids(void **state)
 {
 	uint64_t id;
@@ -269,6 +283,7 @@ main(void)
 		TEST(a_flood_of_keepalives_does_not_displace_those_of_other_sessions),
 		TEST(more_keepalives_than_one_slice_are_all_answered),
 		TEST(a_resent_batch_still_accepts_the_answer_to_its_first_copy),
+		TEST(a_dropped_batch_is_resent_when_the_same_member_leads_again),
 		TEST(a_restarted_member_does_not_reuse_batch_ids),
 		TEST(a_new_leader_holds_keepalives_until_it_knows_the_sessions),
 	};
