@@ -1,20 +1,19 @@
 """Registrations, resolvers and locks take no more connections, round trips, packets and writes than needed."""
 
-import itertools
-import time
 from typing import Callable, Optional
 
 import pytest
 
-from cluster import Cluster
+from cluster import RELEASED_MEMBERS, Cluster
 from harness import STEADY
 from program import Program
-from protocol import WAIT, Remote
+from protocol import Remote
 from round_trips import RoundTripRelay
 from steps import register
 
 ENSEMBLE = {"is_hidden": True, "settings": STEADY}
 SERVICE_KIND = 7
+ATTEMPTS = 40  # each leaves a client to close
 
 
 def on_one_connection(program: Program, ensemble: Cluster,
@@ -23,14 +22,12 @@ def on_one_connection(program: Program, ensemble: Cluster,
 
     STEPS may also return what else was too much.  A pause of the machine can cause either.
     A client that waits for a further round trip always needs it."""
-    deadline = time.monotonic() + WAIT
-    for number in itertools.count():
+    for number in range(ATTEMPTS):
         relay = program.cleanup.enter_context(RoundTripRelay(ensemble))
         excess = steps(relay, f"{program.name}-{number}")
         if not excess and not relay.has_reconnected:
-            break
-        assert time.monotonic() < deadline, f"{relay.connections} connections, excess: {excess}, for {relay.sent}"
-    return relay
+            return relay
+    pytest.fail(f"{relay.connections} connections, excess: {excess}, for {relay.sent}")
 
 
 def connect_with_session(program: Program, relay: RoundTripRelay) -> Remote:
@@ -50,7 +47,8 @@ def test_a_program_connects_registers_and_resolves_in_four_round_trips(program: 
             registration = register(client, program, service=name)
             client.resolve(service=name).has(instances=["one"])
             of_client, of_member = relay.packets
-            if of_client > 5 or of_member > 7 or relay.handshake_packets > 1 or relay.sent.count("PING") > 1:
+            member_exceeds = not RELEASED_MEMBERS and (of_member > 7 or relay.handshake_packets > 1)
+            if member_exceeds or of_client > 5 or relay.sent.count("PING") > 1:
                 return f"{of_client} and {of_member} packets, {relay.handshake_packets} for the handshake"
         assert ensemble.admin.stat(f"/services/{name}").stat.kind == SERVICE_KIND
         registration.until(active=True)
