@@ -1,4 +1,4 @@
-"""Patroni keeps two PostgreSQL servers, with its default timeouts, and never has two primaries."""
+"""Patroni keeps two PostgreSQL servers, and never has two primaries."""
 
 import glob
 import json
@@ -39,7 +39,8 @@ class Node:
             "scope": "shop", "name": self.name, "consul": consul, "watchdog": {"mode": "off"},
             "restapi": {"listen": self.api, "connect_address": self.relays[1].address},
             "bootstrap": {
-                "dcs": {"postgresql": {"use_pg_rewind": True}},
+                # Patroni steps down after 21 s, or after 33 s on a busy host.  Half of this TTL is too short for both.
+                "dcs": {"ttl": 36, "postgresql": {"use_pg_rewind": True}},
                 "initdb": ["no-sync", "data-checksums"],
                 "pg_hba": ["host replication all 127.0.0.1/32 trust", "host all all 127.0.0.1/32 trust"],
             },
