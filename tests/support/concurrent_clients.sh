@@ -45,5 +45,5 @@ run_concurrent_clients() {
 		esac
 		echo "$name" >&4
 	done
-	wait "$clients"
+	wait "$clients" || { tail -n 12 "$ENSEMBLE_DIR"/*.log >&2 && return 1; }
 }

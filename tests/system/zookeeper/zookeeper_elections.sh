@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # ZooKeeper clients of the surviving members notice no election, and get large responses.
+# test: run=alone
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
