@@ -30,20 +30,12 @@ store_u32(uint8_t *at, uint32_t value)
 	at[3] = (uint8_t)value;
 }
 
-/* Builds of xxHash for x86 may have this variant, which uses the widest vectors of the CPU.  Those
- * can lower its clock rate for a while, so they pay only for large frames. */
-__typeof__(XXH3_64bits_withSeed) XXH3_64bits_withSeed_dispatch __attribute__((weak));
-#define WIDE_VECTORS_MIN_BYTES (64U << 10)
-
 static uint32_t
 frame_checksum(const uint8_t *header, size_t body_size)
 {
 	XXH64_hash_t seed = XXH3_64bits(header, CHECKSUM_AT);
-	const uint8_t *body = header + FRAME_HEADER_SIZE;
 
-	if (body_size >= WIDE_VECTORS_MIN_BYTES && XXH3_64bits_withSeed_dispatch != NULL)
-		return (uint32_t)XXH3_64bits_withSeed_dispatch(body, body_size, seed);
-	return (uint32_t)XXH3_64bits_withSeed(body, body_size, seed);
+	return (uint32_t)XXH3_64bits_withSeed(header + FRAME_HEADER_SIZE, body_size, seed);
 }
 
 int

@@ -197,6 +197,38 @@ lays_out_the_header_as_documented(void **state)
 	buffer_fini(&buffer);
 }
 
+/* Returning without VZEROUPPER slows all later SSE code of the thread on many Intel CPUs.  The
+ * dispatching functions of Debian 12's xxHash do so. */
+static void
+leaves_the_upper_halves_of_the_vector_registers_clear(void **state)
+{
+	(void)state;
+#ifdef __x86_64__
+	static const uint8_t zeros[300000];
+	uint8_t halves[16 * 16] = {0};
+	struct buffer buffer = BUFFER_EMPTY;
+	size_t begin;
+
+	if (!__builtin_cpu_supports("avx"))
+		skip();
+	begin = frame_begin(&buffer, FRAME_PING);
+	buffer_append(&buffer, zeros, sizeof zeros);
+	assert_false(buffer.failed);
+	__asm__ volatile("vzeroupper" ::: "memory");
+	frame_end(&buffer, begin);
+	__asm__ volatile(".irp n,0,1,2,3,4,5,6,7,8,9,10,11,12,13,14,15\n"
+	                 "vextractf128 $1, %%ymm\\n, 16*\\n(%0)\n"
+	                 ".endr"
+	                 :
+	                 : "r"(halves)
+	                 : "memory");
+	buffer_fini(&buffer);
+	assert_memory_equal(halves, zeros, sizeof halves);
+#else
+	skip();
+#endif
+}
+
 int
 main(void)
 {
@@ -210,6 +242,7 @@ main(void)
 		cmocka_unit_test(returns_types_that_it_does_not_know),
 		cmocka_unit_test(leaves_a_failed_buffer_alone),
 		cmocka_unit_test(lays_out_the_header_as_documented),
+		cmocka_unit_test(leaves_the_upper_halves_of_the_vector_registers_clear),
 	};
 
 	alarm(120);
