@@ -18,7 +18,6 @@ if [ "${1:-}" != --inside ] && unshare -rn ip link set lo up 2>/dev/null; then
 	exec unshare -rn bash tests/bench/sessions.sh --inside
 elif [ "${1:-}" = --inside ]; then
 	ip link set lo up
-	echo 1024 65535 >/proc/sys/net/ipv4/ip_local_port_range
 fi
 
 ENSEMBLE_STEADY=no
@@ -115,6 +114,8 @@ ensemble_start a b c
 "${CC:-cc}" -O2 -std=c11 -D_GNU_SOURCE -I. -o "$ENSEMBLE_DIR/clients" tests/bench/sessions.c \
 	-L"$SYNOD_BIN" -Wl,-rpath,"$SYNOD_BIN" -lsynod -pthread
 add_learners
+# Only after all members listen: an outgoing connection could otherwise take the port of a learner.
+[ "${1:-}" != --inside ] || echo 1024 65535 >/proc/sys/net/ipv4/ip_local_port_range
 synod put /sessions ''
 empty_cpu=$(cpu_rate 2)
 empty_kib=$(resident_kib)
