@@ -8,7 +8,7 @@
 void
 deadlines_fini(struct deadlines *deadlines)
 {
-	free((void *)deadlines->heap);
+	free(deadlines->heap);
 	*deadlines = (struct deadlines){0};
 }
 
@@ -19,29 +19,29 @@ deadlines_reserve(struct deadlines *deadlines, size_t count)
 }
 
 static void
-place(struct deadlines *deadlines, struct deadline *deadline, size_t position)
+place(struct deadlines *deadlines, struct deadline_entry entry, size_t position)
 {
-	deadlines->heap[position] = deadline;
-	deadline->position = position;
+	deadlines->heap[position] = entry;
+	entry.deadline->position = position;
 }
 
-/* Put DEADLINE into the gap at POSITION, and move it up or down until the heap is in order. */
+/* Put ENTRY into the gap at POSITION, and move it up or down until the heap is in order. */
 static void
-settle(struct deadlines *deadlines, struct deadline *deadline, size_t position)
+settle(struct deadlines *deadlines, struct deadline_entry entry, size_t position)
 {
-	struct deadline **heap = deadlines->heap;
+	struct deadline_entry *heap = deadlines->heap;
 
-	for (; position > 1 && heap[position / 2]->due > deadline->due; position /= 2)
+	for (; position > 1 && heap[position / 2].due > entry.due; position /= 2)
 		place(deadlines, heap[position / 2], position);
 	for (size_t child = 2 * position; child <= deadlines->count; child = 2 * position) {
-		if (child < deadlines->count && heap[child + 1]->due < heap[child]->due)
+		if (child < deadlines->count && heap[child + 1].due < heap[child].due)
 			child++;
-		if (heap[child]->due >= deadline->due)
+		if (heap[child].due >= entry.due)
 			break;
 		place(deadlines, heap[child], position);
 		position = child;
 	}
-	place(deadlines, deadline, position);
+	place(deadlines, entry, position);
 }
 
 void
@@ -56,18 +56,18 @@ deadlines_set(struct deadlines *deadlines, struct deadline *deadline, uint64_t d
 		deadline->position = ++deadlines->count;
 	}
 	deadline->due = due;
-	settle(deadlines, deadline, deadline->position);
+	settle(deadlines, (struct deadline_entry){due, deadline}, deadline->position);
 }
 
 void
 deadlines_remove(struct deadlines *deadlines, struct deadline *deadline)
 {
-	struct deadline *last;
+	struct deadline_entry last;
 
 	if (deadline->position == 0)
 		return;
 	last = deadlines->heap[deadlines->count--];
-	if (last != deadline)
+	if (last.deadline != deadline)
 		settle(deadlines, last, deadline->position);
 	deadline->position = 0;
 }
@@ -75,13 +75,13 @@ deadlines_remove(struct deadlines *deadlines, struct deadline *deadline)
 uint64_t
 deadlines_next(const struct deadlines *deadlines)
 {
-	return deadlines->count > 0 ? deadlines->heap[1]->due : DEADLINE_NEVER;
+	return deadlines->count > 0 ? deadlines->heap[1].due : DEADLINE_NEVER;
 }
 
 struct deadline *
 deadlines_take(struct deadlines *deadlines, uint64_t now)
 {
-	struct deadline *first = deadlines->count > 0 ? deadlines->heap[1] : NULL;
+	struct deadline *first = deadlines->count > 0 ? deadlines->heap[1].deadline : NULL;
 
 	if (first == NULL || first->due > now)
 		return NULL;

@@ -21,8 +21,14 @@ struct deadline {
 	size_t position; /* from 1; 0: not in a heap */
 };
 
+/* The time is copied here, so that a comparison does not load the item from memory. */
+struct deadline_entry {
+	uint64_t due;
+	struct deadline *deadline;
+};
+
 struct deadlines {
-	struct deadline **heap; /* heap[0] is unused */
+	struct deadline_entry *heap; /* heap[0] is unused */
 	size_t count;
 	size_t capacity;
 };
