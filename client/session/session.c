@@ -194,6 +194,7 @@ on_tick(struct session *session)
 	session->timer_us = UINT64_MAX;
 	if (session->is_stopped)
 		return;
+	uplink_check_input(&session->uplink, session->now_us);
 	keepalives_on_time(session); /* first, because a keepalive makes a PING unnecessary */
 	uplink_on_time(&session->uplink, session->now_us);
 	requests_on_time(session);

@@ -196,6 +196,10 @@ uint64_t uplink_unblocked_us(const struct uplink *uplink, uint64_t since_us);
 /* Record that a response took TOOK_US. */
 void uplink_note_answer(struct uplink *uplink, uint64_t took_us);
 
+/* Call this before checking timeouts.  A busy process may run a timer before it reads a response
+ * that has arrived.  The member is not silent then, and pings and dials would only add load. */
+void uplink_check_input(struct uplink *uplink, uint64_t now_us);
+
 /* Do what is due. */
 void uplink_on_time(struct uplink *uplink, uint64_t now_us);
 /* When uplink_on_time() is needed next; UINT64_MAX: not before something arrives. */

@@ -47,6 +47,15 @@ uplink_note_answer(struct uplink *uplink, uint64_t took_us)
 		uplink->doublings = 0;
 }
 
+void
+uplink_check_input(struct uplink *uplink, uint64_t now_us)
+{
+	if (uplink->state == UPLINK_UP &&
+	    (uplink->waiting_since_us != 0 || uplink->pinged_us != 0) &&
+	    stream_has_input(uplink->connection->stream))
+		uplink->heard_us = now_us;
+}
+
 /* The time of the last input, including part of a large frame. */
 uint64_t
 uplink_heard_us(const struct uplink *uplink)

@@ -113,6 +113,8 @@ struct transport_ops {
 	void (*flush)(struct stream *stream);
 	/* Bytes written and not yet taken by the system. */
 	size_t (*pending)(struct stream *stream);
+	/* Whether bytes have arrived that the reader has not finished with.  May be NULL. */
+	bool (*has_input)(struct stream *stream);
 	/* Bytes that the system has taken and the peer has not received.  Only an account's socket
 	 * has this. */
 	size_t (*unacknowledged)(struct stream *stream, enum stream_delay *delay);
@@ -218,6 +220,12 @@ static inline uint64_t
 transport_late_us(struct transport *transport)
 {
 	return transport->ops->late_us != NULL ? transport->ops->late_us(transport) : 0;
+}
+
+static inline bool
+stream_has_input(struct stream *stream)
+{
+	return stream->ops->has_input != NULL && stream->ops->has_input(stream);
 }
 
 /* A filter's timers belong to the transport below, so these two also serve in its table. */

@@ -27,6 +27,7 @@ const struct transport_ops transport_epoll_ops = {
 	.write = epoll_write,
 	.flush = epoll_flush,
 	.pending = epoll_pending,
+	.has_input = epoll_has_input,
 	.unacknowledged = epoll_unacknowledged,
 	.close = epoll_close,
 	.finish = epoll_finish,

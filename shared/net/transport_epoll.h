@@ -180,6 +180,7 @@ void epoll_start(struct stream *stream, const struct stream_handler *handler, vo
 void epoll_receive(struct stream *stream);
 void epoll_write(struct stream *stream, struct slice bytes);
 void epoll_flush(struct stream *stream);
+bool epoll_has_input(struct stream *stream);
 size_t epoll_pending(struct stream *stream);
 size_t epoll_unacknowledged(struct stream *base, enum stream_delay *delay);
 void epoll_close(struct stream *stream);

@@ -9,6 +9,7 @@
  */
 #include <errno.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -296,12 +297,20 @@ dial_wake(struct dial *dial)
 		poller_post(dial->stream->transport->poller, &dial->task);
 }
 
+/* A busy poller may handle the deadline before the event of a socket that has long connected. */
 static void
 on_deadline(void *context)
 {
 	struct dial *dial = context;
 	struct epoll_stream *stream = dial->stream;
 
+	for (unsigned i = 0; i < dial->tried_count; i++) {
+		struct watched *socket = &dial->attempts[i].socket;
+		struct pollfd ready = {.fd = socket->descriptor.fd, .events = POLLOUT};
+
+		if (poll(&ready, 1, 0) == 1 && ready.revents == POLLOUT)
+			on_events(socket, EPOLLOUT);
+	}
 	pthread_mutex_lock(&stream->mutex);
 	if (!dial->is_over)
 		fail(dial, SYNOD_TIMEOUT, dial->lookup != NULL ? end_lookup(dial) : NULL,

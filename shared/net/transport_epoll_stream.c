@@ -401,6 +401,21 @@ epoll_receive(struct stream *base)
 	epoll_stream_release(stream);
 }
 
+bool
+epoll_has_input(struct stream *base)
+{
+	struct epoll_stream *stream = (struct epoll_stream *)base;
+	bool is_delivering;
+	int unread = 0;
+
+	pthread_mutex_lock(&stream->mutex);
+	is_delivering = stream->turn != EPOLL_TURN_NOBODY && stream->turn != EPOLL_TURN_SOCKET;
+	if (!is_delivering && !stream->is_closing)
+		ioctl(stream->socket.descriptor.fd, SIOCINQ, &unread);
+	pthread_mutex_unlock(&stream->mutex);
+	return is_delivering || unread > 0;
+}
+
 /* ---- sending ---- */
 
 /* Locked; unlocks in between. */

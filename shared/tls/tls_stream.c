@@ -767,6 +767,12 @@ tls_pending(struct stream *base)
 	return pending + stream->inner->ops->pending(stream->inner);
 }
 
+static bool
+tls_has_input(struct stream *base)
+{
+	return stream_has_input(((struct tls_stream *)base)->inner);
+}
+
 static void
 tls_close(struct stream *base)
 {
@@ -984,6 +990,7 @@ static const struct transport_ops tls_ops = {
 	.write = tls_write,
 	.flush = tls_flush,
 	.pending = tls_pending,
+	.has_input = tls_has_input,
 	.close = tls_close,
 	.finish = tls_finish,
 	.allow_half_close = tls_allow_half_close,

@@ -308,6 +308,35 @@ everything_works_in_a_loop_of_its_own(void **state)
 	ensemble_fini(&ensemble);
 }
 
+/* The client's timer becomes ready before the response, and both wait until the timeout is over. */
+static void
+a_busy_client_keeps_a_connection_with_an_unread_response(void **state)
+{
+	const struct synod_read_options until_pinged = {.call.timeout_ms = 1000};
+	struct synod_options options = {.own_loop = true};
+	struct synod_statistics statistics;
+	struct synod *synod;
+
+	(void)state;
+	start(1);
+	options.endpoints = ensemble.endpoints;
+	assert_int_equal(synod_open(&options, &synod), SYNOD_OK);
+	assert_int_equal(synod_get(synod, "/", NULL, NULL), SYNOD_OK);
+	ensemble_signal(&ensemble, 0, SIGSTOP);
+	while (synod_get(synod, "/", &until_pinged, NULL) == SYNOD_OK)
+		;
+	assert_int_equal(poll(&(struct pollfd){synod_fd(synod), POLLIN, 0}, 1, PATIENCE_MS), 1);
+	ensemble_signal(&ensemble, 0, SIGCONT);
+	assert_true(ensemble_leader(&ensemble, PATIENCE_MS) >= 0);
+	sleep(3); /* longer than a member may be silent */
+	assert_int_equal(synod_dispatch(synod), SYNOD_OK);
+	assert_int_equal(synod_get(synod, "/", NULL, NULL), SYNOD_OK);
+	synod_statistics(synod, &statistics);
+	assert_int_equal(statistics.connections, 1);
+	synod_close(synod);
+	ensemble_fini(&ensemble);
+}
+
 int
 main(void)
 {
@@ -318,6 +347,8 @@ main(void)
 	                                  ensemble_teardown),
 		cmocka_unit_test_teardown(an_owner_is_told_who_took_its_node, ensemble_teardown),
 		cmocka_unit_test_teardown(everything_works_in_a_loop_of_its_own, ensemble_teardown),
+		cmocka_unit_test_teardown(a_busy_client_keeps_a_connection_with_an_unread_response,
+	                                  ensemble_teardown),
 	};
 
 	alarm(600);

@@ -23,6 +23,7 @@
 
 #include "shared/base/descriptor.h"
 #include "shared/base/error.h"
+#include "shared/net/poller.h"
 #include "shared/net/transport.h"
 
 #define PATIENCE_MS 20000
@@ -113,6 +114,43 @@ listen_at(const char *host, unsigned *port, int backlog)
 }
 
 /* ---- dialling ---- */
+
+struct late_dial {
+	struct end end;
+	char address[64];
+};
+
+/* Runs in the poller, which therefore gets the deadline's event before the socket's. */
+static void
+dial_and_block(void *context)
+{
+	struct late_dial *late = context;
+
+	transport->ops->dial(transport, late->address, 1, &end_handler, &late->end,
+	                     &late->end.stream);
+	usleep(20000);
+}
+
+static void
+a_connected_socket_does_not_time_out_in_a_busy_poller(void **state)
+{
+	struct late_dial late = {0};
+	struct timer *timer = transport->ops->timer_new(transport, dial_and_block, &late);
+	unsigned port = 0;
+	int listener = listen_at("127.0.0.1", &port, 8);
+
+	(void)state;
+	snprintf(late.address, sizeof late.address, "127.0.0.1:%u", port);
+	transport->ops->timer_set(timer, 0);
+	wait_until(late.end.open_count + late.end.close_count > 0);
+	stream_close(late.end.stream);
+	wait_until(late.end.close_count == 1);
+	stream_release(late.end.stream);
+	transport->ops->timer_free(timer);
+	close(listener);
+	assert_int_equal(late.end.open_count, 1);
+	assert_int_equal(late.end.error, SYNOD_CLOSED);
+}
 
 static void
 says_that_an_interface_is_not_there(void **state)
@@ -336,6 +374,44 @@ large_writes_leave_without_a_copy_and_in_order(void **state)
 	close(listener);
 }
 
+static void
+keep_data(void *context, struct slice bytes)
+{
+	((struct end *)context)->size += bytes.size;
+}
+
+static void
+reports_input_until_the_reader_has_finished_with_it(void **state)
+{
+	static const struct stream_handler handler = {on_open, keep_data, on_close};
+	struct transport *manual = transport_epoll_new(false);
+	struct poller *poller = transport_poller(manual);
+	unsigned port = 0;
+	int listener = listen_at("127.0.0.1", &port, 8), fd;
+	struct end end = {0};
+	char address[64];
+
+	(void)state;
+	snprintf(address, sizeof address, "127.0.0.1:%u", port);
+	assert_int_equal(
+		manual->ops->dial(manual, address, PATIENCE_MS, &handler, &end, &end.stream),
+		SYNOD_OK);
+	wait_until((poller_turn(poller), end.open_count == 1));
+	fd = accept(listener, NULL, NULL);
+	assert_false(stream_has_input(end.stream));
+	assert_int_equal(send(fd, "x", 1, 0), 1);
+	wait_until(stream_has_input(end.stream));
+	wait_until((poller_turn(poller), end.size == 1));
+	assert_true(stream_has_input(end.stream));
+	stream_receive(end.stream);
+	assert_false(stream_has_input(end.stream));
+	stream_close(end.stream);
+	stream_release(end.stream);
+	manual->ops->free(manual);
+	close(fd);
+	close(listener);
+}
+
 /* ---- the end ---- */
 
 static unsigned
@@ -390,8 +466,10 @@ main(void)
 		cmocka_unit_test(tells_those_who_find_no_descriptor),
 		cmocka_unit_test(says_that_an_interface_is_not_there),
 		cmocka_unit_test(says_that_a_connection_was_refused),
+		cmocka_unit_test(a_connected_socket_does_not_time_out_in_a_busy_poller),
 		cmocka_unit_test(a_forked_child_keeps_no_connection_open),
 		cmocka_unit_test(large_writes_leave_without_a_copy_and_in_order),
+		cmocka_unit_test(reports_input_until_the_reader_has_finished_with_it),
 		cmocka_unit_test(leaves_neither_threads_nor_descriptors),
 		cmocka_unit_test(reaches_a_name_whose_first_address_is_dead),
 	};
