@@ -251,6 +251,13 @@ keepalives_on_time(struct session *session)
 }
 
 void
+keepalives_pump(struct session *session)
+{
+	if (session->uplink.state == UPLINK_UP && !session->is_closing && is_session_due(session))
+		send_keepalive(session);
+}
+
+void
 keepalives_on_down(struct session *session)
 {
 	session->keepalive_unanswered_us = 0;

@@ -331,6 +331,7 @@ on_idle(void *owner)
 	}
 	move_pump(session);
 	requests_pump(session);
+	keepalives_pump(session);
 	renewals_pump(session);
 	profile_pump(session);
 	uplink->is_listening = atomic_load(&session->watches.count) > 0 ||

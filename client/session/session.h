@@ -344,6 +344,9 @@ void keepalives_on_progress(struct session *session);
 /* The ensemble has executed a write that was sent at SENT_US. */
 void keepalives_on_written(struct session *session, uint64_t sent_us);
 void keepalives_on_time(struct session *session);
+/* Send the session's keepalive if it is due.  After a failover its deadline may be near, and a
+ * timer would cost a busy program another iteration of its event loop. */
+void keepalives_pump(struct session *session);
 void keepalives_on_down(struct session *session);
 bool keepalives_are_awaited(const struct session *session);
 uint64_t keepalives_next_us(struct session *session);

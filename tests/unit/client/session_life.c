@@ -141,6 +141,24 @@ tells_that_it_is_suspended_and_when_time_is_up(void **state)
 }
 
 static void
+renews_a_resumed_session_without_waiting_for_a_timer(void **state)
+{
+	const struct session *session;
+
+	(void)state;
+	open_with_session(1);
+	session = setting->synod->session;
+	fake_member_drop_all(setting->members[0]);
+	while (session->is_attached)
+		assert_true(fake_world_step(setting->world));
+	while (!session->is_attached)
+		assert_true(fake_world_step(setting->world));
+	assert_true(keepalives_are_awaited(session));
+	fake_world_run_for(setting->world, 10);
+	assert_int_equal(fake_member_keepalives(setting->members[0]), 1);
+}
+
+static void
 suspends_when_keepalives_are_not_answered(void **state)
 {
 	(void)state;
@@ -425,6 +443,7 @@ main(void)
 		TEST(sends_no_keepalive_without_a_session),
 		TEST(counts_the_deadline_from_when_the_message_was_sent),
 		TEST(tells_that_it_is_suspended_and_when_time_is_up),
+		TEST(renews_a_resumed_session_without_waiting_for_a_timer),
 		TEST(suspends_when_keepalives_are_not_answered),
 		TEST(does_not_count_a_keepalive_that_was_refused),
 		TEST(progress_keeps_the_member_but_does_not_move_the_deadline),
