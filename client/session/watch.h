@@ -64,7 +64,7 @@ struct synod_watch {
 	bool is_holding;   /* requests are held back until it is answered */
 	bool asks_initial; /* the WATCH that is on its way */
 	bool was_answered; /* at least once */
-	bool is_anew;      /* begins again in another ensemble, with the present state */
+	bool is_anew;      /* changes were missed, and no whole state has replaced them yet */
 	uint64_t number;   /* of its WATCH on this connection; 0: none */
 	bool may_restart;  /* see watch_open_at() */
 	bool must_confirm; /* its next WATCH is linearizable, even if it allows stale data */

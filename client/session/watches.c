@@ -431,7 +431,8 @@ on_told(struct session *session, struct synod_watch *watch, const struct event *
 		watch->position = before; /* the next connection delivers the event again */
 		return error;
 	}
-	if (watch->is_anew && event->kind == EVENT_STATE) {
+	/* If the state is interrupted, the next member does not know that changes were missed. */
+	if ((watch->is_anew || event->compacted) && event->kind == EVENT_STATE) {
 		session->watches.scratch->event.compacted = true;
 		watch->is_anew = event->more;
 	}

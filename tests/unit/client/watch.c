@@ -467,6 +467,22 @@ takes_the_state_for_a_history_that_is_gone(void **state)
 }
 
 static void
+an_interrupted_state_stays_compacted(void **state)
+{
+	(void)state;
+	setting_open(setting, 2, 0);
+	open_watch("/", (struct synod_watch_options){.from = 50});
+	tell_state("/", 500, true, 0, 1, true);
+	lose_connections();
+	tell_state("/", 600, true, 0, 1, false);
+	tell_state("/", 600, false, 1, 1, false);
+	assert_string_equal(record.text, "S500+! /n0;S600+! /n0;S600! /n1;");
+	lose_connections();
+	assert_int_equal(at_member("/")->from, 601);
+	assert_int_equal(at_member("/")->flags, 0);
+}
+
+static void
 tells_marks_to_those_who_want_them_and_resumes_from_them(void **state)
 {
 	struct synod_watch *quiet;
@@ -948,6 +964,7 @@ main(void)
 		TEST(goes_on_with_a_state_that_was_cut_short_if_it_is_the_same),
 		TEST(begins_a_state_anew_if_it_is_another),
 		TEST(takes_the_state_for_a_history_that_is_gone),
+		TEST(an_interrupted_state_stays_compacted),
 		TEST(tells_marks_to_those_who_want_them_and_resumes_from_them),
 		TEST(sends_no_request_before_the_watches_are_resumed),
 		TEST(waits_with_requests_while_a_watch_is_refused_for_now),
