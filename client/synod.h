@@ -1082,7 +1082,8 @@ SYNOD_API bool synod_in_callback(void);
 struct synod_hook;
 
 struct synod_hook_options {
-	/* Called like on_state of struct synod_options, after it. */
+	/* Called like on_state of struct synod_options, after it.  Also called with SYNOD_CONNECTED
+	 * if the session is renewed after its deadline, before a suspension was reported. */
 	void (*on_state)(void *context, enum synod_state state, unsigned remaining_ms);
 	/* Called once for each synod_hook_after() that a later one did not replace. */
 	void (*on_time)(void *context);

@@ -101,6 +101,8 @@ on_session_alive(struct session *session, uint64_t number, uint64_t sent_us, int
 	if (session->life != LIFE_OPEN || !session->is_attached ||
 	    number <= session->keepalive_others)
 		return;
+	if (session->has_end_notice) /* the leader may not have applied the end yet */
+		error = SYNOD_SESSION_ENDED;
 	if (error == SYNOD_SESSION_ENDED)
 		on_session_ended(session, sent_us);
 	if (error != SYNOD_OK || session->ending_us != 0)
@@ -166,10 +168,12 @@ keepalives_on_ended(struct session *session, const struct frame *frame)
 
 		if (cursor.failed)
 			return;
-		if (owner == session->id && session->is_attached)
+		if (owner == session->id && session->is_attached) {
+			session->has_end_notice = true;
 			session->keepalive_next_us = session->now_us;
-		else
+		} else {
 			leases_on_ended(&session->leases, owner);
+		}
 	}
 }
 

@@ -154,6 +154,8 @@ life_report(struct session *session)
 void
 life_confirm(struct session *session, uint64_t sent_us, uint64_t timeout_ms)
 {
+	bool has_unreported_gap = session->state == SYNOD_CONNECTED && deadline_us(session) != 0 &&
+	                          session_remaining_ms(session) == 0;
 	uint64_t deadline;
 
 	if (timeout_ms > SESSION_TIMEOUT_MAX_MS)
@@ -166,6 +168,10 @@ life_confirm(struct session *session, uint64_t sent_us, uint64_t timeout_ms)
 	keepalives_schedule(session, sent_us);
 	uplink_was_useful(&session->uplink);
 	life_report(session);
+	/* A lock that was granted after the deadline waits for this renewal. */
+	if (has_unreported_gap && session->state == SYNOD_CONNECTED && !session->is_closing)
+		hooks_report(session->options.hooks, SYNOD_CONNECTED,
+		             remaining_ms(session, session->now_us));
 }
 
 void
@@ -323,6 +329,7 @@ on_attached(struct session *session, const struct response *response)
 	session->ending_us = 0;
 	session->has_expired = false;
 	session->has_moved = false;
+	session->has_end_notice = false;
 	session->id = id;
 	session->keepalive_others = session->keepalive_number;
 	atomic_store(&session->public_id, id);

@@ -173,6 +173,7 @@ struct session {
 	uint64_t keepalive_next_us;
 	uint64_t keepalive_unanswered_us; /* the first unanswered one was sent then; 0: none */
 	uint64_t ending_us;               /* the ensemble has ended it, said then; 0: it lives */
+	bool has_end_notice;              /* ENDED has named it since it was attached */
 	struct call attach_call;          /* SESSION_OPEN, SESSION_ATTACH or SESSION_RESUME */
 	uint64_t opening_us;              /* when SESSION_OPEN was first sent with this secret */
 	struct call learn_call;           /* MEMBERS */

@@ -249,6 +249,56 @@ moves_the_session_to_a_member_that_keeps_it(void **state)
 }
 
 static void
+record_remaining(void *context, enum synod_state state, unsigned remaining_ms)
+{
+	(void)state;
+	*(unsigned *)context = remaining_ms;
+}
+
+/* The process is paused past its deadline, and reads a renewal before its timer runs. */
+static void
+notifies_hooks_of_a_renewal_after_the_deadline(void **state)
+{
+	static unsigned remaining_ms;
+	const struct synod_hook_options options = {.on_state = record_remaining,
+	                                           .context = &remaining_ms};
+	struct session *session;
+	struct synod_hook *hook;
+
+	(void)state;
+	open_with_session(1);
+	session = setting->synod->session;
+	assert_int_equal(synod_hook_add(setting->synod, &options, &hook), SYNOD_OK);
+	fake_world_run_for(setting->world, TIMEOUT_MS);
+	while (!keepalives_are_awaited(session))
+		assert_true(fake_world_step(setting->world));
+	fake_world_remove_actor(setting->world, session->actor);
+	fake_world_run_for(setting->world, synod_session_remaining_ms(setting->synod) + 10);
+	assert_int_equal(remaining_ms, 0);
+	fake_world_add_actor(setting->world, session->actor);
+	fake_world_run_for(setting->world, 10);
+	assert_in_range(remaining_ms, 1, KEEPALIVE_MS);
+	assert_int_equal(setting->state_count, 1);
+}
+
+/* A follower may apply the end before the leader, which then still confirms keepalives. */
+static void
+a_renewal_does_not_override_the_notice_of_the_end(void **state)
+{
+	struct reply reply;
+
+	(void)state;
+	open_with_session(1);
+	fake_member_tell_ended(setting->members[0], synod_session_id(setting->synod));
+	fake_world_run_for(setting->world, 10);
+	assert_int_equal(last_state(), SYNOD_EXPIRED);
+	setting_put(setting, "/b", 0, &reply);
+	assert_int_equal(setting_await(setting, &reply, 100), SYNOD_OK);
+	fake_world_run_for(setting->world, TIMEOUT_MS);
+	assert_int_equal(last_state(), SYNOD_CONNECTED);
+}
+
+static void
 learns_of_the_end_from_a_keepalive(void **state)
 {
 	struct reply reply;
@@ -449,6 +499,8 @@ main(void)
 		TEST(progress_keeps_the_member_but_does_not_move_the_deadline),
 		TEST(waits_for_a_keepalive_while_the_writes_before_it_complete),
 		TEST(moves_the_session_to_a_member_that_keeps_it),
+		TEST(notifies_hooks_of_a_renewal_after_the_deadline),
+		TEST(a_renewal_does_not_override_the_notice_of_the_end),
 		TEST(learns_of_the_end_from_a_keepalive),
 		TEST(does_in_a_new_session_what_the_old_one_was_too_late_for),
 		TEST(says_unknown_for_a_write_that_was_sent_twice_when_the_session_ends),
