@@ -36,6 +36,7 @@ static const char *const added[][2] = {
 	{"", " SET_STAT "},
 	{"", ""},
 	{"", ""},
+	{"", ""},
 };
 
 #define RELEASED_LEVELS (sizeof added / sizeof added[0])
