@@ -137,7 +137,7 @@ class Workload:
             return 0
 
     def _read(self) -> None:
-        while not self._is_complete.wait(PAUSE / 10):
+        while not self._is_complete.is_set():
             try:
                 event = self._watch.next(timeout=1)
             except Failure as failure:
@@ -164,5 +164,7 @@ class Workload:
         assert confirmed == applied, "a write was applied after it had failed"
 
     def check_watch(self, history: list[Change]) -> None:
-        self.wait(lambda: self.seen[-1].revision >= history[-1].revision, "its watch catches up")
+        """A backlog may take any time to read.  Only a watch that stops advancing times out."""
+        while (revision := self.seen[-1].revision) < history[-1].revision:
+            self.wait(lambda: self.seen[-1].revision > revision, f"its watch advances past {revision}")
         assert self.seen == history, "the watch has a gap or a repetition"
