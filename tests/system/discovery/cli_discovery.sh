@@ -137,6 +137,7 @@ stopping() {
 		echo ready
 		while :; do sleep 0.02; done'
 	until_true is passing stopping a
+	until_true has "$out/seen" '^added    a .* passing '
 	until_true has "$out/run" ready
 	kill -USR1 "$pid"
 	until_true has "$out/run" user
