@@ -27,8 +27,13 @@ BUILD = os.path.realpath(os.environ["SYNOD_BIN"])
 PYTHON = """
 import sys, synod, synod.aio
 def paused(function):
-    return lambda *arguments, **options: (sys.stdout.write("paused\\n"), sys.stdin.read(),
-                                          function(*arguments, **options))[-1]
+    def call(*arguments, **options):
+        sys.stdout.write("paused\\n")
+        sys.stdin.read()
+        if function.__name__ == "print":
+            client.exists("/", timeout=60)  # reconnect first: in an outage, a claim's block ends without Fenced
+        return function(*arguments, **options)
+    return call
 %s
 with synod.Client() as client:
 %s
