@@ -66,7 +66,7 @@ read_counters() {
 
 await_sessions() {
 	local began=$SECONDS polls=0
-	while read_counters && ((opened + failed < BENCH_SESSIONS)); do
+	while read_counters && ((opened < BENCH_SESSIONS && failed == 0)); do
 		sleep 0.2
 		((++polls % 50)) || echo "$opened sessions are open" >&2
 	done
