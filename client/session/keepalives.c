@@ -210,13 +210,15 @@ patience_us(const struct session *session, uint64_t third_us)
 		usual = third_us;
 	if (patience < 2 * usual)
 		return usual;
+	if (session->uplink.owner_expiry_us == 0) /* no deadline is left to meet */
+		most = uplink_timeout_us(&session->uplink, most);
 	return patience < most ? patience : most;
 }
 
 static uint64_t
 impatient_us(const struct session *session, uint64_t unanswered_us, uint64_t wait_us)
 {
-	return unanswered_us != 0 ? uplink_unblocked_us(&session->uplink, unanswered_us) + wait_us
+	return unanswered_us != 0 ? uplink_responsive_us(&session->uplink, unanswered_us) + wait_us
 	                          : UINT64_MAX;
 }
 

@@ -701,7 +701,7 @@ check_deadlines(struct session *session)
 static uint64_t
 stalled_us(const struct session *session)
 {
-	uint64_t since_us = uplink_unblocked_us(&session->uplink, session->progress_us);
+	uint64_t since_us = uplink_responsive_us(&session->uplink, session->progress_us);
 
 	return since_us + uplink_bounded_us(&session->uplink,
 	                                    session->uplink.silence_ms * UINT64_C(2000), since_us,

@@ -23,6 +23,9 @@
  * attempts begin after half the silence timeout, and the first member to respond is kept.  Each
  * delay is at most a quarter of the time until `expiry_us`, however much the timeouts have grown.
  *
+ * The owner's timeouts for keepalives and requests are meant for a member that responds, but not to
+ * those.  They restart after a silence: if no other member was faster, reconnecting only adds load.
+ *
  * Partitions.  A member may respond while it is cut off from the others, and its watchers would get
  * no events.  PONG reports this, and the uplink moves to the next member.  If all report it, there
  * is no quorum: the uplink then stays twice as long with each member after every round.  Members
@@ -144,6 +147,7 @@ struct uplink {
 	uint64_t down_since_us; /* when the uplink started, or last lost a member */
 	uint64_t refresh_us;    /* when to resolve all endpoints; UINT64_MAX: never */
 	uint64_t heard_us;
+	uint64_t silent_us; /* when the member was last found silent for the hedge delay */
 	uint64_t sent_us;
 	uint64_t uploading_us;     /* set by the owner: when its requests were last seen arriving */
 	uint64_t waiting_since_us; /* for an answer; 0: for none */
@@ -192,6 +196,10 @@ uint64_t uplink_silence_us(const struct uplink *uplink);
 /* Return when the wait for a response that is due since SINCE_US begins.  It may be behind a large
  * frame, or its request behind an upload, and neither would be faster with another member. */
 uint64_t uplink_unblocked_us(const struct uplink *uplink, uint64_t since_us);
+
+/* The same for deciding to leave the member: a silence also restarts the wait, but delays it by no
+ * more than the longest silence timeout. */
+uint64_t uplink_responsive_us(const struct uplink *uplink, uint64_t since_us);
 
 /* Record that a response took TOOK_US. */
 void uplink_note_answer(struct uplink *uplink, uint64_t took_us);

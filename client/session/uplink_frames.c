@@ -252,6 +252,7 @@ uplink_on_frame(struct connection *connection, const struct frame *frame)
 	if (connection != uplink->connection)
 		return SYNOD_OK;
 	uplink_end_attempts(uplink);
+	uplink_note_silence(uplink, now_us);
 	uplink->heard_us = now_us;
 	meter_add(&uplink->meter->received_bytes, FRAME_HEADER_SIZE + frame->body.size);
 	if (frame->type == FRAME_REFUSED)

@@ -73,6 +73,8 @@ uint64_t uplink_limit_us(const struct uplink *uplink, uint64_t wait_us, uint64_t
 uint64_t uplink_search_us(const struct uplink *uplink);
 
 uint64_t uplink_heard_us(const struct uplink *uplink);
+/* Update `silent_us`.  Call this before `heard_us` advances. */
+void uplink_note_silence(struct uplink *uplink, uint64_t now_us);
 void uplink_fail_timeout(struct uplink *uplink, uint64_t now_us);
 
 /* uplink_names.c */

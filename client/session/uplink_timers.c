@@ -1,4 +1,6 @@
 /* The uplink: adaptive timeouts, and when to ping, to hedge and to give up. */
+#include <sys/param.h>
+
 #include "client/session/uplink_internal.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -50,6 +52,7 @@ uplink_note_answer(struct uplink *uplink, uint64_t took_us)
 void
 uplink_check_input(struct uplink *uplink, uint64_t now_us)
 {
+	uplink_note_silence(uplink, now_us);
 	if (uplink->state == UPLINK_UP &&
 	    (uplink->waiting_since_us != 0 || uplink->pinged_us != 0) &&
 	    stream_has_input(uplink->connection->stream))
@@ -126,6 +129,29 @@ silence_hedge_delay_us(const struct uplink *uplink)
 	return hedge_delay_us(uplink, limit_us, quiet_since_us(uplink));
 }
 
+void
+uplink_note_silence(struct uplink *uplink, uint64_t now_us)
+{
+	uint64_t since_us = MAX(uplink->waiting_since_us, uplink->heard_us);
+
+	/* No hedge delay is shorter than UPLINK_LEADER_MS, and computing it takes a lock. */
+	if (uplink->waiting_since_us != 0 &&
+	    now_us >= since_us + UPLINK_LEADER_MS * UINT64_C(1000) &&
+	    now_us >= since_us + silence_hedge_delay_us(uplink))
+		uplink->silent_us = now_us;
+}
+
+uint64_t
+uplink_responsive_us(const struct uplink *uplink, uint64_t since_us)
+{
+	uint64_t most_us = uplink->silence_ms * UINT64_C(1000) << UPLINK_DOUBLINGS_MAX;
+
+	since_us = uplink_unblocked_us(uplink, since_us);
+	if (PLANTED(LEAVES_THE_SLOW))
+		return since_us;
+	return MIN(MAX(since_us, uplink->silent_us), since_us + most_us);
+}
+
 /* How long the member may be quiet before it is pinged. */
 static uint64_t
 ping_after_us(const struct uplink *uplink)
@@ -194,13 +220,20 @@ uplink_ask(struct uplink *uplink, uint64_t now_us)
 		ping(uplink, now_us);
 }
 
+/* The member gets time to answer even a PING that was sent late. */
+static uint64_t
+silence_deadline_us(const struct uplink *uplink)
+{
+	uint64_t silence_us = uplink_silence_us(uplink);
+
+	return MAX(quiet_since_us(uplink) + silence_us, uplink->pinged_us + silence_us / 4);
+}
+
 static void
 check_silence(struct uplink *uplink, uint64_t now_us)
 {
-	uint64_t end_us = quiet_since_us(uplink) + uplink_silence_us(uplink);
-
 	if (uplink->pinged_us != 0) {
-		if (now_us >= end_us)
+		if (now_us >= silence_deadline_us(uplink))
 			uplink_fail_timeout(uplink, now_us);
 	} else if (is_ping_due(uplink, now_us)) {
 		ping(uplink, now_us);
@@ -267,7 +300,7 @@ next_silence_check_us(const struct uplink *uplink)
 	uint64_t next_us = quiet_since_us(uplink) + ping_after_us(uplink);
 
 	if (uplink->pinged_us != 0)
-		return quiet_since_us(uplink) + uplink_silence_us(uplink);
+		return silence_deadline_us(uplink);
 	return regular_ping_us(uplink) < next_us ? regular_ping_us(uplink) : next_us;
 }
 

@@ -954,6 +954,109 @@ busy_members_get_few_attempts(void **state)
 	}
 }
 
+/* The client's member resumes first, because a faster one would replace it. */
+static void
+pause_all_members(unsigned own, unsigned ms)
+{
+	for (unsigned i = 0; i < 3; i++)
+		fake_world_remove_actor(setting->world, fake_member_actor(setting->members[i]));
+	fake_world_run_for(setting->world, ms);
+	for (unsigned i = own; i < own + 3; i++) {
+		fake_world_add_actor(setting->world, fake_member_actor(setting->members[i % 3]));
+		fake_world_run_for(setting->world, 100);
+	}
+}
+
+static uint64_t
+reconnection_count(void)
+{
+	struct synod_statistics statistics;
+
+	synod_statistics(setting->synod, &statistics);
+	return statistics.connections - 1;
+}
+
+/* Reconnecting costs far more than a keepalive, so it would keep the members overloaded. */
+static void
+keeps_its_connection_while_all_members_are_slow(void **state)
+{
+	struct reply reply;
+
+	(void)state;
+	for (unsigned pause_ms = 3000; pause_ms < 2 * SESSION_MS; pause_ms += 500) {
+		for (unsigned has_request = 0; has_request < 2; has_request++) {
+			begin_busy(0);
+			if (has_request)
+				setting_put(setting, "/b", 60000, &reply);
+			pause_all_members(present_member(), pause_ms);
+			if (has_request)
+				assert_int_equal(setting_await(setting, &reply, 1), SYNOD_OK);
+			assert_true(synod_session_remaining_ms(setting->synod) > 0);
+			assert_int_equal(reconnection_count(), 0);
+		}
+	}
+}
+
+/* With the longer round trips, keepalives are sent after the session's deadline. */
+static void
+keeps_its_connection_while_all_responses_stay_slow(void **state)
+{
+	(void)state;
+	for (unsigned delay_us = 1000000; delay_us <= 4000000; delay_us += 250000) {
+		unsigned own;
+
+		begin_busy(0);
+		own = present_member();
+		fake_world_set_delay(setting->world, delay_us);
+		fake_world_run_for(setting->world, 60000);
+		pause_all_members(own, 4000);
+		fake_world_run_for(setting->world, 20000);
+		assert_int_equal(reconnection_count(), 0);
+	}
+}
+
+/* The client stops before its PING, before the PONG, or after that. */
+static void
+its_own_pause_restarts_the_wait_for_a_response(void **state)
+{
+	struct reply reply;
+
+	for (unsigned stop_ms = 500; stop_ms <= 900; stop_ms += 50) {
+		tear_down(state);
+		set_up(state);
+		setting_open(setting, 3, 0);
+		assert_int_equal(get(100, &reply), SYNOD_OK);
+		fake_member_fault(
+			setting->members[present_member()],
+			(struct fake_fault){.op = OP_GET, .count = 1, .action = FAKE_IGNORE});
+		fake_world_set_delay(setting->world, 50000);
+		setting_get(setting, "/a", SYNOD_LINEARIZABLE, 60000, &reply);
+		fake_world_run_for(setting->world, stop_ms);
+		fake_world_remove_actor(setting->world, setting->synod->session->actor);
+		fake_world_run_for(setting->world, 6000);
+		fake_world_add_actor(setting->world, setting->synod->session->actor);
+		fake_world_run_for(setting->world, 4000);
+		assert_int_equal(reconnection_count(), 0);
+		assert_int_equal(setting_await(setting, &reply, 2000), SYNOD_OK);
+	}
+}
+
+/* Each PONG ends a silence here. */
+static void
+leaves_a_distant_member_that_responds_only_to_pings(void **state)
+{
+	struct reply reply;
+
+	(void)state;
+	setting_open(setting, 3, 0);
+	setting_put(setting, "/a", 0, &reply);
+	assert_int_equal(setting_await(setting, &reply, 100), SYNOD_OK);
+	fake_member_set_keepalive(setting->members[present_member()], false, 0);
+	fake_world_set_delay(setting->world, 400000);
+	fake_world_run_for(setting->world, 30000);
+	assert_int_equal(reconnection_count(), 1);
+}
+
 int
 main(void)
 {
@@ -1005,6 +1108,10 @@ main(void)
 		TEST(returns_to_the_balancer_after_one_silent_learnt_address),
 		TEST(failover_to_a_learnt_address_needs_one_connection),
 		TEST(busy_members_get_few_attempts),
+		TEST(keeps_its_connection_while_all_members_are_slow),
+		TEST(keeps_its_connection_while_all_responses_stay_slow),
+		TEST(its_own_pause_restarts_the_wait_for_a_response),
+		TEST(leaves_a_distant_member_that_responds_only_to_pings),
 	};
 
 	alarm(120);
