@@ -832,6 +832,9 @@ host_may_lose_database(const struct host *host)
 	/* Without it the other voters must be able to decide what both have begun. */
 	if (voters_left(host) < 3 && (host->base > 0 || world->options.journal_keep > 0))
 		return false;
+	/* A nearly full disk trims the journal too.  check_recovery.c handles a single member. */
+	if (voters_left(host) < 3 && world->options.f_full > 0 && world->options.members > 1)
+		return false;
 	/* Until the damage is noticed the journal may begin later still. */
 	if (world->options.journal_keep > 0 && world->damaged_count > 0 &&
 	    world->options.beyond == 0)
