@@ -210,8 +210,6 @@ patience_us(const struct session *session, uint64_t third_us)
 		usual = third_us;
 	if (patience < 2 * usual)
 		return usual;
-	if (session->uplink.owner_expiry_us == 0) /* no deadline is left to meet */
-		most = uplink_timeout_us(&session->uplink, most);
 	return patience < most ? patience : most;
 }
 

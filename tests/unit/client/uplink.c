@@ -956,8 +956,10 @@ busy_members_get_few_attempts(void **state)
 
 /* The client's member resumes first, because a faster one would replace it. */
 static void
-pause_all_members(unsigned own, unsigned ms)
+pause_all_members(unsigned ms)
 {
+	unsigned own = present_member();
+
 	for (unsigned i = 0; i < 3; i++)
 		fake_world_remove_actor(setting->world, fake_member_actor(setting->members[i]));
 	fake_world_run_for(setting->world, ms);
@@ -988,7 +990,7 @@ keeps_its_connection_while_all_members_are_slow(void **state)
 			begin_busy(0);
 			if (has_request)
 				setting_put(setting, "/b", 60000, &reply);
-			pause_all_members(present_member(), pause_ms);
+			pause_all_members(pause_ms);
 			if (has_request)
 				assert_int_equal(setting_await(setting, &reply, 1), SYNOD_OK);
 			assert_true(synod_session_remaining_ms(setting->synod) > 0);
@@ -1003,14 +1005,9 @@ keeps_its_connection_while_all_responses_stay_slow(void **state)
 {
 	(void)state;
 	for (unsigned delay_us = 1000000; delay_us <= 4000000; delay_us += 250000) {
-		unsigned own;
-
 		begin_busy(0);
-		own = present_member();
 		fake_world_set_delay(setting->world, delay_us);
 		fake_world_run_for(setting->world, 60000);
-		pause_all_members(own, 4000);
-		fake_world_run_for(setting->world, 20000);
 		assert_int_equal(reconnection_count(), 0);
 	}
 }
@@ -1039,6 +1036,20 @@ its_own_pause_restarts_the_wait_for_a_response(void **state)
 		assert_int_equal(reconnection_count(), 0);
 		assert_int_equal(setting_await(setting, &reply, 2000), SYNOD_OK);
 	}
+}
+
+/* The session may still be alive then, especially after an election. */
+static void
+leaves_a_cut_off_member_as_quickly_after_the_deadline(void **state)
+{
+	(void)state;
+	begin_busy(500);
+	fake_member_set_keepalive(setting->members[present_member()], false, 0);
+	fake_world_remove_actor(setting->world, setting->synod->session->actor);
+	fake_world_run_for(setting->world, SESSION_MS);
+	fake_world_add_actor(setting->world, setting->synod->session->actor);
+	fake_world_run_for(setting->world, SESSION_MS / 2);
+	assert_int_equal(reconnection_count(), 1);
 }
 
 /* Each PONG ends a silence here. */
@@ -1111,6 +1122,7 @@ main(void)
 		TEST(keeps_its_connection_while_all_members_are_slow),
 		TEST(keeps_its_connection_while_all_responses_stay_slow),
 		TEST(its_own_pause_restarts_the_wait_for_a_response),
+		TEST(leaves_a_cut_off_member_as_quickly_after_the_deadline),
 		TEST(leaves_a_distant_member_that_responds_only_to_pings),
 	};
 
