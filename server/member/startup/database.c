@@ -34,14 +34,11 @@ install_snapshot(struct member *member, char *why)
 static bool
 can_rebuild(struct member *member)
 {
-	char path[STARTUP_PATH_SIZE];
-
 	if (member->has_others)
 		return true;
 	if (member->recorder != NULL) /* the executor reopens the database */
 		return recorder_keep_whole(member->recorder, executor_generation(member->executor));
-	startup_path(&member->options, "journal", path);
-	return journal_begins_at_first(member->options.disk, path);
+	return !startup_is_journal_trimmed(member);
 }
 
 void
@@ -83,8 +80,8 @@ open_state(struct member *member, struct opened *opened, char *why)
 
 	startup_path(&member->options, "namespace.db", path);
 	error = database_open(path, member->options.vfs, &opened->database, why);
-	if (!error && opened->is_recovery && !can_rebuild(member) &&
-	    extract_is_needed(opened->database))
+	if (!error && opened->is_recovery && extract_is_needed(opened->database) &&
+	    !can_rebuild(member))
 		error = open_extracted(&member->options, opened, why);
 	if (error)
 		return error;

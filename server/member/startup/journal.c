@@ -39,8 +39,8 @@ segment_bytes(const struct member *member)
 	                                                   : options->segment_bytes;
 }
 
-int
-startup_make_journal(struct member *member, uint64_t base, char *why)
+static int
+open_and_close(struct member *member, uint64_t base, uint64_t *first_slot, char *why)
 {
 	char path[STARTUP_PATH_SIZE];
 	struct journal_options options = {
@@ -57,9 +57,31 @@ startup_make_journal(struct member *member, uint64_t base, char *why)
 	int error = journal_open(&options, &member->identity, base, &journal, &recovered, why);
 	if (error)
 		return error;
+	*first_slot = recovered.first_slot;
 	journal_recovered_fini(&recovered);
 	journal_close(journal);
 	return SYNOD_OK;
+}
+
+int
+startup_make_journal(struct member *member, uint64_t base, char *why)
+{
+	uint64_t first_slot;
+
+	return open_and_close(member, base, &first_slot, why);
+}
+
+/* A trim is recorded before its segments are removed, so the first one can outlive it in a crash.
+ * An error is left for startup_open_journal() to report. */
+bool
+startup_is_journal_trimmed(struct member *member)
+{
+	char path[STARTUP_PATH_SIZE], why[MEMBER_WHY_SIZE];
+	uint64_t first_slot;
+
+	startup_path(&member->options, "journal", path);
+	return !journal_begins_at_first(member->options.disk, path) ||
+	       (open_and_close(member, 0, &first_slot, why) == SYNOD_OK && first_slot > 1);
 }
 
 static void

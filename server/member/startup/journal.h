@@ -13,4 +13,7 @@ int startup_make_journal(struct member *member, uint64_t base, char *why);
 /* Close the journal, which must be empty, and remove its segments. */
 int startup_remove_journal(struct member *member, struct opened *opened, char *why);
 
+/* Only while the journal is not open. */
+bool startup_is_journal_trimmed(struct member *member);
+
 #endif
