@@ -1,4 +1,4 @@
-"""Caches, candidates, registrations and resolvers whose only endpoint is a learner, with TLS and access control."""
+"""Caches, candidates, registrations and resolvers that connect through a learner, with TLS and access control."""
 # test: suite=nightly
 
 import queue
@@ -35,10 +35,11 @@ def values(cache, path):
 def test_cache_catches_up_after_a_restart_and_a_failover(ensemble, learner, client, connect, path):
     for child in "abc":
         client.put(f"{path}/{child}", "old", parents=True)
-    cache = connect().cache(path, wait=WAIT)
+    statuses = []
+    cache = connect().cache(path, wait=WAIT, on_status=statuses.append)
     assert values(cache, path) == {"a": b"old", "b": b"old", "c": b"old"}
     learner.kill()
-    until(lambda: cache.status.is_stale)
+    until(lambda: any(status.is_stale for status in statuses))  # only briefly, because the client moves to a voter
     revision = client.transact([("put", path + "/a", "new"), ("delete", path + "/b")]).revision
     learner.start()
     cache.wait(revision, WAIT)

@@ -63,7 +63,7 @@ class Member:
         return self._is_paused and self.is_running
 
     def client(self, **options: Any) -> Client:
-        """Open a client whose only endpoint is this member.  See Ensemble.client()."""
+        """Open a client that connects to this member, and may move to another later.  See Ensemble.client()."""
         return self._ensemble.client(endpoints=self.endpoint, **options)
 
     def log(self) -> str:
