@@ -154,6 +154,19 @@ report_print(const struct load *load, const struct report *report)
 	}
 }
 
+/* SYNOD_TIMEOUT if no request ended within the run. */
+static int
+most_frequent_error(const struct report *report)
+{
+	int found = SYNOD_TIMEOUT;
+
+	for (int error = 0; error < LOAD_ERRORS_MAX; error++) {
+		if (report->errors[error] > report->errors[found])
+			found = error;
+	}
+	return found;
+}
+
 static int
 load_report(const struct load *load)
 {
@@ -166,8 +179,8 @@ load_report(const struct load *load)
 	else
 		report_print(load, report);
 	if (report->histogram.count == 0) {
-		cli_warn("bench", "no operation succeeded (TIMEOUT)\n"
-		                  "  see `synod status`");
+		cli_fail(load->cli, "bench: no operation succeeded", most_frequent_error(report),
+		         NULL);
 		code = EXIT_ERROR;
 	}
 	if (load->refused)

@@ -31,3 +31,12 @@ until_true measured read --nodes 10 --prefix /reused
 synod -q put /reused/000003 mine
 until_true measured read --existing --nodes 10 --prefix /reused
 [ "$(synod get /reused/000003)" = mine ] || fail "--existing wrote the nodes again"
+
+# If every request is refused, the error is the member's.
+refused_by_quota() {
+	synod bench create --prefix /full "${SHORT[@]}" >/dev/null 2>"$out/refused"
+	[ $? = 1 ] && grep -q "no operation succeeded.*(QUOTA)" "$out/refused"
+}
+synod -q put /full ''
+until_true synod quota set /full --nodes 1
+until_true refused_by_quota
