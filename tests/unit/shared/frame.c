@@ -198,7 +198,8 @@ lays_out_the_header_as_documented(void **state)
 }
 
 /* Returning without VZEROUPPER slows all later SSE code of the thread on many Intel CPUs.  The
- * dispatching functions of Debian 12's xxHash do so. */
+ * dispatching functions of Debian 12's xxHash do so.  Adding it after the call does not suffice:
+ * on a Xeon with AVX-512, bulk writes still took a quarter longer than without them. */
 static void
 leaves_the_upper_halves_of_the_vector_registers_clear(void **state)
 {
