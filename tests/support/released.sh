@@ -33,6 +33,7 @@ declare_release 0.3.0 2 d1ad446f2534604a7b3c0797d0baf2a4a5f6c320
 declare_release 0.4.0 3 590b70eed437c29ec47ec0889880faca6f65035a
 declare_release 0.5.0 4 ae90d739e46137b13b81c56f88e00d626555ddf3
 declare_release 0.6.0 5 a46f710f50c6dd9aae13922104b5c5112633a68f
+declare_release 0.7.0 6 aa12425578b3bedf207335108011718fbf5fa8fa
 
 tested_releases() {
 	if [ "${OLD_RELEASES:-}" = no ]; then echo "$LATEST_RELEASE"; else echo "$@"; fi
