@@ -107,6 +107,7 @@ else
 fi
 if [ "$level" -ge 5 ]; then
 	open_agent "$out" "$level"
+	[ "$level" -lt 6 ] || until_true eval 'http catalog/service/undelivered | jq -e "length == 1"'
 	queries_agent | answers record "$out/agent.answers"
 fi
 rm -rf "tests/data/$DATA_VERSION"

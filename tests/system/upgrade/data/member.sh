@@ -52,10 +52,12 @@ open_archive() {
 	fi
 }
 
+# start_agent [NODE ADDRESS]
+# shellcheck disable=SC2120 # the arguments are optional
 start_agent() {
 	chmod 600 "$token"
-	"$SYNOD_BIN/synod-agent" --join "$HTTP" --data "$agent" --node agent-1 --advertise 127.0.0.3 --http "$AGENT" --dns off \
-		--token-file "$token" >>"$ENSEMBLE_DIR/agent.log" 2>&1 &
+	"$SYNOD_BIN/synod-agent" --join "$HTTP" --data "$agent" --node "${1:-agent-1}" --advertise "${2:-127.0.0.3}" \
+		--http "$AGENT" --dns off --token-file "$token" >>"$ENSEMBLE_DIR/agent.log" 2>&1 &
 	MEMBER_PID[agent]=$!
 	until_true curl -fsS --noproxy '*' "http://$AGENT/readyz"
 }

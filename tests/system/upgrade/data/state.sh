@@ -195,11 +195,30 @@ queries_level_5() {
 	END
 }
 
+# A second agent publishes the address of the drained host.  The first one stores a registration during an outage.
+write_level_6() {
+	agent=$agent-2 start_agent agent-2 127.0.0.4
+	HTTP=$AGENT http agent/service/register -X PUT -d '{"Name": "shared", "Address": "127.0.0.3", "Port": 4}'
+	member_stop agent
+	start_agent
+	member_stop a
+	HTTP=$AGENT http agent/service/register -X PUT -d '{"Name": "undelivered", "Port": 5}'
+	member_stop agent
+	start 6
+}
+
+queries_level_6() {
+	cat <<-'END'
+		http health/service/shared | jq -c 'map({node: .Node.Node, checks: (.Checks | map(.CheckID) - ["serfHealth"])})'
+	END
+}
+
 queries_agent() {
 	cat <<-'END'
 		HTTP=$AGENT http agent/services | jq -c 'map_values({Service, Port, Tags, Meta})'
 		HTTP=$AGENT http agent/checks | jq -c 'map_values({Name, ServiceID, Type, Notes})'
 		http catalog/node/agent-1 | jq -c '.Node | {ID, Address}'
+		http catalog/service/undelivered | jq -c 'map(.ServicePort)'
 	END
 }
 
