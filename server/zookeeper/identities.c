@@ -17,6 +17,11 @@ send_identity(struct zk_stream *stream, struct zk_call *call, struct slice schem
 	request_body_encode(
 		zk_native_body(stream),
 		&(struct operation){.op = OP_AUTH_ADD, .scheme = scheme, .secret = secret});
+	if (zk_native_is_too_large(stream)) {
+		on_response(stream, call,
+		            &(struct response){.error = SYNOD_TOO_LARGE, .result = slice_of("")});
+		return;
+	}
 	zk_call_set_barrier(stream, call);
 	call->on_response = on_response;
 	zk_native_send(stream, (struct request){.xid = call->id, .op = OP_AUTH_ADD});

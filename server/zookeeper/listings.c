@@ -51,6 +51,10 @@ zk_refuse_if_too_large(struct zk_stream *stream, struct zk_call *call)
 	CHECK(!call->response.failed);
 	if (call->response.size <= NAMES_SIZE_MAX)
 		return false;
+	if (call->opcode == ZK_OP_MULTI_READ) { /* see ends_connection() in native.c */
+		zk_stream_fail(stream, ZOOKEEPER_CLOSE_LIMIT, "the results are larger than 24 MiB");
+		return true;
+	}
 	zk_report_refusal(stream, call, "the names are larger than 24 MiB");
 	zk_respond(stream, call, ZK_MARSHALLING_ERROR);
 	return true;

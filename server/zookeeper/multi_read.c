@@ -203,11 +203,17 @@ zk_multi_read(struct zk_stream *stream, struct zk_call *call, struct jute_reader
 {
 	struct slice reads = jute_rest(reader);
 	struct read read;
+	uint32_t count = 0;
 
 	while (next_read(reader, &read))
-		;
+		count++;
 	if (zk_request_is_malformed(stream, call, reader))
 		return;
+	if (count > READ_TXN_OPERATIONS_MAX) {
+		zk_report_refusal(stream, call, "it has more than 10000 operations");
+		zk_respond(stream, call, ZK_BAD_ARGUMENTS);
+		return;
+	}
 	buffer_append(&call->saved, reads.bytes, reads.size);
 	CHECK(!call->saved.failed);
 	call->reads_end = reads.size;

@@ -11,7 +11,8 @@
 #include "shared/base/planted.h"
 #include "shared/net/connection.h"
 
-#define TEXT_SIZE 256
+#define TEXT_SIZE     256
+#define BODY_SIZE_MAX (FRAME_CLIENT_MAX - 1024) /* leaves room for the other fields */
 
 /* ---- requests ---- */
 
@@ -20,6 +21,12 @@ zk_native_body(struct zk_stream *stream)
 {
 	buffer_clear(&stream->body);
 	return &stream->body;
+}
+
+bool
+zk_native_is_too_large(const struct zk_stream *stream)
+{
+	return stream->body.size > BODY_SIZE_MAX;
 }
 
 void
@@ -47,6 +54,13 @@ zk_native_ordered(struct zk_stream *stream, struct zk_call *call, uint8_t op,
 	struct zk_session *session = &stream->session;
 	struct request request = {.xid = call != NULL ? call->id : ZK_NO_CALL, .op = op};
 
+	if (call != NULL && zk_native_is_too_large(stream)) {
+		zk_report_refusal(
+			stream, call,
+			"it is too large: a value may have 1 MiB, and a transaction 2 MiB");
+		zk_respond(stream, call, ZK_BAD_ARGUMENTS);
+		return;
+	}
 	if (call != NULL) {
 		CHECK(!call->saved.failed);
 		call->on_response = on_response;
@@ -144,10 +158,10 @@ cause_of(int error)
 	case SYNOD_UNTRUSTED:
 	case SYNOD_WRONG_LOGIN: return ZOOKEEPER_CLOSE_AUTH_FAILED;
 	case SYNOD_BUSY:
-	case SYNOD_LIMIT: return ZOOKEEPER_CLOSE_LIMIT;
+	case SYNOD_LIMIT:
+	case SYNOD_TOO_LARGE: return ZOOKEEPER_CLOSE_LIMIT;
 	case SYNOD_TIMEOUT:
-	case SYNOD_BAD_MESSAGE:
-	case SYNOD_TOO_LARGE: return ZOOKEEPER_CLOSE_BAD_INPUT;
+	case SYNOD_BAD_MESSAGE: return ZOOKEEPER_CLOSE_BAD_INPUT;
 	default: return ZOOKEEPER_CLOSE_UNAVAILABLE;
 	}
 }
@@ -175,13 +189,14 @@ explain(const struct response *response, char text[TEXT_SIZE])
 }
 
 /* An error without a code of ZooKeeper closes the connection.  So does any error of setWatches:
- * clients ignore the response, and would wait for ever for a watch that was refused. */
+ * clients ignore the response, and would wait for ever for a watch that was refused.  So does too
+ * large a result of multiRead: only then does Pulsar repeat the reads one by one. */
 static bool
 ends_connection(const struct zk_call *call, int error)
 {
 	if (error == SYNOD_OK)
 		return false;
-	if (call == NULL)
+	if (call == NULL || (call->opcode == ZK_OP_MULTI_READ && error == SYNOD_TOO_LARGE))
 		return true;
 	switch (call->opcode) {
 	case ZK_OP_CREATE_SESSION:

@@ -19,8 +19,8 @@ zk_translation zk_read_node, zk_get_acl, zk_count_descendants, zk_sync;
 /* listings.c */
 zk_translation zk_get_children, zk_get_ephemerals;
 
-/* A call with several steps collects its record in `response`.  Respond with that record; or with
- * an error, and return true, if it has outgrown the limit. */
+/* A call with several steps collects its record in `response`.  Respond with that record; or fail
+ * the call, and return true, if it has outgrown the limit. */
 void zk_respond_collected(struct zk_stream *stream, struct zk_call *call);
 bool zk_refuse_if_too_large(struct zk_stream *stream, struct zk_call *call);
 

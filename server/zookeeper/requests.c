@@ -1,4 +1,6 @@
 /* Cuts the client's bytes into packets, applies flow control, and dispatches each request. */
+#include <sys/param.h>
+
 #include "server/zookeeper/operations.h"
 #include "server/zookeeper/queue.h"
 #include "server/zookeeper/session.h"
@@ -8,6 +10,10 @@
 
 #define CONNECT_SIZE_MAX 1024 /* a connect request has 44 or 45 bytes */
 #define UNSENT_MAX       (4U << 20)
+
+/* For sites that have raised jute.maxbuffer; Pulsar ships with this value. */
+#define LARGE_PACKET_SIZE_MAX (10U << 20)
+#define PACKETS_PER_BUDGET    4
 
 /* Requests that the filter answers by itself must not occupy the transport's thread. */
 #define LOCAL_RUN_MAX 1024
@@ -81,10 +87,25 @@ zk_request_is_malformed(struct zk_stream *stream, struct zk_call *call,
 }
 
 static bool
-lacks_required_sasl(const struct zk_stream *stream, int32_t opcode)
+lacks_required_sasl(const struct zk_stream *stream)
 {
 	return zk_filter_options(stream->filter)->requires_sasl &&
-	       stream->session.sasl_id.size == 0 && opcode != ZK_OP_SASL && opcode != ZK_OP_AUTH;
+	       stream->session.sasl_id.size == 0;
+}
+
+/* The limit must not fall while a packet arrives, so it does not follow budget_bytes(). */
+static size_t
+packet_size_max(const struct zk_stream *stream)
+{
+	size_t share = budget_configured_bytes() / PACKETS_PER_BUDGET;
+
+	if (stream->phase == ZK_PHASE_NEW)
+		return CONNECT_SIZE_MAX;
+	if (lacks_required_sasl(stream))
+		return ZK_PACKET_SIZE_MAX;
+	if (share == 0 || share > LARGE_PACKET_SIZE_MAX)
+		return LARGE_PACKET_SIZE_MAX;
+	return MAX(share, ZK_PACKET_SIZE_MAX);
 }
 
 static void
@@ -100,7 +121,7 @@ take_request(struct zk_stream *stream, struct slice packet)
 		return;
 	}
 	stream->local_run++;
-	if (lacks_required_sasl(stream, opcode)) {
+	if (lacks_required_sasl(stream) && opcode != ZK_OP_SASL && opcode != ZK_OP_AUTH) {
 		zk_respond_and_close(
 			stream, zk_call_new(stream, xid, opcode, packet.size), ZK_SASL_REQUIRED,
 			ZOOKEEPER_CLOSE_AUTH_FAILED,
@@ -186,7 +207,7 @@ zk_requests_take(struct zk_stream *stream, struct slice bytes)
 	while (!discards_input(stream)) {
 		struct slice rest = {bytes.bytes + taken, bytes.size - taken}, packet = {0};
 		bool is_first = stream->phase == ZK_PHASE_NEW;
-		size_t used, size_max = is_first ? CONNECT_SIZE_MAX : ZK_PACKET_SIZE_MAX;
+		size_t used, size_max = packet_size_max(stream);
 		int error = jute_packet_parse(rest, size_max, &packet, &used);
 
 		budget_expect(stream->inner, used);

@@ -219,13 +219,17 @@ bool zk_request_is_malformed(struct zk_stream *stream, struct zk_call *call,
 /* Return the empty buffer for the body of the next native request. */
 struct buffer *zk_native_body(struct zk_stream *stream);
 
+/* Return true if that body does not fit into a frame. */
+bool zk_native_is_too_large(const struct zk_stream *stream);
+
 /* Pass a complete REQUEST to the member. */
 void zk_native_frame(struct zk_stream *stream, const struct request *request);
 
 /* Send REQUEST, with the body from zk_native_body(). */
 void zk_native_send(struct zk_stream *stream, struct request request);
 
-/* The same for a write or read of CALL, in the order of the session's other requests. */
+/* The same for a write or read of CALL, in the order of the session's other requests.  If the
+ * body is too large, CALL is answered with an error instead. */
 void zk_native_ordered(struct zk_stream *stream, struct zk_call *call, uint8_t op,
                        zk_continuation *on_response);
 

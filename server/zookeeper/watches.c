@@ -6,6 +6,8 @@
 #include "shared/base/error.h"
 #include "shared/protocol/path_watch.h"
 
+#define BATCH_SIZE (FRAME_CLIENT_MAX / 2) /* a batch ends with the path that reaches it */
+
 void
 zk_watches_on_event(struct zk_stream *stream, struct slice body)
 {
@@ -108,7 +110,7 @@ restore_watch(struct zk_stream *stream, struct zk_call *call, struct batch *batc
 
 	if (place == ZK_PLACE_STORED) {
 		path_watch_entry_encode(&call->saved, kind, path);
-		if (++batch->count == PATH_WATCH_ENTRIES_MAX)
+		if (++batch->count == PATH_WATCH_ENTRIES_MAX || call->saved.size >= BATCH_SIZE)
 			send_batch(stream, call, batch);
 	} else if (place == ZK_PLACE_NONE) {
 		if (kind == PATH_WATCH_DATA || kind == PATH_WATCH_CHILDREN)

@@ -45,6 +45,12 @@ budget_bytes(void)
 }
 
 size_t
+budget_configured_bytes(void)
+{
+	return budget.bytes;
+}
+
+size_t
 budget_used(enum budget_part part)
 {
 	return budget.used[part];

@@ -71,7 +71,8 @@ struct budget_account {
 void budget_start(size_t bytes, void (*on_tight)(void *context), void *context);
 void budget_stop(void);
 
-size_t budget_bytes(void); /* 0: there is no budget */
+size_t budget_bytes(void);            /* 0: there is no budget */
+size_t budget_configured_bytes(void); /* the same before TLS connections lower it */
 size_t budget_used(enum budget_part part);
 size_t budget_total(void);
 enum budget_level budget_level(void);

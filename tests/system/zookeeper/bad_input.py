@@ -16,7 +16,8 @@ from waiting import wait_until
 
 ADDRESS = sys.argv[1]
 LOG, PID = sys.argv[2:4] if len(sys.argv) > 2 else (None, None)
-PACKET_SIZE_MAX = 0xfffff
+DEFAULT_PACKET_SIZE_MAX = 0xfffff
+PACKET_SIZE_MAX = 10 << 20
 
 
 def expect_logged(text):
@@ -51,7 +52,7 @@ def bad_first_packets_close_the_connection():
 def bad_lengths_close_the_connection_but_not_the_session():
     client = wire.Client(ADDRESS)
     for data, cause in [(wire.pack_int(-1), "a request is -1"),
-                        (wire.pack_int(PACKET_SIZE_MAX + 1), "a request is 1048576"),
+                        (wire.pack_int(PACKET_SIZE_MAX + 1), "a request is 10485761"),
                         (wire.pack_buffer(b"abc"), "3 bytes is too short")]:
         client.write(data)
         expect_closed(client.socket)
@@ -59,9 +60,9 @@ def bad_lengths_close_the_connection_but_not_the_session():
         client = wire.Client(ADDRESS, resume=client)
 
 
-def the_largest_packet_is_accepted():
+def the_largest_default_packet_is_accepted():
     with wire.Client(ADDRESS) as client:
-        size = PACKET_SIZE_MAX - 8 - len(wire.create("/largest", mode=wire.EPHEMERAL).record)
+        size = DEFAULT_PACKET_SIZE_MAX - 8 - len(wire.create("/largest", mode=wire.EPHEMERAL).record)
         client.ok(wire.create("/largest", bytes(size), wire.EPHEMERAL))
         assert client.ok(wire.get_data("/largest"))[0] == bytes(size)
         client.ok(wire.close_session())
@@ -133,7 +134,7 @@ def unread_responses_do_not_fill_memory():
 if __name__ == "__main__":
     bad_first_packets_close_the_connection()
     bad_lengths_close_the_connection_but_not_the_session()
-    the_largest_packet_is_accepted()
+    the_largest_default_packet_is_accepted()
     the_short_handshake_gets_a_short_response()
     a_malformed_record_fails_only_its_request()
     some_errors_close_the_connection_after_the_response()

@@ -80,10 +80,8 @@ def large_responses_are_given() -> None:
         for requests in ([write] + [read] * 40 + [write], [write, read] * 40):
             client.pipeline([wire.exists("/app")] * 100)  # small responses widen the window
             assert {response.error for response in client.pipeline(requests)} == {wire.OK}
-        _, given, refused, last = client.pipeline(
-            [write, wire.multi_read(*[read] * 20), wire.multi_read(*[read] * 26), write])
-        assert [body[0] == value for _, _, body in given.body] == [True] * 20
-        assert (refused.error, last.error) == (wire.BAD_ARGUMENTS, wire.OK)
+        _, given, last = client.pipeline([write, wire.multi_read(*[read] * 20), write])
+        assert [body[0] == value for _, _, body in given.body] == [True] * 20 and last.error == wire.OK
 
 
 def large_reads_wait_for_a_listing_of_many_pages() -> None:

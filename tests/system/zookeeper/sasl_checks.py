@@ -130,6 +130,17 @@ def sasl_is_required(address):
     connect(address, digest("kafka")).ok(wire.get_children("/apps"))
 
 
+@check
+def large_packets_need_the_required_login(address):
+    large = wire.set_data("/apps", bytes(1 << 21))
+    with wire.Client(address) as client:
+        assert is_closed_by(client, large)  # without the response SASL_REQUIRED
+    client = connect(address, digest("kafka"))
+    assert client.call(large).error == wire.BAD_ARGUMENTS
+    with wire.Client(address) as client:
+        assert client.call(wire.sasl(bytes(1000000))).error == wire.SASL_REQUIRED
+
+
 def is_refused(client, token):
     """Send TOKEN, and then empty ones while the server asks for more."""
     try:
