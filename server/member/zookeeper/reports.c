@@ -184,7 +184,7 @@ static void
 add_followers(struct zookeeper_report *report)
 {
 	struct member *member = report->member;
-	unsigned connected = 0, voters = 0, observers = 0;
+	unsigned connected = 0, followers = 0, voters = 0, observers = 0;
 
 	for (unsigned i = 0; i < member->identity.member_count; i++) {
 		const struct member_identity *other = &member->identity.members[i];
@@ -192,11 +192,12 @@ add_followers(struct zookeeper_report *report)
 		if (other->id == member->identity.self || !links_is_up(member->links, other->id))
 			continue;
 		connected++;
+		followers += other->part == PART_VOTER;
 		voters += peers_is_working(member, i) && other->part == PART_VOTER;
 		observers += peers_is_working(member, i) && other->part == PART_LEARNER;
 	}
 	add_number(report, "learners", connected);
-	add_number(report, "followers", connected); /* its name before ZooKeeper 3.6 */
+	add_number(report, "followers", followers); /* Solr compares it with its connect string */
 	add_number(report, "synced_followers", voters);
 	add_number(report, "synced_observers", observers);
 }

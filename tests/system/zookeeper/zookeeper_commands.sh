@@ -34,6 +34,14 @@ if have_tool /usr/share/zookeeper/bin/zkServer.sh zookeeper; then
 	until_true shows_mode # it gives up after 5 s
 fi
 
+# Solr's status page is red unless the leader has as many followers as Solr's connect string.
+member_join l "$(synod -q --timeout 60 member add l "127.0.0.1:$(free_port)" --learner)"
+has_learner() { python3 -Bc 'import sys, wire; print(wire.four_letter(sys.argv[1], "mntr"))' "$address" >"$out/mntr" &&
+	has "$out/mntr" $'^zk_synced_observers\t1$'; }
+until_true has_learner
+[ "$(grep -cx -e $'zk_followers\t0' -e $'zk_learners\t1' "$out/mntr")" = 2 ] || fail "$(cat "$out/mntr")"
+member_stop l
+
 exits 1 "$SYNOD_BIN/synodd" --data "$out/second" --clients 127.0.0.1:0 --peers second=127.0.0.1:"$(free_port)" \
 	--http off --zookeeper "$address" 2>"$out/second.log"
 has "$out/second.log" "cannot listen for ZooKeeper clients at $address" || fail "$(cat "$out/second.log")"
