@@ -63,6 +63,9 @@ $(B)/scenario: $(call objects,$(wildcard tests/scenario/*.c)) $(call archives,pa
 $(B)/system/%: $(B)/obj/tests/system/%.o $(call archives,$(LIBRARY_LAYERS) base shared support)
 	$(link_test)
 
+$(B)/name-rules: $(B)/obj/tests/system/zookeeper/name_rules/ids.o $(call archives,$(ARCHIVES_FOR_auth))
+	$(link_test)
+
 # A fuzz target replays its saved inputs; in the flavour "fuzz" libFuzzer drives it.
 FUZZ_DRIVER := $(if $(filter fuzz,$(FLAVOUR)),,$(B)/obj/tests/fuzz/replay.o)
 $(B)/fuzz/%: $(B)/obj/tests/fuzz/%.o $(FUZZ_DRIVER) $(call archives,$(LAYERS) fakes support)

@@ -774,6 +774,24 @@ check_log_file(const char *setting, const char *file)
 	return true;
 }
 
+static void
+complain_about_rule(void *context, bool is_error, const char *text)
+{
+	(void)context;
+	complain(is_error ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING, "%s", text);
+}
+
+/* A member starts without usable name rules and serves its other clients, but -n stops an upgrade.
+ */
+static bool
+check_name_rules(const struct config *config)
+{
+	struct sasl_store_options sasl;
+
+	return !sasl_options_of(config, &sasl) ||
+	       sasl_store_check_rules(&sasl, complain_about_rule);
+}
+
 /* -n: the settings are valid, but certificates may be missing, and the data directory may have been
  * created for another configuration.  It is only read, so a member may be using it. */
 static int
@@ -795,6 +813,8 @@ check(const struct config *config)
 		complain(LOG_LEVEL_ERROR, "%s", why);
 		return 1;
 	}
+	if (!check_name_rules(config))
+		return 1;
 	if (encryption_is_of_another(config, why, sizeof why))
 		complain(LOG_LEVEL_WARNING, "%s", why);
 	if (config->log_file[0] != '\0' && !check_log_file("log_file", config->log_file))

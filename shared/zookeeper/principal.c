@@ -50,6 +50,19 @@ principal_is_acceptable(const char *name)
 	       !slice_equal(parts.service, slice_of("WELLKNOWN"));
 }
 
+struct slice
+principal_part(const char *name, unsigned number)
+{
+	struct parts parts;
+	struct slice part;
+
+	split(slice_of(name), &parts);
+	if (number == 1)
+		return parts.service;
+	part = number == 0 ? parts.realm : parts.host;
+	return part.size > 0 ? (struct slice){part.bytes + 1, part.size - 1} : part;
+}
+
 void
 principal_shorten(const char *name, const char *local, const char *default_realm,
                   struct principal_shortening shortening, char *id)

@@ -15,6 +15,10 @@ struct principal_shortening {
  * more than two components, without a realm, or of an anonymous ticket. */
 bool principal_is_acceptable(const char *name);
 
+/* Return the realm (0), the service (1) or the host (2) of an acceptable NAME.  A host may be
+ * empty. */
+struct slice principal_part(const char *name, unsigned number);
+
 /* Write the id that ACLs name, as ZooKeeper does.  NAME is acceptable, and ID has room for it and
  * for LOCAL.  LOCAL is the result of an auth_to_local rule, and replaces the service if it is a
  * simple name.  If it is NULL, only principals of DEFAULT_REALM are shortened. */

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/auth/sasl/name_rules.h"
+
 #define NO_LAYER   1 /* RFC 4752, 3.3 */
 #define LAYER_SIZE 4 /* with the largest size of a message */
 #define ERRNO_MAX  4095
@@ -22,7 +24,6 @@
 #define SKEW                                                                                       \
 	PROBLEM("the member's clock differed from that of the last client or its KDC",             \
 	        "synchronize the clocks")
-#define BAD_RULE PROBLEM("an auth_to_local rule in krb5.conf was invalid", "correct the rule")
 
 static const char *
 configuration_problem(void)
@@ -93,53 +94,25 @@ refuse(struct sasl_result *result, const char *why)
 
 /* ---- names ---- */
 
-/* Without a valid krb5.conf, a context that is already open would ignore the rules. */
-static krb5_error_code
-apply_rules(const char *name, const char *realm, char *local, size_t size)
-{
-	krb5_principal principal = NULL;
-	krb5_context context;
-	krb5_error_code error = krb5_init_context(&context);
-
-	if (error != 0)
-		return error;
-	error = krb5_set_default_realm(context, realm);
-	if (error == 0)
-		error = krb5_parse_name(context, name, &principal);
-	if (error == 0)
-		error = krb5_aname_to_localname(context, principal, (int)size, local);
-	krb5_free_principal(context, principal);
-	krb5_free_context(context);
-	return error;
-}
-
-/* Unlike ZooKeeper's rule DEFAULT, that of MIT has no result for a principal with a host. */
 static enum sasl_outcome
 take_name(struct kerberos_exchange *exchange, const struct sasl_files *files, struct slice name,
           struct sasl_result *result)
 {
-	struct keytab *keytab = files->of[SASL_FILE_KEYTAB]->keytab;
-	char local[SASL_NAME_MAX + 1], id[(2 * SASL_NAME_MAX) + 1];
-	krb5_error_code error = KRB5_LNAME_NOTRANS;
+	const char *realm = files->of[SASL_FILE_KEYTAB]->keytab->realm;
+	const struct sasl_store_options *options = files->options;
 
 	if (!sasl_name_is_valid(name))
 		return refuse(result, "the name is too long or not printable");
 	memcpy(exchange->name, name.bytes, name.size);
 	if (!principal_is_acceptable(exchange->name))
 		return refuse(result, "the principal must be NAME@REALM or NAME/HOST@REALM");
-	if (files->options->uses_rules)
-		error = apply_rules(exchange->name, keytab->realm, local, sizeof local);
-	if (error == 0 || error == KRB5_LNAME_NOTRANS)
-		principal_shorten(exchange->name, error == 0 ? local : NULL, keytab->realm,
-		                  files->options->shortening, id);
-	if ((error == 0 || error == KRB5_LNAME_NOTRANS) && sasl_name_is_valid(slice_of(id))) {
-		memcpy(exchange->id, id, strlen(id));
-		return SASL_CONTINUES;
-	}
-	snprintf(result->why, sizeof result->why,
-	         "an auth_to_local rule in krb5.conf is invalid for %.400s", exchange->name);
-	keytab->problem = BAD_RULE;
-	return SASL_UNAVAILABLE;
+	if (options->uses_rules)
+		return name_rules_map(realm, options->shortening, exchange->name, exchange->id,
+		                      result->why);
+	principal_shorten(exchange->name, NULL, realm, options->shortening, exchange->id);
+	return sasl_name_is_valid(slice_of(exchange->id))
+	               ? SASL_CONTINUES
+	               : refuse(result, "the id ends with a blank");
 }
 
 /* ---- steps ---- */

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "server/auth/sasl/kerberos.h"
+#include "server/auth/sasl/name_rules.h"
 #include "server/base/log.h"
 #include "shared/base/check.h"
 
@@ -41,9 +42,16 @@ struct observation {
 	char rejection[SASL_WHY_SIZE]; /* why it cannot be used; empty if it can */
 };
 
+/* Other threads use a problem's text without a lock, so it lasts as long as the store. */
+struct kept_text {
+	struct kept_text *next;
+	char text[NAME_RULES_TEXT_SIZE];
+};
+
 struct sasl_store {
 	struct sasl_store_options options;
 	_Atomic(const char *) problem;
+	struct kept_text *kept_texts;
 	atomic_uint generation;
 	pthread_mutex_t mutex; /* for replacing and retaining the contents of `files` */
 	struct sasl_files files;
@@ -144,12 +152,41 @@ sasl_store_check(const struct sasl_store_options *options, char *why, size_t siz
 	return reason[0] == '\0';
 }
 
+bool
+sasl_store_check_rules(const struct sasl_store_options *options,
+                       void (*report)(void *context, bool is_error, const char *text))
+{
+	char why[SASL_WHY_SIZE];
+	struct sasl_contents *contents = load(options, SASL_FILE_KEYTAB, why);
+	bool is_usable = !options->uses_rules || contents->keytab == NULL ||
+	                 name_rules_check(contents->keytab->realm, report, NULL);
+
+	release(contents);
+	return is_usable;
+}
+
 /* ---- the store ---- */
 
 static const char *
-find_problem(const struct sasl_store *store)
+keep_text(struct sasl_store *store, const char *text)
+{
+	struct kept_text *kept;
+
+	for (kept = store->kept_texts; kept != NULL; kept = kept->next)
+		if (strcmp(kept->text, text) == 0)
+			return kept->text;
+	kept = check_malloc(sizeof *kept);
+	snprintf(kept->text, sizeof kept->text, "%s", text);
+	kept->next = store->kept_texts;
+	store->kept_texts = kept;
+	return kept->text;
+}
+
+static const char *
+find_problem(struct sasl_store *store)
 {
 	const struct keytab *keytab = store->files.of[SASL_FILE_KEYTAB]->keytab;
+	char text[NAME_RULES_TEXT_SIZE] = "";
 
 	for (enum sasl_file file = 0; file < SASL_FILE_COUNT; file++)
 		if (store->files.of[file]->state == SASL_FILE_UNUSABLE)
@@ -157,7 +194,21 @@ find_problem(const struct sasl_store *store)
 	for (enum sasl_file file = 0; file < SASL_FILE_COUNT; file++)
 		if (store->observations[file].rejection[0] != '\0')
 			return rows[file].rejected;
-	return keytab != NULL ? kerberos_problem(keytab) : NULL;
+	if (keytab == NULL)
+		return NULL;
+	if (store->options.uses_rules &&
+	    !name_rules_check(keytab->realm, name_rules_keep_error, text))
+		return keep_text(store, text);
+	return kerberos_problem(keytab);
+}
+
+static void
+update_problem(struct sasl_store *store)
+{
+	const char *problem = find_problem(store);
+
+	if (atomic_exchange(&store->problem, problem) != problem && problem != NULL)
+		log_warning("%s", problem);
 }
 
 static void
@@ -204,7 +255,7 @@ sasl_store_reload(struct sasl_store *store)
 		if (why[0] != '\0')
 			log_rejection(store, file);
 	}
-	store->problem = find_problem(store);
+	update_problem(store);
 }
 
 /* A rejected file is tried at every tick, because the cause may be elsewhere, as in krb5.conf. */
@@ -249,16 +300,12 @@ load_changed(struct sasl_store *store, enum sasl_file file)
 void
 sasl_store_tick(struct sasl_store *store)
 {
-	const char *problem;
-
 	if (store == NULL)
 		return;
 	for (enum sasl_file file = 0; file < SASL_FILE_COUNT; file++)
 		if (is_due(store, file))
 			load_changed(store, file);
-	problem = find_problem(store);
-	if (atomic_exchange(&store->problem, problem) != problem && problem != NULL)
-		log_warning("%s", problem);
+	update_problem(store);
 }
 
 struct sasl_store *
@@ -281,6 +328,10 @@ sasl_store_close(struct sasl_store *store)
 		return;
 	sasl_files_release(&store->files);
 	sasl_library_close();
+	for (struct kept_text *kept = store->kept_texts, *next; kept != NULL; kept = next) {
+		next = kept->next;
+		free(kept);
+	}
 	pthread_mutex_destroy(&store->mutex);
 	free(store);
 }

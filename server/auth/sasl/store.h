@@ -67,7 +67,12 @@ void sasl_store_close(struct sasl_store *store);
 /* Instead of opening a store: return false, and WHY, if a file cannot be used. */
 bool sasl_store_check(const struct sasl_store_options *options, char *why, size_t size);
 
-/* Return a static text that says which file needs attention, or NULL. */
+/* The same for the auth_to_local rules, which do not prevent a start.  REPORT gets each error or
+ * warning. */
+bool sasl_store_check_rules(const struct sasl_store_options *options,
+                            void (*report)(void *context, bool is_error, const char *text));
+
+/* Return a text that says which file needs attention, or NULL.  It lasts as long as the store. */
 const char *sasl_store_problem(const struct sasl_store *store);
 
 bool sasl_store_maps_users(const struct sasl_store *store);

@@ -46,20 +46,7 @@ check login kerberos hbase hbase/localhost
 restart --zookeeper-user apps --zookeeper-sasl-remove-realm off --zookeeper-sasl-required on
 check login kerberos hbase hbase@SYNOD.TEST
 check sasl_is_required
-
-# The rules apply only with the setting.  MIT's DEFAULT has no result for hbase/localhost, but ZooKeeper's has.
-# shellcheck disable=SC2016 # the variables are those of the rules
-sasl_with_rules 'RULE:[2:$1@$0](admin@OTHER.TEST)s/.*/ops/' 'RULE:[1:$1@$0](alice@SYNOD.TEST)s/.*/yarn/' \
-	'RULE:[1:$1](admin)s/n/N//L' DEFAULT >"$SASL_DIR/rules.conf"
-KRB5_CONFIG=$SASL_DIR/rules.conf restart --zookeeper-user apps
-check login kerberos alice alice
-KRB5_CONFIG=$SASL_DIR/rules.conf restart --zookeeper-user apps --zookeeper-sasl-auth-to-local on
-check login kerberos alice yarn
-check login kerberos foreign ops
-check login kerberos admin closed
-until_true doctor_says '^FAIL  a: sasl: .*auth_to_local rule'
-check login kerberos hbase hbase
-until_true is_healthy
+check large_packets_need_the_required_login
 
 # The member's own trouble only closes the connection, and is reported.
 cp "$KRB5_CONFIG" "$SASL_DIR/own.conf"
