@@ -55,11 +55,12 @@ def writes_that_cannot_be_stored_fail_in_order(client: wire.Client) -> None:
     small = wire.set_data("/order", b"")
     client.ok(wire.create("/order"))
     large = [wire.create("/order/a", bytes(size)) for size in (MIB + 1, 2 * MIB - 1060, 2 * MIB, 9 * MIB)]
-    large += [wire.multi(*[wire.set_data("/order", bytes(MIB))] * 3), wire.multi(wire.set_data("/order", bytes(MIB + 1))),
+    large += [wire.multi(*[wire.set_data("/order", bytes(MIB))] * 3),
+              wire.multi(wire.set_data("/order", bytes(MIB + 1))),
               wire.set_acl("/order", [(wire.ALL, "digest", "a" * 3 * MIB + ":b")]),
               wire.multi_read(*[wire.get_data("/" + "a" * 4000)] * 1000),
               wire.multi_read(*[wire.get_data("/zookeeper")] * 10001)]
-    responses = client.pipeline([request for refused in large for request in (small, refused)] + [wire.exists("/order")])
+    responses = client.pipeline([each for refused in large for each in (small, refused)] + [wire.exists("/order")])
     assert [response.error for response in responses[1::2]] == [wire.BAD_ARGUMENTS] * len(large), responses[1::2]
     assert [response.body.version for response in responses[:-1:2]] == list(range(1, len(large) + 1))
     assert (responses[-1].body.version, responses[-1].body.children) == (len(large), 0)
