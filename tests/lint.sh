@@ -183,7 +183,7 @@ check_includes() {
 		'<ldns/'*) check_library "$file" "$included" 'server/gateway/dns/*' ;;
 		'<sasl/'*) check_library "$file" "$included" server/auth/sasl/exchange.c client/cli/transfer/zookeeper_sasl.c ;;
 		'<gssapi/'*) check_library "$file" "$included" 'server/auth/sasl/keytab.[ch]' ;;
-		'<krb5.h>' | '<profile.h>') check_library "$file" "$included" server/auth/sasl/name_rules.c ;;
+		'<krb5.h>' | '<profile.h>') check_library "$file" "$included" server/auth/sasl/{keytab,name_rules}.c ;;
 		'<confuse.h>') check_library "$file" "$included" server/config/file.c ;;
 		'<cjson'*) check_library "$file" "$included" 'client/cli/*' 'client/discovery/*' 'client/record/*' 'server/gateway/*' 'server/health/*' 'server/agent/*' ;;
 		'<synod/'*) check_library "$file" "$included" 'examples/*' ;;

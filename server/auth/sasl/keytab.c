@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <gssapi/gssapi_ext.h>
+#include <profile.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -107,6 +108,22 @@ acquire(struct keytab *keytab, const char *replay_cache, char *why)
 	return !GSS_ERROR(major);
 }
 
+/* While any context holds krb5.conf, MIT Kerberos misses changes in the files that it includes. */
+static void
+release_configuration(struct keytab *keytab)
+{
+	krb5_context context;
+	profile_t empty;
+
+	if (profile_init(NULL, &empty) != 0)
+		return;
+	if (krb5_init_context_profile(empty, 0, &context) == 0) {
+		krb5_free_context(keytab->context);
+		keytab->context = context;
+	}
+	profile_release(empty);
+}
+
 struct keytab *
 keytab_read(const char *file, const char *replay_cache, char why[SASL_WHY_SIZE])
 {
@@ -120,8 +137,10 @@ keytab_read(const char *file, const char *replay_cache, char why[SASL_WHY_SIZE])
 		snprintf(why, SASL_WHY_SIZE, "not a regular file");
 	else if (krb5_init_context(&keytab->context) != 0)
 		snprintf(why, SASL_WHY_SIZE, "Kerberos cannot read its configuration, krb5.conf");
-	else if (copy_file(keytab, file, why) && acquire(keytab, replay_cache, why))
+	else if (copy_file(keytab, file, why) && acquire(keytab, replay_cache, why)) {
+		release_configuration(keytab);
 		return keytab;
+	}
 	keytab_free(keytab);
 	return NULL;
 }

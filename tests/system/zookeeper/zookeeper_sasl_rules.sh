@@ -63,4 +63,12 @@ cp "$KRB5_CONFIG" "$own.new" && mv "$own.new" "$own"
 until_true doctor_says 'krb5.conf has no auth_to_local rule for the realm SYNOD.TEST'
 check login kerberos hbase closed
 exits 1 check_configuration
+
+# A change in an included file counts too.
+mkdir "$SASL_DIR/included"
+{ echo "includedir $SASL_DIR/included" && cat "$KRB5_CONFIG"; } >"$own.new" && mv "$own.new" "$own"
+for name in one two; do
+	printf '[realms]\nSYNOD.TEST = {\nauth_to_local = %s\n}\n' "RULE:[1:$name]" >"$SASL_DIR/included/rules"
+	until_true check login kerberos alice "$name"
+done
 member_stop a
