@@ -407,6 +407,7 @@ executor_free(struct executor *executor)
 	crash_record_close(&executor->crash_loop.record);
 	held_chunks_free(executor->held.detached);
 	ordered_fini(&executor->ordered);
+	readers_fini(&executor->readers);
 	watches_free(executor->watches);
 	transfer_queue_free(executor->transfers);
 	admissions_fini(&executor->admissions);

@@ -16,9 +16,10 @@
 
 struct ordered_queue {
 	struct hash_entry by_session;
-	TAILQ_ENTRY(ordered_queue) link;
-	struct ordered_list *list; /* ready or blocked */
-	const struct client *client;
+	struct deadline turn;            /* while it is ready */
+	TAILQ_ENTRY(ordered_queue) link; /* while it is blocked */
+	bool is_blocked;
+	struct client *client;
 	uint64_t session;
 	struct pending *first, *last;
 	uint64_t blocked_ms; /* when it was last blocked */
@@ -36,7 +37,6 @@ enum placement {
 void
 ordered_init(struct ordered_reads *ordered)
 {
-	TAILQ_INIT(&ordered->ready);
 	TAILQ_INIT(&ordered->blocked);
 }
 
@@ -45,21 +45,48 @@ ordered_fini(struct ordered_reads *ordered)
 {
 	CHECK(ordered->by_session.count == 0);
 	hash_map_fini(&ordered->by_session);
+	deadlines_fini(&ordered->ready);
 }
 
 /* ---- queues ---- */
 
 static void
-move_to(struct ordered_queue *queue, struct ordered_list *list)
+unblock(struct ordered_reads *ordered, struct ordered_queue *queue)
 {
-	TAILQ_REMOVE(queue->list, queue, link);
-	TAILQ_INSERT_TAIL(list, queue, link);
-	queue->list = list;
+	if (queue->is_blocked)
+		TAILQ_REMOVE(&ordered->blocked, queue, link);
+	queue->is_blocked = false;
+}
+
+static void
+make_ready(struct executor *executor, struct ordered_queue *queue)
+{
+	unblock(&executor->ordered, queue);
+	deadlines_set(&executor->ordered.ready, &queue->turn,
+	              readers_position_us(&executor->readers, queue->client));
+}
+
+static void
+block(struct ordered_reads *ordered, struct ordered_queue *queue, uint64_t now_ms)
+{
+	deadlines_remove(&ordered->ready, &queue->turn);
+	TAILQ_INSERT_TAIL(&ordered->blocked, queue, link);
+	queue->is_blocked = true;
+	queue->blocked_ms = now_ms;
 }
 
 static struct ordered_queue *
-queue_of(struct ordered_reads *ordered, const struct pending *pending)
+first_ready(const struct ordered_reads *ordered)
 {
+	struct deadline *turn = deadlines_first(&ordered->ready);
+
+	return turn != NULL ? CONTAINER_OF(turn, struct ordered_queue, turn) : NULL;
+}
+
+static struct ordered_queue *
+queue_of(struct executor *executor, const struct pending *pending)
+{
+	struct ordered_reads *ordered = &executor->ordered;
 	struct ordered_queue *queue;
 
 	HASH_MAP_EACH_MATCH (entry, &ordered->by_session, hash_integer(pending->session)) {
@@ -68,10 +95,9 @@ queue_of(struct ordered_reads *ordered, const struct pending *pending)
 			return queue;
 	}
 	queue = check_malloc(sizeof *queue);
-	*queue = (struct ordered_queue){
-		.list = &ordered->ready, .client = pending->client, .session = pending->session};
+	*queue = (struct ordered_queue){.client = pending->client, .session = pending->session};
 	hash_map_insert(&ordered->by_session, &queue->by_session, hash_integer(queue->session));
-	TAILQ_INSERT_TAIL(queue->list, queue, link);
+	make_ready(executor, queue);
 	return queue;
 }
 
@@ -79,7 +105,8 @@ static void
 queue_free(struct ordered_reads *ordered, struct ordered_queue *queue)
 {
 	hash_map_remove(&ordered->by_session, &queue->by_session);
-	TAILQ_REMOVE(queue->list, queue, link);
+	deadlines_remove(&ordered->ready, &queue->turn);
+	unblock(ordered, queue);
 	free(queue);
 }
 
@@ -102,12 +129,12 @@ fail_all(struct executor *executor, struct ordered_queue *queue)
 void
 ordered_take(struct executor *executor, struct pending *pending)
 {
-	struct ordered_queue *queue = queue_of(&executor->ordered, pending);
+	struct ordered_queue *queue = queue_of(executor, pending);
 
 	/* The client is resending after a refusal.  Its earlier copies would block the new ones. */
 	if (queue->first != NULL && pending->read.after_seq < queue->last->read.after_seq) {
 		fail_all(executor, queue);
-		move_to(queue, &executor->ordered.ready);
+		make_ready(executor, queue);
 	}
 	pending->next = NULL;
 	if (queue->first == NULL)
@@ -211,7 +238,7 @@ ordered_before_apply(struct executor *executor, const struct entry *entry)
 		if (queue->first == NULL)
 			queue_free(ordered, queue);
 		else if (queue->first != first)
-			move_to(queue, &ordered->ready);
+			make_ready(executor, queue);
 	}
 }
 
@@ -237,49 +264,36 @@ ordered_wake(struct executor *executor)
 	     queue = next) {
 		next = TAILQ_NEXT(queue, link);
 		if (place_first(executor, queue) != PLACE_NOT_YET)
-			move_to(queue, &executor->ordered.ready);
+			make_ready(executor, queue);
 	}
-	return !TAILQ_EMPTY(&executor->ordered.ready);
+	return first_ready(&executor->ordered) != NULL;
 }
 
-/* Serve QUEUE for one quantum from NOW_US, and return the time after that.  Each read counts as at
- * least a microsecond, so that a turn also ends under a coarse clock. */
-static uint64_t
-take_turn(struct executor *executor, struct ordered_queue *queue, uint64_t now_us)
+/* Each read counts as at least a microsecond, so that a turn also ends under a coarse clock. */
+uint64_t
+ordered_take_turn(struct executor *executor, uint64_t now_us)
 {
-	uint64_t end_us = now_us + READERS_QUANTUM_US;
+	struct ordered_queue *queue = first_ready(&executor->ordered);
+	uint64_t end_us = queue->client->reads.used_us + READERS_QUANTUM_US;
 
-	for (uint64_t count = 0; queue->first != NULL && now_us + count < end_us; count++) {
+	readers_begin_turn(&executor->readers, queue->turn.due);
+	while (queue->first != NULL && queue->client->reads.used_us < end_us) {
 		enum placement placement = place_first(executor, queue);
+		uint64_t before_us = now_us;
 
 		if (placement == PLACE_NOT_YET) {
-			queue->blocked_ms = now_us / 1000;
-			move_to(queue, &executor->ordered.blocked);
+			block(&executor->ordered, queue, now_us / 1000);
 			return now_us;
 		}
 		finish(executor, take_first(queue), placement);
 		now_us = clock_now_us(executor->options.clock);
+		readers_charge(queue->client, now_us - before_us + 1);
 	}
 	if (queue->first == NULL)
 		queue_free(&executor->ordered, queue);
 	else
-		move_to(queue, &executor->ordered.ready);
+		make_ready(executor, queue);
 	return now_us;
-}
-
-bool
-ordered_serve(struct executor *executor, unsigned slice_us)
-{
-	struct ordered_list *ready = &executor->ordered.ready;
-	uint64_t now_us, end_us;
-
-	if (TAILQ_EMPTY(ready))
-		return false;
-	now_us = clock_now_us(executor->options.clock);
-	end_us = now_us + slice_us;
-	while (now_us < end_us && !TAILQ_EMPTY(ready))
-		now_us = take_turn(executor, TAILQ_FIRST(ready), now_us);
-	return !TAILQ_EMPTY(ready);
 }
 
 /* ---- timeouts ---- */
@@ -293,12 +307,15 @@ awaits_resend(const struct executor *executor, const struct pending *pending)
 	       namespace_applied_revision(executor->namespace) >= pending->wait.revision;
 }
 
-static void
-expire_list(struct executor *executor, struct ordered_list *list, uint64_t now_ms)
+void
+ordered_expire(struct executor *executor, uint64_t now_ms)
 {
-	struct ordered_queue *next;
+	struct ordered_reads *ordered = &executor->ordered;
+	struct ordered_queue *queue, *next;
 
-	for (struct ordered_queue *queue = TAILQ_FIRST(list); queue != NULL; queue = next) {
+	while (now_ms == UINT64_MAX && (queue = first_ready(ordered)) != NULL)
+		block(ordered, queue, 0);
+	for (queue = TAILQ_FIRST(&ordered->blocked); queue != NULL; queue = next) {
 		unsigned wait_ms = queue->awaits_client || awaits_resend(executor, queue->first)
 		                           ? CLIENT_WAIT_MAX_MS
 		                           : read_wait_max_ms(executor, queue->first);
@@ -311,14 +328,6 @@ expire_list(struct executor *executor, struct ordered_list *list, uint64_t now_m
 		     budget_has_waited(queue->first->connection->stream)))
 			continue;
 		fail_all(executor, queue);
-		queue_free(&executor->ordered, queue);
+		queue_free(ordered, queue);
 	}
-}
-
-void
-ordered_expire(struct executor *executor, uint64_t now_ms)
-{
-	expire_list(executor, &executor->ordered.blocked, now_ms);
-	if (now_ms == UINT64_MAX)
-		expire_list(executor, &executor->ordered.ready, now_ms);
 }

@@ -28,7 +28,8 @@ TAILQ_HEAD(ordered_list, ordered_queue);
 
 struct ordered_reads {
 	struct hash_map by_session; /* the queues; none is empty */
-	struct ordered_list ready, blocked;
+	struct deadlines ready;     /* by their position: readers.h */
+	struct ordered_list blocked;
 };
 
 void ordered_init(struct ordered_reads *ordered);
@@ -42,8 +43,8 @@ void ordered_before_apply(struct executor *executor, const struct entry *entry);
 /* Make the blocked queues ready that can continue.  Return true if any queue is ready. */
 bool ordered_wake(struct executor *executor);
 
-/* Serve the ready queues for one time slice.  Return true if some are left. */
-bool ordered_serve(struct executor *executor, unsigned slice_us);
+/* Serve the first ready queue for one quantum from NOW_US, and return the time after that. */
+uint64_t ordered_take_turn(struct executor *executor, uint64_t now_us);
 
 /* Fail the queues that have been blocked for too long; UINT64_MAX: all queues. */
 void ordered_expire(struct executor *executor, uint64_t now_ms);

@@ -564,28 +564,43 @@ serve_or_wait(struct executor *executor, struct pending *pending)
 		wait_for_slot(executor, pending);
 }
 
+static bool
+has_queued_reads(struct executor *executor)
+{
+	return executor->readers.waiting.count > 0 || executor->ordered.ready.count > 0;
+}
+
+/* Serve the connection that has used the least time, and return the time after that. */
+static uint64_t
+serve_next(struct executor *executor, uint64_t before_us)
+{
+	struct pending *pending;
+	struct client *client;
+	uint64_t now_us;
+
+	if (deadlines_next(&executor->ordered.ready) <=
+	    readers_next_position_us(&executor->readers))
+		return ordered_take_turn(executor, before_us);
+	pending = readers_next(&executor->readers);
+	client = pending->client;
+	serve_or_wait(executor, pending);
+	now_us = clock_now_us(executor->options.clock);
+	readers_charge(client, now_us - before_us + 1);
+	return now_us;
+}
+
 void
 read_serve_queue(struct executor *executor)
 {
-	struct clock *clock = executor->options.clock;
-	uint64_t before_us, now_us, end_us;
-	struct pending *pending;
+	uint64_t now_us, end_us;
 
-	if (ordered_serve(executor, READING_US))
-		post_next_reads(executor);
-	if (!readers_are_waiting(&executor->readers))
+	if (!has_queued_reads(executor))
 		return;
-	now_us = clock_now_us(clock);
+	now_us = clock_now_us(executor->options.clock);
 	end_us = now_us + READING_US;
-	while (now_us < end_us && (pending = readers_next(&executor->readers)) != NULL) {
-		struct client *client = pending->client;
-
-		before_us = now_us;
-		serve_or_wait(executor, pending);
-		now_us = clock_now_us(clock);
-		readers_charge(client, now_us - before_us + 1);
-	}
-	if (readers_are_waiting(&executor->readers))
+	while (now_us < end_us && has_queued_reads(executor))
+		now_us = serve_next(executor, now_us);
+	if (has_queued_reads(executor))
 		post_next_reads(executor);
 }
 

@@ -1,17 +1,30 @@
-/* Two rings of connections, each with its reads in order. */
+/* A heap of connections, each with its reads in order. */
 #include "server/executor/readers.h"
+
+#include <sys/param.h>
 
 #include "shared/base/planted.h"
 
-static void
-enter(struct readers_ring *ring, struct client *client)
+void
+readers_fini(struct readers *readers)
 {
-	client->reads.next = NULL;
-	if (ring->first == NULL)
-		ring->first = client;
-	else
-		ring->last->reads.next = client;
-	ring->last = client;
+	deadlines_fini(&readers->waiting);
+}
+
+uint64_t
+readers_position_us(const struct readers *readers, struct client *client)
+{
+	struct client_reads *reads = &client->reads;
+
+	if (reads->used_us + READERS_CREDIT_US < readers->position_us)
+		reads->used_us = readers->position_us - READERS_CREDIT_US;
+	return reads->used_us;
+}
+
+void
+readers_begin_turn(struct readers *readers, uint64_t position_us)
+{
+	readers->position_us = MAX(readers->position_us, position_us);
 }
 
 void
@@ -24,39 +37,54 @@ readers_add(struct readers *readers, struct pending *pending)
 		reads->last->next = pending;
 	} else {
 		reads->first = pending;
-		reads->credit_us = READERS_QUANTUM_US;
-		enter(&readers->fresh, pending->client);
+		deadlines_set(&readers->waiting, &reads->turn,
+		              readers_position_us(readers, pending->client));
 	}
 	reads->last = pending;
+}
+
+static struct client_reads *
+first_waiting(struct readers *readers)
+{
+	struct deadline *turn;
+
+	while ((turn = deadlines_first(&readers->waiting)) != NULL) {
+		struct client_reads *reads = CONTAINER_OF(turn, struct client_reads, turn);
+
+		if (reads->used_us < turn->due + READERS_QUANTUM_US ||
+		    PLANTED(READS_WITHOUT_SHARES))
+			return reads;
+		deadlines_set(&readers->waiting, turn, reads->used_us);
+	}
+	return NULL;
+}
+
+uint64_t
+readers_next_position_us(struct readers *readers)
+{
+	const struct client_reads *reads = first_waiting(readers);
+
+	return reads != NULL ? reads->turn.due : DEADLINE_NEVER;
 }
 
 struct pending *
 readers_next(struct readers *readers)
 {
-	for (;;) {
-		struct readers_ring *ring =
-			readers->fresh.first != NULL ? &readers->fresh : &readers->others;
-		struct client *client = ring->first;
-		struct pending *pending;
+	struct client_reads *reads = first_waiting(readers);
+	struct pending *pending;
 
-		if (client == NULL)
-			return NULL;
-		if (client->reads.credit_us <= 0 && !PLANTED(READS_WITHOUT_SHARES)) {
-			client->reads.credit_us += READERS_QUANTUM_US;
-			ring->first = client->reads.next;
-			enter(&readers->others, client);
-			continue;
-		}
-		pending = client->reads.first;
-		client->reads.first = pending->next;
-		if (client->reads.first == NULL)
-			ring->first = client->reads.next;
-		return pending;
-	}
+	if (reads == NULL)
+		return NULL;
+	readers_begin_turn(readers, reads->turn.due);
+	pending = reads->first;
+	reads->first = pending->next;
+	if (reads->first == NULL)
+		deadlines_remove(&readers->waiting, &reads->turn);
+	return pending;
 }
 
 void
 readers_charge(struct client *client, uint64_t took_us)
 {
-	client->reads.credit_us -= (int64_t)took_us;
+	client->reads.used_us += took_us;
 }

@@ -48,6 +48,13 @@ void deadlines_remove(struct deadlines *deadlines, struct deadline *deadline);
 /* Return when the earliest deadline is due, or DEADLINE_NEVER. */
 uint64_t deadlines_next(const struct deadlines *deadlines);
 
+/* Return the earliest deadline, or NULL. */
+static inline struct deadline *
+deadlines_first(const struct deadlines *deadlines)
+{
+	return deadlines->count > 0 ? deadlines->heap[1].deadline : NULL;
+}
+
 /* Remove and return the earliest deadline if it is due at NOW, or else return NULL. */
 struct deadline *deadlines_take(struct deadlines *deadlines, uint64_t now);
 

@@ -18,6 +18,7 @@
 #include "server/network/client/identities.h"
 #include "server/network/client/limits.h"
 #include "server/storage/identity.h"
+#include "shared/base/deadlines.h"
 #include "shared/net/connection.h"
 #include "shared/protocol/access.h"
 
@@ -31,8 +32,8 @@ struct pending;
 /* Its reads that wait for their turn: server/executor/readers.h. */
 struct client_reads {
 	struct pending *first, *last;
-	struct client *next;
-	int64_t credit_us;
+	struct deadline turn;
+	uint64_t used_us;
 	uint64_t served_ms;  /* when it last got a large response */
 	uint64_t refused_ms; /* when a read last got BUSY instead */
 };

@@ -16,7 +16,7 @@
 
 typedef void expire_function(void *context, uint64_t session, uint64_t generation);
 
-struct deadline {
+struct expected_deadline {
 	uint64_t session;
 	uint64_t ms;
 	bool is_proposed;
@@ -28,7 +28,7 @@ struct leader {
 	uint64_t incarnation;      /* of the host: its clock may begin again with the next one */
 	uint64_t late_ms;          /* of the last late renewal; 0: none */
 	uint64_t serving_since_ms; /* identifies the leadership in which that happened */
-	struct deadline *deadlines;
+	struct expected_deadline *deadlines;
 	size_t count, capacity;
 	/* During sessions_expire(). */
 	expire_function *propose;
@@ -73,7 +73,7 @@ running_leader(void)
 	return leader;
 }
 
-static struct deadline *
+static struct expected_deadline *
 find(struct leader *leader, uint64_t session)
 {
 	for (size_t i = 0; i < leader->count; i++)
@@ -86,7 +86,7 @@ find(struct leader *leader, uint64_t session)
 static void
 note_deadline(struct leader *leader, uint64_t session, uint64_t now_ms)
 {
-	struct deadline *deadline = find(leader, session);
+	struct expected_deadline *deadline = find(leader, session);
 	uint64_t remaining_ms = 0;
 
 	sessions_remaining(leader->host->member->sessions, session, now_ms, &remaining_ms);
@@ -96,7 +96,7 @@ note_deadline(struct leader *leader, uint64_t session, uint64_t now_ms)
 		ARRAY_RESERVE(leader->deadlines, leader->capacity, leader->count + 1);
 		deadline = &leader->deadlines[leader->count++];
 	}
-	*deadline = (struct deadline){.session = session, .ms = now_ms + remaining_ms};
+	*deadline = (struct expected_deadline){.session = session, .ms = now_ms + remaining_ms};
 }
 
 static void
@@ -126,7 +126,7 @@ on_expiry(void *context, uint64_t session, uint64_t generation)
 {
 	struct leader *leader = context;
 	struct world *world = leader->host->world;
-	struct deadline *deadline = find(leader, session);
+	struct expected_deadline *deadline = find(leader, session);
 	uint64_t now_ms = leader->host->member->now_ms;
 
 	CHECK(deadline != NULL);
@@ -151,7 +151,7 @@ check_survivors(struct leader *leader)
 	                                                        : EXPIRY_GRACE_MAX_MS;
 
 	for (size_t i = leader->count; i-- > 0;) {
-		struct deadline *deadline = &leader->deadlines[i];
+		struct expected_deadline *deadline = &leader->deadlines[i];
 		uint64_t remaining_ms;
 
 		if (member->now_ms <= deadline->ms + delay_ms)
@@ -196,7 +196,7 @@ __wrap_sessions_renew(struct sessions *sessions, uint64_t session, bool is_lease
 {
 	struct leader *leader = running_leader();
 	bool is_renewed = __real_sessions_renew(sessions, session, is_lease, now_ms, timeout_ms);
-	const struct deadline *before;
+	const struct expected_deadline *before;
 
 	if (leader == NULL || !is_renewed)
 		return is_renewed;
@@ -221,7 +221,7 @@ void
 __wrap_sessions_inherit(struct sessions *sessions, uint64_t session, uint64_t silent_ms)
 {
 	struct leader *leader = running_leader();
-	struct deadline *deadline = leader != NULL ? find(leader, session) : NULL;
+	struct expected_deadline *deadline = leader != NULL ? find(leader, session) : NULL;
 
 	__real_sessions_inherit(sessions, session, silent_ms);
 	if (deadline == NULL)
