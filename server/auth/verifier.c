@@ -121,7 +121,8 @@ on_item(void *owner, struct actor_item *item)
 	struct verifier *verifier = owner;
 	struct verification *verification = (struct verification *)item;
 
-	if (verifier->is_stopping)
+	if (verifier->is_stopping ||
+	    (verification->is_abandoned != NULL && *verification->is_abandoned))
 		verification->wait_ms = 1;
 	else
 		check(verifier, verification);

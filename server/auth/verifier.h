@@ -8,6 +8,8 @@
 #ifndef SERVER_AUTH_VERIFIER_H
 #define SERVER_AUTH_VERIFIER_H
 
+#include <stdatomic.h>
+
 #include "server/auth/guesses.h"
 #include "shared/base/actor.h"
 #include "shared/base/clock.h"
@@ -24,6 +26,7 @@
 struct verification {
 	struct actor_item item;
 	void *context;
+	const atomic_bool *is_abandoned;  /* its client has gone; may be NULL */
 	char source[VERIFIER_SOURCE_MAX]; /* where the password came from */
 	char user[VERIFIER_USER_MAX + 1];
 	char stored[STORED_SIZE_MAX +

@@ -360,7 +360,7 @@ report_stalls(struct member *member)
 	}
 }
 
-/* Extend the timeouts of links and handshakes as far as Paxos has extended its own. */
+/* Extend the timeouts of links as far as Paxos has extended its own. */
 static void
 scale_timeouts(struct member *member)
 {
@@ -368,7 +368,6 @@ scale_timeouts(struct member *member)
 	unsigned times = (unsigned)((paxos_patience_ms(member->paxos) + usual_ms - 1) / usual_ms);
 
 	links_set_patience(member->links, times);
-	clients_set_patience(member->clients, times);
 }
 
 /* Log the access control mode once, and again when it changes. */

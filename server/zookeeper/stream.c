@@ -514,6 +514,12 @@ peer_address(struct stream *base, char *text, size_t size)
 	inner->ops->peer_address(inner, text, size);
 }
 
+static bool
+has_input(struct stream *base)
+{
+	return stream_has_input(stream_of(base)->inner);
+}
+
 static void
 close_reason(struct stream *base, char *text, size_t size)
 {
@@ -540,6 +546,7 @@ static const struct transport_ops stream_ops = {
 	.write = write_frames,
 	.flush = flush_output,
 	.pending = pending_output,
+	.has_input = has_input,
 	.close = close_stream,
 	.finish = finish_stream,
 	.retain = retain_stream,

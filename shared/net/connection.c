@@ -526,7 +526,8 @@ int
 connection_listen(struct connection_listener *listener, struct transport *transport,
                   const char *address)
 {
-	static const struct listener_handler handler = {on_accept, on_unheard, on_no_room};
+	static const struct listener_handler handler = {
+		.on_accept = on_accept, .on_close = on_unheard, .on_no_room = on_no_room};
 	int error;
 
 	listener->close_item.kind = CONNECTION_ITEM_UNHEARD;

@@ -68,6 +68,9 @@ struct listener_handler {
 	 * turned away; valid until on_close.  NULL, or an implementation that cannot do it: he
 	 * waits until there is room. */
 	struct slice (*on_no_room)(void *context);
+	/* Each new stream costs a handshake, so existing ones come first: a stream is accepted only
+	 * when the previous one has been started or released.  Only the epoll transport does so. */
+	bool is_paced;
 };
 
 /* Who the other end of a stream has proven to be. */
@@ -115,6 +118,8 @@ struct transport_ops {
 	size_t (*pending)(struct stream *stream);
 	/* Whether bytes have arrived that the reader has not finished with.  May be NULL. */
 	bool (*has_input)(struct stream *stream);
+	/* Whether the peer's close has arrived, perhaps behind unread bytes.  May be NULL. */
+	bool (*has_ended)(struct stream *stream);
 	/* Bytes that the system has taken and the peer has not received.  Only an account's socket
 	 * has this. */
 	size_t (*unacknowledged)(struct stream *stream, enum stream_delay *delay);
@@ -226,6 +231,12 @@ static inline bool
 stream_has_input(struct stream *stream)
 {
 	return stream->ops->has_input != NULL && stream->ops->has_input(stream);
+}
+
+static inline bool
+stream_has_ended(struct stream *stream)
+{
+	return stream->ops->has_ended != NULL && stream->ops->has_ended(stream);
 }
 
 /* A filter's timers belong to the transport below, so these two also serve in its table. */

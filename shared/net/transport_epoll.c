@@ -28,6 +28,7 @@ const struct transport_ops transport_epoll_ops = {
 	.flush = epoll_flush,
 	.pending = epoll_pending,
 	.has_input = epoll_has_input,
+	.has_ended = epoll_has_ended,
 	.unacknowledged = epoll_unacknowledged,
 	.close = epoll_close,
 	.finish = epoll_finish,

@@ -112,6 +112,7 @@ struct epoll_stream {
 	bool is_waking;
 	bool is_paused; /* its input waits for memory */
 
+	struct poller_task *on_taken; /* posted when it is started, or released before that */
 	struct dial *dial;            /* while it goes on */
 	struct epoll_timer *patience; /* of stream_finish() */
 
@@ -181,6 +182,7 @@ void epoll_receive(struct stream *stream);
 void epoll_write(struct stream *stream, struct slice bytes);
 void epoll_flush(struct stream *stream);
 bool epoll_has_input(struct stream *stream);
+bool epoll_has_ended(struct stream *stream);
 size_t epoll_pending(struct stream *stream);
 size_t epoll_unacknowledged(struct stream *base, enum stream_delay *delay);
 void epoll_close(struct stream *stream);

@@ -6,6 +6,11 @@
  * to accept them one at a time, to tell each why it is turned away, and to close.
  * Where the owner has nothing to say they wait.  Either way we look again a little
  * later whether there is room.
+ *
+ * A paced listener accepts one connection per turn of the poller, so that a storm of handshakes
+ * delays the other sockets by about one handshake.  It also waits until the owner has started that
+ * stream: those that piled up at a busy owner would all begin their handshakes in one turn.  The
+ * others wait in the kernel's queue, where no timeout of the owner runs.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -35,6 +40,10 @@
 
 #define PAUSE_US    50000
 
+/* A paced listener gets a connection with its first bytes, or after this long.  Connections that
+ * are still silent cost nothing to accept, and would later begin their handshakes together. */
+#define DEFER_S 1
+
 /* Descriptors that are not given to connections, where there are enough. */
 #define FILES_KEPT 32
 
@@ -48,6 +57,8 @@ struct epoll_listener {
 	struct epoll_timer pause;
 	struct descriptor reserve;
 	struct epoll_stream *farewell; /* in place of the reserve: somebody who is turned away */
+	struct poller_task taken;      /* see epoll_stream.on_taken */
+	bool awaits_owner;             /* until that task has run */
 	atomic_bool is_posted;
 	atomic_bool is_closing;
 	char address[ADDRESS_HOST_MAX + ADDRESS_PORT_MAX + 4];
@@ -181,16 +192,31 @@ is_passing(int error)
 }
 
 static void
+hand_over(struct epoll_listener *listener, struct epoll_stream *stream)
+{
+	listener->awaits_owner = listener->handler->is_paced;
+	if (listener->awaits_owner)
+		stream->on_taken = &listener->taken;
+	listener->handler->on_accept(listener->context, &stream->base);
+}
+
+static bool
+may_accept(const struct epoll_listener *listener)
+{
+	return listener->farewell == NULL && !listener->awaits_owner;
+}
+
+static void
 accept_more(struct epoll_listener *listener)
 {
-	for (unsigned i = 0; i < ACCEPTS_MAX && listener->farewell == NULL; i++) {
+	for (unsigned i = 0; i < ACCEPTS_MAX && may_accept(listener); i++) {
 		struct epoll_stream *stream = accept_one(listener);
 
 		if (stream != NULL && is_last_room(listener, stream)) {
 			say_farewell(listener, stream);
 		} else if (stream != NULL) {
 			keep_reserve(listener);
-			listener->handler->on_accept(listener->context, &stream->base);
+			hand_over(listener, stream);
 		} else if (errno == EAGAIN) {
 			return;
 		} else if (!is_passing(errno) && !turn_away(listener)) {
@@ -199,7 +225,7 @@ accept_more(struct epoll_listener *listener)
 			return;
 		}
 	}
-	if (listener->farewell == NULL)
+	if (may_accept(listener))
 		wake(listener);
 }
 
@@ -231,7 +257,20 @@ run(struct poller_task *task)
 	CHECK(listener->farewell == NULL); /* nobody else is at work on it */
 	poller_close(listener->transport->poller, &listener->socket);
 	listener->handler->on_close(listener->context);
-	listener_free(listener);
+	if (!listener->awaits_owner)
+		listener_free(listener);
+}
+
+static void
+run_taken(struct poller_task *task)
+{
+	struct epoll_listener *listener = CONTAINER_OF(task, struct epoll_listener, taken);
+
+	listener->awaits_owner = false;
+	if (listener->socket.descriptor.fd < 0)
+		listener_free(listener);
+	else if (!atomic_load(&listener->is_closing))
+		accept_more(listener);
 }
 
 static void
@@ -281,12 +320,14 @@ static int
 open_socket(struct epoll_listener *listener, const struct socket_address *local)
 {
 	int fd = socket(local->to.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	int yes = 1;
+	int yes = 1, defer_s = DEFER_S;
 
 	if (fd < 0)
 		return error_of_listening(errno);
 	descriptor_set(&listener->socket.descriptor, fd);
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+	if (listener->handler->is_paced)
+		setsockopt(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &defer_s, sizeof defer_s);
 	if (bind(fd, &local->to.any, local->size) != 0 || listen(fd, BACKLOG) != 0)
 		return error_of_listening(errno);
 	return SYNOD_OK;
@@ -325,6 +366,7 @@ epoll_listen(struct transport *base, const char *text, const struct listener_han
 	listener->socket = (struct watched){DESCRIPTOR_NONE, on_events};
 	listener->reserve = DESCRIPTOR_NONE;
 	listener->task.run = run;
+	listener->taken.run = run_taken;
 	listener->transport = transport;
 	listener->handler = handler;
 	listener->context = context;

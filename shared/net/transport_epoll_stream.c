@@ -180,6 +180,15 @@ epoll_stream_retain(struct epoll_stream *stream)
 	atomic_fetch_add_explicit(&stream->references, 1, memory_order_relaxed);
 }
 
+/* Let a paced listener accept the next connection. */
+static void
+report_taken(struct epoll_stream *stream)
+{
+	if (stream->on_taken != NULL)
+		poller_post(stream->transport->poller, stream->on_taken);
+	stream->on_taken = NULL;
+}
+
 void
 epoll_stream_release(struct epoll_stream *stream)
 {
@@ -188,6 +197,7 @@ epoll_stream_release(struct epoll_stream *stream)
 	if (atomic_fetch_sub_explicit(&stream->references, 1, memory_order_acq_rel) > 1)
 		return;
 	poller_close(poller, &stream->socket); /* of one that was never started */
+	report_taken(stream);
 	stream->freeing.run = run_freeing;
 	poller_post(poller, &stream->freeing);
 }
@@ -416,6 +426,18 @@ epoll_has_input(struct stream *base)
 	return is_delivering || unread > 0;
 }
 
+bool
+epoll_has_ended(struct stream *base)
+{
+	struct epoll_stream *stream = (struct epoll_stream *)base;
+	bool has_ended;
+
+	pthread_mutex_lock(&stream->mutex);
+	has_ended = stream->has_ended;
+	pthread_mutex_unlock(&stream->mutex);
+	return has_ended;
+}
+
 /* ---- sending ---- */
 
 /* Locked; unlocks in between. */
@@ -599,6 +621,7 @@ epoll_start(struct stream *base, const struct stream_handler *handler, void *con
 	epoll_stream_retain(stream);
 	if (!poller_watch(stream->transport->poller, &stream->socket, EVENTS))
 		fail_by_system(stream, errno);
+	report_taken(stream);
 	epoll_stream_settle(stream);
 }
 

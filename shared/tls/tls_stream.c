@@ -30,6 +30,7 @@
 #define TLS_RECORD_HANDSHAKE 0x16 /* the first byte of a ClientHello */
 #define TLS_RECORD_ALERT     0x15
 #define INPUT_ROOM_MIN       512
+#define ALERT_BYTES_MAX      64 /* encrypted, and behind a ChangeCipherSpec */
 #define REASON_SIZE          400
 
 /* What OpenSSL 3.0 allocates, rounded up. */
@@ -490,6 +491,18 @@ detect_protocol(struct tls_stream *stream)
 	}
 }
 
+/* Locked.  Return true if the client has closed, so that its handshake would be wasted.  An alert
+ * is still read, because it has the client's reason.  Where the protocol allows half-close, a
+ * client may finish its handshake, send a request and close its direction all at once. */
+static bool
+is_abandoned(const struct tls_stream *stream)
+{
+	return stream->state == TLS_HANDSHAKE && !stream->is_dialled &&
+	       stream->arrived.size > ALERT_BYTES_MAX &&
+	       (stream->ssl == NULL || !stream->allows_half_close) &&
+	       stream_has_ended(stream->inner);
+}
+
 /* Locked.  Advance the handshake, decrypt what has arrived, and encrypt what was written. */
 static void
 process(struct tls_stream *stream)
@@ -502,7 +515,7 @@ process(struct tls_stream *stream)
 		encrypt(stream);
 		return;
 	}
-	if (!tls_enter()) {
+	if (is_abandoned(stream) || !tls_enter()) {
 		fail(stream, SYNOD_CLOSED, NULL);
 		return;
 	}

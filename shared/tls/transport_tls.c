@@ -169,8 +169,9 @@ tls_listen(struct transport *base, const char *address, const struct listener_ha
            void *context, struct listener **result)
 {
 	static const struct listener_handler with_refusal = {on_accept, on_listener_close,
-	                                                     on_no_room};
-	static const struct listener_handler without_refusal = {on_accept, on_listener_close, NULL};
+	                                                     on_no_room, .is_paced = true};
+	static const struct listener_handler without_refusal = {on_accept, on_listener_close,
+	                                                        .is_paced = true};
 	struct tls_transport *transport = (struct tls_transport *)base;
 	struct tls_listener *listener = calloc(1, sizeof *listener);
 	int error;

@@ -2,7 +2,7 @@
  * The clients of sessions.sh: idle sessions of libsynod, each with its own connection, an ephemeral
  * node and a watch.
  *
- *     sessions ENDPOINTS COUNT TIMEOUT_MS
+ *     sessions ENDPOINTS COUNT TIMEOUT_MS [FIRST_NUMBER]
  *
  * Child processes hold the sessions, because the descriptors of one process are limited.  For each
  * line on standard input the parent prints the counters of `struct totals` on one line.
@@ -169,13 +169,14 @@ int
 main(int argc, char **argv)
 {
 	struct rlimit files;
-	long count;
+	long count, offset;
 
-	if (argc != 4) {
-		(void)fputs("usage: sessions ENDPOINTS COUNT TIMEOUT_MS\n", stderr);
+	if (argc != 4 && argc != 5) {
+		(void)fputs("usage: sessions ENDPOINTS COUNT TIMEOUT_MS [FIRST_NUMBER]\n", stderr);
 		return 2;
 	}
 	count = strtol(argv[2], NULL, 10);
+	offset = argc == 5 ? strtol(argv[4], NULL, 10) : 0;
 	totals = mmap(NULL, sizeof *totals, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1,
 	              0);
 	if (totals == MAP_FAILED || getrlimit(RLIMIT_NOFILE, &files) != 0)
@@ -189,7 +190,7 @@ main(int argc, char **argv)
 		if (child < 0)
 			return 1;
 		if (child == 0)
-			hold_sessions(first,
+			hold_sessions(offset + first,
 			              left < SESSIONS_PER_PROCESS ? left : SESSIONS_PER_PROCESS,
 			              argv[1], (unsigned)strtoul(argv[3], NULL, 10));
 	}

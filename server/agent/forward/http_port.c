@@ -431,7 +431,8 @@ on_listener_closed(void *context)
 bool
 http_port_open(struct http_port *port, const char *address, char why[AGENT_WHY_SIZE])
 {
-	static const struct listener_handler handler = {on_accept, on_listener_closed, NULL};
+	static const struct listener_handler handler = {.on_accept = on_accept,
+	                                                .on_close = on_listener_closed};
 	struct transport *transport = port->agent->loop.transport;
 	struct listener *listener;
 	int error = transport->ops->listen(transport, address, &handler, port, &listener);

@@ -183,7 +183,8 @@ on_listener_closed(void *context)
 	port->is_listener_closed = true;
 }
 
-const struct listener_handler dns_tcp_handler = {on_accept, on_listener_closed, NULL};
+const struct listener_handler dns_tcp_handler = {.on_accept = on_accept,
+                                                 .on_close = on_listener_closed};
 
 void
 dns_tcp_resume(struct dns_port *port)

@@ -54,7 +54,8 @@ on_listener_closed(void *context)
 	server->is_listener_closed = true;
 }
 
-static const struct listener_handler listener_handler = {on_accept, on_listener_closed, NULL};
+static const struct listener_handler listener_handler = {.on_accept = on_accept,
+                                                         .on_close = on_listener_closed};
 
 /* ---- the loop ---- */
 

@@ -246,6 +246,7 @@ verify(struct member *member, struct pending *pending, const struct operation *l
 	struct verification *verification = check_calloc(1, sizeof *verification);
 
 	verification->context = pending;
+	verification->is_abandoned = &pending->client->is_gone;
 	snprintf(verification->source, sizeof verification->source, "%s", source);
 	copy_name(verification->user, login->user);
 	if (stored.size > 0 && stored.size <= STORED_SIZE_MAX)

@@ -48,8 +48,9 @@ struct entry {
 	struct client client; /* first: the member's handle is ours */
 	struct clients *clients;
 	struct hash_entry by_id;
-	bool is_counted; /* among connections_max */
-	bool is_silent;  /* it has not greeted yet, and is in that list */
+	bool is_counted;    /* among connections_max */
+	bool is_silent;     /* it has not greeted yet, and is in that list */
+	uint64_t silent_ms; /* since when */
 	struct entry *earlier, *later;
 	bool is_logged; /* its refusal */
 	struct throttled throttled;
@@ -87,7 +88,6 @@ struct clients {
 	uint64_t now_ms;            /* of the last call that told */
 	TAILQ_HEAD(, entry) checks; /* all, by check_ms */
 	uint64_t logins_end_ms;     /* when to close the connections of ended logins; 0: none */
-	unsigned patience;          /* times HELLO_TIMEOUT_MS */
 	struct notices notices;
 	struct buffer scratch;
 	uint64_t leases[KEEPALIVE_LEASES_MAX]; /* of the keepalive that is being read */
@@ -216,6 +216,7 @@ enter_silence(struct entry *entry)
 	unsigned most = clients->options.connections_max / 2;
 
 	entry->is_silent = true;
+	entry->silent_ms = clients->now_ms;
 	entry->earlier = clients->silent_last;
 	*(entry->earlier ? &entry->earlier->later : &clients->silent_first) = entry;
 	clients->silent_last = entry;
@@ -770,13 +771,16 @@ send_notices(struct clients *clients)
 static void
 close_slow_handshakes(struct clients *clients)
 {
-	uint64_t limit_ms = (uint64_t)HELLO_TIMEOUT_MS * clients->patience;
 	struct entry *entry;
 
 	while ((entry = clients->silent_first) != NULL &&
-	       clients->now_ms >= entry->client.connection->opened_ms + limit_ms) {
+	       clients->now_ms >= entry->silent_ms + HELLO_TIMEOUT_MS) {
 		leave_silence(entry);
-		if (is_open(&entry->client))
+		if (!is_open(&entry->client))
+			continue;
+		if (stream_has_input(entry->client.connection->stream))
+			enter_silence(entry); /* it is waiting for this member */
+		else
 			refuse(entry, SYNOD_TIMEOUT, "the handshake timed out");
 	}
 }
@@ -828,12 +832,6 @@ close_idle(struct clients *clients)
 }
 
 void
-clients_set_patience(struct clients *clients, unsigned times)
-{
-	clients->patience = times;
-}
-
-void
 clients_tick(struct clients *clients, uint64_t now_ms)
 {
 	clients->now_ms = now_ms;
@@ -876,7 +874,6 @@ clients_new(const struct clients_options *options, uint64_t now_ms, struct clien
 	int error;
 
 	clients->options = *options;
-	clients->patience = 1;
 	TAILQ_INIT(&clients->checks);
 	throttle_init(&clients->throttle);
 	if (clients->options.connections_max == 0)

@@ -80,7 +80,7 @@ struct client {
 	struct client_reads reads; /* the executor's */
 	struct client_keepalives keepalives;
 	struct client_upload upload;
-	bool is_gone; /* the connection closed; freed when in_progress is 0 */
+	atomic_bool is_gone; /* the connection closed; freed when in_progress is 0 */
 	struct client *next, *previous;
 };
 
@@ -187,9 +187,6 @@ void clients_answer_error(struct client *client, uint64_t xid, int error, const 
 
 /* Client of a connection id, NULL when gone. */
 struct client *clients_find(struct clients *clients, uint64_t connection_id);
-
-/* Greetings may take so many times HELLO_TIMEOUT_MS, as this machine is slow at present. */
-void clients_set_patience(struct clients *clients, unsigned times);
 
 /* Send the notices and apply the timeouts that are due, for a slice of the clients. */
 void clients_tick(struct clients *clients, uint64_t now_ms);

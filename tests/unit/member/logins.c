@@ -484,11 +484,36 @@ restarted_member_serves_no_local_reads_before_it_knows_what_is_revoked(void **st
 	stage_free(stage);
 }
 
+/* A wrong password that was hashed would be logged. */
+static void
+the_password_of_a_closed_connection_is_not_hashed(void **state)
+{
+	struct stage *stage = stage_with_ann(3);
+	const struct member *member = stage->members[1].member;
+	struct caller caller;
+
+	(void)state;
+	stage_run(stage, 2000);
+	caller_open(&caller, stage, 1);
+	stage->members[1].is_executor_stuck = true;
+	assert_null(caller_await(&caller, ask_login(&caller, "ann", "wrong one", NULL), 100));
+	caller_close(&caller);
+	stage_run(stage, 100);
+	stage->members[1].is_executor_stuck = false;
+	stage_run(stage, 500);
+	assert_int_equal(member->access.login_logged_ms, 0);
+	assert_int_equal(login(stage, 1, &caller, "ann", "wrong one"), SYNOD_WRONG_LOGIN);
+	assert_int_not_equal(member->access.login_logged_ms, 0);
+	caller_close(&caller);
+	stage_free(stage);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_right_password_a_token_and_the_key_make_somebody),
+		cmocka_unit_test(the_password_of_a_closed_connection_is_not_hashed),
 		cmocka_unit_test(everything_else_makes_nobody),
 		cmocka_unit_test(
 			a_token_of_anybody_counts_for_nothing_until_the_ensemble_is_closed),

@@ -499,6 +499,44 @@ refuses_who_does_not_greet_in_time(void **state)
 	assert_int_equal(0, service.gone_count);
 }
 
+/* Only the epoll transport reports unread input. */
+static struct transport *usual_transport;
+
+static int
+set_up_epoll(void **state)
+{
+	usual_transport = transport;
+	transport = transport_epoll_new(true);
+	return set_up(state);
+}
+
+static int
+tear_down_epoll(void **state)
+{
+	int result = tear_down(state);
+
+	transport->ops->free(transport);
+	transport = usual_transport;
+	return result;
+}
+
+static void
+a_handshake_that_waits_for_the_member_does_not_time_out(void **state)
+{
+	struct visitor visitor;
+
+	(void)state;
+	visitor_open(&visitor, transport, clients_address(service.clients));
+	run_until(clients_count(service.clients) == 1);
+	visitor_say(&visitor, slice_of("\x01"));
+	while (actor_backlog(service.actor) == 0)
+		usleep(1000);
+	clients_tick(service.clients, now_ms() + HELLO_TIMEOUT_MS + 1000);
+	assert_false(clients_first(service.clients)->connection->is_closing);
+	service.skipped_ms = 2 * HELLO_TIMEOUT_MS + 2000;
+	expect_refusal(&visitor, SYNOD_TIMEOUT, "handshake timed out");
+}
+
 static void
 refuses_who_was_silent_for_too_long(void **state)
 {
@@ -696,6 +734,9 @@ main(void)
 		test(refuses_more_requests_than_a_client_may_have),
 		test(refuses_the_newest_connection_when_there_are_too_many),
 		test(refuses_who_does_not_greet_in_time),
+		cmocka_unit_test_setup_teardown(
+			a_handshake_that_waits_for_the_member_does_not_time_out, set_up_epoll,
+			tear_down_epoll),
 		test(refuses_who_was_silent_for_too_long),
 		test(a_session_is_given_more_patience),
 		test(refuses_a_member_at_the_clients_port),

@@ -262,7 +262,8 @@ on_no_room(void *context)
 static void
 tells_those_who_find_no_descriptor(void **state)
 {
-	static const struct listener_handler handler = {on_accept, on_unheard, on_no_room};
+	static const struct listener_handler handler = {
+		.on_accept = on_accept, .on_close = on_unheard, .on_no_room = on_no_room};
 	struct sockaddr_in to = {.sin_family = AF_INET};
 	struct rlimit before, none;
 	struct listener *listener;
