@@ -295,6 +295,7 @@ uplink_use(struct uplink *uplink, const struct uplink_attempt *attempt, uint64_t
 		return;
 	}
 	uplink->state = UPLINK_LOGGING_IN;
+	uplink->login_us = uplink->waiting_since_us = now_us;
 	buffer_append(&uplink->output, login->bytes, login->size);
 	uplink->output.failed |= login->failed;
 	uplink_flush(uplink, now_us);

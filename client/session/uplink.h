@@ -37,10 +37,12 @@
  * member of the old one responds.  The first id is provisional until a member has answered a call,
  * so that a leftover member without a quorum does not bind a new client.
  *
- * Login.  With a login, the uplink is up only after the member has accepted it.  All members reject
- * the same wrong password, so the backoff is then 10 s, doubling to 5 min.  A key is different: it
- * is valid at one member only.  The credentials are read again before each attempt, and every
- * second during that backoff, which a changed login ends.  See also logins.h.
+ * Login.  With a login, the uplink is up only after the member has accepted it.  A login may wait
+ * in the member's queue, and another member's is no shorter.  So the uplink waits for
+ * UPLINK_LOGIN_MS, and treats silence as at any other time.  All members reject the same wrong
+ * password, so the backoff is then 10 s, doubling to 5 min.  A key is different: it is valid at one
+ * member only.  The credentials are read again before each attempt, and every second during that
+ * backoff, which a changed login ends.  See also logins.h.
  *
  * All functions run in the owner's actor.
  */
@@ -57,7 +59,7 @@
 
 #define UPLINK_DIAL_MS       1000
 #define UPLINK_HELLO_MS      1000
-#define UPLINK_LOGIN_MS      3000  /* password hashing is slow, and logins may queue */
+#define UPLINK_LOGIN_MS      15000 /* password hashing is slow, and logins may queue */
 #define UPLINK_RELOAD_MS     1000  /* while the login is rejected */
 #define UPLINK_IDLE_MS       15000 /* ping interval of an idle connection */
 #define UPLINK_LISTEN_MS     2000  /* ping interval while there are watches */
@@ -143,6 +145,7 @@ struct uplink {
 	uint64_t reload_us;    /* when to look for another login then */
 	unsigned wrong_logins; /* in a row */
 	unsigned level;        /* of features, the highest that the member knows */
+	uint64_t login_us;     /* when the login was sent */
 	uint64_t up_since_us;
 	uint64_t down_since_us; /* when the uplink started, or last lost a member */
 	uint64_t refresh_us;    /* when to resolve all endpoints; UINT64_MAX: never */

@@ -108,6 +108,7 @@ uplink_go_up(struct uplink *uplink, uint64_t now_us)
 	uplink->state = UPLINK_UP;
 	uplink->connection->is_up = true;
 	uplink->up_since_us = now_us;
+	uplink->waiting_since_us = 0;
 	uplink->away_ms = 0;
 	uplink->gets_away_notice = false;
 	uplink->hedges_early = false;
@@ -122,7 +123,9 @@ on_login_frame(struct uplink *uplink, const struct frame *frame, uint64_t now_us
 	char text[UPLINK_WHY_MAX] = "";
 	int error;
 
-	if (frame->type != FRAME_RESPONSE) /* unsolicited frames */
+	if (frame->type == FRAME_PONG)
+		uplink->pinged_us = 0;
+	if (frame->type != FRAME_RESPONSE)
 		return;
 	error = login_read(frame, text, sizeof text);
 	if (error == SYNOD_OK)

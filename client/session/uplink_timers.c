@@ -53,7 +53,7 @@ void
 uplink_check_input(struct uplink *uplink, uint64_t now_us)
 {
 	uplink_note_silence(uplink, now_us);
-	if (uplink->state == UPLINK_UP &&
+	if (uplink_is_connected(uplink) &&
 	    (uplink->waiting_since_us != 0 || uplink->pinged_us != 0) &&
 	    stream_has_input(uplink->connection->stream))
 		uplink->heard_us = now_us;
@@ -92,9 +92,7 @@ uplink_fail_timeout(struct uplink *uplink, uint64_t now_us)
 static uint64_t
 login_deadline_us(const struct uplink *uplink)
 {
-	uint64_t limit_ms = UPLINK_DIAL_MS + UPLINK_HELLO_MS + UPLINK_LOGIN_MS;
-
-	return uplink->sent_us + uplink_timeout_us(uplink, limit_ms * 1000);
+	return uplink->login_us + UPLINK_LOGIN_MS * UINT64_C(1000);
 }
 
 /* The start of the silence: the last input, or the later time at which a response became due. */
@@ -176,6 +174,8 @@ pings_regularly(const struct uplink *uplink)
 static uint64_t
 regular_ping_us(const struct uplink *uplink)
 {
+	if (uplink->state != UPLINK_UP)
+		return UINT64_MAX;
 	if (pings_regularly(uplink))
 		return uplink->next_ping_us;
 	if (!uplink->is_listening || uplink->output.size > 0 || PLANTED(QUIET_WATCHER_STAYS))
@@ -254,15 +254,10 @@ hedge_after_ping_us(const struct uplink *uplink)
 uint64_t
 uplink_search_us(const struct uplink *uplink)
 {
-	uint64_t heard_us = uplink_heard_us(uplink);
-
 	if (uplink->state == UPLINK_WAITING)
 		return uplink->retry_us;
-	if (uplink->state == UPLINK_UP && uplink->pinged_us != 0)
+	if (uplink_is_connected(uplink) && uplink->pinged_us != 0)
 		return hedge_after_ping_us(uplink);
-	if (uplink->state == UPLINK_LOGGING_IN && route_can_fail_over(&uplink->route))
-		return heard_us +
-		       hedge_delay_us(uplink, UPLINK_LOGIN_MS * UINT64_C(1000), heard_us);
 	return UINT64_MAX;
 }
 
@@ -279,6 +274,8 @@ uplink_on_time(struct uplink *uplink, uint64_t now_us)
 	case UPLINK_LOGGING_IN:
 		if (now_us >= login_deadline_us(uplink))
 			uplink_fail_timeout(uplink, now_us);
+		else
+			check_silence(uplink, now_us);
 		break;
 	case UPLINK_UP:
 		if (now_us >= uplink->refresh_us)
@@ -310,7 +307,9 @@ uplink_next_us(const struct uplink *uplink)
 	uint64_t next_us = UINT64_MAX, attempts_us = uplink_attempts_next_us(uplink);
 
 	switch (uplink->state) {
-	case UPLINK_LOGGING_IN: next_us = login_deadline_us(uplink); break;
+	case UPLINK_LOGGING_IN:
+		next_us = MIN(next_silence_check_us(uplink), login_deadline_us(uplink));
+		break;
 	case UPLINK_UP:
 		next_us = next_silence_check_us(uplink);
 		if (uplink->refresh_us < next_us)
@@ -325,7 +324,7 @@ uplink_next_us(const struct uplink *uplink)
 void
 uplink_set_waiting(struct uplink *uplink, bool is_waiting, uint64_t now_us)
 {
-	if (!is_waiting)
+	if (!is_waiting && uplink->state != UPLINK_LOGGING_IN)
 		uplink->waiting_since_us = 0;
 	else if (uplink->waiting_since_us == 0)
 		uplink->waiting_since_us = now_us;

@@ -170,16 +170,28 @@ a_member_of_before_lets_everybody_in(void **state)
 }
 
 static void
+queue_logins_forever(unsigned member)
+{
+	fake_member_fault(setting->members[member],
+	                  (struct fake_fault){OP_LOGIN, 1000, FAKE_IGNORE, 0, NULL, {NULL, 0}, 0});
+}
+
+static void
 a_silent_member_is_left_while_it_thinks_about_a_login(void **state)
 {
 	struct reply reply;
+	unsigned frozen;
 
 	(void)state;
-	fake_member_fault(setting->members[0],
-	                  (struct fake_fault){OP_LOGIN, 1000, FAKE_IGNORE, 0, NULL, {NULL, 0}, 0});
+	queue_logins_forever(0);
+	queue_logins_forever(1);
 	setting_open(setting, 2, TIMEOUT_MS);
+	fake_world_run_for(setting->world, 4000);
+	frozen = fake_member_requests(setting->members[0], OP_LOGIN) == 1 ? 0 : 1;
+	fake_member_set_mute(setting->members[frozen], true);
+	fake_member_clear_faults(setting->members[1 - frozen]);
 	setting_put(setting, "/a", 0, &reply);
-	assert_int_equal(setting_await(setting, &reply, 6000), SYNOD_OK);
+	assert_int_equal(setting_await(setting, &reply, 2000), SYNOD_OK);
 }
 
 /* Passwords take a while at every member, and whoever leaves begins anew. */
@@ -187,13 +199,16 @@ static void
 a_member_has_time_to_think_about_a_login(void **state)
 {
 	(void)state;
-	for (unsigned i = 0; i < 2; i++)
-		fake_member_fault(
-			setting->members[i],
-			(struct fake_fault){OP_LOGIN, 1000, FAKE_IGNORE, 0, NULL, {NULL, 0}, 0});
+	queue_logins_forever(0);
+	queue_logins_forever(1);
 	setting_open(setting, 2, TIMEOUT_MS);
-	fake_world_run_for(setting->world, 2900);
+	fake_world_run_for(setting->world, 14900);
 	assert_int_equal(logins(), 1);
+	assert_int_equal(fake_member_connections(setting->members[0]) +
+	                         fake_member_connections(setting->members[1]),
+	                 1);
+	fake_world_run_for(setting->world, 400);
+	assert_int_equal(logins(), 2);
 }
 
 static void
