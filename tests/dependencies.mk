@@ -8,7 +8,8 @@ NEEDS_all := libuv zsh=zsh abigail-tools=abidiff valgrind=valgrind python3-consu
              zookeeper=/usr/share/zookeeper/bin/zkServer.sh python3-kazoo=python:kazoo \
              python3-pytest=python:pytest python3-venv=python:ensurepip nodejs=node \
              python3-dnslib=python:dnslib python3-gevent=python:gevent etcd-client=etcdctl \
-             nftables=nft btrfs-progs=mkfs.btrfs golang-go=go git=git xz-utils=xz \
+             nftables=nft vde-switch=vde_switch vde-wirefilter=wirefilter \
+             btrfs-progs=mkfs.btrfs golang-go=go git=git xz-utils=xz \
              krb5-kdc=krb5kdc krb5-admin-server=kadmin.local krb5-user=kinit python3-pure-sasl=python:puresasl \
              python3-kerberos=python:kerberos $(SASL_PLUGINS)
 $(eval $(call dependency_rule,all,deps-test))

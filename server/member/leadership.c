@@ -191,10 +191,25 @@ list_unlinked(const struct member *member, char *text, size_t size)
 	}
 }
 
+/*
+ * The leader's confirmations wait behind a large value, at every member alike.  Clients that left
+ * then would miss their keepalives, and the writer would send its value again.  So a member that
+ * still hears its leader, or as leader a quorum, reports nothing until the watchdog does.
+ */
+uint64_t
+leadership_away_ms(const struct member *member)
+{
+	uint64_t away_ms = paxos_away_ms(member->paxos, member->now_ms);
+	bool is_heard = member->view.leader != 0 &&
+	                member->now_ms < member->view.heard_ms + paxos_patience_ms(member->paxos);
+
+	return is_heard && away_ms < WATCHDOG_LIMIT_MS && !PLANTED(AWAY_WHILE_HEARD) ? 0 : away_ms;
+}
+
 void
 leadership_log_contact(struct member *member)
 {
-	uint64_t away_ms = paxos_away_ms(member->paxos, member->now_ms);
+	uint64_t away_ms = leadership_away_ms(member);
 	char unlinked[256];
 
 	if (away_ms >= NO_LEADER_LOG_MS && member->leadership.no_contact_ms == 0) {
@@ -203,8 +218,8 @@ leadership_log_contact(struct member *member)
 		            "unreachable members: %s",
 		            (unsigned long)away_ms, unlinked);
 		member->leadership.no_contact_ms = away_ms;
-	} else if (away_ms == 0 && member->leadership.no_contact_ms > 0 &&
-	           member->view.leader != 0) {
+	} else if (member->leadership.no_contact_ms > 0 && member->view.leader != 0 &&
+	           paxos_away_ms(member->paxos, member->now_ms) == 0) {
 		log_warning("contact with a leader restored: %s",
 		            member_find(member, member->view.leader)->name);
 		member->leadership.no_contact_ms = 0;

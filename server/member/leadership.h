@@ -31,6 +31,9 @@ void leadership_hand_over(struct member *member);
 /* Return true once the other members no longer need this one to complete the handover. */
 bool leadership_is_handed_over(const struct member *member);
 
+/* Return how long this member has been without a leader, as far as its clients are concerned. */
+uint64_t leadership_away_ms(const struct member *member);
+
 /* Log when contact with a leader is lost or restored. */
 void leadership_log_contact(struct member *member);
 

@@ -410,6 +410,16 @@ on_frame(void *owner, uint64_t from, const struct frame *frame)
 }
 
 static void
+on_receiving(void *owner, uint64_t peer)
+{
+	struct member *member = owner;
+
+	if (!restoring_is_pending(member) && !bootstrap_is_waiting(member))
+		member_step(member,
+		            &(struct paxos_event){.type = EVENT_RECEIVING, .receiving = peer});
+}
+
+static void
 on_refused(void *owner, uint64_t peer, int error)
 {
 	bootstrap_on_refused(owner, peer, error);
@@ -430,5 +440,6 @@ const struct links_handler peers_handler = {
 	.on_down = on_down,
 	.on_unreachable = on_unreachable,
 	.on_frame = on_frame,
+	.on_receiving = on_receiving,
 	.on_copier = snapshots_on_copier,
 };

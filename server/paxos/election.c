@@ -126,9 +126,9 @@ election_report_writing(struct paxos *paxos, struct paxos_update *update)
 			->accepted = paxos->promised;
 }
 
-/* After a refusal the candidate waits for no disk: a higher ballot may win without that one. */
+/* After a refusal the candidate waits for no voter: a higher ballot may win without that one. */
 static void
-on_voter_writing(struct paxos *paxos)
+extend_candidacy(struct paxos *paxos)
 {
 	for (unsigned i = 0; i < paxos->proposer.voter_count; i++) {
 		if (paxos->proposer.voters[i].is_out)
@@ -398,7 +398,7 @@ election_on_prevote_answer(struct paxos *paxos, const struct paxos_message *mess
 	struct voter *voter = proposer_voter(paxos, message->from);
 
 	if (paxos->role == ROLE_CANDIDATE && ballot_equal(message->accepted, paxos->promised))
-		on_voter_writing(paxos);
+		extend_candidacy(paxos);
 	if (!election->is_prevoting || !ballot_equal(message->ballot, election->prevote) ||
 	    !proposer_is_voter(paxos, voter))
 		return;
@@ -655,28 +655,15 @@ election_on_tick(struct paxos *paxos, struct paxos_update *update)
 
 /* ---- heartbeats ---- */
 
-/*
- * The answer confirms the leader as long as no higher ballot was promised here, so it counts for
- * reads even before this member has promised the leader's own.
- */
-void
-election_on_heartbeat(struct paxos *paxos, const struct paxos_message *message,
-                      struct paxos_update *update)
+static void
+answer_heartbeat(struct paxos *paxos, const struct paxos_message *message,
+                 struct paxos_update *update)
 {
 	const struct durable_state *durable = &paxos->durable.now;
-	struct paxos_message *answer;
-
-	if (ballot_compare(message->ballot, paxos->promised) < 0) {
-		note_silence(paxos, message); /* it was alive when it was given up */
-		acceptor_refuse(paxos, message, update);
-		return;
-	}
-	election_on_leader_heard(paxos, message, update);
-	learner_on_chosen(paxos, message->ballot, message->chosen, update);
-	touch_on_heartbeat(paxos, message);
-
-	answer =
+	struct paxos_message *answer =
 		paxos_send(paxos, MESSAGE_HEARTBEAT_ANSWER, message->from, message->ballot, update);
+
+	paxos->election.answered_ms = paxos->now_ms;
 	answer->accepted = paxos->accepted;
 	if (ballot_equal(durable->accepted, message->ballot) &&
 	    ballot_equal(paxos->accepted, message->ballot))
@@ -691,6 +678,25 @@ election_on_heartbeat(struct paxos *paxos, const struct paxos_message *message,
 		answer->flags |= MESSAGE_LOW_SPACE;
 	if (paxos->is_watched)
 		answer->flags |= MESSAGE_EAGER;
+}
+
+/*
+ * The answer confirms the leader as long as no higher ballot was promised here, so it counts for
+ * reads even before this member has promised the leader's own.
+ */
+void
+election_on_heartbeat(struct paxos *paxos, const struct paxos_message *message,
+                      struct paxos_update *update)
+{
+	if (ballot_compare(message->ballot, paxos->promised) < 0) {
+		note_silence(paxos, message); /* it was alive when it was given up */
+		acceptor_refuse(paxos, message, update);
+		return;
+	}
+	election_on_leader_heard(paxos, message, update);
+	learner_on_chosen(paxos, message->ballot, message->chosen, update);
+	touch_on_heartbeat(paxos, message);
+	answer_heartbeat(paxos, message, update);
 }
 
 /* VOTER lives.  A quorum that was heard of later than it should says how slow the others are. */
@@ -719,6 +725,52 @@ election_on_heartbeat_answer(struct paxos *paxos, const struct paxos_message *me
 		voter->answered = message->sequence;
 	touch_on_answer(paxos, voter, message);
 	replicate_on_heartbeat_answer(paxos, voter, message, update);
+}
+
+/* ---- arriving values ---- */
+
+/* A new leader's first message may be a large one, so the candidate that has this member's promise
+ * counts as the leader. */
+static void
+on_receiving_as_follower(struct paxos *paxos, member_id from, struct paxos_update *update)
+{
+	const struct election *election = &paxos->election;
+	const struct paxos_message heartbeat = {
+		.from = from,
+		.ballot = election->leader != 0 ? election->leader_ballot : paxos->promised,
+	};
+
+	if (heartbeat.ballot.member != from ||
+	    heartbeat.ballot.epoch != paxos->configuration.epoch ||
+	    ballot_compare(heartbeat.ballot, paxos->promised) < 0)
+		return;
+	election_on_leader_heard(paxos, &heartbeat, update);
+	reads_on_receiving(paxos);
+	if (paxos->now_ms >= election->answered_ms + paxos->options.heartbeat_ms &&
+	    !PLANTED(RECEIVING_UNREPORTED))
+		answer_heartbeat(paxos, &heartbeat, update);
+}
+
+void
+election_on_receiving(struct paxos *paxos, member_id from, struct paxos_update *update)
+{
+	struct voter *voter = proposer_voter(paxos, from);
+
+	if (voter == NULL || reconfigure_has_left(paxos) || PLANTED(RECEIVING_IGNORED))
+		return;
+	switch (paxos->role) {
+	case ROLE_FOLLOWER: on_receiving_as_follower(paxos, from, update); break;
+	case ROLE_CANDIDATE:
+		/* Its promise is arriving.  Each repeated PREPARE would add a copy of it. */
+		voter->prepare_ms = paxos->now_ms + pace_timeout_min_ms(paxos);
+		extend_candidacy(paxos);
+		break;
+	case ROLE_LEADER:
+		note_answer(paxos, voter);
+		if (PLANTED(RECEIVING_CONFIRMS))
+			voter->answered = paxos->election.sequence;
+		break;
+	}
 }
 
 /* ---- other events ---- */

@@ -12,6 +12,10 @@
  *            longest timeout, when its own disk or namespace stalls (pace.h), when
  *            it stood still itself as long, or when it meets a higher ballot.
  *
+ * A heartbeat, or the answer to it, may wait for seconds behind a large value.  Timeouts therefore
+ * also restart with each arriving byte of a value, and a follower that receives one answers without
+ * being asked.  Such an answer names no heartbeat, so it confirms no read, lease or keepalive.
+ *
  * Ongaro's dissertation, 4.2.3 (stickiness), 6.2 (check-quorum), 9.6 (pre-vote), 3.10
  * (transfer).
  */
@@ -31,6 +35,7 @@ struct election {
 	struct ballot leader_ballot;
 	uint64_t heard_ms;    /* when a leader was last heard */
 	member_id heard_from; /* and which */
+	uint64_t answered_ms; /* when this member last told the leader that it is alive */
 	bool has_listened;    /* the deadline was put off: see must_listen() */
 	uint64_t stalled_ms;  /* when the own disk or namespace was last seen stalled; 0: never */
 	bool is_stalled;
@@ -69,6 +74,7 @@ void election_on_stalled(struct paxos *paxos, const struct paxos_event *event,
                          struct paxos_update *update);
 void election_on_transfer(struct paxos *paxos, member_id target, struct paxos_update *update);
 void election_on_connected(struct paxos *paxos);
+void election_on_receiving(struct paxos *paxos, member_id from, struct paxos_update *update);
 void election_on_no_space(struct paxos *paxos, bool no_space, struct paxos_update *update);
 void election_on_low_space(struct paxos *paxos, bool low_space, struct paxos_update *update);
 

@@ -330,6 +330,7 @@ paxos_step(struct paxos *paxos, const struct paxos_event *event, struct paxos_up
 	case EVENT_CONFIGURED: reconfigure_on_configured(paxos, event->configured, update); break;
 	case EVENT_TRIMMED: base_on_trimmed(paxos, event->trimmed); break;
 	case EVENT_CONNECTED: election_on_connected(paxos); break;
+	case EVENT_RECEIVING: election_on_receiving(paxos, event->receiving, update); break;
 	case EVENT_UNREACHABLE:
 		failover_on_unreachable(paxos, event->unreachable.member,
 		                        event->unreachable.round_trip_ms, update);

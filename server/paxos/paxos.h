@@ -116,6 +116,7 @@ enum paxos_event_type {
 	EVENT_INSTALLED,  /* .installed: the database is a snapshot now, see below */
 	EVENT_CONNECTED,  /* a link to another member has come up */
 	EVENT_UNREACHABLE, /* .unreachable: its link was reset, and then a dial was refused */
+	EVENT_RECEIVING,   /* .receiving: values from this member arrive ahead of its messages */
 };
 
 /*
@@ -167,6 +168,7 @@ struct paxos_event {
 		bool watched;
 		bool awaited;
 		member_id link_down;
+		member_id receiving;
 		struct {
 			/* The reference is taken over if update->proposed_count is 1. */
 			struct entry *stop;

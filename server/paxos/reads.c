@@ -175,6 +175,13 @@ reads_on_read_index_answer(struct paxos *paxos, const struct paxos_message *mess
 		drop_first(reads);
 }
 
+void
+reads_on_receiving(struct paxos *paxos)
+{
+	for (unsigned i = 0; i < paxos->reads.round_count; i++)
+		paxos->reads.rounds[i].deadline_ms = paxos->now_ms + pace_timeout_max_ms(paxos);
+}
+
 /* ---- what has become possible ---- */
 
 /* Complete the rounds that a quorum, this member included, has answered. */

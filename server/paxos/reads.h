@@ -46,6 +46,9 @@ void reads_on_read_index(struct paxos *paxos, const struct paxos_message *messag
 void reads_on_read_index_answer(struct paxos *paxos, const struct paxos_message *message,
                                 struct paxos_update *update);
 
+/* Values from the leader are arriving, and its answers wait behind them: restart the timeouts. */
+void reads_on_receiving(struct paxos *paxos);
+
 /* The role or the leader has changed: everything that waits must be asked anew. */
 void reads_fail(struct paxos *paxos, struct paxos_update *update);
 

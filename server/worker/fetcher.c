@@ -497,6 +497,8 @@ tick(struct fetcher *fetcher)
 	uint64_t now_ms = clock_now_ms(fetcher->options.clock);
 
 	fetcher->is_ticking = false;
+	if (fetcher->connection != NULL && fetcher->connection->arrived_ms > fetcher->heard_ms)
+		fetcher->heard_ms = fetcher->connection->arrived_ms;
 	if (fetcher->order && now_ms >= fetcher->heard_ms + ANSWER_TIMEOUT_MS)
 		fail(fetcher, SYNOD_TIMEOUT, "the sender is not responding");
 }

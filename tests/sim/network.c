@@ -13,7 +13,8 @@
 #include "tests/sim/workload/living.h"
 #include "tests/sim/workload/zookeeper.h"
 
-#define OLD_FRAMES 16
+#define OLD_FRAMES   16
+#define PACKET_BYTES 1400
 
 /* From one member to another. */
 struct link_state {
@@ -230,6 +231,20 @@ network_set_distance(struct network *network, uint64_t us, uint64_t bytes_per_s)
 	network->bytes_per_s = bytes_per_s;
 }
 
+/* A link with a limited rate delivers a large frame bit by bit. */
+static void
+send_to_member(struct memory_stream *stream, struct slice rest)
+{
+	size_t most = stream->place->world->network->bytes_per_s > 0 ? PACKET_BYTES : SIZE_MAX;
+
+	for (; rest.size > most; rest.bytes += most, rest.size -= most) {
+		travel(stream, most);
+		send_bytes(stream, (struct slice){rest.bytes, most});
+	}
+	travel(stream, rest.size);
+	send_bytes(stream, rest);
+}
+
 static void
 flush(struct memory_stream *stream)
 {
@@ -237,8 +252,7 @@ flush(struct memory_stream *stream)
 
 	if (is_between_members(stream)) {
 		filter(stream, &out);
-		travel(stream, out.size);
-		send_bytes(stream, buffer_slice(&out));
+		send_to_member(stream, buffer_slice(&out));
 		buffer_fini(&out);
 		return;
 	}

@@ -267,6 +267,8 @@ advance(struct run *run)
 	case PHASE_SITES:
 		if (is_late)
 			stuck(run, "the scenario of several sites did not end");
+		if (world->options.wide == WIDE_LARGE_VALUES)
+			return !check_receiving_advance(world, &run->scenario);
 		return world->options.wide == WIDE_LEADER_SITE
 		               ? !check_leader_site_advance(world, &run->scenario)
 		               : !check_window_advance(world, &run->scenario);

@@ -2,6 +2,7 @@
 #include "server/member/request/requests.h"
 
 #include "server/member/feed.h"
+#include "server/member/leadership.h"
 #include "server/member/placement.h"
 #include "server/member/request/about.h"
 #include "server/member/request/audit.h"
@@ -174,7 +175,7 @@ static uint64_t
 away_ms(void *owner)
 {
 	const struct member *member = owner;
-	uint64_t away = paxos_away_ms(member->paxos, member->now_ms);
+	uint64_t away = leadership_away_ms(member);
 	uint64_t stuck = read_index_stuck_ms(member);
 
 	if (member->watchdog.is_shedding && stuck < watchdog_blocked_ms(member))

@@ -7,6 +7,7 @@
 #include "server/auth/access_setup.h"
 #include "server/auth/sasl/store.h"
 #include "server/member/feed.h"
+#include "server/member/leadership.h"
 #include "server/member/levels.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/commands.h"
@@ -31,7 +32,7 @@ zookeeper_listener_refusal(const struct member *member)
 {
 	if (member->watchdog.is_shedding)
 		return readiness_text(member->watchdog.state);
-	if (member->view.leader == 0 || paxos_away_ms(member->paxos, member->now_ms) > 0)
+	if (member->view.leader == 0 || leadership_away_ms(member) > 0)
 		return readiness_text(READINESS_NO_LEADER);
 	if (access_setup_is_pending(member->options.awaits_access_control))
 		return readiness_text(READINESS_NO_ACCESS_CONTROL);

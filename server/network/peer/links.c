@@ -30,6 +30,10 @@
 #define REFRESH_MS         1000 /* of a name that leads to another member */
 #define LOOKUP_LOG_MS      30000
 
+/* No message without values is this long.  Those that an idle member sends must not count when they
+ * happen to arrive in parts: it may be a leader that has stepped down. */
+#define VALUES_BYTES_MIN 512
+
 /* One connection, from its first byte to its end. */
 struct peer {
 	struct links *links;
@@ -42,6 +46,8 @@ struct peer {
 	bool is_probe;   /* that has been neither answered nor given up */
 	/* It comes from a later epoch, so its certificate was checked against its own word only. */
 	bool is_provisional;
+	bool has_forwarded;    /* a write, in the bytes that are being read */
+	uint64_t receiving_ms; /* of the last on_receiving */
 	uint64_t pinged_ms;
 	uint64_t timed_ping; /* whose answer is awaited; 0: none is */
 	uint64_t timed_us;   /* when it left */
@@ -418,6 +424,23 @@ confirm(struct peer *peer)
 	return false;
 }
 
+static void
+on_input(struct connection *connection, size_t size, uint64_t now_ms)
+{
+	struct peer *peer = connection->context;
+	const struct links_options *options = &peer->links->options;
+	bool has_values = peer->has_forwarded || (connection->partial.size >= VALUES_BYTES_MIN &&
+	                                          connection->arrived_ms == now_ms);
+
+	(void)size;
+	peer->has_forwarded = false;
+	if (!has_values || now_ms == peer->receiving_ms ||
+	    up_peer(peer->links, peer->member) != peer || options->handler->on_receiving == NULL)
+		return;
+	peer->receiving_ms = now_ms;
+	options->handler->on_receiving(options->owner, peer->member);
+}
+
 /* The newest connection of a pair wins: the older one may be dead without our knowing. */
 static void
 link_up(struct links *links, struct link *link, struct peer *peer)
@@ -436,6 +459,7 @@ link_up(struct links *links, struct link *link, struct peer *peer)
 	peer->member = link->member;
 	peer->connection->is_up = true;
 	peer->connection->body_max = FRAME_PEER_MAX;
+	peer->connection->on_input = on_input;
 	peer->is_provisional = configured_member(links, link->member) == NULL;
 	if (old != NULL) {
 		link_down(links, link, SYNOD_CLOSED);
@@ -620,6 +644,7 @@ on_frame(struct connection *connection, const struct frame *frame)
 		if (up_peer(links, peer->member) != peer)
 			return SYNOD_OK;
 		peer->traffic_bytes[0] += frame->body.size;
+		peer->has_forwarded |= frame->type == FRAME_FORWARD;
 		return links->options.handler->on_frame(links->options.owner, peer->member, frame);
 	}
 }
@@ -720,7 +745,7 @@ tick_up(struct peer *peer, uint64_t now_ms)
 	struct links *links = peer->links;
 	struct connection *connection = peer->connection;
 	unsigned silence_ms = links->options.silence_ms;
-	uint64_t end_ms = connection->heard_ms + (uint64_t)silence_ms * links->patience;
+	uint64_t end_ms = connection->arrived_ms + (uint64_t)silence_ms * links->patience;
 	uint64_t ping_ms;
 
 	if (now_ms >= end_ms) {

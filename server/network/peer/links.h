@@ -8,9 +8,9 @@
  * another one has taken over: each such attempt would replace the link with that one.  HELLO
  * carries cluster, epoch, member and disk identity; both ends check it and refuse
  * what does not fit.  Each side sends a PING when it has sent nothing for
- * SILENCE/4, and one every LINKS_MEASURE_MS in any case, to know how long it takes; a link that is
- * silent for SILENCE (default 1,000 ms) is closed at both ends and dialled again.  A new connection
- * of a pair replaces the old one.
+ * SILENCE/4, and one every LINKS_MEASURE_MS in any case, to know how long it takes; a link on which
+ * no byte arrives for SILENCE (default 1,000 ms) is closed at both ends and dialled again.  A new
+ * connection of a pair replaces the old one.
  *
  * A member with several possible addresses (address_book.h) is dialled at the most likely one, and
  * every LINKS_FALLBACK_MS at another one, so that an address that does not answer costs little.
@@ -48,6 +48,9 @@ struct links_handler {
 	void (*on_unreachable)(void *owner, uint64_t member, unsigned took_ms);
 	/* A frame other than HELLO, REFUSED, PING, PONG.  Not SYNOD_OK: the link is closed. */
 	int (*on_frame)(void *owner, uint64_t member, const struct frame *frame);
+	/* Values are arriving from MEMBER, and its other frames may be waiting behind them.  May be
+	 * NULL. */
+	void (*on_receiving)(void *owner, uint64_t member);
 	/* MEMBER has come to fetch a copy, over a connection of its own.  The handler takes it
 	 * over, with the reference of whoever accepted it, and gives it another handler and
 	 * context. */
