@@ -229,14 +229,20 @@ accept_more(struct epoll_listener *listener)
 		wake(listener);
 }
 
+/* Nothing wakes the listener after this. */
+static void
+listener_stop(struct epoll_listener *listener)
+{
+	poller_close(listener->transport->poller, &listener->socket);
+	descriptor_close(&listener->reserve);
+	timer_fini(&listener->pause);
+}
+
 static void
 listener_free(struct epoll_listener *listener)
 {
 	struct poller *poller = listener->transport->poller;
 
-	poller_close(poller, &listener->socket);
-	descriptor_close(&listener->reserve);
-	timer_fini(&listener->pause);
 	free(listener);
 	poller_discount(poller);
 }
@@ -255,7 +261,7 @@ run(struct poller_task *task)
 	if (listener->farewell != NULL)
 		epoll_close(&listener->farewell->base);
 	CHECK(listener->farewell == NULL); /* nobody else is at work on it */
-	poller_close(listener->transport->poller, &listener->socket);
+	listener_stop(listener);
 	listener->handler->on_close(listener->context);
 	if (!listener->awaits_owner)
 		listener_free(listener);
@@ -383,8 +389,10 @@ epoll_listen(struct transport *base, const char *text, const struct listener_han
 		if (!poller_watch(transport->poller, &listener->socket, EPOLLIN))
 			error = error_of_listening(errno);
 	}
-	if (error != SYNOD_OK)
+	if (error != SYNOD_OK) {
+		listener_stop(listener);
 		listener_free(listener);
+	}
 	return error;
 }
 
