@@ -34,6 +34,7 @@ struct poller {
 	_Atomic(struct poller_task *) tasks; /* newest first */
 	atomic_uint count;
 	atomic_bool is_ending;
+	bool is_yielding; /* see poller_yield() */
 	struct actor_gathering strands;
 	struct epoll_event events[EVENTS_MAX];
 };
@@ -279,7 +280,8 @@ poller_turn(struct poller *poller)
 	bool has_more = true;
 
 	enter(poller);
-	for (unsigned i = 0; i < ROUNDS_MAX && has_more; i++)
+	poller->is_yielding = false;
+	for (unsigned i = 0; i < ROUNDS_MAX && has_more && !poller->is_yielding; i++)
 		has_more = turn(poller, 0);
 	/* Nobody else would run these, and somebody may be waiting for them. */
 	while (actor_run_gathered(&poller->strands))
@@ -288,6 +290,12 @@ poller_turn(struct poller *poller)
 	leave();
 	if (has_more)
 		wake(poller);
+}
+
+void
+poller_yield(struct poller *poller)
+{
+	poller->is_yielding = true;
 }
 
 int

@@ -61,6 +61,9 @@ void poller_free(struct poller *poller);
 /* Without a thread: do what there is to do, waiting for nothing.  One thread at a time. */
 void poller_turn(struct poller *poller);
 int poller_fd(const struct poller *poller);
+/* Inside.  Let poller_turn() return after this round, so that its caller's other work is not late.
+ */
+void poller_yield(struct poller *poller);
 
 /* From any thread: do TASK inside, soon. */
 void poller_post(struct poller *poller, struct poller_task *task);

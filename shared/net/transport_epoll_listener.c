@@ -195,8 +195,10 @@ static void
 hand_over(struct epoll_listener *listener, struct epoll_stream *stream)
 {
 	listener->awaits_owner = listener->handler->is_paced;
-	if (listener->awaits_owner)
+	if (listener->awaits_owner) {
 		stream->on_taken = &listener->taken;
+		poller_yield(listener->transport->poller);
+	}
 	listener->handler->on_accept(listener->context, &stream->base);
 }
 

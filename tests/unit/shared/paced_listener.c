@@ -218,10 +218,10 @@ a_connected_client_does_not_wait_for_a_storm(void **state)
 	while (client_count < PEERS_MAX)
 		send_client_hello(&ports[0]);
 	poller_turn(transport_poller(sockets));
-	assert_in_range(ports[0].accepted_count, 2, PEERS_MAX / 2);
+	assert_int_equal(ports[0].accepted_count, 2);
 	assert_int_equal(SSL_write(connected, "x", 1), 1);
 	turn_until(ports[0].received_bytes == 2);
-	assert_in_range(ports[0].accepted_at_data, 2, PEERS_MAX / 2);
+	assert_int_equal(ports[0].accepted_at_data, 2);
 	turn_until(ports[0].accepted_count == PEERS_MAX);
 }
 
