@@ -90,6 +90,13 @@ read_token_file(char why[AGENT_WHY_SIZE])
 	return true;
 }
 
+static void
+review_address(void)
+{
+	if (settings_follow_address(&settings))
+		agent_identity_fix_address(&agent, settings.advertise);
+}
+
 /* An error can quote a file after its FILE:LINE, so the status gets only that. */
 static void
 on_files_read(const struct agent_config *config, const char *error)
@@ -104,6 +111,7 @@ on_files_read(const struct agent_config *config, const char *error)
 		return;
 	}
 	bad_file[0] = '\0';
+	review_address();
 	settings_read(&settings, config);
 	upstreams.avoids_old[UPSTREAM_FOR_DNS] = settings.relay.only_passing;
 	has_bad_token = options.token_file != NULL && !read_token_file(why);
@@ -154,6 +162,7 @@ configure(const struct agent_config *config, char why[AGENT_WHY_SIZE])
 	agent.has_fixed_address = settings.advertise[0] != '\0';
 	memcpy(agent.identity.address, settings.advertise, HOST_IP_SIZE);
 	agent.on_files_read = on_files_read;
+	agent.review_address = review_address;
 	agent.describe_warnings = describe_warnings;
 	if (config->agent_token != NULL)
 		agent.credentials = call_credentials(config->agent_token);

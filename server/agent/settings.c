@@ -2,6 +2,7 @@
 #include "server/agent/settings.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -10,6 +11,7 @@
 #include "server/base/interfaces.h"
 #include "server/base/log.h"
 #include "server/gateway/consul_format/values.h"
+#include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
 #include "shared/net/wildcard.h"
@@ -20,6 +22,11 @@
 static const struct {
 	const char *name, *usual, *advice;
 } unsupported[] = {
+	{"acl.tokens.default", "", "clients do not get it, so give each a token"},
+	{"acl_token", "", "clients do not get it, so give each a token"},
+	{"http_config.block_endpoints", "", "use the members' access control"},
+	{"http_config.allow_write_http_from", "", "use the members' access control"},
+	{"dns_config.use_cache", "", "DNS fails while no member answers"},
 	{"ports.https", "", "the agent serves only plain HTTP"},
 	{"advertise_addr_ipv4", "", "set advertise_addr"},
 	{"advertise_addr_ipv6", "", "set advertise_addr"},
@@ -42,7 +49,7 @@ struct reading {
 static const cJSON *
 find(const struct reading *reading, const char *name)
 {
-	char bare[32], *end = bare;
+	char bare[64], *end = bare;
 
 	for (; *name != '\0'; name++)
 		if (*name != '_')
@@ -103,23 +110,47 @@ text_of(const cJSON *value)
 
 /* ---- addresses ---- */
 
-/* Only an advertised address can be foreign, as behind NAT. */
-static bool
-read_address(const struct reading *reading, const char *name, bool is_bound, char ip[HOST_IP_SIZE])
+/* In the order of their precedence. */
+enum {
+	ADVERTISE_ADDR,
+	BIND_ADDR,
+	ADDRESS_SETTINGS
+};
+
+/* Return NULL, or why TEXT gives no address now.  Only an advertised one can be foreign, as behind
+ * NAT. */
+static const char *
+evaluate_address(size_t setting, const char *text, char ip[HOST_IP_SIZE])
 {
-	const cJSON *value = value_of(reading, name);
-	const char *problem = value != NULL ? address_template_evaluate(text_of(value), ip) : NULL;
+	const char *problem = address_template_evaluate(text, ip);
 	struct ip_address address;
 
-	if (value == NULL || (problem == NULL && is_bound && address_is_wildcard(ip)))
-		return false;
 	if (problem == NULL &&
-	    (address_is_wildcard(ip) ||
-	     (is_bound && ip_address_parse(ip, &address) && interfaces_index_of(&address) == 0)))
-		problem = "it is not an address of this host";
-	if (problem != NULL)
-		warn(reading, name, problem);
-	return problem == NULL;
+	    (address_is_wildcard(ip) || (setting == BIND_ADDR && ip_address_parse(ip, &address) &&
+	                                 interfaces_index_of(&address) == 0)))
+		return "it is not an address of this host";
+	return problem;
+}
+
+static bool
+read_address(const struct reading *reading, size_t setting, char ip[HOST_IP_SIZE])
+{
+	const char *name = setting == BIND_ADDR ? "bind_addr" : "advertise_addr";
+	const cJSON *value = value_of(reading, name);
+
+	if (value == NULL)
+		return false;
+	ip[0] = '\0';
+	const char *problem = evaluate_address(setting, text_of(value), ip);
+
+	if (problem == NULL)
+		return true;
+	if (setting == BIND_ADDR && ip[0] != '\0' && address_is_wildcard(ip))
+		return false;
+	warn(reading, name, problem);
+	if (!reading->is_reload)
+		reading->settings->awaited[setting] = check_strdup(text_of(value));
+	return false;
 }
 
 static void
@@ -131,8 +162,8 @@ read_advertise(const struct reading *reading)
 
 	if (settings->options->advertise != NULL)
 		host_format_ip(settings->options->advertise, ip);
-	else if (!read_address(reading, name, false, ip) &&
-	         !read_address(reading, "bind_addr", true, ip))
+	else if (!read_address(reading, ADVERTISE_ADDR, ip) &&
+	         !read_address(reading, BIND_ADDR, ip))
 		ip[0] = '\0';
 	if (!reading->is_reload)
 		snprintf(settings->advertise, HOST_IP_SIZE, "%s", ip);
@@ -228,11 +259,11 @@ read_recursors(const struct reading *reading)
 
 /* ---- all settings ---- */
 
-void
-settings_read(struct agent_settings *settings, const struct agent_config *config)
+static void
+read_all(struct agent_settings *settings)
 {
 	const struct agent_options *options = settings->options;
-	const struct reading reading = {settings, config->others, settings->http.address != NULL};
+	const struct reading reading = {settings, settings->others, settings->http.address != NULL};
 	const char *domain = text_of(value_of(&reading, "domain"));
 
 	buffer_clear(&settings->warnings);
@@ -260,6 +291,34 @@ settings_read(struct agent_settings *settings, const struct agent_config *config
 	for (size_t i = 0; i < sizeof unsupported / sizeof unsupported[0]; i++)
 		if (is_set(&reading, unsupported[i].name, unsupported[i].usual))
 			warn(&reading, unsupported[i].name, unsupported[i].advice);
+}
+
+void
+settings_read(struct agent_settings *settings, const struct agent_config *config)
+{
+	cJSON_Delete(settings->others);
+	settings->others = cJSON_Duplicate(config->others, true);
+	read_all(settings);
+}
+
+bool
+settings_follow_address(struct agent_settings *settings)
+{
+	char ip[HOST_IP_SIZE];
+
+	for (size_t i = 0; i < ADDRESS_SETTINGS; i++) {
+		if (settings->awaited[i] == NULL ||
+		    evaluate_address(i, settings->awaited[i], ip) != NULL)
+			continue;
+		for (size_t worse = i; worse < ADDRESS_SETTINGS; worse++) {
+			free(settings->awaited[worse]);
+			settings->awaited[worse] = NULL;
+		}
+		memcpy(settings->advertise, ip, HOST_IP_SIZE);
+		read_all(settings); /* its warning ends */
+		return true;
+	}
+	return false;
 }
 
 /* Return true if both names are known, and differ in more than their case and a final dot. */

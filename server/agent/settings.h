@@ -16,10 +16,12 @@ struct agent_port {
 /* Set the first field, and zero the rest. */
 struct agent_settings {
 	const struct agent_options *options;
-	/* These keep their first value. */
+	/* These follow the files at the start. */
 	char advertise[HOST_IP_SIZE]; /* "": none is set */
+	char *awaited[2]; /* advertise_addr and bind_addr, while each would replace that; or NULL */
 	struct agent_port http, dns;
-	/* These follow the files. */
+	/* These follow the files at each reload. */
+	cJSON *others; /* as in struct agent_config */
 	struct dns_relay_settings relay;
 	bool leaves_on_terminate;
 	char datacenter[256];
@@ -30,6 +32,10 @@ struct agent_settings {
 /* Combine the options with CONFIG, at the start or at a reload.  A setting that cannot be used
  * counts as absent, and gets a warning. */
 void settings_read(struct agent_settings *settings, const struct agent_config *config);
+
+/* If the host now has an address that a setting named in vain at the start, store it in
+ * settings->advertise and return true. */
+bool settings_follow_address(struct agent_settings *settings);
 
 /* The agent cannot listen at PORT, for the reason WHY.  If a file has chosen it, change to the
  * default and return true. */

@@ -34,13 +34,14 @@ static struct call {
 	bool has_key;
 	call_done *done;
 	void *context;
-} sent, beside; /* the second one is a client's report or read */
+} sent, beside, later,
+	duplicate; /* the registry's; two clients' reports or reads; a report's copy */
 
 static struct {
 	struct agent_request http;
 	char path[TEXT_SIZE], query[TEXT_SIZE], body[TEXT_SIZE];
 	const char *token;
-	unsigned status;
+	unsigned status, responses;
 } client;
 
 static struct agent agent;
@@ -103,6 +104,18 @@ call_start(struct agent *own_agent, const struct call_options *options, call_don
 	return start(&sent, options, done, context);
 }
 
+struct call *
+call_duplicate(const struct call *call, call_done *done, void *context)
+{
+	if (contact != CONTACT_READY)
+		return NULL;
+	assert_null(duplicate.done);
+	duplicate = *call;
+	duplicate.done = done;
+	duplicate.context = context;
+	return &duplicate;
+}
+
 void
 call_cancel(struct call *call)
 {
@@ -145,7 +158,9 @@ struct call *
 agent_request_relay(struct agent_request *request, const char *fields, struct slice body,
                     call_done *done, void *context)
 {
-	return start(context == registry ? &sent : &beside,
+	return start(context == registry   ? &sent
+	             : beside.done == NULL ? &beside
+	                                   : &later,
 	             &(struct call_options){METHOD_PUT, request->path, client.token, fields, body},
 	             done, context);
 }
@@ -155,6 +170,7 @@ agent_request_respond(struct agent_request *request, unsigned status, const char
 {
 	(void)request;
 	client.status = status;
+	client.responses++;
 	snprintf(why, sizeof why, "%s", text);
 }
 
@@ -174,6 +190,7 @@ turn(void)
 {
 	do {
 		store_wait(registry);
+		wakeups_run(&agent);
 		agent.hooks.turn(registry);
 	} while (registry->store.write != NULL);
 }
@@ -188,13 +205,19 @@ advance(uint64_t milliseconds)
 static void
 end_call(struct call *call, unsigned status, const char *body)
 {
+	bool is_health = strstr(call->target, "/health/") != NULL && body[0] != '\0' &&
+	                 status != 403 && status != LOST;
 	call_done *done = call->done;
+	struct head head;
 
+	head_read_response(slice_of(is_health ? "HTTP/1.1 200 OK\r\nX-Consul-Reason: a\r\n\r\n"
+	                                      : "HTTP/1.1 200 OK\r\n\r\n"),
+	                   &head);
 	CHECK(done != NULL);
 	call->done = NULL;
 	done(call->context,
 	     &(struct call_response){status == LOST ? CALL_LOST : CALL_ANSWERED,
-	                             status == LOST ? 500 : status, NULL, slice_of(body)});
+	                             status == LOST ? 500 : status, &head, slice_of(body)});
 	turn();
 }
 
@@ -299,6 +322,7 @@ tear_down(void **state)
 	(void)state;
 	registry_close(registry);
 	registry = NULL;
+	deadlines_fini(&agent.wakeups);
 	event_loop_fini(&agent.loop);
 	free(agent.credentials);
 	remove(state_path);

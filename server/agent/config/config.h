@@ -34,8 +34,9 @@ struct agent_config {
 	char *node_name;   /* node_name, or NULL */
 	char *agent_token; /* acl.tokens.agent, or NULL */
 	/* Maps each other setting, as spelled in the files, to its last "Origin" and its "Value".
-	 * Those in `ports`, `addresses` and `dns_config` have names such as "ports.dns".  No value
-	 * is an error here; a block becomes true, and lists of strings add up. */
+	 * Those in `ports`, `addresses`, `dns_config` and `http_config` have names such as
+	 * "ports.dns".  No value is an error here; a block becomes true, and lists of strings add
+	 * up. */
 	cJSON *others;
 };
 

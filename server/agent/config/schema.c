@@ -13,6 +13,7 @@
 
 enum field_type {
 	STRING,
+	CLIENT_TOKEN, /* a string, and also another setting, because clients do not get it */
 	NUMBER,
 	BOOL,
 	STRINGS,
@@ -63,15 +64,15 @@ static const struct field service_fields[] = {
 	FIELD("Connect", IGNORED), FIELD("Proxy", IGNORED), FIELD("Locality", IGNORED), {0},
 };
 static const struct field token_fields[] = {
-	FIELD("Default", STRING), FIELD("Agent", STRING), FIELD("ConfigFileServiceRegistration", STRING), {0},
+	FIELD("Default", CLIENT_TOKEN), FIELD("Agent", STRING), FIELD("ConfigFileServiceRegistration", STRING), {0},
 };
 static const struct field acl_fields[] = {{"Tokens", SETTINGS, token_fields}, {0}};
 static const struct field file_fields[] = {
 	{"Service", DEFINITIONS, service_fields}, {"Services", DEFINITIONS, service_fields},
 	{"Check", DEFINITIONS, check_fields}, {"Checks", DEFINITIONS, check_fields},
 	FIELD("NodeName", STRING), {"NodeMeta", MAP, &any_string},
-	{"ACL", SETTINGS, acl_fields}, FIELD("ACLToken", STRING), FIELD("ACLAgentToken", STRING),
-	FIELD("Ports", GROUP), FIELD("Addresses", GROUP), FIELD("DNSConfig", GROUP),
+	{"ACL", SETTINGS, acl_fields}, FIELD("ACLToken", CLIENT_TOKEN), FIELD("ACLAgentToken", STRING),
+	FIELD("Ports", GROUP), FIELD("Addresses", GROUP), FIELD("DNSConfig", GROUP), FIELD("HTTPConfig", GROUP),
 	FIELD("Watches", IGNORED), FIELD("Segments", IGNORED), {0}, /* these have names, like definitions */
 };
 /* clang-format on */
@@ -170,6 +171,17 @@ keep_group(struct config_reader *reader, const struct hcl_value *entry)
 	}
 }
 
+/* Keep only whether the token is set. */
+static void
+keep_client_token(struct config_reader *reader, const struct hcl_value *entry, const char *name)
+{
+	cJSON *setting = find_or_add(reader->others, name, cJSON_CreateObject);
+
+	put(setting, SCHEMA_ORIGIN, origin_of(reader, entry));
+	put(setting, "Value",
+	    cJSON_CreateBool(entry->type == HCL_STRING && entry->text[0] != '\0'));
+}
+
 /* Ignoring `servce { name = ... }`, or a definition without its block, would deregister it. */
 static bool
 looks_like_definition(const struct hcl_value *entry)
@@ -245,6 +257,12 @@ merge_entry(struct config_reader *reader, const struct hcl_value *entry, const s
 {
 	bool repeats = field->type == BLOCKS || field->type == DEFINITIONS;
 
+	if (field->type == CLIENT_TOKEN) {
+		keep_client_token(reader, entry,
+		                  object == reader->settings ? "acl_token" : "acl.tokens.default");
+		put(object, name, convert_plain(reader, entry, STRING));
+		return;
+	}
 	if (field->fields == NULL) {
 		put(object, name, convert_plain(reader, entry, field->type));
 		return;

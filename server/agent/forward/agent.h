@@ -52,6 +52,8 @@ struct agent {
 	char *credentials; /* the agent's own, as in struct call_options, or NULL */
 	/* The files were read again.  If they are bad, CONFIG is NULL and WHY has the error. */
 	void (*on_files_read)(const struct agent_config *config, const char *why);
+	/* Called before each sync, and may change the identity; or NULL. */
+	void (*review_address)(void);
 	/* Append to TEXT a line for each thing that is not in effect. */
 	void (*describe_warnings)(struct buffer *text);
 	struct agent_hooks hooks;

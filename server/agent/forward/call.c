@@ -441,6 +441,28 @@ call_start(struct agent *agent, const struct call_options *options, call_done *d
 	return call_start_plan(agent, &plan, done, context);
 }
 
+struct call *
+call_duplicate(const struct call *call, call_done *done, void *context)
+{
+	struct agent *agent = call->wakeup.agent;
+	struct call_plan plan = call->plan;
+	bool has_other = false;
+
+	for (unsigned i = 0; i < agent->upstreams->count; i++)
+		has_other |= agent->upstreams->all[i]->state <= UPSTREAM_SUSPECT &&
+		             strcmp(agent->upstreams->all[i]->http, call->last_member) != 0;
+	if (!has_other || agent->loop.now_ms >= call->deadline_ms)
+		return NULL;
+	plan.head = plan.body = BUFFER_EMPTY;
+	plan.timeout_ms = (unsigned)(call->deadline_ms - agent->loop.now_ms);
+	text_add(&plan.head, buffer_slice(&call->plan.head));
+	text_add(&plan.body, buffer_slice(&call->plan.body));
+	struct call *copy = call_start_plan(agent, &plan, done, context);
+
+	memcpy(copy->last_member, call->last_member, sizeof copy->last_member);
+	return copy;
+}
+
 char *
 call_credentials(const char *token)
 {

@@ -103,6 +103,15 @@ agent_identity_load(struct agent *agent, char why[AGENT_WHY_SIZE])
 	return true;
 }
 
+void
+agent_identity_fix_address(struct agent *agent, const char *address)
+{
+	agent->has_fixed_address = true;
+	snprintf(agent->identity.address, HOST_IP_SIZE, "%s", address);
+	log_info("the node's address is %s", address);
+	format_fields(agent);
+}
+
 /* The address is saved, because a host may reach different members from different addresses. */
 void
 agent_identity_on_connected(struct agent *agent, const char *member)

@@ -11,4 +11,7 @@ bool agent_identity_load(struct agent *agent, char why[AGENT_WHY_SIZE]);
  * take that of the route there. */
 void agent_identity_on_connected(struct agent *agent, const char *member);
 
+/* Give the node ADDRESS, and keep it whichever route leads to the members. */
+void agent_identity_fix_address(struct agent *agent, const char *address);
+
 #endif

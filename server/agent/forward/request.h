@@ -6,7 +6,7 @@
  *
  * The agent knows neither permissions nor which requests come from a web page.  So a hook acts only
  * after a member has accepted the request through agent_request_relay(), or for a token that the
- * members have accepted for the same object.
+ * members have accepted for such a request before.
  */
 #ifndef SERVER_AGENT_FORWARD_REQUEST_H
 #define SERVER_AGENT_FORWARD_REQUEST_H

@@ -1,7 +1,9 @@
 /* Splits registrations into entries, and puts them together again. */
 #include "server/agent/registry/entries.h"
 
+#include <inttypes.h>
 #include <sodium.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -37,8 +39,8 @@ entry_belongs_to(const struct entry *entry, const struct entry *owner)
 	return owner->kind == ENTRY_SERVICE && strcmp(entry->service_id, owner->id) == 0;
 }
 
-static const char *
-token_of(const char *credentials)
+const char *
+credentials_token(const char *credentials)
 {
 	static const char *const prefixes[] = {"X-Consul-Token: ", "Authorization: Bearer "};
 
@@ -54,8 +56,8 @@ credentials_are_equal(const char *a, const char *b)
 {
 	if (a == NULL || b == NULL)
 		return a == b;
-	a = token_of(a);
-	b = token_of(b);
+	a = credentials_token(a);
+	b = credentials_token(b);
 	return strlen(a) == strlen(b) && sodium_memcmp(a, b, strlen(a)) == 0;
 }
 
@@ -81,7 +83,7 @@ entry_inherit(struct entry *entry, struct entry *old)
 	}
 	if (entry->report.output == NULL && entry_status_source(entry, old) == old) {
 		entry->report = old->report;
-		old->report.output = NULL;
+		old->report.output = old->report.credentials = NULL;
 	}
 	entry->replaces_checks |= old->replaces_checks;
 }
@@ -94,6 +96,7 @@ free_entry(struct entry *entry)
 	cJSON_Delete(entry->body);
 	cJSON_Delete(entry->maintenance);
 	free(entry->report.output);
+	text_erase(entry->report.credentials);
 	cJSON_free(entry->text);
 	text_erase(entry->credentials);
 	free(entry->origin);
@@ -269,6 +272,7 @@ add_service(struct entries *table, const cJSON *body, const char *id)
 	remove_field(entry->body, "Check");
 	remove_field(entry->body, "Checks");
 	entry->id = set_field(entry->body, "ID", id);
+	entry->name = cJSON_GetStringValue(definition_field(entry->body, "Name"));
 	entry->text = print(entry->body);
 	return insert(table, entry);
 }
@@ -342,11 +346,24 @@ copy_body(const struct entry *entry, const struct entries *accepted, uint64_t no
 	cJSON *body = cJSON_Duplicate(entry->body, true);
 
 	CHECK(body != NULL);
-	if (entry->kind == ENTRY_CHECK && entry_definition(entry)->kind != SYNOD_CHECK_EXTERNAL &&
-	    (old != NULL || entry->report.output != NULL))
+	if (entry->kind != ENTRY_CHECK)
+		return body;
+	const struct entry *source = entry_status_source(entry, old);
+
+	/* This request's token must not vouch for the report of another. */
+	if (entry_definition(entry)->kind != SYNOD_CHECK_EXTERNAL &&
+	    (old != NULL || entry->report.output != NULL || monitor_is_current(&entry->monitor)))
 		set_field(body, "Status",
-		          synod_health_name(
-				  entry_status(entry_status_source(entry, old), now_ms).status));
+		          synod_health_name(source->report.is_foreign
+		                                    ? SYNOD_CRITICAL
+		                                    : entry_status(source, now_ms).status));
+	remove_field(body, "DeregisterCriticalServiceAfter");
+	if (entry_has_ttl(entry)) {
+		char ttl[32];
+
+		snprintf(ttl, sizeof ttl, "%" PRIu64 "ms", entry_ttl_ms(entry) + TTL_MARGIN_MS);
+		set_field(body, "TTL", ttl);
+	}
 	return body;
 }
 

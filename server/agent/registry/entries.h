@@ -19,6 +19,9 @@
 #define ENTRIES_MAX     4096
 #define ENTRIES_MAX_MIB 16
 
+/* The members' TTL is this much longer, so that a report has time to reach a second one. */
+#define TTL_MARGIN_MS 2000
+
 enum entry_state {
 	ENTRY_PROPOSED,   /* the members have not accepted this definition */
 	ENTRY_REGISTERED, /* they have it */
@@ -32,6 +35,8 @@ struct ttl_report {
 	uint64_t arrived_ms, expires_ms;
 	bool is_certain; /* it came through this agent, and the members can have no later one */
 	bool is_undelivered;
+	bool is_foreign;   /* undelivered, and from another token than the registration's */
+	char *credentials; /* of a foreign report, which only they may deliver */
 };
 
 struct entry {
@@ -40,6 +45,7 @@ struct entry {
 	struct hash_entry by_id;
 	enum agent_definition_kind kind;
 	const char *id;
+	const char *name;            /* of a service */
 	const char *service_id;      /* of a check; "" for a node's check and for a service */
 	cJSON *body;                 /* registers this entry alone */
 	char *text;                  /* the same, printed */
@@ -52,6 +58,7 @@ struct entry {
 	/* Of a service, still to be delivered: the reason to enable it, false, or NULL. */
 	cJSON *maintenance;
 	bool replaces_checks; /* a proposed service keeps no other checks */
+	bool is_shown;        /* in the response that access.c is reading */
 	bool is_released;     /* a member has accepted its deregistration by another token */
 
 	enum entry_state state;
@@ -107,7 +114,8 @@ bool entries_have_space(const struct entries *table, const struct entries *added
                         struct definition_error *error);
 
 /* Return the allocated request that registers ENTRY with the checks in its table.  A check that has
- * a status, here or in ACCEPTED, gets the current one in place of its initial Status. */
+ * a status, here or in ACCEPTED, gets the current one in place of its initial Status.  Each TTL
+ * gets its margin, and DeregisterCriticalServiceAfter is omitted: only the agent applies it. */
 char *entries_encode(const struct entry *entry, const struct entries *accepted, uint64_t now_ms);
 
 /* Give ENTRY the report and the maintenance of OLD, which it replaces, unless it has its own. */
@@ -121,6 +129,9 @@ const char *entry_refuse_target(const struct entry *entry, const struct ip_netwo
 
 /* Return true if ENTRY is a check of OWNER. */
 bool entry_belongs_to(const struct entry *entry, const struct entry *owner);
+
+/* Return CREDENTIALS without the name of a header for tokens. */
+const char *credentials_token(const char *credentials);
 
 /* Return true if both have the same token, in whichever header, or both are NULL. */
 bool credentials_are_equal(const char *a, const char *b);
@@ -149,6 +160,7 @@ struct check_status entry_status(const struct entry *check, uint64_t now_ms);
 const struct entry *entry_status_source(const struct entry *check, const struct entry *old);
 
 bool entry_has_ttl(const struct entry *entry); /* accepts NULL */
+uint64_t entry_ttl_ms(const struct entry *check);
 
 /* Keep track of how long CHECK has been critical. */
 void entry_note_status(struct entry *check, enum synod_health status, uint64_t now_ms);
@@ -156,6 +168,13 @@ void entry_note_status(struct entry *check, enum synod_health status, uint64_t n
 /* Set the status of a TTL check, and restart its TTL. */
 void entry_report(struct entry *check, enum synod_health status, const char *output,
                   uint64_t now_ms);
+
+/* A client has registered ENTRY.  Restart the period of DeregisterCriticalServiceAfter for the
+ * checks of TABLE that are ENTRY or belong to it. */
+void entries_restart_critical(struct entries *table, const struct entry *entry, uint64_t now_ms);
+
+/* Say whether the report of CHECK must be delivered with other CREDENTIALS than its own. */
+void entry_set_reporter(struct entry *check, bool is_foreign, const char *credentials);
 
 /* Do what a registration does: set the initial status, or restart a TTL that has not expired. */
 void entry_restart_ttl(struct entry *check, uint64_t now_ms);

@@ -1,4 +1,4 @@
-/* Answers the reads of a token's own services and checks, and of the node, while no member does. */
+/* Answers the reads of services and checks, and of the node, while no member does. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,25 +30,46 @@ struct view {
 	struct consul_filter *filter;
 	struct json_writer json;
 	bool has_keys; /* the rows are the members of an object */
-	bool is_owner; /* of something that the request asks for */
+	bool sees_all; /* of one name, because the response has only their status */
+	bool has_rows; /* the token may read something that the request asks for */
 };
 
 /* Return the entry after ENTRY, or the first, that counts once the token's pending ones apply. */
 static const struct entry *
 next_entry(const struct view *view, const struct entry *entry)
 {
-	const struct entries *accepted = &view->registry->accepted;
-	const struct entries *pending = pending_table(view->registry, view->credentials);
+	const struct registry *registry = view->registry;
+	const struct entries *table = entry != NULL ? entry->table : &registry->accepted;
 
-	do {
-		bool is_accepted = entry == NULL || entry->table == accepted;
+	entry = entry != NULL ? TAILQ_NEXT(entry, link) : TAILQ_FIRST(&table->list);
+	while (table != NULL) {
+		for (; entry != NULL; entry = TAILQ_NEXT(entry, link))
+			if (pending_find_shared(registry, view->credentials, entry->kind,
+			                        entry->id) == entry)
+				return entry;
+		table = table == &registry->accepted ? registry->pending : table->next;
+		entry = table != NULL ? TAILQ_FIRST(&table->list) : NULL;
+	}
+	return NULL;
+}
 
-		entry = entry != NULL ? TAILQ_NEXT(entry, link) : TAILQ_FIRST(&accepted->list);
-		if (entry == NULL && is_accepted && pending != NULL)
-			entry = TAILQ_FIRST(&pending->list);
-	} while (entry != NULL &&
-	         pending_find(view->registry, view->credentials, entry->kind, entry->id) != entry);
-	return entry;
+/* Return ENTRY or the service of that check, or NULL for a check of the node. */
+static const struct entry *
+service_of(const struct view *view, const struct entry *entry)
+{
+	return entry->kind == ENTRY_SERVICE ? entry
+	                                    : pending_find_shared(view->registry, view->credentials,
+	                                                          ENTRY_SERVICE, entry->service_id);
+}
+
+static bool
+may_read(const struct view *view, const struct entry *entry)
+{
+	const struct entry *service = service_of(view, entry);
+
+	return entry_has_credentials(entry, view->credentials) ||
+	       ((service != NULL || entry->service_id[0] == '\0') &&
+	        access_allows(view->registry, view->credentials, PERMISSION_READ, service));
 }
 
 #define VIEW_EACH(item, view)                                                                      \
@@ -138,9 +159,10 @@ static enum aggregate
 add_maintenance(struct view *view, const struct entry *service)
 {
 	const struct registry *registry = view->registry;
-	const struct entry *holder = service != NULL ? pending_find_own(registry, view->credentials,
-	                                                                ENTRY_SERVICE, service->id)
-	                                             : TAILQ_FIRST(&registry->host.list);
+	const struct entry *holder = service != NULL
+	                                     ? pending_find_own(registry, service->credentials,
+	                                                        ENTRY_SERVICE, service->id)
+	                                     : TAILQ_FIRST(&registry->host.list);
 	const cJSON *reason =
 		holder != NULL && holder->maintenance != NULL
 			? holder->maintenance
@@ -162,7 +184,7 @@ add_maintenance(struct view *view, const struct entry *service)
 	return AGGREGATE_MAINTENANCE;
 }
 
-/* The check of another token counts, but is not shown. */
+/* A check that the token may not read counts, but is not shown. */
 static enum aggregate
 add_check(struct view *view, const struct entry *entry)
 {
@@ -174,14 +196,13 @@ add_check(struct view *view, const struct entry *entry)
 
 	check.status = current.status;
 	check.output = current.output;
-	if (entry_has_credentials(entry, view->credentials))
+	if (may_read(view, entry))
 		write_check(view, &check,
 		            check.kind == SYNOD_CHECK_COMMAND ? "script"
 		            : check.kind == SYNOD_CHECK_EXTERNAL
 		                    ? ""
 		                    : synod_check_kind_name(check.kind),
-		            pending_find(registry, view->credentials, ENTRY_SERVICE,
-		                         entry->service_id));
+		            service_of(view, entry));
 	return check.status == SYNOD_PASSING   ? AGGREGATE_PASSING
 	       : check.status == SYNOD_WARNING ? AGGREGATE_WARNING
 	                                       : AGGREGATE_CRITICAL;
@@ -221,13 +242,13 @@ write_rows(struct view *view, enum registry_action action, const char *name)
 	VIEW_EACH (entry, view) {
 		bool is_service = entry->kind == ENTRY_SERVICE;
 
-		if (!entry_has_credentials(entry, view->credentials) ||
-		    (action == ACTION_HEALTH_BY_ID &&
+		if ((action == ACTION_HEALTH_BY_ID &&
 		     (!is_service || strcmp(entry->id, name) != 0)) ||
 		    (action == ACTION_HEALTH_BY_NAME &&
-		     (!is_service || strcmp(parse_service(entry).name, name) != 0)))
+		     (!is_service || strcmp(entry->name, name) != 0)) ||
+		    !(view->sees_all || may_read(view, entry)))
 			continue;
-		view->is_owner = true;
+		view->has_rows = true;
 		if (!view->has_keys)
 			worst = worse(worst, write_health(view, entry));
 		else if (action == ACTION_CHECKS && is_service)
@@ -260,24 +281,32 @@ write_self(struct json_writer *json, const struct agent *agent)
 	return agent->upstreams->datacenter[0] != '\0' && agent->identity.address[0] != '\0';
 }
 
-static void
-respond(struct agent_request *http, const struct view *view, enum aggregate worst)
+bool
+local_reads_want_text(const struct agent_request *http)
 {
-	char *format = agent_request_parameter(http, "format"), text[sizeof HEAD_FORMAT + 20];
+	char *format = agent_request_parameter(http, "format");
 	struct slice accept = head_field(&http->head, "accept");
 	bool is_text = format != NULL && format[0] != '\0'
 	                       ? strcmp(format, "text") == 0
 	                       : accept.size >= 10 && memcmp(accept.bytes, "text/plain", 10) == 0;
+
+	free(format);
+	return is_text;
+}
+
+static void
+respond(struct agent_request *http, const struct view *view, enum aggregate worst)
+{
+	bool is_text = !view->has_keys && local_reads_want_text(http);
+	char text[sizeof HEAD_FORMAT + 20];
 	struct head head;
 
-	is_text &= !view->has_keys;
 	snprintf(text, sizeof text, HEAD_FORMAT, is_text ? "text/plain" : "application/json");
 	head_read_response(slice_of(text), &head);
 	agent_request_pass(http,
 	                   &(struct call_response){CALL_ANSWERED, aggregate_statuses[worst], &head,
 	                                           is_text ? slice_of(aggregate_names[worst])
 	                                                   : json_slice(&view->json)});
-	free(format);
 }
 
 bool
@@ -286,7 +315,8 @@ local_reads_respond(const struct registry_request *request)
 	enum registry_action action = request->route->action;
 	struct view view = {.registry = request->registry,
 	                    .credentials = request->credentials,
-	                    .has_keys = action < ACTION_HEALTH_BY_ID};
+	                    .has_keys = action < ACTION_HEALTH_BY_ID,
+	                    .sees_all = access_allows_summary(request)};
 	char *filter = view.has_keys ? agent_request_parameter(request->http, "filter") : NULL;
 	char why[FILTER_ERROR_SIZE] = "";
 	enum aggregate worst = AGGREGATE_PASSING;
@@ -303,14 +333,14 @@ local_reads_respond(const struct registry_request *request)
 	if (action != ACTION_HEALTH_BY_ID)
 		json_open(&view.json, NULL, view.has_keys ? '{' : '[');
 	if (action == ACTION_SELF)
-		view.is_owner = write_self(&view.json, request->registry->agent);
+		view.has_rows = write_self(&view.json, request->registry->agent);
 	else
 		worst = write_rows(&view, action, request->id);
 	if (action != ACTION_HEALTH_BY_ID)
 		json_close(&view.json, view.has_keys ? '}' : ']');
-	if (view.is_owner)
+	if (view.has_rows)
 		respond(request->http, &view, worst);
 	consul_filter_free(view.filter);
 	json_fini(&view.json);
-	return view.is_owner;
+	return view.has_rows;
 }

@@ -1,8 +1,8 @@
 /*
  * The registrations that arrived while no member answered.
  *
- * The agent does not know permissions.  So each token has a table of its own, and can change only
- * those accepted entries that it has registered.
+ * The agent does not know which of them the members will accept.  So each token has a table of its
+ * own, and can change only those accepted entries that it has registered.
  */
 #include <stdlib.h>
 
@@ -84,6 +84,49 @@ pending_find_own(const struct registry *registry, const char *credentials,
 	               : entry;
 }
 
+struct entry *
+pending_find_shared(const struct registry *registry, const char *credentials,
+                    enum agent_definition_kind kind, const char *id)
+{
+	struct entry *entry = pending_find(registry, credentials, kind, id);
+
+	if (entry != NULL || entries_find(&registry->accepted, kind, id) != NULL)
+		return entry;
+	PENDING_EACH (table, registry) {
+		struct entry *found = entries_find(table, kind, id), *service = found;
+
+		if (found != NULL && kind == ENTRY_CHECK)
+			service = entries_find(table, ENTRY_SERVICE, found->service_id);
+		if (service != NULL &&
+		    access_allows(registry, service->credentials, PERMISSION_REGISTER, service))
+			return found;
+	}
+	return NULL;
+}
+
+void
+pending_review_probes(struct registry *registry)
+{
+	PENDING_EACH (table, registry) {
+		const struct entry *first = TAILQ_FIRST(&table->list);
+		bool may_probe =
+			first != NULL && registry->networks != NULL &&
+			access_allows(registry, first->credentials, PERMISSION_REGISTER, NULL);
+
+		ENTRIES_EACH (entry, table) {
+			const struct entry *old =
+				entries_find(&registry->accepted, entry->kind, entry->id);
+
+			if (may_probe && entry->kind == ENTRY_CHECK &&
+			    entry_status_source(entry, old) == entry)
+				monitor_start(&entry->monitor, &registry->monitors,
+				              entry->parsed.items[0]);
+			else
+				monitor_stop(&entry->monitor);
+		}
+	}
+}
+
 static bool
 may_change(const struct registry *registry, const struct entry *entry,
            enum agent_definition_kind kind, const char *id)
@@ -110,6 +153,7 @@ pending_add(struct registry *registry, struct entry *subject)
 	if (count + proposed->by_id.count > ENTRIES_MAX ||
 	    size_bytes + proposed->size_bytes > ENTRIES_MAX_MIB << 20)
 		return false;
+	entries_restart_critical(&registry->accepted, subject, registry->agent->loop.now_ms);
 	if (subject->replaces_checks)
 		entries_remove_checks(pending_table(registry, subject->credentials), subject,
 		                      proposed);
@@ -124,6 +168,7 @@ pending_add(struct registry *registry, struct entry *subject)
 		check->report.is_certain |= check == moved && entry_definition(check)->has_status;
 		entry_restart_ttl(check, registry->agent->loop.now_ms);
 	}
+	pending_review_probes(registry);
 	return true;
 }
 

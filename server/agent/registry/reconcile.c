@@ -4,7 +4,7 @@
 #include "shared/base/array.h"
 
 /* The members get the first chance to expire a TTL, which keeps mass-expiry protection working. */
-#define EXPIRY_LAG_MS 2000
+#define EXPIRY_LAG_MS (TTL_MARGIN_MS + 2000)
 
 static void
 add(struct reconcile_plan *plan, enum reconcile_action action, enum agent_definition_kind kind,

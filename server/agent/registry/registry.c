@@ -5,10 +5,10 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "server/agent/forward/channel.h"
 #include "server/agent/forward/data_file.h"
 #include "server/agent/registry/state.h"
 #include "server/base/log.h"
+#include "server/gateway/consul/definition/fields.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 
@@ -182,6 +182,24 @@ describe_refusals(const struct entries *table, struct buffer *text, size_t *coun
 }
 
 static void
+describe_tag_override(const struct entries *table, struct buffer *text)
+{
+	ENTRIES_EACH (entry, table)
+		if (entry->kind == ENTRY_SERVICE &&
+		    cJSON_IsTrue(definition_field(entry->body, "EnableTagOverride"))) {
+			char id[REGISTRY_TEXT_SIZE];
+
+			snprintf(id, sizeof id, "%s", entry->id);
+			log_defuse(id);
+			text_format(text,
+			            "enable_tag_override is not in effect: each registration of "
+			            "service \"%s\" restores its tags\n",
+			            id);
+			return;
+		}
+}
+
+static void
 describe_problems(void *context, struct buffer *text)
 {
 	const struct registry *registry = context;
@@ -203,6 +221,7 @@ describe_problems(void *context, struct buffer *text)
 		text_format(text, "services and checks that wait for the members: %zu\n", pending);
 	if (registry->store.has_failed)
 		text_format(text, "cannot write the registrations to the data directory\n");
+	describe_tag_override(&registry->accepted, text);
 }
 
 /* ---- life cycle ---- */
@@ -218,6 +237,7 @@ free_registry(struct registry *registry)
 	pending_trim(registry);
 	entries_clear(&registry->files.proposed);
 	monitors_fini(&registry->monitors);
+	permissions_fini(&registry->permissions);
 	cJSON_Delete(registry->files.node_meta);
 	cJSON_Delete(registry->sync.unwanted[ENTRY_SERVICE]);
 	cJSON_Delete(registry->sync.unwanted[ENTRY_CHECK]);
@@ -240,6 +260,7 @@ registry_open(struct agent *agent, const struct agent_config *config, char why[A
 	entries_init(&registry->host);
 	entries_init(&registry->files.proposed);
 	entries_init(&registry->requests.proposed);
+	permissions_init(&registry->permissions);
 	TAILQ_INIT(&registry->requests.waiting);
 	TAILQ_INIT(&registry->requests.relayed);
 	data_file_read("/proc/sys/kernel/random", "boot_id", registry->current_boot,

@@ -31,6 +31,22 @@ parse_report(const struct registry_request *request, enum synod_health *status)
 	return output;
 }
 
+struct entry *
+reports_find_check(const struct registry_request *request)
+{
+	const struct registry *registry = request->registry;
+	struct entry *check =
+		pending_find_own(registry, request->credentials, ENTRY_CHECK, request->id);
+
+	if (check != NULL)
+		return check;
+	check = pending_find_shared(registry, request->credentials, ENTRY_CHECK, request->id);
+	return check != NULL && access_allows(registry, request->credentials, PERMISSION_REPORT,
+	                                      check)
+	               ? check
+	               : NULL;
+}
+
 bool
 reports_record_status(struct registry_request *request, struct entry *check, bool is_delivered)
 {
@@ -50,6 +66,9 @@ reports_record_status(struct registry_request *request, struct entry *check, boo
 		check->report.arrived_ms = request->arrived_ms;
 		check->report.is_certain = true;
 		check->report.is_undelivered = !is_delivered;
+		entry_set_reporter(
+			check, !is_delivered && !entry_has_credentials(check, request->credentials),
+			request->credentials);
 	} else if (is_delivered) {
 		check->report.is_undelivered = true;
 	}

@@ -2,8 +2,9 @@
  * The clients' requests about the registry.
  *
  * Each goes to a member first, which checks the client's permissions.  If none answers, the agent
- * serves the registration's own token by itself.  A client gets status 200 for a change only when
- * that is on the agent's disk too.  Changes wait in a queue, but reports and reads are concurrent.
+ * serves the registration's own token by itself, and others as far as access.c allows.  A client
+ * gets status 200 for a change only when that is on the agent's disk too.  Changes wait in a queue,
+ * but reports and reads are concurrent.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,13 +79,15 @@ may_serve_alone(const struct registry_request *request)
 	        head_count(head, "accept-language") == 0);
 }
 
-/* A member also gives 500, or 404 for maintenance, if it has lost what the request refers to. */
+/* A member also gives 500, or 404 for maintenance, if it has lost what the request refers to.
+ * It gives 409 until another agent with this one's name is silent. */
 static bool
 is_unanswered(const struct registry_request *request, const struct call_response *response)
 {
 	enum registry_action action = request->route->action;
 
-	return response->status == 500 || (response->status == 404 && action == ACTION_MAINTAIN) ||
+	return response->status == 500 || response->status == 409 ||
+	       (response->status == 404 && action == ACTION_MAINTAIN) ||
 	       (response->status == 503 && action < ACTION_HEALTH_BY_ID);
 }
 
@@ -94,6 +97,9 @@ end_request(struct registry_request *request)
 {
 	struct agent_request *http = request->http;
 
+	call_cancel(request->call);
+	call_cancel(request->duplicate);
+	wakeup_cancel(&request->duplicate_timer);
 	text_erase(request->credentials);
 	free(request);
 	return http;
@@ -123,10 +129,7 @@ serve_alone(struct registry_request *request)
 		end_request(request);
 		return true;
 	}
-	if (!reports_record_status(
-		    request,
-		    pending_find_own(registry, request->credentials, ENTRY_CHECK, request->id),
-		    false))
+	if (!reports_record_status(request, reports_find_check(request), false))
 		return false;
 	sync_before_updates(registry);
 	request->is_stored = true;
@@ -137,14 +140,70 @@ serve_alone(struct registry_request *request)
 	return true;
 }
 
-static void
-on_concurrent_response(void *context, const struct call_response *response)
+static unsigned
+permission_of(enum registry_action action)
 {
-	struct registry_request *request = context;
-	struct registry *registry = request->registry;
+	switch (action) {
+	case ACTION_REGISTER: return PERMISSION_REGISTER;
+	case ACTION_REPORT: return PERMISSION_REPORT;
+	default: return action > ACTION_REPORT && action != ACTION_SELF ? PERMISSION_READ : 0;
+	}
+}
 
+/* A refused web page or probe says nothing about its token. */
+static void
+note_permissions(const struct registry_request *request, const struct call_response *response)
+{
+	struct registry *registry = request->registry;
+	enum registry_action action = request->route->action;
+	const struct entry *check = entries_find(&registry->accepted, ENTRY_CHECK, request->id);
+
+	if (!may_serve_alone(request))
+		return;
+	access_note_refusal(registry, request->credentials, permission_of(action), response);
+	if (permission_of(action) == PERMISSION_READ)
+		access_note_read(request, response);
+	else if (action == ACTION_REPORT && response->status == 200 && check != NULL)
+		access_note(registry, request->credentials, PERMISSION_REPORT, check, true);
+}
+
+/* A member has accepted REQUEST.  One that hangs would apply the client's earlier reports when it
+ * resumes, unless their connections are closed.  It may have begun, so REQUEST is sent again. */
+static void
+end_earlier_reports(struct registry_request *request)
+{
+	struct registry *registry = request->registry;
+	struct entry *check = entries_find(&registry->accepted, ENTRY_CHECK, request->id);
+
+	for (struct registry_request *earlier = TAILQ_FIRST(&registry->requests.relayed), *next;
+	     earlier != request; earlier = next) {
+		next = TAILQ_NEXT(earlier, link);
+		if (earlier->route->action != ACTION_REPORT ||
+		    strcmp(earlier->id, request->id) != 0 ||
+		    !credentials_are_equal(earlier->credentials, request->credentials) ||
+		    !reports_record_status(earlier, check, false))
+			continue;
+		TAILQ_REMOVE(&registry->requests.relayed, earlier, link);
+		agent_request_respond(end_request(earlier), 200, "");
+		request->overlaps_update = true;
+	}
+}
+
+static void
+finish_concurrent(struct registry_request *request, const struct call_response *response)
+{
+	struct registry *registry = request->registry;
+	bool is_accepted = response->status == 200 && request->route->action == ACTION_REPORT;
+
+	if (is_accepted)
+		end_earlier_reports(request);
 	TAILQ_REMOVE(&registry->requests.relayed, request, link);
-	if (response->status == 200 && request->route->action == ACTION_REPORT) {
+	call_cancel(request->call);
+	call_cancel(request->duplicate);
+	request->call = request->duplicate = NULL;
+	request->may_duplicate = false;
+	note_permissions(request, response);
+	if (is_accepted) {
 		struct entry *check = entries_find(&registry->accepted, ENTRY_CHECK, request->id);
 		struct entry *own =
 			pending_find_own(registry, request->credentials, ENTRY_CHECK, request->id);
@@ -157,11 +216,64 @@ on_concurrent_response(void *context, const struct call_response *response)
 		agent_request_pass(end_request(request), response);
 }
 
+/* Of the two calls of a report, the first answer counts, or else the last failure. */
+static void
+on_duplicate_response(void *context, const struct call_response *response)
+{
+	struct registry_request *request = context;
+
+	request->duplicate = NULL;
+	if (response->status < 500 || request->call == NULL)
+		finish_concurrent(request, response);
+}
+
+/* A member that hangs would hold the report until its TTL has expired. */
+static void
+duplicate_report(void *context)
+{
+	struct registry_request *request = context;
+
+	if (request->may_duplicate)
+		request->duplicate = call_duplicate(request->call, on_duplicate_response, request);
+	request->may_duplicate = false;
+}
+
+static void
+on_concurrent_response(void *context, const struct call_response *response)
+{
+	struct registry_request *request = context;
+
+	if (response->status >= 500)
+		duplicate_report(request);
+	request->call = NULL;
+	if (response->status < 500 || request->duplicate == NULL)
+		finish_concurrent(request, response);
+}
+
+/* The duplicate of an earlier report could overwrite REQUEST. */
+static void
+supersede_reports(const struct registry_request *request)
+{
+	struct registry_request *earlier;
+
+	TAILQ_FOREACH(earlier, &request->registry->requests.relayed, link)
+	{
+		earlier->may_duplicate &= strcmp(earlier->id, request->id) != 0;
+	}
+}
+
 static void
 start_concurrent(struct registry *registry, struct registry_request *request)
 {
+	bool is_report = request->route->action == ACTION_REPORT;
+
+	if (is_report)
+		supersede_reports(request);
 	if (agent_contact(registry->agent) == CONTACT_NONE && serve_alone(request))
 		return;
+	request->may_duplicate = is_report;
+	if (is_report)
+		wakeup_by(&request->duplicate_timer, request->arrived_ms + REGISTRY_DUPLICATE_MS);
 	request->overlaps_update =
 		registry->reported != NULL && strcmp(registry->reported->id, request->id) == 0;
 	TAILQ_INSERT_TAIL(&registry->requests.relayed, request, link);
@@ -200,7 +312,10 @@ requests_intercept(void *context, struct agent_request *http)
 	                                     .route = route,
 	                                     .id = id,
 	                                     .credentials = agent_request_credentials(http),
-	                                     .arrived_ms = registry->agent->loop.now_ms};
+	                                     .arrived_ms = registry->agent->loop.now_ms,
+	                                     .duplicate_timer = {.agent = registry->agent,
+	                                                         .run = duplicate_report,
+	                                                         .context = request}};
 	if (route->action >= ACTION_REPORT)
 		start_concurrent(registry, request);
 	else if (registry->requests.count < WAITING_MAX)
@@ -218,9 +333,7 @@ requests_fail(struct registry_requests *list, const char *why)
 	for (struct registry_request *request = TAILQ_FIRST(list), *next; request != NULL;
 	     request = next) {
 		next = TAILQ_NEXT(request, link);
-		if (list == &request->registry->requests.relayed)
-			call_cancel(request->call);
-		else
+		if (list == &request->registry->requests.waiting)
 			request->registry->requests.count--;
 		agent_request_respond(end_request(request), 500, why);
 	}
@@ -307,6 +420,8 @@ apply(struct registry *registry, const struct registry_request *request)
 
 	switch (request->route->action) {
 	case ACTION_REGISTER:
+		entries_restart_critical(&registry->accepted, registry->subject,
+		                         registry->agent->loop.now_ms);
 		pending_supersede(registry, registry->subject);
 		updates_accept(registry, registry->subject);
 		break;
@@ -355,6 +470,7 @@ on_relayed(void *context, const struct call_response *response)
 	struct registry *registry = registry_end_call(context);
 	const struct registry_request *request = registry->requests.current;
 
+	note_permissions(request, response);
 	if (response->status == 200) {
 		apply(registry, request);
 		return;
@@ -418,6 +534,20 @@ needs_pending_service(const struct registry *registry, const struct registry_req
 	               NULL;
 }
 
+static void
+relay(struct registry *registry, const struct registry_request *request)
+{
+	char *definition = request->route->action == ACTION_REGISTER
+	                           ? entries_encode(registry->subject, NULL, request->arrived_ms)
+	                           : NULL;
+
+	registry->call = agent_request_relay(
+		request->http, NULL,
+		definition != NULL ? slice_of(definition) : buffer_slice(&request->http->body),
+		on_relayed, registry);
+	free(definition);
+}
+
 void
 requests_start(struct registry *registry)
 {
@@ -451,7 +581,5 @@ requests_start(struct registry *registry)
 	if (cannot_relay)
 		agent_request_respond(end_current(registry), 500, UNAVAILABLE_TEXT);
 	else
-		registry->call =
-			agent_request_relay(request->http, NULL, buffer_slice(&request->http->body),
-		                            on_relayed, registry);
+		relay(registry, request);
 }

@@ -11,13 +11,16 @@
 #ifndef SERVER_AGENT_REGISTRY_STATE_H
 #define SERVER_AGENT_REGISTRY_STATE_H
 
+#include "server/agent/forward/channel.h"
 #include "server/agent/forward/request.h"
 #include "server/agent/registry/entries.h"
+#include "server/agent/registry/permissions.h"
 #include "server/agent/registry/registry.h"
 
-#define REGISTRY_TEXT_SIZE 128
-#define REGISTRY_RETRY_MS  250
-#define REGISTRY_SYNC_MS   10000 /* also the longest pause between two attempts */
+#define REGISTRY_TEXT_SIZE    128
+#define REGISTRY_RETRY_MS     250
+#define REGISTRY_SYNC_MS      10000 /* also the longest pause between two attempts */
+#define REGISTRY_DUPLICATE_MS 500   /* then an unanswered report also goes to a second member */
 
 enum registry_phase {
 	REGISTRY_UNSYNCED, /* updates wait for the first sync */
@@ -58,7 +61,10 @@ struct registry_request {
 	const char *id; /* or "" */
 	char *credentials;
 	uint64_t arrived_ms;
-	struct call *call;    /* of a report or a read */
+	struct call *call;      /* of a report or a read */
+	struct call *duplicate; /* of a report, to a second member */
+	struct wakeup duplicate_timer;
+	bool may_duplicate;   /* it has not been duplicated, and the check has no newer report */
 	bool overlaps_update; /* of the same check, which a member may apply later */
 	bool follows_sync;    /* and the updates that are due after it */
 	bool is_stored;       /* it waits only for the disk */
@@ -78,6 +84,7 @@ struct registry {
 	struct entries accepted;
 	struct entries *pending; /* a list, with one table for each token */
 	struct entries host;     /* at most one entry, which only carries the node's maintenance */
+	struct permissions permissions;
 	/* At the last sync. */
 	char generation[REGISTRY_TEXT_SIZE], boot[REGISTRY_TEXT_SIZE];
 	char identity[AGENT_IDENTITY_SIZE]; /* "" if another agent can be running with it */
@@ -191,6 +198,13 @@ struct entry *pending_find(const struct registry *registry, const char *credenti
 /* Return the entry that has the status or the maintenance of the token's registration, or NULL. */
 struct entry *pending_find_own(const struct registry *registry, const char *credentials,
                                enum agent_definition_kind kind, const char *id);
+/* Like pending_find(), or else return another token's pending entry, if the members have accepted
+ * the same service from that token before. */
+struct entry *pending_find_shared(const struct registry *registry, const char *credentials,
+                                  enum agent_definition_kind kind, const char *id);
+/* Start or stop the pending probes.  They run if the members have accepted a registration from
+ * their token, which could therefore choose any target already. */
+void pending_review_probes(struct registry *registry);
 /* Take the table of the proposed SUBJECT, unless another token has one of its IDs or it is too
  * much.
  */
@@ -202,8 +216,26 @@ void pending_supersede(struct registry *registry, const struct entry *subject);
 /* Free empty tables, and the checks of services that are gone. */
 void pending_trim(struct registry *registry);
 
+/* ---- access.c ---- */
+
+/* ENTRY is a service to read or register, or a check to report to.  NULL stands for reading the
+ * node's checks, and for having registered anything. */
+bool access_allows(const struct registry *registry, const char *credentials,
+                   enum permission_kind kind, const struct entry *entry);
+void access_note(struct registry *registry, const char *credentials, enum permission_kind kind,
+                 const struct entry *entry, bool is_allowed);
+/* If RESPONSE refuses the token, forget its permissions of the KINDS, or all if it is unknown. */
+void access_note_refusal(struct registry *registry, const char *credentials, unsigned kinds,
+                         const struct call_response *response);
+/* Record which services RESPONSE shows to the token of REQUEST, and which it hides. */
+void access_note_read(const struct registry_request *request, const struct call_response *response);
+/* Return true if REQUEST asks only for the status of a name, and its token was shown that. */
+bool access_allows_summary(const struct registry_request *request);
+
 /* ---- reports.c ---- */
 
+/* Return the check to which the token of REQUEST may report while no member answers, or NULL. */
+struct entry *reports_find_check(const struct registry_request *request);
 /* Returns false if the report is invalid, or CHECK is NULL or has no TTL. */
 bool reports_record_status(struct registry_request *request, struct entry *check,
                            bool is_delivered);
@@ -216,8 +248,10 @@ void reports_note_drain(struct registry *registry, const char *id, const cJSON *
 
 /* ---- local_reads.c ---- */
 
-/* Respond, unless REQUEST asks for something that is unknown, or not its token's. */
+/* Respond, unless REQUEST asks for something that is unknown, or hidden from its token. */
 bool local_reads_respond(const struct registry_request *request);
+/* Return true if HTTP asks for the health of a service as one word. */
+bool local_reads_want_text(const struct agent_request *http);
 
 /* ---- requests.c ---- */
 

@@ -5,12 +5,19 @@
 
 #include "server/agent/registry/entries.h"
 #include "shared/base/check.h"
+#include "shared/base/text.h"
 
 bool
 entry_has_ttl(const struct entry *entry)
 {
 	return entry != NULL && entry->kind == ENTRY_CHECK &&
 	       entry_definition(entry)->kind == SYNOD_CHECK_TTL;
+}
+
+uint64_t
+entry_ttl_ms(const struct entry *check)
+{
+	return entry_definition(check)->ttl_ms + check->parsed.items[0]->extra_ttl_ms;
 }
 
 struct check_status
@@ -47,6 +54,26 @@ entry_note_status(struct entry *check, enum synod_health status, uint64_t now_ms
 }
 
 void
+entries_restart_critical(struct entries *table, const struct entry *entry, uint64_t now_ms)
+{
+	const struct entry *same = entries_find(table, entry->kind, entry->id);
+
+	ENTRIES_EACH (check, table)
+		if (check->critical_ms != DEADLINE_NEVER &&
+		    (check == same || entry_belongs_to(check, entry)))
+			check->critical_ms = now_ms;
+}
+
+void
+entry_set_reporter(struct entry *check, bool is_foreign, const char *credentials)
+{
+	text_erase(check->report.credentials);
+	check->report.is_foreign = is_foreign;
+	check->report.credentials =
+		is_foreign && credentials != NULL ? check_strdup(credentials) : NULL;
+}
+
+void
 entry_report(struct entry *check, enum synod_health status, const char *output, uint64_t now_ms)
 {
 	char *copy = strndup(output, CHECK_OUTPUT_MAX);
@@ -55,8 +82,7 @@ entry_report(struct entry *check, enum synod_health status, const char *output, 
 	free(check->report.output);
 	check->report.output = copy;
 	check->report.status = status;
-	check->report.expires_ms =
-		now_ms + entry_definition(check)->ttl_ms + check->parsed.items[0]->extra_ttl_ms;
+	check->report.expires_ms = now_ms + entry_ttl_ms(check);
 	entry_note_status(check, status, now_ms);
 }
 

@@ -1,16 +1,18 @@
 /*
  * Keeps the registry in the file registrations.json of the data directory:
  *
- *   {"format": 1, "generation": "...", "boot": "...", "identity": "...", "directory": "2049:17",
- *    "networks": "any", "datacenter": "dc1", "drains": {"web": "..."},
+ *   {"format": 1, "generation2": "...", "boot": "...", "identity": "...", "directory": "2049:17",
+ *    "networks": "any", "datacenter": "dc1", "drains": {"web": "..."}, "permissions": ["..."],
  *    "entries": [ENTRY...], "pending": [ENTRY...], "host": [ENTRY]}
  *
  *   ENTRY: {"kind": "check", "body": "{...}", "credentials": "...", "origin": "...", "lost": false,
  *           "replaces": true, "maintenance": "...", "report": {"status": "passing", "output": "",
- *           "expires_ms": 1700000000000, "certain": true, "undelivered": true}}
+ *           "expires_ms": 1700000000000, "certain": true, "undelivered": true,
+ *           "reporter": "..."}}
  *
- * Release 0.6.0 reads the same format.  It ignores what it does not know, and for lack of its
- * "synced_ms" registers all of "entries" again.
+ * Earlier releases read the same format, and ignore what they do not know.  They give the members
+ * other definitions (see entries_encode()), so the generation has another name than theirs: after
+ * an upgrade or a rollback it is missing, and the agent registers all of "entries" again.
  *
  * A thread writes a new file and renames it, so a slow disk delays no heartbeat, report or
  * forwarded request.
@@ -65,6 +67,7 @@ load_report(struct entry *check, const cJSON *json, uint64_t now_ms, struct defi
 {
 	uint64_t expires_ms = consul_stored_number(definition_field(json, "expiresms"));
 	uint64_t left_ms = expires_ms - MIN(expires_ms, clock_wall_ms(clock_real()));
+	const cJSON *reporter = definition_field(json, "reporter");
 	enum synod_health status;
 
 	if (!entry_has_ttl(check) ||
@@ -72,8 +75,10 @@ load_report(struct entry *check, const cJSON *json, uint64_t now_ms, struct defi
 		return;
 	entry_report(check, status, definition_string(json, "output", error), now_ms);
 	check->report.expires_ms = MIN(check->report.expires_ms, now_ms + left_ms);
-	check->report.is_certain = definition_bool(json, "certain", error);
-	check->report.is_undelivered = definition_bool(json, "undelivered", error);
+	entry_set_reporter(check, reporter != NULL, cJSON_GetStringValue(reporter));
+	check->report.is_certain = reporter != NULL || definition_bool(json, "certain", error);
+	check->report.is_undelivered =
+		reporter != NULL || definition_bool(json, "undelivered", error);
 }
 
 /* Without a TABLE, the entry is pending. */
@@ -132,7 +137,7 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 	if (definition_integer(json, "format", error) != FORMAT)
 		definition_fail(error, 500, "the file is damaged, or from a later release");
 	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s",
-	         definition_string(json, "generation", error));
+	         definition_string(json, "generation2", error));
 	snprintf(registry->boot, REGISTRY_TEXT_SIZE, "%s", definition_string(json, "boot", error));
 	snprintf(members->datacenter, sizeof members->datacenter, "%s",
 	         definition_string(json, "datacenter", error));
@@ -148,6 +153,7 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 	{
 		reports_note_drain(registry, item->string, item);
 	}
+	permissions_decode(&registry->permissions, definition_array(json, "permissions", error));
 	load_table(registry, &registry->accepted, json, "entries", error);
 	load_table(registry, &registry->host, json, "host", error);
 	load_table(registry, NULL, json, "pending", error);
@@ -202,6 +208,15 @@ encode_report(const struct registry *registry, const struct ttl_report *report, 
 		cJSON_AddNumberToObject(
 			json, "expires_ms",
 			(double)(clock_wall_ms(clock_real()) + report->expires_ms - now_ms));
+	/* Without the last two fields, an earlier release does not deliver it with the wrong token.
+	 * The reporter is true if it is anonymous. */
+	if (report->is_foreign) {
+		cJSON_AddItemToObject(json, "reporter",
+		                      report->credentials != NULL
+		                              ? cJSON_CreateStringReference(report->credentials)
+		                              : cJSON_CreateTrue());
+		return;
+	}
 	cJSON_AddBoolToObject(json, "certain", report->is_certain && is_last);
 	cJSON_AddBoolToObject(json, "undelivered", report->is_undelivered);
 }
@@ -238,7 +253,7 @@ encode(const struct registry *registry)
 	char *text, directory[REGISTRY_TEXT_SIZE];
 
 	cJSON_AddNumberToObject(json, "format", FORMAT);
-	cJSON_AddStringToObject(json, "generation", registry->generation);
+	cJSON_AddStringToObject(json, "generation2", registry->generation);
 	cJSON_AddStringToObject(json, "boot", registry->boot);
 	cJSON_AddStringToObject(json, "identity", registry->identity);
 	cJSON_AddStringToObject(json, "directory", name_directory(registry, directory));
@@ -246,6 +261,7 @@ encode(const struct registry *registry)
 	if (registry->networks != NULL)
 		cJSON_AddStringToObject(json, "networks", registry->networks);
 	cJSON_AddItemReferenceToObject(json, "drains", registry->drains);
+	cJSON_AddItemToObject(json, "permissions", permissions_encode(&registry->permissions));
 	encode_table(registry, &registry->accepted, cJSON_AddArrayToObject(json, "entries"));
 	encode_table(registry, &registry->host, cJSON_AddArrayToObject(json, "host"));
 	pending = cJSON_AddArrayToObject(json, "pending");
@@ -333,4 +349,5 @@ store_schedule(struct registry *registry)
 {
 	registry->store.due_ms =
 		MIN(registry->store.due_ms, registry->agent->loop.now_ms + DELAY_MS);
+	registry->review_ms = MIN(registry->review_ms, registry->store.due_ms);
 }

@@ -151,6 +151,7 @@ start_monitors(struct registry *registry, bool is_listed)
 		if (is_listed && registry->phase == REGISTRY_UNSYNCED && !has_rebooted(registry))
 			monitor_resume(&entry->monitor, entry->listed.status);
 	}
+	pending_review_probes(registry);
 }
 
 /* The members are back, so nothing waits for its next attempt. */
@@ -158,7 +159,8 @@ static void
 retry_now(struct registry *registry, const struct entries *table)
 {
 	ENTRIES_EACH (entry, table)
-		if (entry->failures > 0 && (entry->refusal == 0 || entry->refusal == 500))
+		if (entry->failures > 0 &&
+		    (entry->refusal == 0 || entry->refusal == 409 || entry->refusal == 500))
 			updates_schedule(registry, entry);
 }
 
@@ -347,6 +349,8 @@ sync_start(struct registry *registry)
 	cJSON *json;
 	char *body;
 
+	if (registry->agent->review_address != NULL)
+		registry->agent->review_address();
 	/* An attempt could take long, and the clients' requests would wait for it. */
 	if (agent_contact(registry->agent) != CONTACT_READY) {
 		retry_later(registry);

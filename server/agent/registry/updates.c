@@ -4,13 +4,13 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "server/agent/forward/channel.h"
 #include "server/agent/registry/state.h"
 #include "server/base/log.h"
 #include "shared/base/json_writer.h"
 
 #define RETRY_DOUBLINGS 6
 #define LOG_PERIOD      30 /* failures: five minutes */
+#define NO_TTL_TEXT     "does not have associated TTL"
 #define REPORT_PATH     "/v1/agent/check/update/"
 
 void
@@ -121,6 +121,9 @@ accept_one(struct registry *registry, struct entry *entry, bool restarts_ttl)
 	entry->state = ENTRY_REGISTERED;
 	entry->failures = entry->refusal = 0;
 	entry->replaces_checks = false;
+	access_note(registry, entry->credentials, PERMISSION_REGISTER, NULL, true);
+	if (entry->kind == ENTRY_SERVICE)
+		access_note(registry, entry->credentials, PERMISSION_REGISTER, entry, true);
 	if (entry->kind == ENTRY_CHECK)
 		monitor_start(&entry->monitor, &registry->monitors, entry->parsed.items[0]);
 	if (restarts_ttl && entry_has_ttl(entry))
@@ -181,6 +184,7 @@ on_registered(void *context, const struct call_response *response)
 	struct registry *registry = registry_end_call(context);
 	struct entry *entry = registry->subject;
 
+	access_note_refusal(registry, entry->credentials, PERMISSION_REGISTER, response);
 	if (response->status == 200)
 		updates_accept(registry, entry);
 	else if (is_pending(registry, entry) && is_final(response))
@@ -233,6 +237,7 @@ on_maintained(void *context, const struct call_response *response)
 	struct registry *registry = registry_end_call(context);
 	struct entry *entry = registry->subject;
 
+	access_note_refusal(registry, entry->credentials, 0, response);
 	/* The service has just been removed, and will return. */
 	if (response->status == 404)
 		sync_soon(registry);
@@ -268,13 +273,51 @@ start_maintenance(struct registry *registry, const struct entry *entry)
 
 /* ---- reports ---- */
 
+static const char *
+reporter_of(const struct entry *check)
+{
+	return check->report.is_foreign ? check->report.credentials : check->credentials;
+}
+
+/* A member does not tell a check that the token may not read from one that is missing.  After the
+ * first attempt, a sync has ruled out the latter. */
+static bool
+refuses_reporter(const struct entry *check, const struct call_response *response)
+{
+	return is_final(response) ||
+	       (check->refusal == 500 &&
+	        strstr((const char *)response->body.bytes, NO_TTL_TEXT) != NULL);
+}
+
+/* The members' status counts until the next report. */
+static void
+drop_report(struct registry *registry, struct entry *check, const char *reason)
+{
+	log_dropped("report", check->id, reason);
+	access_note(registry, reporter_of(check), PERMISSION_REPORT, check, false);
+	entry_set_reporter(check, false, NULL);
+	check->report.expires_ms = 0;
+	check->report.is_certain = check->report.is_undelivered = false;
+	check->failures = check->refusal = 0;
+	registry->sync.due_ms = registry->store.due_ms = 0;
+}
+
 static void
 on_reported(void *context, const struct call_response *response)
 {
 	struct registry *registry = registry_end_call(context);
 	struct entry *entry = registry->subject;
 	struct ttl_report *report = &entry->report;
+	bool is_latest = entry->due_ms == DEADLINE_NEVER;
 
+	if (is_latest)
+		access_note_refusal(registry, reporter_of(entry),
+		                    report->is_foreign ? PERMISSION_REPORT : PERMISSION_REGISTER,
+		                    response);
+	if (is_latest && report->is_foreign && refuses_reporter(entry, response)) {
+		drop_report(registry, entry, (const char *)response->body.bytes);
+		return;
+	}
 	if (response->status != 200) {
 		/* A sync needs no token to store a failure, and finds a missing check. */
 		if (response->outcome == CALL_ANSWERED && entry->failures == 0)
@@ -283,9 +326,10 @@ on_reported(void *context, const struct call_response *response)
 		return;
 	}
 	entry->failures = entry->refusal = 0;
-	if (!entry_has_ttl(entry) || entry->due_ms != DEADLINE_NEVER)
+	if (!entry_has_ttl(entry) || !is_latest)
 		return;
 	report->is_undelivered = false;
+	entry_set_reporter(entry, false, NULL);
 	registry->store.due_ms = 0;
 	/* The members have restarted the whole TTL, but the report ends earlier. */
 	if (registry->reported_status != SYNOD_CRITICAL)
@@ -308,7 +352,7 @@ start_report(struct registry *registry, struct entry *entry, const struct check_
 	registry->reported = entry;
 	registry->reported_status = current->status;
 	/* With the key, the members expect the result of a probe or a script. */
-	registry_call(registry, (const char *)target.bytes, entry->credentials,
+	registry_call(registry, (const char *)target.bytes, reporter_of(entry),
 	              !entry_has_ttl(entry), json_slice(&body), on_reported);
 	json_fini(&body);
 	buffer_fini(&target);

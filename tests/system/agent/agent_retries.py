@@ -127,13 +127,15 @@ def clients_cannot_supply_or_gain_an_identity() -> None:
     assert received("/readyz")[0].headers["X-Synod-Agent-Key"] == key
 
 
-def only_reads_are_repeated() -> None:
+def only_reads_and_reports_are_repeated() -> None:
     for method, target, status, count in (
             ("PUT", "/1/lose", 500, 1), ("DELETE", "/2/lose", 500, 1), ("GET", "/3/lose", 500, 4),
             ("PUT", "/4/busy", 503, 1), ("GET", "/5/busy", 503, 4), ("GET", "/6/cut", 500, 4),
-            ("GET", "/v1/agent/%63heck/pass/lose", 500, 1), ("GET", "/v1/agent/service/deregister/lose", 500, 1)):
+            ("GET", "/v1/agent/%63heck/pass/lose", 500, 2), ("PUT", "/v1/agent/check/pass/busy", 503, 2),
+            ("GET", "/v1/agent/service/deregister/lose", 500, 1)):
         members_in_use(AGENT)  # leaves connections to reuse
         assert (AGENT.request(method, target)[0], len(received(target))) == (status, count), target
+    assert len({request.member for request in received("/v1/agent/check/pass/busy")}) == 2
     response = exchange(b"GET /cut-late HTTP/1.1\r\nHost: a\r\n\r\n" * 2)
     assert response.endswith(b"200001\r\n\r\n" + bytes(200_000)) and len(received("/cut-late")) == 1
 
@@ -252,7 +254,7 @@ with open(TOKEN_FILE, "w") as file:
     file.write("own-secret")
 with Host(11) as HOST, Agent(HOST, "web1", [A.address, B.address], "--token-file", TOKEN_FILE) as AGENT:
     wait_until(lambda: members_in_use(AGENT) == {A, B}, "the members take turns")
-    for step in (clients_cannot_supply_or_gain_an_identity, only_reads_are_repeated, waits_are_limited,
+    for step in (clients_cannot_supply_or_gain_an_identity, only_reads_and_reports_are_repeated, waits_are_limited,
                  requests_are_normalized_or_refused, slow_clients_delay_only_themselves,
                  a_disconnect_ends_a_blocking_query, dns_queries_move_to_a_member_that_answers,
                  without_a_quorum_lock_monitors_fail_and_stale_reads_work, near_and_advertised_members_are_preferred,

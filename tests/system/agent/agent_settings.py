@@ -41,7 +41,8 @@ def new_agent(*options: str, **settings: Any) -> Iterator[Agent]:
             run_ip(f"address add 192.168.0.{number}/24 dev lan1", f"address add 10.50.0.{number}/16 dev lan1")
         agent = Agent(host, f"host{number}.example.com", sys.argv[1:], "--config-dir", str(files), *options,
                       token=TOKEN)
-        write(agent, "consul", acl={"tokens": {"default": TOKEN}}, **settings)
+        write(agent, "consul", acl={"tokens": {"agent": TOKEN, "config_file_service_registration": TOKEN}},
+              **settings)
         yield agent
         agent.stop()
 
@@ -97,6 +98,26 @@ def the_node_gets_the_address_of_the_files() -> None:
         assert "advertise_addr is not in effect: it has changed" in status(agent)
 
 
+def the_node_moves_to_an_address_that_appears_later() -> None:
+    def addresses() -> list[str]:
+        return [entry["Node"]["Address"] for entry in agent.ok("GET", "/v1/health/service/late?passing")]
+    with new_agent(bind_addr="10.60.0.1", advertise_addr='{{ GetInterfaceIP "vpn0" }}', service={"name": "late"},
+                   check={"name": "late", "args": ["true"], "interval": "1h"}) as agent:
+        agent.start()
+        wait_until(lambda: addresses() == [agent.host.address], addresses)
+        with agent.host.entered():
+            run_ip("address add 10.60.0.1/24 dev lan1")
+        wait_until(lambda: addresses() == ["10.60.0.1"], addresses)
+        assert "advertise_addr is not" in status(agent) and "bind_addr" not in status(agent), status(agent)
+        with agent.host.entered():
+            run_ip("link add vpn0 up type bridge", "address add 10.61.0.1/24 dev vpn0")
+        agent.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: addresses() == ["10.61.0.1"], addresses)
+        assert status(agent) == "ok\n", status(agent)
+        agent.ok("PUT", "/v1/agent/leave")
+        agent.process.wait(60)
+
+
 def files_choose_ports_but_only_on_loopback() -> None:
     with new_agent(client_addr="0.0.0.0", addresses={"dns": "0.0.0.0"}, ports={"dns": 53, "serf_lan": 1}) as agent:
         agent.start()
@@ -125,6 +146,17 @@ def only_settings_that_change_answers_are_mentioned() -> None:
         reload(agent)
         for name in "datacenter domain ports.https ports.http dns_config.only_passing recursors watches".split():
             assert f"{name} is not in effect" in status(agent), (name, status(agent))
+        write(agent, "later", acl={"tokens": {"default": TOKEN}}, acl_token=TOKEN, dns_config={"use_cache": True},
+              http_config={"block_endpoints": ["/v1/kv"], "allow_write_http_from": ["10.7.0.0/24"]},
+              service={"name": "redis", "enable_tag_override": True})
+        reload(agent)
+        for name in ("later.json:1: acl.tokens.default", "acl_token", "dns_config.use_cache", "enable_tag_override",
+                     "http_config.block_endpoints", "http_config.allow_write_http_from"):
+            assert f"{name} is not in effect" in status(agent), (name, status(agent))
+        assert TOKEN not in status(agent) + agent.log.read_text()
+        write(agent, "later", acl={"tokens": {"default": ""}}, http_config={"block_endpoints": []})
+        reload(agent)
+        assert status(agent) == "ok\n", status(agent)
 
 
 def a_bad_file_is_named_but_not_quoted() -> None:
@@ -292,7 +324,8 @@ def checks_can_move_within_the_host() -> None:
         assert b"link-local" in agent.request("PUT", "/v1/agent/reload")[1]
 
 
-for test in (the_node_gets_the_address_of_the_files, files_choose_ports_but_only_on_loopback,
+for test in (the_node_gets_the_address_of_the_files, the_node_moves_to_an_address_that_appears_later,
+             files_choose_ports_but_only_on_loopback,
              only_settings_that_change_answers_are_mentioned, a_bad_file_is_named_but_not_quoted,
              the_agent_answers_to_its_own_name, only_passing_applies_to_this_agent_alone,
              only_a_shutdown_takes_instances_out, other_names_go_to_the_recursors, checks_can_move_within_the_host):

@@ -20,9 +20,10 @@ export SYNOD_ENDPOINTS=$ENDPOINTS
 setup_synod -q user add agents <<<passphrase
 ensemble_user agents all /services
 setup_synod -q role preset dns
+token=$(setup_synod user token agents)
 mkdir "$out/files"
 cat >"$out/files/consul.hcl" <<END
-acl { tokens { default = "$(setup_synod user token agents)" } }
+acl { tokens { agent = "$token" config_file_service_registration = "$token" } }
 dns_config { only_passing = true }
 leave_on_terminate = true
 recursors = ["127.0.0.1:$(free_port)"]

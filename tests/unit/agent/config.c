@@ -188,7 +188,8 @@ the_files_of_a_directory_are_merged(void **state)
 	assert_json(config.node_meta, "{'a':'1','c':'2'}");
 	assert_json(config.others, "{'server':{'Origin':'./b.JSON:1','Value':false},"
 	                           "'watches':{'Origin':'./c.hcl:1','Value':['']},"
-	                           "'acl.enabled':{'Origin':'./c.hcl:2','Value':true}}");
+	                           "'acl.enabled':{'Origin':'./c.hcl:2','Value':true},"
+	                           "'acl.tokens.default':{'Origin':'./c.hcl:2','Value':true}}");
 	agent_config_fini(&config);
 
 	assert_int_equal(truncate("target", 8 << 20), 0);

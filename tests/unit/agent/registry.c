@@ -14,6 +14,10 @@
 #define DEREGISTER        "/v1/agent/service/deregister/web"
 #define MAINTAIN          "/v1/agent/service/maintenance/web"
 #define HEALTH            "/v1/agent/health/service/id/web"
+#define BY_NAME           "/v1/agent/health/service/name/web"
+#define SERVICES          "/v1/agent/services"
+#define CHECKS            "/v1/agent/checks"
+#define ONE_MINUTE        ",'DeregisterCriticalServiceAfter':'1m'"
 
 static void
 assert_has(const char *text, const char *part)
@@ -59,6 +63,18 @@ relay(const char *token, const char *path, const char *body, unsigned status)
 	ask(token, path, body);
 	end_call(&beside, status, "");
 	return client.status;
+}
+
+/* A member responds to the read PATH. */
+static void
+show(const char *token, const char *path, unsigned status, const char *body)
+{
+	char text[TEXT_SIZE];
+
+	snprintf(text, sizeof text, "%s", body);
+	contact = CONTACT_READY;
+	ask(token, path, NULL);
+	end_call(&beside, status, replace(text, '\'', '"'));
 }
 
 /* Send a request during an outage, and return its status. */
@@ -625,6 +641,269 @@ the_queue_and_the_table_have_limits(void **state)
 	}
 }
 
+static void
+the_members_get_a_margin_and_no_period(void **state)
+{
+	(void)state;
+	ask("ann", REGISTER, TTL_WITH(",'deregister_critical_service_after':'1m'"));
+	assert_has(sent.body, "'TTL':'32000ms'");
+	assert_null(strstr(sent.body, "1m"));
+	respond(REGISTER, 200, "");
+	restart("{}");
+	list(HAS_NOTHING);
+	assert_has(sent.body, "'TTL':'32000ms'");
+	assert_null(strstr(sent.body, "1m"));
+	respond(AGAIN, 200, "");
+	ask("ann", "/v1/agent/check/register", "{'Name':'long','ttl':'240h'}");
+	assert_has(sent.body, "'TTL':'864002000ms'");
+}
+
+static void
+an_unanswered_report_goes_to_a_second_member(void **state)
+{
+	(void)state;
+	add(TTL);
+	ask("bob", PASS, "");
+	advance(REGISTRY_DUPLICATE_MS - 1);
+	assert_null(duplicate.done);
+	advance(1);
+	assert_string_equal(duplicate.credentials, "bob");
+	end_call(&duplicate, 200, "");
+	assert_int_equal(client.status, 200);
+	assert_null(beside.done);
+	ask("ann", PASS, "");
+	end_call(&beside, LOST, "");
+	assert_int_equal(client.status, 0);
+	end_call(&duplicate, 403, "");
+	assert_int_equal(client.status, 403);
+	ask("bob", PASS, "");
+	advance(REGISTRY_DUPLICATE_MS);
+	end_call(&duplicate, LOST, "");
+	advance(REGISTRY_DUPLICATE_MS);
+	assert_null(duplicate.done);
+	end_call(&beside, 200, "");
+	assert_int_equal(client.status, 200);
+	ask("ann", MAINTAIN "?enable=true", "");
+	ask("ann", HEALTH, NULL);
+	advance(REGISTRY_DUPLICATE_MS);
+	assert_null(duplicate.done);
+}
+
+static void
+a_newer_report_ends_one_that_waits(void **state)
+{
+	(void)state;
+	add(TTL);
+	client.responses = 0;
+	ask("ann", FAIL, "");
+	advance(REGISTRY_DUPLICATE_MS - 1);
+	ask("ann", PASS, "");
+	advance(1);
+	assert_null(duplicate.done);
+	end_call(&later, 200, "");
+	assert_null(beside.done);
+	assert_int_equal(client.responses, 2);
+	assert_has(sent.body, "'passing'");
+}
+
+static void
+a_registration_restarts_the_period_and_a_reload_does_not(void **state)
+{
+	static const char check_with_period[] =
+		"{'Name':'c','ServiceID':'web','TTL':'1s'" ONE_MINUTE "}";
+
+	(void)state;
+	add("{'Name':'web'}");
+	ask("ann", "/v1/agent/check/register", check_with_period);
+	respond(client.path, 200, "");
+	advance(50000);
+	list(HAS_WEB("critical"));
+	add("{'Name':'web'}");
+	advance(50000);
+	list(HAS_WEB("critical"));
+	assert_non_null(check());
+	assert_int_equal(ask_alone("ann", "/v1/agent/check/register", check_with_period), 200);
+	advance(59000);
+	reconnect(HAS_WEB("critical"));
+	respond(client.path, 200, "");
+	list(HAS_WEB("critical"));
+	assert_null(check());
+
+	struct agent_config config;
+	char file[] = "{'service':" TTL_WITH(ONE_MINUTE) "}";
+
+	assert_true(agent_config_parse("a.json", slice_of(replace(file, '\'', '"')), &config, why));
+	list(HAS_NOTHING);
+	for (int i = 0; i < 2; i++) {
+		assert_true(files_apply(registry, &config, why));
+		turn();
+		list(i == 0 ? HAS_NOTHING : HAS_WEB("critical"));
+		respond(REGISTER, 200, "");
+		advance(30000);
+		list(HAS_WEB("critical"));
+	}
+	agent_config_fini(&config);
+	assert_null(check());
+}
+
+static void
+changes_are_stored_while_the_name_is_in_conflict(void **state)
+{
+	static const char *const changes[][2] = {{REGISTER, "{'Name':'old'}"},
+	                                         {"/v1/agent/service/deregister/old", ""},
+	                                         {REGISTER, TTL},
+	                                         {PASS, ""},
+	                                         {MAINTAIN "?enable=true", ""}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
+		ask("ann", changes[i][0], changes[i][1]);
+		end_call(beside.done != NULL ? &beside : &sent, 409, "in use");
+		assert_int_equal(client.status, 200);
+	}
+	assert_int_equal(relay("bob", PASS, "", 409), 409);
+	advance(1000);
+	respond(SYNC, 409, "in use");
+	list(HAS_NOTHING);
+	assert_has(sent.body, "'Status':'passing'");
+	respond(REGISTER, 200, "");
+	respond(REPORT, 200, "");
+	respond(MAINTAIN "?enable=true&reason=", 200, "");
+	assert_null(registry->pending);
+}
+
+static void
+a_token_reads_what_a_member_has_shown_it(void **state)
+{
+	static const struct {
+		const char *path, *shown;
+		unsigned status; /* of the response that hides the service */
+		const char *hidden;
+	} reads[] = {
+		{SERVICES, "{'web':{'ID':'web','Service':'web'}}", 200, "{}"},
+		{CHECKS, "{'c':{'ServiceID':'web','ServiceName':'web'}}", 200, "{}"},
+		{BY_NAME, "[{'Service':{'ID':'web','Service':'web'}}]", 404, "[]"},
+		{HEALTH "?format=text", "passing", 404, "not found"},
+		{HEALTH, "{}", 403, "Permission denied"},
+	};
+
+	(void)state;
+	add_passing(WEB);
+	add("{'Name':'secret'}");
+	for (size_t i = 0; i < sizeof reads / sizeof reads[0]; i++) {
+		show("bob", reads[i].path, 200, reads[i].shown);
+		show("bob", SERVICES "?filter=Port==1", 200, "{}");
+		assert_int_equal(ask_alone("bob", BY_NAME, NULL), 200);
+		assert_has(why, "'CheckID':'c'");
+		assert_int_equal(ask_alone("bob", SERVICES, NULL), 200);
+		assert_null(strstr(why, "secret"));
+		assert_int_equal(ask_alone("eve", BY_NAME, NULL), 500);
+		assert_int_equal(ask_alone("bob", DEREGISTER, ""), 500);
+		show("bob", reads[i].path, reads[i].status, reads[i].hidden);
+		assert_int_equal(ask_alone("bob", BY_NAME, NULL), 500);
+	}
+	show("bob", HEALTH, 429, ""); /* a busy member */
+	assert_int_equal(ask_alone("bob", HEALTH, NULL), 500);
+	show("bob", HEALTH, 429, "{}");
+	contact = CONTACT_READY;
+	assert_int_equal(relay("bob", PASS, "", 403), 403);
+	assert_int_equal(ask_alone("bob", HEALTH, NULL), 200);
+	assert_int_equal(ask_alone("ann", DEREGISTER, ""), 200);
+	assert_int_equal(ask_alone("ann", REGISTER, "{'Name':'other','ID':'web'}"), 200);
+	assert_int_equal(ask_alone("bob", HEALTH, NULL), 500);
+}
+
+static void
+a_balancer_follows_a_task_that_restarts_during_an_outage(void **state)
+{
+	(void)state;
+	add_passing(WEB);
+	show(NULL, BY_NAME "?format=text", 503, "critical");
+	assert_int_equal(ask_alone(NULL, BY_NAME, NULL), 500);
+	assert_int_equal(ask_alone("ann", DEREGISTER, ""), 200);
+	assert_int_equal(ask_alone("eve", REGISTER, "{'Name':'web'}"), 200);
+	assert_int_equal(ask_alone(NULL, BY_NAME "?format=text", NULL), 500);
+	assert_int_equal(ask_alone("ann", REGISTER, WEB), 200);
+	crash();
+	assert_int_equal(ask_alone(NULL, BY_NAME "?format=text", NULL), 503);
+	struct monitor *monitor = &pending_find(registry, "ann", ENTRY_CHECK, "c")->monitor;
+
+	assert_non_null(monitor->all);
+	monitor_on_result(monitor, PROBE_PASSING, "");
+	assert_int_equal(ask_alone(NULL, BY_NAME "?format=text", NULL), 200);
+	reconnect(HAS_NOTHING);
+	respond(REGISTER, 403, "");
+	assert_has(sent.body, "'Status':'passing'");
+	respond(REGISTER, 200, "");
+	assert_true(monitor_is_current(&check()->monitor));
+}
+
+static void
+a_refusal_ends_the_pending_probes_of_a_token(void **state)
+{
+	(void)state;
+	add("{'Name':'first'}");
+	assert_int_equal(ask_alone("ann", REGISTER, WEB), 200);
+	struct monitor *monitor = &pending_find(registry, "ann", ENTRY_CHECK, "c")->monitor;
+
+	show("ann", SERVICES, 403, "Permission denied");
+	assert_non_null(monitor->all);
+	show("ann", SERVICES, 403, "ACL not found");
+	assert_null(monitor->all);
+}
+
+static void
+a_second_token_delivers_its_own_report(void **state)
+{
+	(void)state;
+	add(TTL);
+	relay("bob", FAIL, "", 200);
+	assert_int_equal(ask_alone("bob", PASS, ""), 200);
+	crash();
+	reconnect(HAS_NOTHING);
+	assert_has(sent.body, "'Status':'critical'");
+	respond(AGAIN, 200, "");
+	assert_string_equal(sent.credentials, "bob");
+	assert_has(sent.body, "'passing'");
+	respond(REPORT, 200, "");
+	for (int is_hidden = 0; is_hidden < 2; is_hidden++) {
+		relay("bob", FAIL, "", 200);
+		assert_int_equal(ask_alone("bob", PASS, ""), 200);
+		reconnect(HAS_WEB("critical"));
+		if (is_hidden) {
+			respond(REPORT, 500, "CheckID c does not have associated TTL");
+			list(HAS_WEB("critical"));
+		}
+		respond(REPORT, is_hidden ? 500 : 403, "CheckID c does not have associated TTL");
+		list(HAS_WEB("critical"));
+		assert_null(sent.done);
+		assert_int_equal(ask_alone("bob", PASS, ""), 500);
+		assert_int_equal(ask_alone("ann", HEALTH, NULL), 503);
+		contact = CONTACT_READY;
+	}
+}
+
+static void
+the_permission_that_was_confirmed_longest_ago_is_dropped(void **state)
+{
+	const struct permission used = {"ann", PERMISSION_READ, "web", "used"};
+	const struct permission idle = {"ann", PERMISSION_READ, "web", "idle"};
+	struct permissions *table = &registry->permissions;
+
+	(void)state;
+	permissions_set(table, used, true);
+	permissions_set(table, idle, true);
+	permissions_set(table, used, true);
+	for (int i = 1; i < PERMISSIONS_MAX; i++) {
+		snprintf(why, sizeof why, "%d", i);
+		permissions_set(table, (struct permission){why, PERMISSION_READ, "web", "used"},
+		                true);
+	}
+	assert_int_equal(table->by_key.count, PERMISSIONS_MAX);
+	assert_true(permissions_have(table, used));
+	assert_false(permissions_have(table, idle));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
@@ -660,6 +939,16 @@ main(void)
 		TEST(files_must_not_share_a_check_id),
 		TEST(disk_errors_are_not_hidden),
 		TEST(the_queue_and_the_table_have_limits),
+		TEST(the_members_get_a_margin_and_no_period),
+		TEST(an_unanswered_report_goes_to_a_second_member),
+		TEST(a_newer_report_ends_one_that_waits),
+		TEST(a_registration_restarts_the_period_and_a_reload_does_not),
+		TEST(changes_are_stored_while_the_name_is_in_conflict),
+		TEST(a_token_reads_what_a_member_has_shown_it),
+		TEST(a_balancer_follows_a_task_that_restarts_during_an_outage),
+		TEST(a_refusal_ends_the_pending_probes_of_a_token),
+		TEST(a_second_token_delivers_its_own_report),
+		TEST(the_permission_that_was_confirmed_longest_ago_is_dropped),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@ from rig import OPERATOR, Agent, add_user, ask_members, checks, expect, run, ser
 from waiting import wait_until
 
 ANN, BOB = add_user("ann", "/services"), add_user("bob", "/services/other")
+BALANCER = add_user("balancer", "/services/api")
 API = {"Name": "api", "Port": 81, "Tags": ["a"], "Meta": {"k": "v"}, "Weights": {"Passing": 3, "Warning": 2},
        "Check": {"CheckID": "api", "TTL": "1h", "Notes": "note"}}
 READS = "services", "checks", "health/service/id/api", "health/service/name/api", "services?filter=Port==81"
@@ -64,15 +65,12 @@ def a_start_after_a_shutdown_restores_the_statuses(agent: Agent) -> None:
 
 def local_reads_equal_those_of_the_members(agent: Agent) -> None:
     def read_all() -> list[Any]:
-        found = [agent.get(path, ANN) for path in READS]
-        found[0].pop("web", None)  # another token's
-        found[1].pop("web", None)
-        return [*found, describe_self(agent)]
+        return [*(agent.get(path, token) for token in (ANN, BALANCER) for path in READS), describe_self(agent)]
 
     before = read_all()
     shell("member_kill a")
     assert read_all() == before, f"{read_all()}\n{before}"
-    assert set(agent.get("services", ANN)) == {"api"}
+    assert set(agent.get("services", ANN)) == {"api", "web"} and set(agent.get("services", BALANCER)) == {"api"}
     for path in READS:
         assert agent.ask("GET", "/v1/agent/" + path, token=BOB)[0] == 500
 
@@ -99,6 +97,37 @@ def changes_during_an_outage_arrive(agent: Agent) -> None:
     assert 'dropping the stored registration of "late"' in agent.log() and BOB not in agent.log()
     agent.put("service/register", {"Name": "denied"}, BOB, 403)
     assert agent.ask("GET", "/readyz") == (200, "ok\n")
+
+
+def a_second_token_is_served_until_it_is_refused(agent: Agent) -> None:
+    def health(name: str, token: str) -> int:
+        return agent.ask("GET", f"/v1/agent/health/service/name/{name}?format=text", token=token)[0]
+
+    task = {"Name": "task", "Check": agent.http_check("task")}
+    agent.put("service/register", task, ANN)
+    agent.put("check/fail/api", token=BALANCER)
+    shell("member_kill a")
+    agent.put("service/deregister/task", token=ANN)
+    agent.put("service/register", task, ANN)
+    wait_until(lambda: agent.get("checks", ANN)["task"]["Status"] == "passing")
+    agent.put("check/warn/api?note=second", token=BALANCER)
+    shell("start_member a")
+    expect(api="warning", task="passing")
+    agent.put("service/deregister/task", token=ANN)
+    agent.put("check/fail/api", token=BALANCER)
+    synod("user", "remove", "balancer")
+    shell("member_kill a")
+    agent.put("check/pass/api", token=BALANCER)
+    assert health("api", BALANCER) == 503  # the node is drained
+    shell("start_member a")
+    wait_until(lambda: 'dropping the stored report of "api"' in agent.log(), agent.log)
+    assert checks()["api"]["Status"] == "critical"
+    shell("member_kill a")
+    agent.put("check/pass/api", token=BALANCER, status=500)
+    assert health("api", BALANCER) == 500
+    shell("start_member a")
+    wait_until(lambda: agent.ask("GET", "/v1/catalog/nodes")[0] == 200)
+    agent.wait_until_ready()
 
 
 def the_members_own_drains(agent: Agent) -> None:
@@ -134,6 +163,14 @@ def a_new_address_applies_at_once_but_not_in_a_copy(agent: Agent) -> None:
     assert agent.log().count("reporting a shutdown of the former") == 1
 
 
+def changes_wait_for_the_name(agent: Agent) -> None:
+    agent.put("service/register", {"Name": "waiting", "Check": {"CheckID": "waiting", "TTL": "1h"}}, ANN)
+    agent.put("check/warn/waiting", token=ANN)
+    assert "waiting" not in services()
+    expect(waiting="warning")
+
+
 run(a_node_check_uses_the_token_file, what_an_operator_removes_returns, a_start_after_a_shutdown_restores_the_statuses,
-    local_reads_equal_those_of_the_members, changes_during_an_outage_arrive, the_members_own_drains,
-    a_new_address_applies_at_once_but_not_in_a_copy)
+    local_reads_equal_those_of_the_members, changes_during_an_outage_arrive,
+    a_second_token_is_served_until_it_is_refused, the_members_own_drains,
+    a_new_address_applies_at_once_but_not_in_a_copy, changes_wait_for_the_name)

@@ -1,15 +1,23 @@
-"""The driver of agent_registry_versions.sh.  Each step continues from the one before."""
+"""The driver of agent_registry_versions.sh and agent_registry_0_6_0.sh.  Each step continues from the one before."""
 
+import json
 import os
 
-from rig import Agent, ask_members, checks, expect, run, services, shell
+from rig import Agent, ask_members, checks, expect, run, services, shell, synod
 from waiting import wait_until
 
 OLD, NEW = os.environ["MEMBERS_BIN"], os.environ["SYNOD_BIN"]
 
 
 def with_ttl(name: str) -> dict:
-    return {"Name": name, "Check": {"CheckID": name, "TTL": "1h"}}
+    return {"Name": name, "Check": {"CheckID": name, "TTL": "1h", "DeregisterCriticalServiceAfter": "2h"}}
+
+
+def stored_durations() -> tuple[int, int]:
+    """Return the TTL and the period of the check "job", as the members have them."""
+    record = json.loads(synod("get", "/services/job/" + synod("ls", "/services/job").split("/")[-1]))
+    check = next(check for check in record["checks"] if check["id"] == "job")
+    return check["ttl_ms"], check.get("deregister_after_ms", 0)
 
 
 def creations() -> dict[str, int]:
@@ -27,6 +35,8 @@ def replace_agent(agent: Agent, directory: str) -> None:
     agent.start()
     agent.wait_until_ready()
     agent.put("reload")
+    wanted = (3602000, 0) if directory == NEW else (3600000, 7200000)
+    wait_until(lambda: state() != before or stored_durations() == wanted, lambda: str(stored_durations()))
     assert state() == before, f"{state()}\n{before}"
     for code, verb, status in (500, "fail", "critical"), (200, "pass", "passing"):
         agent.targets.statuses.update({"/web": code, "/api": code})
@@ -78,7 +88,7 @@ def both_are_new(agent: Agent) -> None:
     survive_outage_and_removal(agent, NEW, "third")
 
 
-def a_rollback_drops_only_what_is_pending(agent: Agent) -> None:
+def a_rollback_loses_at_most_what_is_pending(agent: Agent) -> None:
     before = creations()
     shell("member_kill a")
     agent.put("service/register", with_ttl("pending"))
@@ -88,8 +98,10 @@ def a_rollback_drops_only_what_is_pending(agent: Agent) -> None:
     agent.start()
     agent.wait_until_ready()
     wait_until(lambda: agent.ask("PUT", "/v1/agent/reload")[0] == 200)
-    assert creations() == before
+    if os.environ["OLD_VERSION"] != "0.6.0":
+        expect(pending="critical")
+    assert before.items() <= creations().items()
 
 
 run(an_old_agent_registers, a_new_agent_uses_its_directory_and_old_members, the_agent_is_rolled_back,
-    an_old_agent_uses_new_members, both_are_new, a_rollback_drops_only_what_is_pending)
+    an_old_agent_uses_new_members, both_are_new, a_rollback_loses_at_most_what_is_pending)
