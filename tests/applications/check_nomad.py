@@ -50,8 +50,8 @@ job "web" {
 """
 
 
-def start_agent(server):
-    consul = {"address": server.addresses[0], "ssl": bool(server.ca), "ca_file": server.ca}
+def start_agent(server, consul=None):
+    consul = consul or {"address": server.addresses[0], "ssl": bool(server.ca), "ca_file": server.ca}
     # The agent must not probe cloud metadata services or Docker, nor look for updates.
     options = {"fingerprint.allowlist": "arch,consul,cpu,host,memory,network,nomad,signal,storage",
                "fingerprint.denylist": "env_aws,env_gce,env_azure,env_digitalocean", "driver.allowlist": "raw_exec"}
@@ -110,4 +110,5 @@ def test(server):
     assert not complaints, complaints
 
 
-main(test, ["nomad", "version"], PERMISSIONS)
+if __name__ == "__main__":
+    main(test, ["nomad", "version"], PERMISSIONS)

@@ -18,7 +18,7 @@ $(eval $(call dependency_rule,clients,deps-all))
 # SERVERS=consul runs the control.
 PROGRAMS       ?= patroni vault opentofu nomad traefik
 SERVERS        ?= open secured proxied
-CONDA_PROGRAMS := $(filter-out patroni spring go,$(PROGRAMS:agents=vault rabbitmq-server)) $(filter consul,$(SERVERS))
+CONDA_PROGRAMS := $(filter-out patroni spring go,$(patsubst agent_faults,vault nomad,$(PROGRAMS:agents=vault rabbitmq-server))) $(filter consul,$(SERVERS))
 CONDA_PREFIXES := $(CONDA_PROGRAMS:%=$(abspath $(BUILD))/programs/%)
 # RabbitMQ 3 names its peers after their nodes.
 VERSION_rabbitmq-server := =3.10.8
@@ -45,6 +45,7 @@ $(CONSUL_TEMPLATE): $(GO_PREFIX)/complete
 	$(Q)PATH=$(GO_PREFIX)/bin:$$PATH CGO_ENABLED=0 GOBIN=$(@D) go install -gcflags='all=-N -l' github.com/hashicorp/consul-template@v0.41.1
 
 NEEDED_BY_agents  := deps-patroni deps-spring $(SPRING_JAR) $(CONSUL_TEMPLATE) $(B)/synod-agent
+NEEDED_BY_agent_faults := deps-patroni
 NEEDED_BY_patroni := deps-patroni
 NEEDED_BY_spring  := deps-spring $(SPRING_JAR)
 NEEDED_BY_go      := deps-proxy $(GO_CLIENT)
@@ -59,8 +60,9 @@ check-consul-clients: ## run Patroni with and without the proxy, and Spring Clou
 	+$(Q)$(MAKE) check-programs PROGRAMS=spring SERVERS=proxied
 
 .PHONY: check-agent-applications
-check-agent-applications: ## run RabbitMQ, consul-template, Patroni, Vault and Spring through agents, with Consul as the control (as root)
+check-agent-applications: ## run RabbitMQ, consul-template, Patroni, Vault, Spring and Nomad through agents (as root)
 	+$(Q)$(MAKE) check-programs PROGRAMS=agents SERVERS="secured consul"
+	+$(Q)$(MAKE) check-programs PROGRAMS=agent_faults SERVERS=secured
 
 # One after another, also with -j, because each starts several JVMs.  Locks need the proxy.
 .PHONY: check-applications

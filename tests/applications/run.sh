@@ -5,6 +5,7 @@
 #
 # PROGRAM  patroni, vault, opentofu, nomad, traefik, spring or go; its executables must be in PATH
 #          or agents: five programs on several hosts, each with an agent (secured or consul)
+#          or agent_faults: Vault and Nomad with an agent, while members hang or are down (secured)
 # SERVER   open      three members without TLS or access control
 #          secured   three members with both; the program's token has only the permissions that it needs
 #          proxied   the same through the shipped HAProxy configuration
@@ -29,11 +30,12 @@ opentofu) need_tool tofu opentofu ;;
 spring) need_tool java default-jdk-headless ;;
 go) need_tool consul-go-client "make check-applications" ;;
 agents) need_tool consul-template "make check-agent-applications" ;;
+agent_faults) need_tool vault && need_tool nomad ;;
 *) need_tool "$program" ;;
 esac
 
 add_hosts() {
-	[ "$server" = proxied ] || [ "$program" = agents ] || return 0
+	[ "$server" = proxied ] || [[ $program == agent* ]] || return 0
 	SCRIPT_IN_NAMESPACES=$0
 	# shellcheck source=tests/support/hosts.sh
 	. tests/support/hosts.sh
@@ -76,6 +78,8 @@ serve_failures() {
 			ensemble_leader >/dev/null
 			member_start "$name"
 			;;
+		stop-all) for name in a b c; do member_kill "$name"; done ;;
+		start-all) for name in a b c; do member_start "$name"; done ;;
 		restart-*)
 			member_stop "${request#restart-}"
 			member_start "${request#restart-}"
@@ -85,7 +89,7 @@ serve_failures() {
 		freeze-*) kill -STOP "${MEMBER_PID[${request#freeze-}]}" ;;
 		thaw-*) kill -CONT "${MEMBER_PID[${request#thaw-}]}" ;;
 		esac
-		[[ $request == kill-? || $request == freeze-? ]] || ensemble_agrees 120
+		[[ $request == kill-? || $request == freeze-? || $request == stop-all ]] || ensemble_agrees 120
 		echo >&4
 	done
 }
