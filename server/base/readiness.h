@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+#include "shared/protocol/access_pending.h"
 #include "shared/protocol/missing_files.h"
 
 enum readiness_state {
@@ -50,8 +51,7 @@ readiness_text(enum readiness_state state)
 {
 	switch (state) {
 	case READINESS_OK: return "the member is ready";
-	case READINESS_NO_ACCESS_CONTROL:
-		return "owner is set, and access control is not enabled yet: not serving clients";
+	case READINESS_NO_ACCESS_CONTROL: return ACCESS_PENDING;
 	case READINESS_NO_LEADER:
 		return "the member has no contact with a leader that has a quorum";
 	case READINESS_JOURNAL_HUNG: return "the disk of the member's journal does not respond";

@@ -23,5 +23,5 @@ on c run 'After the loss of a disk'
 for file in ensemble/c/*.{crt,key}; do
 	cmp "$file" "$data/${file##*/}" || fail "the commands did not keep ${file##*/}"
 done
-eventually has_rejoined
+has_rejoined || fail "the wait has ended before c votes"
 eventually prints '^value$' synod -e 10.0.0.3:7400 get /kept --consistency local

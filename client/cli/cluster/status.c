@@ -5,6 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/cli/cluster/awaited.h"
 #include "client/cli/cluster/place.h"
 #include "client/cli/cluster/roll_call.h"
 #include "client/cli/cluster/status.h"
@@ -309,13 +310,11 @@ print_status_json(const struct synod_status *status, const struct verdict *verdi
 #define WAIT_PAUSE_MS 50
 
 static int
-exit_code_of(const struct cli *cli, const struct verdict *verdict)
+exit_code_of(const struct verdict *verdict, bool has_timed_out)
 {
 	if (!verdict->has_quorum || !verdict->leader)
 		return verdict->is_undecided ? EXIT_ERROR : EXIT_NO_QUORUM;
-	if (verdict->hashes == HASHES_DIFFER || verdict->foreign > 0)
-		return EXIT_ERROR;
-	if (cli->options.given[OPTION_WAIT] && !verdict_is_settled(verdict))
+	if (verdict->hashes == HASHES_DIFFER || verdict->foreign > 0 || has_timed_out)
 		return EXIT_ERROR;
 	return EXIT_DONE;
 }
@@ -382,28 +381,25 @@ longest_lookup_ns(const struct synod_status *status)
 	return longest_ms * NANOSECONDS_PER_MS;
 }
 
-/* Ask until the ensemble is settled or --wait is over, and a moment longer for all members. */
-int
-status_ask(struct cli *cli, struct synod_status **status, struct verdict *verdict)
+/* Ask until all members are known, for a moment after BEGUN_NS.  CHOSEN is what an earlier status
+ * showed as chosen, or UINT64_MAX. */
+static int
+ask_all(struct cli *cli, uint64_t begun_ns, uint64_t chosen, struct synod_status **status,
+        struct verdict *verdict)
 {
-	uint64_t begun_ns = monotonic_ns();
-	uint64_t deadline_ns = begun_ns + cli->options.number[OPTION_WAIT] * NANOSECONDS_PER_MS;
 	uint64_t learnt_ns = begun_ns + LEARN_MS * NANOSECONDS_PER_MS;
-	uint64_t chosen = UINT64_MAX;
 	unsigned timeout_ms = (unsigned)cli->options.number[OPTION_TIMEOUT];
 
 	for (;;) {
 		int error = synod_status(cli->synod, timeout_ms, status);
-		uint64_t now_ns = monotonic_ns();
 
 		if (error)
 			return cli_fail(cli, "status", error, NULL);
 		verdict_of(*status, verdict);
 		verdict->awaited = chosen;
 		chosen = verdict->chosen;
-		if ((verdict_is_settled(verdict) || now_ns >= deadline_ns) &&
-		    (now_ns >= learnt_ns + longest_lookup_ns(*status) ||
-		     !lacks_members(cli, *status, verdict)))
+		if (monotonic_ns() >= learnt_ns + longest_lookup_ns(*status) ||
+		    !lacks_members(cli, *status, verdict))
 			return 0;
 		synod_status_free(*status);
 		*status = NULL;
@@ -412,24 +408,78 @@ status_ask(struct cli *cli, struct synod_status **status, struct verdict *verdic
 }
 
 int
+status_ask(struct cli *cli, struct synod_status **status, struct verdict *verdict)
+{
+	return ask_all(cli, monotonic_ns(), UINT64_MAX, status, verdict);
+}
+
+struct report {
+	struct synod_status *status;
+	struct verdict verdict;
+	struct roll_call roll_call;
+	char awaited[AWAITED_SIZE]; /* empty: nothing */
+};
+
+static void
+report_clear(struct report *report)
+{
+	roll_call_fini(&report->roll_call);
+	synod_status_free(report->status);
+	report->status = NULL;
+}
+
+/* Ask until the ensemble is settled or --wait is over.  On a terminal, show what takes long. */
+static int
+await_report(struct cli *cli, struct report *report)
+{
+	uint64_t begun_ns = monotonic_ns(), chosen = UINT64_MAX;
+	char shown[AWAITED_SIZE] = "";
+
+	for (;;) {
+		int code = ask_all(cli, begun_ns, chosen, &report->status, &report->verdict);
+		uint64_t waited_ms = (monotonic_ns() - begun_ns) / NANOSECONDS_PER_MS;
+		bool is_over = waited_ms >= cli->options.number[OPTION_WAIT];
+		bool shows = waited_ms >= LEARN_MS && !cli->quiet && isatty(STDERR_FILENO);
+
+		if (code != 0)
+			return code;
+		if (is_over || shows || verdict_is_settled(&report->verdict)) {
+			roll_call_take(cli, report->status, &report->verdict, &report->roll_call);
+			if (!awaited_describe(&report->roll_call, &report->verdict,
+			                      report->awaited) ||
+			    is_over)
+				return 0;
+		}
+		if (shows && strcmp(shown, report->awaited) != 0) {
+			cli_warn("status", "waiting for %s", report->awaited);
+			memcpy(shown, report->awaited, sizeof shown);
+		}
+		chosen = report->verdict.chosen;
+		report_clear(report);
+		monotonic_sleep_ms(WAIT_PAUSE_MS);
+	}
+}
+
+int
 command_status(struct cli *cli)
 {
-	struct roll_call roll_call;
-	struct synod_status *status = NULL;
-	struct verdict verdict;
+	struct report report = {0};
+	bool has_timed_out;
 	int code = cli_open(cli);
 
 	if (code == 0)
-		code = status_ask(cli, &status, &verdict);
+		code = await_report(cli, &report);
 	if (code)
 		return code;
-	roll_call_take(cli, status, &verdict, &roll_call);
 	if (cli->json)
-		print_status_json(&roll_call.status, &verdict);
+		print_status_json(&report.roll_call.status, &report.verdict);
 	else
-		print_status(cli, &roll_call, &verdict);
-	code = exit_code_of(cli, &verdict);
-	roll_call_fini(&roll_call);
-	synod_status_free(status);
+		print_status(cli, &report.roll_call, &report.verdict);
+	has_timed_out = cli->options.given[OPTION_WAIT] && report.awaited[0] != '\0';
+	fflush(stdout);
+	if (has_timed_out)
+		cli_warn("status", "timed out waiting for %s", report.awaited);
+	code = exit_code_of(&report.verdict, has_timed_out);
+	report_clear(&report);
 	return code;
 }

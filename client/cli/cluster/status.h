@@ -5,8 +5,7 @@
 #include "client/cli/cli.h"
 #include "client/json/verdict.h"
 
-/* Ask every member, those too that were not given, until the ensemble is settled or --wait is over.
- * 0 and STATUS, to be freed, or an exit code. */
+/* Ask every member, those too that were not given.  0 and STATUS, to be freed, or an exit code. */
 int status_ask(struct cli *cli, struct synod_status **status, struct verdict *verdict);
 
 #endif
