@@ -15,6 +15,7 @@
 #define MEMBER_WAIT_MS     3000 /* then another one is asked for a copy of its own */
 #define COPIES_MAX         3    /* that may be broken off before time runs out */
 #define END_OF_COPY        UINT64_MAX
+#define PAGE_BYTES         4096
 
 /* One member's copy, as far as it has come. */
 struct fetch {
@@ -25,6 +26,11 @@ struct fetch {
 	struct question_target target;
 	uint64_t id; /* 0: not begun */
 	uint64_t position;
+	uint64_t stride;       /* between the positions of two pieces; 0: unknown */
+	struct series *series; /* NULL: there is no connection */
+	/* The positions of its unanswered requests. */
+	uint64_t asked[SERIES_WINDOW];
+	unsigned asked_count;
 	uint64_t heard_ms; /* when the last piece came */
 	bool is_whole;
 	char words[sizeof((struct synod_copy *)0)->message]; /* of the last failure */
@@ -58,31 +64,93 @@ take_piece(struct fetch *fetch, struct slice result)
 	fetch->id = piece.copy;
 	fetch->copy->revision = piece.revision;
 	fetch->copy->size_bytes = piece.size_bytes;
+	if (piece.next != 0)
+		fetch->stride = MAX(fetch->stride, piece.next - fetch->position);
 	fetch->position = piece.next;
 	fetch->is_whole = piece.next == 0;
 	return write_runs(fetch, &piece);
 }
 
-/* Ask for the piece at the position.  *IS_ANSWERED: by the member, and not by a broken line. */
-static int
-ask(struct fetch *fetch, struct answer *answer, bool *is_answered)
+static void
+disconnect(struct fetch *fetch)
+{
+	series_free(fetch->series);
+	fetch->series = NULL;
+	fetch->asked_count = 0;
+}
+
+/* Returns false without memory. */
+static bool
+request(struct fetch *fetch, uint64_t position)
 {
 	struct operation backup = {
 		.op = OP_BACKUP,
 		.copy = fetch->id,
-		.position = fetch->position,
+		.position = position,
 		.at_least = fetch->options->at_least,
 	};
 	struct buffer body = BUFFER_EMPTY;
+
+	request_body_encode(&body, &backup);
+	if (body.failed) {
+		buffer_fini(&body);
+		return false;
+	}
+	series_add(fetch->series, body);
+	fetch->asked[fetch->asked_count++] = position;
+	return true;
+}
+
+/*
+ * Request the piece at the position and, to keep the link busy, those that are expected to follow.
+ * A position beyond the end would abandon the copy, but no copy has fewer positions than pages.
+ */
+static bool
+request_ahead(struct fetch *fetch)
+{
+	uint64_t pages = fetch->copy->size_bytes / PAGE_BYTES;
+
+	if (fetch->asked_count == 0 && !request(fetch, fetch->position))
+		return false;
+	while (fetch->asked[0] == fetch->position && fetch->stride != 0 &&
+	       fetch->asked_count < SERIES_WINDOW) {
+		uint64_t last = fetch->asked[fetch->asked_count - 1];
+
+		if (last >= pages || pages - last <= fetch->stride)
+			break;
+		if (!request(fetch, last + fetch->stride))
+			return false;
+	}
+	return true;
+}
+
+/*
+ * Get the piece at the position.  Earlier releases send a short piece before their WAL, and what
+ * was requested ahead of that is dropped.  *IS_ANSWERED: by the member, and not by a broken line.
+ */
+static int
+ask(struct fetch *fetch, struct answer *answer, bool *is_answered)
+{
+	uint64_t position;
 	int error;
 
 	*answer = (struct answer){.address = fetch->address, .target = fetch->target};
-	request_body_encode(&body, &backup);
-	error = body.failed ? SYNOD_NO_MEMORY
-	                    : query(fetch->synod, answer, 1, OP_BACKUP, buffer_slice(&body),
-	                            PIECE_TIMEOUT_MS);
-	buffer_fini(&body);
-	*is_answered = answer->frame.size > 0;
+	if (fetch->series == NULL)
+		fetch->series = series_new(fetch->synod, answer, OP_BACKUP, PIECE_TIMEOUT_MS);
+	do {
+		answer_fini(answer);
+		*answer = (struct answer){.address = fetch->address};
+		error = fetch->series != NULL && request_ahead(fetch)
+		                ? series_next(fetch->series, answer)
+		                : SYNOD_NO_MEMORY;
+		*is_answered = answer->frame.size > 0;
+		if (error != SYNOD_OK || !*is_answered) {
+			disconnect(fetch);
+			break;
+		}
+		position = fetch->asked[0];
+		memmove(fetch->asked, fetch->asked + 1, --fetch->asked_count * sizeof position);
+	} while (position != fetch->position);
 	return error != SYNOD_OK ? error : answer->error;
 }
 
@@ -111,6 +179,8 @@ end_copy(struct fetch *fetch)
 
 	if (fetch->id == 0)
 		return;
+	if (fetch->asked_count > 0)
+		disconnect(fetch);
 	fetch->position = END_OF_COPY;
 	ask(fetch, &answer, &is_answered);
 	answer_fini(&answer);
@@ -232,6 +302,7 @@ try_member(struct fetch *fetch, const struct answer *status, int *error)
 	}
 	*error = fetch_all(fetch);
 	end_copy(fetch);
+	disconnect(fetch);
 	return *error == SYNOD_UNSUPPORTED ? WEIGHT_OLDER : WEIGHT_ABLE;
 }
 

@@ -1,10 +1,11 @@
-/* One question to each of several members, in an actor that lives as long as the question. */
+/* Questions to particular members, in an actor that lives as long as their connections. */
 #include "client/api/query.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "shared/base/check.h"
 #include "shared/base/error.h"
 
 #define TIMEOUT_DEFAULT_MS 2000
@@ -15,6 +16,8 @@ enum ask_item {
 	ASK_ITEM_START = 1,
 	ASK_ITEM_TIMEOUT,
 	ASK_ITEM_HEDGE,
+	ASK_ITEM_NEXT,
+	ASK_ITEM_CLOSE,
 };
 
 struct round {
@@ -37,18 +40,38 @@ struct round {
 	struct cancel_link ending; /* of the handle */
 	atomic_bool is_late;       /* timeout_item has been posted */
 	atomic_bool is_cancelled;
+	bool is_awaited; /* (actor) the caller waits */
 };
+
+/* The request with the xid N + 1 has the place N % SERIES_WINDOW. */
+struct series {
+	struct round round; /* first: the actor's owner */
+	struct actor_item next_item, close_item;
+	/* The actor changes these only while the caller waits. */
+	struct buffer requests[SERIES_WINDOW];
+	uint64_t added, sent, taken;
+	struct buffer response;
+	struct buffer responses[SERIES_WINDOW]; /* (actor) */
+};
+
+static void
+wake(struct round *round)
+{
+	struct loop *loop = round->synod->loop;
+
+	if (!round->is_awaited)
+		return;
+	round->is_awaited = false;
+	waiter_finish(&round->waiter, SYNOD_OK, NULL);
+	if (loop != NULL && loop->notify != NULL) /* this did not happen in a turn of the loop */
+		loop_stir(loop);
+}
 
 static void
 leave(struct round *round)
 {
-	struct loop *loop = round->synod->loop;
-
-	if (--round->open_count > 0)
-		return;
-	waiter_finish(&round->waiter, SYNOD_OK, NULL);
-	if (loop != NULL && loop->notify != NULL) /* this did not happen in a turn of the loop */
-		loop_stir(loop);
+	if (--round->open_count == 0)
+		wake(round);
 }
 
 static void
@@ -93,6 +116,65 @@ schedule_hedge(struct round *round)
 		                    delay_ms < HEDGE_MAX_MS ? delay_ms : HEDGE_MAX_MS);
 }
 
+/* Give the waiting caller the oldest response, if it has arrived or never will. */
+static void
+deliver(struct series *series)
+{
+	struct buffer *oldest = &series->responses[series->taken % SERIES_WINDOW];
+
+	if (!series->round.is_awaited || (oldest->size == 0 && series->round.open_count > 0))
+		return;
+	series->response = *oldest;
+	*oldest = (struct buffer)BUFFER_EMPTY;
+	series->taken++;
+	wake(&series->round);
+}
+
+static void
+on_response(struct question *question, struct slice frame)
+{
+	struct series *series = question->context;
+	struct response response;
+	struct buffer *place;
+
+	if (response_decode(frame, &response) != SYNOD_OK || response.xid <= series->taken ||
+	    response.xid > series->sent) {
+		question_settle(question, SYNOD_BAD_MESSAGE, NULL);
+		return;
+	}
+	place = &series->responses[(response.xid - 1) % SERIES_WINDOW];
+	buffer_clear(place);
+	buffer_append(place, frame.bytes, frame.size);
+	if (place->failed)
+		question_settle(question, SYNOD_NO_MEMORY, NULL);
+	else
+		deliver(series);
+}
+
+static void
+on_next(struct series *series)
+{
+	struct question *question = series->round.questions;
+
+	series->round.is_awaited = true;
+	while (series->sent < series->added && !question->is_settled) {
+		struct slice body = buffer_slice(&series->requests[series->sent % SERIES_WINDOW]);
+
+		question_send(question, ++series->sent, body);
+	}
+	deliver(series);
+}
+
+static void
+on_close(struct round *round)
+{
+	round->is_awaited = true;
+	if (round->open_count == 0)
+		wake(round);
+	else
+		question_settle(round->questions, SYNOD_CLOSED, NULL);
+}
+
 static void
 on_item(void *owner, struct actor_item *item)
 {
@@ -102,6 +184,8 @@ on_item(void *owner, struct actor_item *item)
 	if (connection_is_item(item)) {
 		connection_on_item(item, now_ms);
 	} else if (item->kind == ASK_ITEM_START) {
+		round->is_awaited = true;
+		round->open_count = round->count + 1; /* until all have been asked */
 		for (unsigned i = 0; i < round->count; i++)
 			question_ask(&round->questions[i], round->timeout_ms, now_ms);
 		schedule_hedge(round);
@@ -110,6 +194,10 @@ on_item(void *owner, struct actor_item *item)
 		for (unsigned i = 0; i < round->count; i++)
 			question_hedge(&round->questions[i], now_ms);
 		schedule_hedge(round);
+	} else if (item->kind == ASK_ITEM_NEXT) {
+		on_next(owner);
+	} else if (item->kind == ASK_ITEM_CLOSE) {
+		on_close(round);
 	} else {
 		on_timeout(round);
 	}
@@ -145,19 +233,22 @@ on_cancel(void *context)
 }
 
 static void
-run(struct round *round)
+post_and_wait(struct round *round, struct actor_item *item)
 {
-	round->start_item.kind = ASK_ITEM_START;
-	round->timeout_item.kind = ASK_ITEM_TIMEOUT;
-	round->hedge_item.kind = ASK_ITEM_HEDGE;
-	round->open_count = round->count + 1; /* until all have been asked */
 	waiter_init(&round->waiter, false);
+	actor_post(round->actor, item);
+	loop_wait(round->synod->loop, &round->waiter);
+	waiter_fini(&round->waiter);
+}
+
+/* The same within the round's timeout, unless the call is cancelled. */
+static void
+run(struct round *round, struct actor_item *item)
+{
 	round->timer->ops->timer_set(round->timer, round->timeout_ms);
 	if (cancel_join(&round->ending, round->synod->ending) == SYNOD_OK &&
-	    cancel_join(&round->cancel, cancel_of_thread()) == SYNOD_OK) {
-		actor_post(round->actor, &round->start_item);
-		loop_wait(round->synod->loop, &round->waiter);
-	}
+	    cancel_join(&round->cancel, cancel_of_thread()) == SYNOD_OK)
+		post_and_wait(round, item);
 	cancel_part(&round->cancel);
 	cancel_part(&round->ending);
 }
@@ -217,48 +308,148 @@ take_answers(const struct round *round, struct answer *answers)
 	}
 }
 
-int
-query(struct synod *synod, struct answer *answers, unsigned count, uint8_t op, struct slice body,
-      unsigned timeout_ms)
+/* Returns false without memory.  Call round_stop() and round_fini() in either case. */
+static bool
+round_init(struct round *round, struct synod *synod, unsigned count, unsigned timeout_ms)
 {
-	struct round round = {
+	struct transport *transport = synod->transport;
+	char why[TLS_WHY_SIZE];
+
+	*round = (struct round){
 		.synod = synod,
 		.count = count,
 		.timeout_ms = timeout_ms != 0 ? timeout_ms : TIMEOUT_DEFAULT_MS,
 		.extensions_left = timeout_ms != 0 ? 0 : EXTENSIONS_MAX,
-		.cancel = {.wake = on_cancel, .context = &round},
-		.ending = {.wake = on_cancel, .context = &round},
+		.cancel = {.wake = on_cancel, .context = round},
+		.ending = {.wake = on_cancel, .context = round},
+		.start_item.kind = ASK_ITEM_START,
+		.timeout_item.kind = ASK_ITEM_TIMEOUT,
+		.hedge_item.kind = ASK_ITEM_HEDGE,
 	};
-	struct transport *transport = synod->transport;
-	char why[TLS_WHY_SIZE];
-	bool is_possible;
-
-	(void)handle_identity_reload(synod, &round.login, NULL,
+	(void)handle_identity_reload(synod, &round->login, NULL,
 	                             why); /* else the last valid login */
-	uplink_write_hello(&round.hello);
-	round.questions = calloc(count, sizeof *round.questions);
-	round.timer = transport->ops->timer_new(transport, on_timer, &round);
-	round.hedge_timer = transport->ops->timer_new(transport, on_hedge_timer, &round);
-	round.actor = actor_new("synod-ask", ACTOR_STRAND, &actor_handler, &round);
-	is_possible = round.questions != NULL && round.timer != NULL && round.hedge_timer != NULL &&
-	              round.actor != NULL && !round.hello.failed && !round.login.failed;
+	uplink_write_hello(&round->hello);
+	round->questions = calloc(count, sizeof *round->questions);
+	round->timer = transport->ops->timer_new(transport, on_timer, round);
+	round->hedge_timer = transport->ops->timer_new(transport, on_hedge_timer, round);
+	round->actor = actor_new("synod-ask", ACTOR_STRAND, &actor_handler, round);
+	return round->questions != NULL && round->timer != NULL && round->hedge_timer != NULL &&
+	       round->actor != NULL && !round->hello.failed && !round->login.failed;
+}
+
+/* All connections must be gone. */
+static void
+round_stop(struct round *round)
+{
+	if (round->timer != NULL)
+		round->timer->ops->timer_free(round->timer);
+	if (round->hedge_timer != NULL)
+		transport_timer_free(round->hedge_timer);
+	actor_free(round->actor);
+}
+
+static void
+round_fini(struct round *round)
+{
+	free(round->questions);
+	buffer_fini(&round->hello);
+	buffer_fini(&round->login);
+}
+
+int
+query(struct synod *synod, struct answer *answers, unsigned count, uint8_t op, struct slice body,
+      unsigned timeout_ms)
+{
+	struct round round;
+	bool is_possible = round_init(&round, synod, count, timeout_ms);
+
 	if (is_possible) {
 		prepare(&round, answers, op, body);
-		run(&round);
+		run(&round, &round.start_item);
 	}
-	if (round.timer != NULL)
-		round.timer->ops->timer_free(round.timer);
-	if (round.hedge_timer != NULL)
-		transport_timer_free(round.hedge_timer);
-	actor_free(round.actor);
+	round_stop(&round);
 	if (is_possible)
 		take_answers(&round, answers);
-	if (round.waiter.is_done)
-		waiter_fini(&round.waiter);
-	free(round.questions);
-	buffer_fini(&round.hello);
-	buffer_fini(&round.login);
+	round_fini(&round);
 	return is_possible ? reason_of(synod) : SYNOD_NO_MEMORY;
+}
+
+/* ---- a series ---- */
+
+struct series *
+series_new(struct synod *synod, const struct answer *to, uint8_t op, unsigned timeout_ms)
+{
+	struct series *series = calloc(1, sizeof *series);
+
+	if (series == NULL)
+		return NULL;
+	series->next_item.kind = ASK_ITEM_NEXT;
+	series->close_item.kind = ASK_ITEM_CLOSE;
+	if (!round_init(&series->round, synod, 1, timeout_ms)) {
+		series_free(series);
+		return NULL;
+	}
+	prepare(&series->round, to, op, (struct slice){0});
+	series->round.questions->on_response = on_response;
+	return series;
+}
+
+void
+series_add(struct series *series, struct buffer body)
+{
+	struct buffer *place = &series->requests[series->added++ % SERIES_WINDOW];
+
+	buffer_fini(place);
+	*place = body;
+}
+
+/* The first request goes out with the handshake, and the others once it has been answered. */
+int
+series_next(struct series *series, struct answer *answer)
+{
+	struct round *round = &series->round;
+	struct response response;
+	bool is_first = series->sent == 0;
+	int error;
+
+	if (is_first) {
+		round->questions->body = buffer_slice(&series->requests[0]);
+		series->sent = 1;
+	}
+	run(round, is_first ? &round->start_item : &series->next_item);
+	error = reason_of(round->synod);
+	answer->frame = series->response;
+	series->response = (struct buffer)BUFFER_EMPTY;
+	if (error != SYNOD_OK)
+		return error;
+	if (answer->frame.size == 0) {
+		answer_fini(answer);
+		take_answers(round, answer);
+		return SYNOD_OK;
+	}
+	CHECK(response_decode(buffer_slice(&answer->frame), &response) == SYNOD_OK);
+	answer->target = round->questions->target;
+	answer->error = response.error;
+	answer->result = response.result;
+	if (response.error != SYNOD_OK)
+		question_error_text(response.result, answer->text);
+	return SYNOD_OK;
+}
+
+void
+series_free(struct series *series)
+{
+	if (series == NULL)
+		return;
+	if (series->sent > 0)
+		post_and_wait(&series->round, &series->close_item);
+	round_stop(&series->round);
+	round_fini(&series->round);
+	for (unsigned i = 0; i < SERIES_WINDOW; i++) {
+		buffer_fini(&series->requests[i]);
+		buffer_fini(&series->responses[i]);
+	}
+	free(series);
 }
 
 void

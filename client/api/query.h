@@ -30,6 +30,30 @@ int query(struct synod *synod, struct answer *answers, unsigned count, uint8_t o
           struct slice body, unsigned timeout_ms);
 void answer_fini(struct answer *answer);
 
+/*
+ * A series: requests of one operation to one member, pipelined on one connection.  The caller gets
+ * their answers in order, on its own thread.
+ */
+#define SERIES_WINDOW 8 /* requests whose answers have not been taken */
+
+struct series;
+
+/* Prepare a series with the member that the inputs of TO name.  Returns NULL without memory. */
+struct series *series_new(struct synod *synod, const struct answer *to, uint8_t op,
+                          unsigned timeout_ms);
+
+/* Queue a request, and take over its packed BODY.  series_next() sends it. */
+void series_add(struct series *series, struct buffer body);
+
+/*
+ * Wait for the answer to the oldest request; the results are those of query().  An answer without a
+ * frame means that the connection has failed, and the series can only be freed.
+ */
+int series_next(struct series *series, struct answer *answer);
+
+/* Close the connection.  Accepts NULL. */
+void series_free(struct series *series);
+
 /* Ask every endpoint that is known; *ANSWERS has *COUNT of them.  Free with answers_free(). */
 int query_all(struct synod *synod, uint8_t op, struct slice body, unsigned timeout_ms,
               struct answer **answers, unsigned *count);

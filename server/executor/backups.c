@@ -59,13 +59,11 @@ pack_piece(struct buffer *out, const struct backup *backup, const struct copy_pi
 	pack_u64(out, backup->revision);
 	pack_u64(out, backup->copy.file_pages * COPY_PAGE_BYTES);
 	pack_u64(out, piece->next);
-	pack_array(out, piece->run_count);
-	for (unsigned i = 0; i < piece->run_count; i++) {
-		const struct copy_run *run = &piece->runs[i];
-
+	pack_array(out, piece->size > 0 ? 1 : 0);
+	if (piece->size > 0) {
 		pack_array(out, 2);
-		pack_u64(out, run->page * COPY_PAGE_BYTES);
-		pack_binary(out, (struct slice){run->bytes, run->size});
+		pack_u64(out, piece->offset);
+		pack_binary(out, (struct slice){piece->bytes, piece->size});
 	}
 	if (!has_ballot)
 		return;
@@ -75,13 +73,11 @@ pack_piece(struct buffer *out, const struct backup *backup, const struct copy_pi
 	pack_u64(out, backup->promised.member);
 }
 
-/* Pages of the main file, which lie one behind the other, may be there already, from a transfer
- * that was broken off. */
+/* The pages may be there already, from a transfer that was broken off. */
 static bool
 is_held(const struct copy_piece *piece, uint64_t held)
 {
-	return held != 0 && piece->run_count == 1 &&
-	       XXH3_64bits(piece->runs[0].bytes, piece->runs[0].size) == held;
+	return held != 0 && XXH3_64bits(piece->bytes, piece->size) == held;
 }
 
 static int
@@ -113,7 +109,7 @@ backups_read(struct backups *backups, uint64_t id, uint64_t position, uint64_t h
 
 	if (!backup)
 		return refuse(result, SYNOD_NOT_FOUND, "the member has no backup with this id");
-	if (position >= copy_length(&backup->copy)) {
+	if (position >= backup->copy.file_pages) {
 		end(backup);
 		return refuse(result, SYNOD_NOT_FOUND,
 		              "the position is beyond the end of the backup");
@@ -122,8 +118,8 @@ backups_read(struct backups *backups, uint64_t id, uint64_t position, uint64_t h
 	if (error == SYNOD_OK) {
 		backup->asked_ms = now_ms;
 		*revision = backup->revision;
-		if (position < backup->copy.main_pages && is_held(&piece, held))
-			piece.run_count = 0;
+		if (is_held(&piece, held))
+			piece.size = 0;
 		pack_piece(result, backup, &piece);
 	}
 	copy_piece_fini(&piece);

@@ -28,7 +28,7 @@ enum {
 
 #define DIAL_TIMEOUT_MS   2000
 #define ANSWER_TIMEOUT_MS 10000 /* members wait up to 5 s for a slot */
-#define PIECE_BYTES       (COPY_RUNS_MAX * COPY_PAGE_BYTES)
+#define PIECE_BYTES       (COPY_PIECE_PAGES * COPY_PAGE_BYTES)
 /* Copies that the sender may break off, each of which goes on with what has come, before another
  * member is tried. */
 #define COPIES_MAX  8
@@ -155,7 +155,7 @@ check(struct fetcher *fetcher)
 
 /* ---- asking ---- */
 
-/* The main file comes first and in its order, so a position says where its pages belong. */
+/* A position says where its pages belong. */
 static uint64_t
 held_at(struct fetcher *fetcher, uint64_t position)
 {

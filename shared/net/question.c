@@ -47,10 +47,10 @@ question_settle(struct question *question, int error, const char *text)
 	close_others(question, NULL);
 }
 
-static void
-send_request(struct question *question)
+void
+question_send(struct question *question, uint64_t xid, struct slice body)
 {
-	const struct request request = {.xid = 1, .op = question->op, .body = question->body};
+	const struct request request = {.xid = xid, .op = question->op, .body = body};
 	struct buffer out = BUFFER_EMPTY;
 	size_t begin = frame_begin(&out, FRAME_REQUEST);
 
@@ -76,7 +76,7 @@ choose(struct question *question, struct question_attempt *attempt)
 		connection_write(attempt->connection, question->login);
 		connection_flush(attempt->connection);
 	} else {
-		send_request(question);
+		question_send(question, 1, question->body);
 	}
 }
 
@@ -167,20 +167,20 @@ on_login(struct question *question, const struct frame *frame)
 
 	question->is_logging_in = false;
 	if (error == SYNOD_OK)
-		send_request(question);
+		question_send(question, 1, question->body);
 	else
 		question_settle(question, error, text);
 }
 
-static void
-copy_text(struct slice result, char *text, size_t size)
+void
+question_error_text(struct slice result, char text[QUESTION_TEXT_MAX])
 {
 	struct cursor cursor;
 	struct slice words;
 
 	cursor_init(&cursor, result);
 	words = cursor_string(&cursor);
-	if (cursor_finish(&cursor) != SYNOD_OK || words.size >= size)
+	if (cursor_finish(&cursor) != SYNOD_OK || words.size >= QUESTION_TEXT_MAX)
 		return;
 	memcpy(text, words.bytes, words.size);
 	text[words.size] = '\0';
@@ -202,7 +202,7 @@ on_response(struct question *question, const struct frame *frame)
 	}
 	question->result = response.result;
 	if (response.error != SYNOD_OK)
-		copy_text(response.result, question->text, sizeof question->text);
+		question_error_text(response.result, question->text);
 	question_settle(question, response.error, NULL);
 }
 
@@ -226,6 +226,8 @@ on_frame(struct connection *connection, const struct frame *frame)
 			on_pong(question, attempt, frame);
 	} else if (frame->type == FRAME_RESPONSE && question->is_logging_in) {
 		on_login(question, frame);
+	} else if (frame->type == FRAME_RESPONSE && question->on_response != NULL) {
+		question->on_response(question, frame->body);
 	} else if (frame->type == FRAME_RESPONSE) {
 		on_response(question, frame);
 	}

@@ -39,6 +39,9 @@ struct question {
 	struct slice body; /* the request's, packed */
 	/* (actor) The connection is gone, or there never was one; the last call. */
 	void (*on_end)(struct question *question);
+	/* (actor) May be NULL.  Otherwise it gets the body of each RESPONSE, the first of which has
+	 * the xid 1, and the connection stays open for question_send() until it is settled. */
+	void (*on_response)(struct question *question, struct slice frame);
 	void *context;
 
 	/* Once it is settled. */
@@ -68,8 +71,14 @@ void question_ask(struct question *question, unsigned timeout_ms, uint64_t now_m
  */
 void question_hedge(struct question *question, uint64_t now_ms);
 
+/* (actor) Send a further request with the same operation, after on_response has been called. */
+void question_send(struct question *question, uint64_t xid, struct slice body);
+
 /* (actor) It is over, unless it was before: with ERROR, and TEXT if it is not NULL. */
 void question_settle(struct question *question, int error, const char *text);
+
+/* Copy the message of a failed response's RESULT to TEXT, if it has one that fits. */
+void question_error_text(struct slice result, char text[QUESTION_TEXT_MAX]);
 
 void question_fini(struct question *question);
 

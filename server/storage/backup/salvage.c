@@ -9,19 +9,6 @@
 /* ---- copying ---- */
 
 static int
-write_piece(struct disk_file *file, const struct copy_piece *piece)
-{
-	int error = SYNOD_OK;
-
-	for (unsigned i = 0; i < piece->run_count && error == SYNOD_OK; i++) {
-		const struct copy_run *run = &piece->runs[i];
-
-		error = file->ops->write(file, run->page * COPY_PAGE_BYTES, run->bytes, run->size);
-	}
-	return error;
-}
-
-static int
 write_pieces(struct disk_file *file, const struct copy *copy)
 {
 	uint64_t position = 0;
@@ -32,7 +19,7 @@ write_pieces(struct disk_file *file, const struct copy *copy)
 
 		error = copy_read(copy, position, &piece);
 		if (error == SYNOD_OK)
-			error = write_piece(file, &piece);
+			error = file->ops->write(file, piece.offset, piece.bytes, piece.size);
 		position = piece.next;
 		copy_piece_fini(&piece);
 	} while (error == SYNOD_OK && position != 0);

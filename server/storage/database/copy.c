@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/storage/database/pages.h"
 #include "shared/base/check.h"
@@ -39,12 +40,16 @@ copy_begin(struct copy *copy, struct database *database)
 	sqlite3_file *file = file_of(copy, SQLITE_FCNTL_FILE_POINTER);
 	if (!file || file->pMethods->xFileSize(file, &size) != SQLITE_OK)
 		return SYNOD_IO;
-	/* Where the main file has all of the log, that may begin anew at any time. */
-	copy->log_pages = log.copied == log.pages ? 0 : log.pages;
 	copy->file_pages = database_pages(database);
 	copy->main_pages = (uint64_t)size / COPY_PAGE_BYTES;
 	if (copy->main_pages > copy->file_pages)
 		copy->main_pages = copy->file_pages;
+	copy->frames = check_calloc(copy->file_pages + 1, sizeof *copy->frames);
+	/* Where the main file has all of the log, that may begin anew at any time. */
+	if (log.copied != log.pages)
+		file->pMethods->xFileControl(
+			file, PAGES_LOCATE,
+			&(struct pages_places){log.pages, copy->frames, copy->file_pages});
 	database_hold(database);
 	return SYNOD_OK;
 }
@@ -53,12 +58,8 @@ void
 copy_end(struct copy *copy)
 {
 	database_let_go(copy->database);
-}
-
-uint64_t
-copy_length(const struct copy *copy)
-{
-	return copy->main_pages + copy->log_pages;
+	free(copy->frames);
+	copy->frames = NULL;
 }
 
 static int
@@ -74,81 +75,61 @@ read_at(const struct copy *copy, int which, void *bytes, size_t size, uint64_t o
 	return result == SQLITE_OK ? SYNOD_OK : SYNOD_IO;
 }
 
+/* Read the page at POSITION and, from the main file, those that follow it there before END.
+ * *COUNT is their number.  A page that was never written stays zero. */
 static int
-read_main(const struct copy *copy, uint64_t first, unsigned count, struct copy_piece *piece)
+read_pages(const struct copy *copy, uint64_t position, uint64_t end, uint8_t *bytes,
+           uint64_t *count)
 {
-	size_t size = (size_t)count * COPY_PAGE_BYTES;
+	uint64_t frame = copy->frames[position];
 
-	piece->bytes = check_malloc(size);
-	piece->runs[piece->run_count++] = (struct copy_run){first, piece->bytes, size};
-	return read_at(copy, SQLITE_FCNTL_FILE_POINTER, piece->bytes, size,
-	               first * COPY_PAGE_BYTES);
-}
-
-/* Each frame says which page it is. */
-static int
-read_log(const struct copy *copy, uint64_t first, unsigned count, struct copy_piece *piece)
-{
-	size_t size = (size_t)count * FRAME_BYTES;
-
-	piece->bytes = check_malloc(size);
-	int error = read_at(copy, SQLITE_FCNTL_JOURNAL_POINTER, piece->bytes, size,
-	                    LOG_HEADER_BYTES + first * FRAME_BYTES);
-	for (unsigned i = 0; i < count && error == SYNOD_OK; i++) {
-		const uint8_t *frame = piece->bytes + (size_t)i * FRAME_BYTES;
-		uint64_t page = (uint64_t)frame[0] << 24 | (uint64_t)frame[1] << 16 |
-		                (uint64_t)frame[2] << 8 | frame[3];
-
-		if (page == 0)
-			return SYNOD_CORRUPT;
-		/* A later commit has shrunk the database; a checkpoint skips such frames too. */
-		if (page > copy->file_pages)
-			continue;
-		piece->runs[piece->run_count++] =
-			(struct copy_run){page - 1, frame + FRAME_HEADER_BYTES, COPY_PAGE_BYTES};
-	}
-	return error;
+	*count = 1;
+	if (frame != 0)
+		return read_at(copy, SQLITE_FCNTL_JOURNAL_POINTER, bytes, COPY_PAGE_BYTES,
+		               LOG_HEADER_BYTES + (frame - 1) * FRAME_BYTES + FRAME_HEADER_BYTES);
+	if (position >= copy->main_pages)
+		return SYNOD_OK;
+	while (position + *count < MIN(end, copy->main_pages) &&
+	       copy->frames[position + *count] == 0)
+		++*count;
+	return read_at(copy, SQLITE_FCNTL_FILE_POINTER, bytes, *count * COPY_PAGE_BYTES,
+	               position * COPY_PAGE_BYTES);
 }
 
 /* Pages get their checksums on the way to the main file, so those of the log have none yet, and
  * that of page 1 changes with it. */
 static void
-finish_pages(const struct copy *copy, bool is_main, struct copy_piece *piece)
+finish_page(const struct copy *copy, uint64_t position, uint8_t *page)
 {
-	bool has_checksums = database_is_protected(copy->database);
-
-	for (unsigned i = 0; i < piece->run_count; i++) {
-		const struct copy_run *run = &piece->runs[i];
-		uint8_t *first = piece->bytes + (run->bytes - piece->bytes);
-
-		if (run->page == 0)
-			memset(first + VERSIONS_OFFSET, VERSION_NO_LOG, 2);
-		if (has_checksums && (run->page == 0 || !is_main))
-			pages_stamp(first, run->page + 1);
-	}
+	if (position == 0)
+		memset(page + VERSIONS_OFFSET, VERSION_NO_LOG, 2);
+	if (database_is_protected(copy->database) && (position == 0 || copy->frames[position] != 0))
+		pages_stamp(page, position + 1);
 }
 
 int
 copy_read(const struct copy *copy, uint64_t position, struct copy_piece *piece)
 {
-	bool is_main = position < copy->main_pages;
-	uint64_t rest = (is_main ? copy->main_pages : copy_length(copy)) - position;
-	unsigned count = rest < COPY_RUNS_MAX ? (unsigned)rest : COPY_RUNS_MAX;
-	int error;
+	uint64_t end = MIN(position + COPY_PIECE_PAGES, copy->file_pages), count;
 
-	CHECK(position < copy_length(copy));
+	CHECK(position < copy->file_pages);
 
 	*piece = (struct copy_piece){0};
 	if (copy->era != database_era(copy->database))
 		return SYNOD_CLOSED;
-	if (is_main)
-		error = read_main(copy, position, count, piece);
-	else
-		error = read_log(copy, position - copy->main_pages, count, piece);
-	if (error == SYNOD_OK)
-		finish_pages(copy, is_main, piece);
-	piece->next = position + count < copy_length(copy) ? position + count : 0;
-	return error;
+	piece->offset = position * COPY_PAGE_BYTES;
+	piece->size = (end - position) * COPY_PAGE_BYTES;
+	piece->bytes = check_calloc(1, piece->size);
+	piece->next = end < copy->file_pages ? end : 0;
+	for (uint64_t at = position; at < end; at += count) {
+		uint8_t *page = piece->bytes + (at - position) * COPY_PAGE_BYTES;
+		int error = read_pages(copy, at, end, page, &count);
+
+		if (error != SYNOD_OK)
+			return error;
+		finish_page(copy, at, page);
+	}
+	return SYNOD_OK;
 }
 
 void

@@ -13,9 +13,8 @@
  *
  * Every page is checked when it is read, and has its checksum in the copy (pages.h).
  *
- * Positions count pages: first those of the main file, then those of the log.  Who
- * writes them to a file in this order, each at its place, has the database; later
- * pages replace earlier ones.  The result is in rollback mode, with no log beside
+ * A position is the number of a page of the result, from 0.  Each page is sent once, in its
+ * newest version.  The result is in rollback mode, with no log beside
  * it, so that it can be opened anywhere, also where nothing can be written.
  */
 #ifndef SERVER_STORAGE_COPY_H
@@ -31,24 +30,17 @@ struct copy {
 	struct database *database;
 	uint64_t era;
 	uint64_t main_pages; /* of the main file */
-	uint64_t log_pages;  /* of the log, when the copy began */
 	uint64_t file_pages; /* of the result */
+	uint32_t *frames;    /* for each of those, its frame in the log, from 1; 0: it has none */
 };
 
-/* Pages that stand one behind the other in the result. */
-struct copy_run {
-	uint64_t page; /* the first one's, from 0 */
-	const uint8_t *bytes;
-	size_t size;
-};
-
-#define COPY_RUNS_MAX 128 /* pages in a piece; each can be a run */
+#define COPY_PIECE_PAGES 128
 
 struct copy_piece {
-	struct copy_run runs[COPY_RUNS_MAX];
-	unsigned run_count;
-	uint64_t next; /* the position behind it; 0: it is the last one */
+	uint64_t offset; /* in the result */
 	uint8_t *bytes;
+	size_t size;
+	uint64_t next; /* the position behind it; 0: it is the last one */
 };
 
 /* As of the last database_commit(), behind which nothing may have been written yet.  Holds the
@@ -56,11 +48,9 @@ struct copy_piece {
 int copy_begin(struct copy *copy, struct database *database);
 void copy_end(struct copy *copy);
 
-/* Read the piece at POSITION, below copy_length(); to be freed with copy_piece_fini(), in any case.
+/* Read the piece at POSITION, below file_pages; to be freed with copy_piece_fini(), in any case.
  * SYNOD_CLOSED: the log had become too long.  SYNOD_IO. */
 int copy_read(const struct copy *copy, uint64_t position, struct copy_piece *piece);
 void copy_piece_fini(struct copy_piece *piece);
-
-uint64_t copy_length(const struct copy *copy);
 
 #endif

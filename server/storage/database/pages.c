@@ -314,6 +314,12 @@ get_log(const struct checked *checked, struct pages_log *log)
 	share_log(checked->share, &log->pages, &log->copied);
 }
 
+static void
+locate_pages(const struct checked *checked, const struct pages_places *places)
+{
+	share_locate_pages(checked->share, places->frame_count, places->frames, places->page_count);
+}
+
 static int
 control_checked(sqlite3_file *file, int operation, void *argument)
 {
@@ -330,6 +336,7 @@ control_checked(sqlite3_file *file, int operation, void *argument)
 	case PAGES_TRUST: checked->is_trusted = *(int *)argument != 0; return SQLITE_OK;
 	case PAGES_GET_CHECKSUMS: checked->share->has_checksums = true; return SQLITE_OK;
 	case PAGES_LOG: get_log(checked, argument); return SQLITE_OK;
+	case PAGES_LOCATE: locate_pages(checked, argument); return SQLITE_OK;
 	case PAGES_WATCH: checked->watcher = *(struct pages_watcher *)argument; return SQLITE_OK;
 	default: return inner->pMethods->xFileControl(inner, operation, argument);
 	}

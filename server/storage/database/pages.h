@@ -62,6 +62,15 @@ struct pages_log {
 	uint64_t copied; /* of them: they are in the main file, and synced if they are all */
 };
 
+/* The file control that finds pages in the WAL (struct pages_places): see share_locate_pages(). */
+#define PAGES_LOCATE 0x537975
+
+struct pages_places {
+	uint64_t frame_count;
+	uint32_t *frames;
+	uint64_t page_count;
+};
+
 /* The file control that has somebody look before each write to a file (struct pages_watcher). */
 #define PAGES_WATCH 0x537974
 

@@ -13,6 +13,11 @@
 #define INDEX_PAGES_OFFSET  16 /* valid frames */
 #define INDEX_COPIED_OFFSET 96 /* of them, in the main file */
 
+/* Each region begins with the page numbers of its frames.  In the first, the header takes the
+ * place of some. */
+#define INDEX_REGION_FRAMES 4096
+#define INDEX_HEADER_WORDS  34
+
 struct share *
 share_new(void)
 {
@@ -181,6 +186,22 @@ share_log(struct share *share, uint64_t *pages, uint64_t *copied)
 		CHECK(number_at(index, 0) == INDEX_VERSION);
 		*copied = number_at(index, INDEX_COPIED_OFFSET);
 		*pages = number_at(index, INDEX_PAGES_OFFSET);
+	}
+	pthread_mutex_unlock(&share->mutex);
+}
+
+void
+share_locate_pages(struct share *share, uint64_t frame_count, uint32_t *frames, uint64_t page_count)
+{
+	pthread_mutex_lock(&share->mutex);
+	for (uint64_t frame = 0; frame < frame_count; frame++) {
+		uint64_t word = INDEX_HEADER_WORDS + frame;
+		uint32_t page = number_at(share->regions[word / INDEX_REGION_FRAMES],
+		                          word % INDEX_REGION_FRAMES * sizeof(uint32_t));
+
+		CHECK(page > 0);
+		if (page <= page_count) /* or a later commit has shrunk the database */
+			frames[page - 1] = (uint32_t)frame + 1;
 	}
 	pthread_mutex_unlock(&share->mutex);
 }

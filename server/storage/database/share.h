@@ -61,6 +61,11 @@ void share_unmap(struct share *share, unsigned place);
  * Zeroes while nobody uses the log. */
 void share_log(struct share *share, uint64_t *pages, uint64_t *copied);
 
+/* For each of the first PAGE_COUNT pages that one of the first FRAME_COUNT frames holds, store the
+ * number of the newest such frame, from 1, in FRAMES.  The frames must be committed. */
+void share_locate_pages(struct share *share, uint64_t frame_count, uint32_t *frames,
+                        uint64_t page_count);
+
 /* The hash of a frame's page; 0: it is not known. */
 uint64_t share_frame(struct share *share, uint64_t frame);
 void share_note_frame(struct share *share, uint64_t frame, uint64_t hash);

@@ -14,7 +14,8 @@
 
 static struct fake_local local;
 static struct synod *synod;
-static struct buffer pieces[4];
+static struct buffer pieces[8];
+static uint64_t file_size;
 static char file[32];
 static struct synod_copy copy;
 
@@ -44,6 +45,7 @@ set_up(void **state)
 	fake_local_start(&local, 2);
 	synod = fake_local_open(&local, false);
 	memset(file, 0, sizeof file);
+	file_size = 8;
 	return 0;
 }
 
@@ -52,7 +54,7 @@ tear_down(void **state)
 {
 	(void)state;
 	fake_local_stop(&local, synod);
-	for (unsigned i = 0; i < 4; i++)
+	for (unsigned i = 0; i < sizeof pieces / sizeof pieces[0]; i++)
 		buffer_fini(&pieces[i]);
 	return 0;
 }
@@ -64,7 +66,7 @@ fault(unsigned member, enum fake_action action, int error, const char *text)
 	                  (struct fake_fault){OP_BACKUP, 1, action, error, text, {NULL, 0}, 0});
 }
 
-/* MEMBER's next answer: TEXT at OFFSET of a file of 8 bytes. */
+/* MEMBER's next answer: TEXT at OFFSET of a file of file_size bytes. */
 static void
 give(unsigned member, unsigned piece, uint64_t next, uint64_t offset, const char *text)
 {
@@ -74,7 +76,7 @@ give(unsigned member, unsigned piece, uint64_t next, uint64_t offset, const char
 	pack_array(packed, 5);
 	pack_u64(packed, 77 + member);
 	pack_u64(packed, 1000 + member);
-	pack_u64(packed, 8);
+	pack_u64(packed, file_size);
 	pack_u64(packed, next);
 	pack_array(packed, 1);
 	pack_array(packed, 2);
@@ -107,6 +109,23 @@ a_broken_connection_is_made_again(void **state)
 	assert_int_equal(copy.size_bytes, 8);
 	assert_int_equal(copy.revision, 1000);
 	assert_int_equal(fake_member_requests(local.members[1], OP_BACKUP), 0);
+}
+
+/* Earlier releases send a short piece at the end of the main file, and then the WAL. */
+static void
+pieces_are_requested_ahead_and_wrong_guesses_dropped(void **state)
+{
+	(void)state;
+	file_size = 7 * 4096ul;
+	give(0, 0, 2, 0, "ab");
+	give(0, 1, 3, 2, "cd");
+	give(0, 2, 6, 0, "XX"); /* for position 4 */
+	give(0, 3, 8, 2, "XX"); /* for position 6 */
+	give(0, 4, 5, 4, "ef");
+	give(0, 5, 0, 6, "gh");
+	assert_int_equal(fetch(write_file), SYNOD_OK);
+	assert_string_equal(file, "abcdefgh");
+	assert_int_equal(fake_member_requests(local.members[0], OP_BACKUP), 6 + 1);
 }
 
 static void
@@ -170,6 +189,7 @@ main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 		TEST(a_broken_connection_is_made_again),
+		TEST(pieces_are_requested_ahead_and_wrong_guesses_dropped),
 		TEST(another_member_begins_anew_when_the_first_one_lost_the_copy),
 		TEST(members_that_know_no_backups_are_told_of),
 		TEST(an_older_member_is_no_reason_to_give_up),

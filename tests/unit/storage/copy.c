@@ -83,12 +83,8 @@ overwrite(void)
 static void
 write_piece(FILE *file, const struct copy_piece *piece)
 {
-	for (unsigned i = 0; i < piece->run_count; i++) {
-		const struct copy_run *at = &piece->runs[i];
-
-		assert_int_equal(fseek(file, (long)at->page * COPY_PAGE_BYTES, SEEK_SET), 0);
-		assert_int_equal(fwrite(at->bytes, 1, at->size, file), at->size);
-	}
+	assert_int_equal(ftell(file), piece->offset); /* each page comes once, in order */
+	assert_int_equal(fwrite(piece->bytes, 1, piece->size, file), piece->size);
 }
 
 /* Fetch the whole copy, with a transaction between any two pieces if IS_BUSY. */
@@ -144,6 +140,26 @@ has_one_commit_while_others_follow(void **state)
 	assert_copy("SELECT journal_mode FROM pragma_journal_mode", "delete");
 }
 
+/* The index of such a log has several regions. */
+static void
+a_long_log_does_not_make_the_copy_longer(void **state)
+{
+	char expected[32];
+	unsigned commits = 0;
+	struct copy copy;
+
+	(void)state;
+	fill(700);
+	for (; database_log(database).pages < 9000; commits++)
+		overwrite();
+	assert_int_equal(copy_begin(&copy, database), SYNOD_OK);
+	fetch(&copy, true);
+	copy_end(&copy);
+	assert_copy("PRAGMA integrity_check", "ok");
+	snprintf(expected, sizeof expected, "%u", commits * 300);
+	assert_copy("SELECT sum(version) FROM t", expected);
+}
+
 /* Also those that come from the log, and the first one, which is changed on the way. */
 static void
 every_page_has_its_checksum(void **state)
@@ -183,7 +199,7 @@ skips_log_pages_beyond_the_end_of_a_shrunk_database(void **state)
 	assert_int_equal(database_commit(database), SYNOD_OK);
 	assert_int_equal(copy_begin(&copy, database), SYNOD_OK);
 	assert_true(copy.file_pages < pages / 10);
-	assert_true(copy.log_pages > pages / 2);
+	assert_true(database_log(database).pages > pages / 2);
 	fetch(&copy, true);
 	copy_end(&copy);
 	assert_copy("PRAGMA integrity_check", "ok");
@@ -366,6 +382,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(has_one_commit_while_others_follow),
+		TEST(a_long_log_does_not_make_the_copy_longer),
 		TEST(every_page_has_its_checksum),
 		TEST(skips_log_pages_beyond_the_end_of_a_shrunk_database),
 		TEST(a_damaged_page_is_not_copied),
