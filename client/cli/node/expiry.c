@@ -2,9 +2,11 @@
 #include "client/cli/node/expiry.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "client/cli/node/node_state.h"
 #include "client/cli/util/memory.h"
+#include "client/cli/util/pipeline.h"
 #include "client/internal/register_call.h"
 #include "shared/protocol/check_nodes.h"
 
@@ -51,75 +53,152 @@ expiry_warn(const char *path, const struct synod_stat *stat)
 	                                : "");
 }
 
-static int
-write_persistent(struct synod *synod, const char *path, const struct node_state *current,
-                 struct synod_result **result)
+/* ---- making nodes persistent ---- */
+
+struct removal {
+	const struct cli *cli;
+	const char *path;
+	struct pipeline *pipeline;
+	struct node_state current;
+	int error;                  /* SYNOD_CONFLICT: not finished */
+	uint64_t revision, version; /* of the write; revision 0: there was none */
+};
+
+static void
+on_read(void *context, const struct synod_result *result)
 {
+	struct removal *removal = context;
+	const struct node_state *current = &removal->current;
+	const struct synod_result *failure = node_state_parse(&removal->current, result);
+	const char *why = !current->exists   ? "it has expired or was deleted"
+	                  : current->is_held ? "a Consul session holds it"
+	                                     : obstacle(&current->stat);
+
+	if (failure != NULL) {
+		removal->error = failure->error;
+		cli_fail(removal->cli, removal->path, failure->error, failure);
+	} else if (current->exists && !expiry_applies(&current->stat)) {
+		removal->error = SYNOD_OK;
+	} else if (why != NULL) {
+		removal->error = SYNOD_BAD_ARGUMENT;
+		cli_warn(removal->path, "cannot change the node's kind: %s", why);
+	}
+	pipeline_leave(removal->pipeline, 0);
+}
+
+static int
+start_read(struct removal *removal, struct synod_call call)
+{
+	return node_state_read(removal->cli->synod, removal->path, call, NULL);
+}
+
+static void
+on_written(void *context, const struct synod_result *result)
+{
+	struct removal *removal = context;
+
+	removal->error = result->error;
+	if (result->error == SYNOD_OK) {
+		removal->revision = result->revision;
+		removal->version = result->node.stat.version;
+	} else if (result->error != SYNOD_CONFLICT) {
+		cli_fail(removal->cli, removal->path, result->error, result);
+	}
+	pipeline_leave(removal->pipeline, 0);
+}
+
+static int
+start_write(struct removal *removal, struct synod_call call)
+{
+	const struct node_state *current = &removal->current;
 	const struct synod_condition unchanged = {.kind = SYNOD_IF_MODIFIED,
 	                                          .number = current->stat.modified};
-	const struct synod_write_options options = {.conditions = &unchanged, .condition_count = 1};
-	const struct register_request record = {.path = path,
+	const struct synod_write_options options = {
+		.call = call, .conditions = &unchanged, .condition_count = 1};
+	const struct register_request record = {.path = removal->path,
 	                                        .data = current->data.bytes,
 	                                        .size = current->data.size,
 	                                        .sets_kind = true};
 	struct node_state wanted = *current;
 
 	/* Deleting a record would delete the definitions of its checks. */
-	if (check_is_record_path(slice_of(path)))
-		return register_call(synod, &record, &options, result);
+	if (check_is_record_path(slice_of(removal->path)))
+		return register_call(removal->cli->synod, &record, &options, NULL);
 	wanted.stat.kind = SYNOD_PERSISTENT;
-	return node_state_write(synod, path, current, &wanted, (struct synod_call){0}, result);
+	return node_state_write(removal->cli->synod, removal->path, current, &wanted, call, NULL);
 }
 
-/* Return an error code, after a message unless it is SYNOD_CONFLICT. */
-static int
-convert(const struct cli *cli, const char *path, const struct node_state *current,
-        struct synod_result *written)
+static void
+run_step(struct removal *removals, size_t count, int (*start)(struct removal *, struct synod_call),
+         void (*done)(void *, const struct synod_result *))
 {
-	const char *why = !current->exists   ? "it has expired or was deleted"
-	                  : current->is_held ? "a Consul session holds it"
-	                                     : obstacle(&current->stat);
-	struct synod_result *result = NULL;
-	int error;
+	struct pipeline pipeline;
 
-	if (current->exists && !expiry_applies(&current->stat))
-		return SYNOD_OK;
-	if (why != NULL) {
-		cli_warn(path, "cannot change the node's kind: %s", why);
-		return SYNOD_BAD_ARGUMENT;
+	pipeline_init(&pipeline, count, 0);
+	for (struct removal *removal = removals; removal < removals + count; removal++) {
+		int error;
+
+		if (removal->error != SYNOD_CONFLICT)
+			continue;
+		removal->pipeline = &pipeline;
+		pipeline_enter(&pipeline, 0);
+		error = start(removal, (struct synod_call){.done = done, .context = removal});
+		if (error != SYNOD_OK)
+			done(removal, &(struct synod_result){.error = error});
 	}
-	error = write_persistent(cli->synod, path, current, &result);
-	if (error == SYNOD_OK) {
-		written->revision = result->revision;
-		written->node.stat.version = result->node.stat.version;
-	} else if (error != SYNOD_CONFLICT) {
-		cli_fail(cli, path, error, result);
+	pipeline_drain(&pipeline);
+	pipeline_fini(&pipeline);
+}
+
+/* Returns how many have failed. */
+static size_t
+run_removals(struct removal *removals, size_t count)
+{
+	size_t failures = 0;
+
+	for (int i = 0; i < ATTEMPTS_MAX; i++) {
+		run_step(removals, count, start_read, on_read);
+		run_step(removals, count, start_write, on_written);
 	}
-	synod_result_free(result);
-	return error;
+	for (struct removal *removal = removals; removal < removals + count; removal++) {
+		node_state_fini(&removal->current);
+		if (removal->error == SYNOD_OK)
+			continue;
+		failures++;
+		cli_warn(removal->path,
+		         "the value was written, but making the node persistent failed (%s)",
+		         synod_error_name(removal->error));
+	}
+	return failures;
 }
 
 int
 expiry_remove(const struct cli *cli, const char *path, struct synod_result *written)
 {
-	int error = SYNOD_CONFLICT;
+	struct removal removal = {.cli = cli, .path = path, .error = SYNOD_CONFLICT};
 
-	for (int i = 0; i < ATTEMPTS_MAX && error == SYNOD_CONFLICT; i++) {
-		struct node_state current = {0};
-		struct synod_result *result = NULL;
-		const struct synod_result *failure;
-
-		node_state_read(cli->synod, path, (struct synod_call){0}, &result);
-		failure = node_state_parse(&current, must(result));
-		error = failure != NULL ? failure->error : convert(cli, path, &current, written);
-		if (failure != NULL)
-			cli_fail(cli, path, error, failure);
-		node_state_fini(&current);
-		synod_result_free(result);
+	if (run_removals(&removal, 1) > 0)
+		return EXIT_ERROR;
+	if (removal.revision != 0) {
+		written->revision = removal.revision;
+		written->node.stat.version = removal.version;
 	}
-	if (error == SYNOD_OK)
-		return 0;
-	cli_warn(path, "the value was written, but making the node persistent failed (%s)",
-	         synod_error_name(error));
-	return EXIT_ERROR;
+	return 0;
+}
+
+size_t
+expiry_remove_all(const struct cli *cli, const char *const *paths, size_t count, uint64_t *revision)
+{
+	struct removal *removals = must_calloc(count + 1, sizeof *removals);
+	size_t failures;
+
+	for (size_t i = 0; i < count; i++)
+		removals[i] =
+			(struct removal){.cli = cli, .path = paths[i], .error = SYNOD_CONFLICT};
+	failures = run_removals(removals, count);
+	for (size_t i = 0; i < count; i++)
+		if (removals[i].revision > *revision)
+			*revision = removals[i].revision;
+	free(removals);
+	return failures;
 }

@@ -14,4 +14,9 @@ void expiry_warn(const char *path, const struct synod_stat *stat);
  * an exit code after a message. */
 int expiry_remove(const struct cli *cli, const char *path, struct synod_result *written);
 
+/* The same for COUNT nodes at once.  Returns how many have failed, and raises *REVISION to that of
+ * the last write. */
+size_t expiry_remove_all(const struct cli *cli, const char *const *paths, size_t count,
+                         uint64_t *revision);
+
 #endif

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/transfer/snapshot_listing.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
@@ -83,92 +84,92 @@ command_ls(struct cli *cli)
 /* ---- tree ---- */
 
 struct tree {
-	const struct cli *cli;
-	struct synod_read_options options;
-	uint64_t depth_max;
-	uint64_t count;
-	struct json_writer json; /* printed only if the whole walk succeeds */
-	struct table table;      /* of a long listing, which needs all rows before the first */
-	const char *branch;      /* lines before a child, before the last child, and below each */
+	struct cli *cli;
+	struct snapshot snapshot;
+	int code; /* of a failed listing */
+	struct json_writer json;
+	struct table table; /* of a long listing, which needs all rows before the first */
+	const char *branch; /* lines before a child, before the last child, and below each */
 	const char *last_branch;
 	const char *below;
 	const char *below_last;
 };
 
-static int tree_children(struct tree *tree, const char *path, const char *indent, uint64_t depth);
-
-static void
-tree_line(struct tree *tree, const char *indent, const char *branch, const struct synod_node *node)
+/* A node that has gone since its parent was listed is no error. */
+static bool
+tree_on_error(void *context, const char *path, uint64_t depth, const struct synod_result *result)
 {
-	tree->count++;
-	if (tree->cli->json)
-		return;
-	if (tree->cli->options.given[OPTION_LONG]) {
-		char *name = must_format("%s%s%s", indent, branch, node->path);
+	struct tree *tree = context;
 
-		node_row(&tree->table, name, &node->stat);
-		free(name);
-		return;
-	}
-	printf("%s%s", indent, branch);
-	cli_print_name(node->path);
-	putchar('\n');
+	if (result->error == SYNOD_DENIED && depth > 0)
+		cli_warn(path, "children are not shown: %s",
+		         result->message ? result->message : synod_error_text(result->error));
+	else if (result->error != SYNOD_NOT_FOUND || depth == 0)
+		tree->code = cli_fail(tree->cli, path, result->error, result);
+	return tree->code == 0;
 }
 
 static int
-tree_child(struct tree *tree, const char *parent, const char *indent, uint64_t depth, bool is_last,
-           const struct synod_node *node)
+tree_read(struct tree *tree, const char *path, const struct snapshot_listing *listing)
 {
-	int code = 0;
+	struct synod_result *result = NULL;
+	int error = synod_stat(tree->cli->synod, path, &listing->read, &result);
 
-	tree_line(tree, indent, is_last ? tree->last_branch : tree->branch, node);
+	if (error)
+		tree->code = cli_fail(tree->cli, path, error, result);
+	else
+		snapshot_add(&tree->snapshot, must_copy(path), &result->node);
+	synod_result_free(result);
+	if (!error && listing->depth_max > 0)
+		snapshot_list(tree->cli, listing, &tree->snapshot);
+	snapshot_sort(&tree->snapshot);
+	return tree->code;
+}
+
+static void
+tree_line(struct tree *tree, const char *indent, const char *branch, size_t index)
+{
+	const struct snapshot_node *node = &tree->snapshot.nodes[index];
+	const char *name = index == 0 ? node->path : snapshot_name(node);
+
 	if (tree->cli->json) {
-		json_open(&tree->json, NULL, '{');
-		json_string(&tree->json, "name", node->path);
-		json_stat(&tree->json, node);
-	}
-	if (node->stat.children > 0 && depth < tree->depth_max) {
-		char *path =
-			must_format("%s/%s", strcmp(parent, "/") == 0 ? "" : parent, node->path);
-		char *deeper =
-			must_format("%s%s", indent, is_last ? tree->below_last : tree->below);
+		json_string(&tree->json, index == 0 ? "path" : "name", name);
+		json_stat(&tree->json, &(struct synod_node){.stat = node->stat, .has_stat = true});
+	} else if (tree->cli->options.given[OPTION_LONG]) {
+		char *cell = must_format("%s%s%s", indent, branch, name);
 
-		code = tree_children(tree, path, deeper, depth + 1);
-		free(path);
+		node_row(&tree->table, cell, &node->stat);
+		free(cell);
+	} else {
+		printf("%s%s", indent, branch);
+		cli_print_name(name);
+		putchar('\n');
+	}
+}
+
+/* Print what lies below the node PARENT, which ends before the index END. */
+static void
+tree_children(struct tree *tree, size_t parent, size_t end, const char *indent)
+{
+	if (!tree->snapshot.nodes[parent].is_listed)
+		return;
+	if (tree->cli->json)
+		json_open(&tree->json, "children", '[');
+	for (size_t i = parent + 1, next; i < end; i = next) {
+		char *deeper;
+
+		next = snapshot_end(&tree->snapshot, i);
+		deeper = must_format("%s%s", indent, next == end ? tree->below_last : tree->below);
+		if (tree->cli->json)
+			json_open(&tree->json, NULL, '{');
+		tree_line(tree, indent, next == end ? tree->last_branch : tree->branch, i);
+		tree_children(tree, i, next, deeper);
+		if (tree->cli->json)
+			json_close(&tree->json, '}');
 		free(deeper);
 	}
 	if (tree->cli->json)
-		json_close(&tree->json, '}');
-	return code;
-}
-
-/* Print what lies below PATH; DEPTH is that of its children. */
-static int
-tree_children(struct tree *tree, const char *path, const char *indent, uint64_t depth)
-{
-	struct synod_result *result = NULL;
-	int code = 0;
-	int error = synod_list(tree->cli->synod, path, &tree->options, &result);
-
-	/* A node that has gone since its parent was listed is no error. */
-	if (error == SYNOD_DENIED && depth > 1)
-		cli_warn(path, "children are not shown: %s",
-		         result && result->message ? result->message : synod_error_text(error));
-	else if (error && (error != SYNOD_NOT_FOUND || depth == 1))
-		code = cli_fail(tree->cli, path, error, result);
-	if (error) {
-		synod_result_free(result);
-		return code;
-	}
-	if (tree->cli->json)
-		json_open(&tree->json, "children", '[');
-	for (size_t i = 0; i < result->child_count && code == 0; i++)
-		code = tree_child(tree, path, indent, depth, i + 1 == result->child_count,
-		                  &result->children[i]);
-	if (tree->cli->json)
 		json_close(&tree->json, ']');
-	synod_result_free(result);
-	return code;
 }
 
 static void
@@ -182,66 +183,45 @@ tree_choose_lines(struct tree *tree)
 	tree->below_last = "    ";
 }
 
-/* The node at the top, which is in no listing. */
-static int
-tree_top(struct tree *tree, const char *path)
-{
-	struct synod_result *result = NULL;
-	int error = synod_stat(tree->cli->synod, path, &tree->options, &result);
-	int code = 0;
-
-	if (error) {
-		code = cli_fail(tree->cli, path, error, result);
-	} else {
-		struct synod_node node = result->node;
-
-		node.path = path;
-		tree_line(tree, "", "", &node);
-		if (tree->cli->json) {
-			json_string(&tree->json, "path", path);
-			json_stat(&tree->json, &node);
-		}
-	}
-	synod_result_free(result);
-	return code;
-}
-
 static void
-tree_finish(struct tree *tree, int code)
+tree_print(struct tree *tree)
 {
 	char count[UNIT_TEXT_SIZE];
 
-	if (tree->cli->json && code == 0) {
+	tree->json = json_begin('{');
+	tree_choose_lines(tree);
+	tree_line(tree, "", "", 0);
+	tree_children(tree, 0, tree->snapshot.count, "");
+	if (tree->cli->json) {
 		json_end(&tree->json, '}');
 		return;
 	}
 	json_fini(&tree->json);
 	if (tree->table.cell_count > 0)
 		table_print(&tree->table, stdout, cli_bold(tree->cli), cli_plain(tree->cli));
-	if (!tree->cli->quiet && code == 0)
-		printf("\n%s %s\n", format_count(count, tree->count),
-		       tree->count == 1 ? "node" : "nodes");
+	if (!tree->cli->quiet)
+		printf("\n%s %s\n", format_count(count, tree->snapshot.count),
+		       tree->snapshot.count == 1 ? "node" : "nodes");
 }
 
 int
 command_tree(struct cli *cli)
 {
-	struct tree tree = {.cli = cli, .options.with_stat = true, .depth_max = UINT64_MAX};
-	const char *path = cli->word_count ? cli->words[0] : "/";
-	int code = cli_read_options(cli, &tree.options);
+	struct tree tree = {.cli = cli};
+	struct snapshot_listing listing = {
+		.depth_max = UINT64_MAX, .on_error = tree_on_error, .context = &tree};
+	int code = cli_read_options(cli, &listing.read);
 
 	if (cli->options.given[OPTION_DEPTH])
-		tree.depth_max = cli->options.number[OPTION_DEPTH];
-	tree.json = json_begin('{');
-	tree_choose_lines(&tree);
+		listing.depth_max = cli->options.number[OPTION_DEPTH];
 	table_init(&tree.table, node_columns, NODE_COLUMN_COUNT);
 	if (code == 0)
 		code = cli_open(cli);
 	if (code == 0)
-		code = tree_top(&tree, path);
-	if (code == 0 && tree.depth_max > 0)
-		code = tree_children(&tree, path, "", 1);
-	tree_finish(&tree, code);
+		code = tree_read(&tree, cli->word_count ? cli->words[0] : "/", &listing);
+	if (code == 0)
+		tree_print(&tree);
 	table_fini(&tree.table);
+	snapshot_fini(&tree.snapshot);
 	return code;
 }

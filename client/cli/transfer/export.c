@@ -11,11 +11,13 @@
 #include "client/cli/cli.h"
 #include "client/cli/transfer/node_file.h"
 #include "client/cli/transfer/snapshot_acl.h"
+#include "client/cli/transfer/snapshot_listing.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/progress.h"
 #include "client/cli/util/units.h"
+#include "shared/protocol/kv_key.h"
 
 /* What becomes of each node of the snapshot. */
 struct plan {
@@ -252,6 +254,52 @@ export_top(struct export *export, const char *name)
 	return code;
 }
 
+/* ---- Consul's flags ---- */
+
+static bool
+skip_listing(void *context, const char *path, uint64_t depth, const struct synod_result *result)
+{
+	(void)context;
+	(void)path;
+	(void)depth;
+	return result->error == SYNOD_NOT_FOUND || result->error == SYNOD_DENIED;
+}
+
+/* Flags are stored below KV_METADATA_PATH, so only an export of the root has them. */
+static void
+warn_of_flags(struct cli *cli, const char *path, const struct synod_read_options *read)
+{
+	struct snapshot_listing listing = {
+		.read = *read, .depth_max = UINT64_MAX, .on_error = skip_listing};
+	struct snapshot metadata = {0};
+	struct kv_text top;
+	size_t count = 0;
+
+	kv_metadata_of(slice_of(path), &top);
+	if (strcmp(path, "/") == 0 || path_is_within(kv_slice(&top), slice_of(path)) ||
+	    path_check(kv_slice(&top), NULL) != SYNOD_OK)
+		return;
+	listing.read.with_data = true;
+	snapshot_add(&metadata, must_copy(top.bytes), &(struct synod_node){0});
+	if (snapshot_list(cli, &listing, &metadata) != SYNOD_OK)
+		cli_warn(path,
+		         "cannot tell whether keys have Consul flags, which are not exported");
+	for (size_t i = 0; i < metadata.count; i++) {
+		const struct snapshot_node *node = &metadata.nodes[i];
+
+		count += strcmp(snapshot_name(node), KV_FLAGS) == 0 && node->data != NULL &&
+		         strtoull(node->data, NULL, 10) != 0;
+	}
+	if (count > 0)
+		cli_warn(path,
+		         "the Consul flags of %zu key%s are not exported; to keep them, use "
+		         "`consul kv export`, or `synod backup` and `synod restore`",
+		         count, count == 1 ? "" : "s");
+	snapshot_fini(&metadata);
+}
+
+/* ---- the command ---- */
+
 static void
 report(const struct export *export)
 {
@@ -297,6 +345,8 @@ command_export(struct cli *cli)
 	if (code == 0)
 		code = export_top(&export, cli->words[1]);
 	progress_end(&export.progress);
+	if (code == 0)
+		warn_of_flags(cli, cli->words[0], &read);
 	if (code == 0)
 		report(&export);
 	if (code == 0 && export.snapshot.is_mixed)

@@ -16,6 +16,9 @@
 struct import_counter {
 	char *path;
 	uint64_t sequence;
+	struct import *import;
+	uint64_t current; /* after the import; valid unless there is an error */
+	int error;
 };
 
 struct import {

@@ -21,8 +21,8 @@ import_remember_counter(struct import *import, const char *path, uint64_t sequen
 {
 	import->counters =
 		must_resize(import->counters, import->counter_count + 1, sizeof *import->counters);
-	import->counters[import->counter_count++] =
-		(struct import_counter){must_copy(path), sequence};
+	import->counters[import->counter_count++] = (struct import_counter){
+		.path = must_copy(path), .sequence = sequence, .import = import};
 }
 
 static int
@@ -51,24 +51,47 @@ count_up(struct import *import, const char *path, uint64_t steps)
 	return error;
 }
 
+static void
+on_stat(void *context, const struct synod_result *result)
+{
+	struct import_counter *counter = context;
+
+	counter->error = result->error;
+	counter->current = result->node.stat.sequence;
+	pipeline_leave(&counter->import->pipeline, 0);
+}
+
+static void
+read_counters(struct import *import)
+{
+	for (size_t i = 0; i < import->counter_count && !import->stop_error; i++) {
+		struct import_counter *counter = &import->counters[i];
+		const struct synod_read_options options = {
+			.call = {.done = on_stat, .context = counter}};
+		int error;
+
+		pipeline_enter(&import->pipeline, 0);
+		error = synod_stat(import->cli->synod, counter->path, &options, NULL);
+		if (error != SYNOD_OK)
+			on_stat(counter, &(struct synod_result){.error = error});
+	}
+	pipeline_drain(&import->pipeline);
+}
+
 static int
 restore_counter(struct import *import, const struct import_counter *counter)
 {
-	struct synod_result *result = NULL;
-	int error = synod_stat(import->cli->synod, counter->path, NULL, &result);
-	uint64_t now = error ? 0 : result->node.stat.sequence;
-
-	synod_result_free(result);
-	if (error || now >= counter->sequence)
-		return error;
-	if (counter->sequence - now > STEPS_MAX)
+	if (counter->error || counter->current >= counter->sequence)
+		return counter->error;
+	if (counter->sequence - counter->current > STEPS_MAX)
 		return SYNOD_LIMIT;
-	return count_up(import, counter->path, counter->sequence - now);
+	return count_up(import, counter->path, counter->sequence - counter->current);
 }
 
 void
 import_restore_counters(struct import *import)
 {
+	read_counters(import);
 	for (size_t i = 0; i < import->counter_count; i++) {
 		struct import_counter *counter = &import->counters[i];
 		int error = import->stop_error ? SYNOD_OK : restore_counter(import, counter);

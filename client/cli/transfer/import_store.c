@@ -202,19 +202,29 @@ warn_of_missing_definitions(struct import *import, const struct import_entry *en
 		                      "register the instance again");
 }
 
+/* Make the batch's nodes persistent if they would expire against their entries, or warn of them. */
 static void
-handle_expiry(struct import *import, const struct import_write *write)
+handle_expiry(struct import *import)
 {
-	struct synod_result written = {0};
+	bool removes =
+		import->cli->options.given[OPTION_PERSISTENT] && import->stop_error == SYNOD_OK;
+	const char *paths[IMPORT_CALLS_MAX];
+	uint64_t revision = 0;
+	size_t count = 0;
 
-	if (write->entry.about.kind != SYNOD_PERSISTENT || !expiry_applies(&write->stat))
-		return;
-	if (import->cli->options.given[OPTION_PERSISTENT] && import->stop_error == SYNOD_OK) {
-		import->refused += expiry_remove(import->cli, write->entry.path, &written) != 0;
-		import_note_revision(import, written.revision);
-	} else if (++import->expiring <= IMPORT_PROBLEMS_NAMED) {
-		expiry_warn(write->entry.path, &write->stat);
+	for (size_t i = 0; i < import->batch_count; i++) {
+		const struct import_write *write = &import->batch[i];
+
+		if (write->has_failed || write->entry.is_placeholder ||
+		    write->entry.about.kind != SYNOD_PERSISTENT || !expiry_applies(&write->stat))
+			continue;
+		if (removes)
+			paths[count++] = write->entry.path;
+		else if (++import->expiring <= IMPORT_PROBLEMS_NAMED)
+			expiry_warn(write->entry.path, &write->stat);
 	}
+	import->refused += expiry_remove_all(import->cli, paths, count, &revision);
+	import_note_revision(import, revision);
 }
 
 static void
@@ -227,7 +237,6 @@ finish(struct import *import, struct import_write *write)
 			import->unchanged++;
 		else
 			warn_of_missing_definitions(import, &write->entry);
-		handle_expiry(import, write);
 	}
 	node_state_fini(&write->kept);
 	import_entry_fini(&write->entry);
@@ -240,6 +249,7 @@ import_flush(struct import *import)
 	for (size_t i = 0; i < import->batch_count; i++)
 		start_write(&import->batch[i]);
 	pipeline_drain(&import->pipeline);
+	handle_expiry(import);
 	for (size_t i = 0; i < import->batch_count; i++)
 		finish(import, &import->batch[i]);
 	free(import->batch);

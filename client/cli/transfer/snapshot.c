@@ -12,14 +12,13 @@
 #include <string.h>
 
 #include "client/cli/transfer/snapshot_directory.h"
+#include "client/cli/transfer/snapshot_listing.h"
 #include "client/cli/transfer/snapshot_settle.h"
-#include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "shared/base/array.h"
 #include "shared/protocol/path.h"
 
-#define TRIES_MAX  10
-#define LISTED_MAX 1024 /* children at a time, if nobody writes to them meanwhile */
+#define TRIES_MAX 10
 
 static void
 snapshot_clear(struct snapshot *snapshot)
@@ -71,6 +70,13 @@ compare_paths(const void *a, const void *b)
 {
 	return path_compare(((const struct snapshot_node *)a)->path,
 	                    ((const struct snapshot_node *)b)->path);
+}
+
+void
+snapshot_sort(struct snapshot *snapshot)
+{
+	if (snapshot->count > 0)
+		qsort(snapshot->nodes, snapshot->count, sizeof *snapshot->nodes, compare_paths);
 }
 
 const char *
@@ -148,69 +154,14 @@ take_state(struct cli *cli, const char *path, uint64_t least, struct snapshot *s
 
 /* ---- node by node ---- */
 
-static int list_below(struct cli *cli, const char *path, const struct synod_read_options *read,
-                      struct snapshot *snapshot);
-
-/*
- * Children of PATH, at most *LIMIT, and what is below them; from options->after on.  A listing
- * is of one revision, which nodes that are written all the time never let it reach: then
- * it gets smaller.  One child is always of one revision.
- */
-static int
-list_some(struct cli *cli, const char *path, const struct synod_read_options *options,
-          uint64_t *limit, struct snapshot *snapshot, struct synod_result **result)
+/* What has gone since its parent was listed is a change, and found as one. */
+static bool
+is_gone(void *context, const char *path, uint64_t depth, const struct synod_result *result)
 {
-	struct synod_read_options some = *options;
-	int error;
-
-	for (;;) {
-		some.limit = *limit;
-		error = synod_list(cli->synod, path, &some, result);
-		if (error != SYNOD_CONFLICT || *limit == 1)
-			break;
-		synod_result_free(*result);
-		*result = NULL;
-		*limit /= 2;
-	}
-	if (!error && (*result)->revision > snapshot->revision)
-		snapshot->revision = (*result)->revision;
-	for (size_t i = 0; !error && i < (*result)->child_count; i++) {
-		const struct synod_node *node = &(*result)->children[i];
-		char *child = files_join(path, node->path);
-
-		snapshot_add(snapshot, child, node);
-		if (node->stat.children > 0)
-			error = list_below(cli, child, options, snapshot);
-	}
-	return error;
-}
-
-static int
-list_below(struct cli *cli, const char *path, const struct synod_read_options *read,
-           struct snapshot *snapshot)
-{
-	struct synod_read_options options = *read;
-	struct synod_result *result = NULL;
-	uint64_t limit = LISTED_MAX;
-	bool has_more = true;
-	int error = SYNOD_OK;
-
-	options.with_stat = true;
-	options.with_data = true;
-	options.after = NULL;
-	while (!error && has_more) {
-		struct synod_result *before = result; /* has the name to go on from */
-
-		result = NULL;
-		error = list_some(cli, path, &options, &limit, snapshot, &result);
-		has_more = !error && result->more && result->child_count > 0;
-		if (has_more)
-			options.after = result->children[result->child_count - 1].path;
-		synod_result_free(before);
-	}
-	synod_result_free(result);
-	/* What has gone since its parent was listed is a change, and found as one. */
-	return error == SYNOD_NOT_FOUND ? SYNOD_OK : error;
+	(void)context;
+	(void)path;
+	(void)depth;
+	return result->error == SYNOD_NOT_FOUND;
 }
 
 static int
@@ -225,9 +176,12 @@ static int
 take_listings(struct cli *cli, const char *path, const struct synod_read_options *read,
               struct snapshot *snapshot)
 {
+	struct snapshot_listing listing = {
+		.read = *read, .depth_max = UINT64_MAX, .on_error = is_gone};
 	int tries = 0;
 	int error;
 
+	listing.read.with_data = true;
 	do {
 		struct synod_result *top = NULL;
 		uint64_t first = 0;
@@ -238,7 +192,7 @@ take_listings(struct cli *cli, const char *path, const struct synod_read_options
 			first = top->revision;
 			snapshot->revision = first;
 			snapshot_add(snapshot, must_copy(path), &top->node);
-			error = list_below(cli, path, read, snapshot);
+			error = snapshot_list(cli, &listing, snapshot);
 		}
 		if (!error)
 			error = settle(cli, path, first, snapshot);
@@ -265,8 +219,7 @@ snapshot_take(struct cli *cli, const char *path, const struct synod_read_options
 		error = SYNOD_NOT_FOUND;
 	code = error ? cli_fail(cli, path, error, result) : 0;
 	synod_result_free(result);
-	if (snapshot->count > 0)
-		qsort(snapshot->nodes, snapshot->count, sizeof *snapshot->nodes, compare_paths);
+	snapshot_sort(snapshot);
 	return code;
 }
 

@@ -9,7 +9,8 @@ struct snapshot_node {
 	void *data; /* NULL: absent */
 	size_t size;
 	struct synod_stat stat;
-	char *acl; /* for node_file_format(), after snapshot_read_acls(); or NULL */
+	char *acl;      /* for node_file_format(), after snapshot_read_acls(); or NULL */
+	bool is_listed; /* snapshot_list() has read its children */
 };
 
 struct snapshot {
@@ -41,6 +42,9 @@ void snapshot_remove(struct snapshot *snapshot, const char *path);
 /* Add a piece of a watch's state, in the order of its nodes, and return whether it is the last.
  * A state that starts again after a reconnection replaces the incomplete one. */
 bool snapshot_add_state(struct snapshot *snapshot, const struct synod_event *event);
+
+/* Put each node before what is below it, and siblings in the order of their names. */
+void snapshot_sort(struct snapshot *snapshot);
 
 /* The name of the node at PATH: what follows its last '/'. */
 const char *snapshot_name(const struct snapshot_node *node);
