@@ -9,6 +9,8 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/daemon/recover_preview.h"
+#include "server/daemon/recover_probe.h"
 #include "server/member/startup/recovery.h"
 #include "shared/base/error.h"
 
@@ -21,6 +23,8 @@ recover_prepare(struct config *config)
 	if (config->action == CONFIG_CHECK) {
 		config->action = CONFIG_RUN;
 		config->is_dry_run = true;
+		strcpy(config->audit, "off");
+		config->zookeeper[0] = '\0';
 	}
 }
 
@@ -228,11 +232,15 @@ look_for_majority(const struct member_options *options, const struct recovery *r
 	const char *name = self_of(&recovery->identity)->name;
 	struct recovery_others others;
 	char why[MEMBER_WHY_SIZE] = "";
+	int error = SYNOD_OK;
 
 	puts("\nContacting the other members ...");
 	fflush(stdout);
-	int error = recovery_look_for_others(
-		options, name, !ballot_is_none(recovery->identity.promised), &others, why);
+	if (recovery->extraction != EXTRACTION_NONE)
+		recover_probe(options, &recovery->identity, &others);
+	else
+		error = recovery_look_for_others(
+			options, name, !ballot_is_none(recovery->identity.promised), &others, why);
 	if (error) {
 		fail(error, why);
 		return fail(error, "cannot determine whether the other members still have a "
@@ -248,6 +256,10 @@ look_for_majority(const struct member_options *options, const struct recovery *r
 	     "needed; nothing was changed.\n"
 	     "  Start it as usual, without --recover\n",
 	     name);
+	if (recovery->extraction != EXTRACTION_NONE)
+		fputs("  If they cannot repair its database, stop them and run this command "
+		      "again\n",
+		      stderr);
 	return 1;
 }
 
@@ -309,7 +321,9 @@ is_agreed(const struct config *config, const struct member_options *options,
 	for (unsigned i = 0; i < options->skip_count; i++)
 		if (!may_skip(recovery, options->skip_slots[i]))
 			return false;
-	if (recovery->extraction != EXTRACTION_NONE)
+	if (recovery->extraction == EXTRACTION_FROM_JOURNAL)
+		puts("The database is damaged, and will be rebuilt from the journal.");
+	else if (recovery->extraction != EXTRACTION_NONE)
 		puts("The database is damaged, but its nodes are intact and will be kept.");
 	else if (is_alone && !recovery->refusal[0] && options->skip_count == 0)
 		puts("This is already an ensemble of one.  Recover it only if the directory is an "
@@ -335,12 +349,15 @@ recover(const struct config *config, const struct member_options *options)
 	sigset_t signals;
 	int status;
 
-	/* Whatever interrupts it, the next try goes on from there. */
+	/* Whatever interrupts a recovery, the next try goes on from there.  A preview must remove
+	 * its copy first. */
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGINT);
 	sigaddset(&signals, SIGTERM);
+	int error = config->is_dry_run ? recover_preview(options, &recovery, why) : SYNOD_OK;
 	sigprocmask(SIG_UNBLOCK, &signals, NULL);
-	int error = recovery_look(options, &recovery, why);
+	if (!config->is_dry_run)
+		error = recovery_look(options, &recovery, why);
 	if (error)
 		return fail(error, why);
 	if (recovery.is_interrupted && config->is_dry_run) {

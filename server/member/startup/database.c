@@ -12,6 +12,7 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 
+#define DATABASE  "namespace.db"
 #define EXTRACTED "namespace.db.extracted"
 
 static int
@@ -52,17 +53,75 @@ startup_remove_extracted(const struct member_options *options)
 	options->disk->ops->remove(options->disk, path);
 }
 
+static int
+open_namespace(struct member *member, struct opened *opened, char *why)
+{
+	struct namespace_options options = member->options.namespace;
+	sqlite3 *db = database_handle(opened->database);
+	char damage[DAMAGE_TEXT_SIZE];
+	int error;
+
+	if (options.hold_bytes == 0)
+		options.hold_bytes = startup_hold_bytes(&member->options);
+	error = namespace_open(&opened->namespace, db, &options, why);
+	if (error == SYNOD_CORRUPT && damage_describe(db, damage))
+		snprintf(why, MEMBER_WHY_SIZE, "%.512s: %s", database_path(opened->database),
+		         damage);
+	return error;
+}
+
+static int
+open_file(const struct member_options *options, const char *name, struct database **database,
+          char *why)
+{
+	char path[STARTUP_PATH_SIZE];
+
+	startup_path(options, name, path);
+	return database_open(path, options->vfs, database, why);
+}
+
+static int
+open_state(struct member *member, const char *name, struct opened *opened, char *why)
+{
+	int error = open_file(&member->options, name, &opened->database, why);
+
+	return error ? error : open_namespace(member, opened, why);
+}
+
+static void
+close_state(struct opened *opened)
+{
+	if (opened->namespace)
+		namespace_close(opened->namespace);
+	database_close(opened->database);
+	opened->namespace = NULL;
+	opened->database = NULL;
+}
+
+/* Log the damage, and append to WHY that it cannot be repaired, and the ADVICE. */
+static int
+refuse_damage(const struct opened *opened, const char *advice, char *why)
+{
+	size_t used = strlen(why);
+
+	if (opened->database)
+		damage_log(database_handle(opened->database));
+	snprintf(why + used, MEMBER_WHY_SIZE - used, "; %s, see synodd(8), DAMAGE", advice);
+	return SYNOD_CORRUPT;
+}
+
+/* ---- for a recovery ---- */
+
 /* Continue with a copy of the intact rows.  The damaged database stays as it is. */
 static int
 open_extracted(const struct member_options *options, struct opened *opened, char *why)
 {
-	char path[STARTUP_PATH_SIZE];
 	struct database *copy;
 	int error;
 
 	startup_remove_extracted(options);
-	startup_path(options, EXTRACTED, path);
-	error = database_open(path, options->vfs, &copy, why);
+	opened->extraction = EXTRACTION_COMPLETE; /* so that the copy is removed in any case */
+	error = open_file(options, EXTRACTED, &copy, why);
 	if (!error)
 		error = extract_rows(opened->database, copy, &opened->extraction, why);
 	database_close(error ? copy : opened->database);
@@ -72,57 +131,81 @@ open_extracted(const struct member_options *options, struct opened *opened, char
 }
 
 static int
-open_state(struct member *member, struct opened *opened, char *why)
+open_intact_rows(struct member *member, const char *name, struct opened *opened, char *why)
 {
-	struct namespace_options options = member->options.namespace;
-	char path[STARTUP_PATH_SIZE], damage[DAMAGE_TEXT_SIZE];
-	int error;
+	int error = open_file(&member->options, name, &opened->database, why);
 
-	startup_path(&member->options, "namespace.db", path);
-	error = database_open(path, member->options.vfs, &opened->database, why);
-	if (!error && opened->is_recovery && extract_is_needed(opened->database) &&
-	    !can_rebuild(member))
+	if (!error && extract_is_needed(opened->database))
 		error = open_extracted(&member->options, opened, why);
-	if (error)
-		return error;
-	if (options.hold_bytes == 0)
-		options.hold_bytes = startup_hold_bytes(&member->options);
-	error = namespace_open(&opened->namespace, database_handle(opened->database), &options,
-	                       why);
-	if (error == SYNOD_CORRUPT && damage_describe(database_handle(opened->database), damage))
-		snprintf(why, MEMBER_WHY_SIZE, "%.512s: %s", path, damage);
-	return error;
+	return error ? error : open_namespace(member, opened, why);
 }
+
+/* Return true if a start has replaced the database with an empty one, and got no snapshot. */
+static bool
+was_set_aside(struct member *member, const struct opened *opened)
+{
+	struct disk *disk = member->options.disk;
+	char path[STARTUP_PATH_SIZE];
+	uint64_t id;
+
+	startup_path(&member->options, SNAPSHOT_DAMAGED, path);
+	return namespace_applied(opened->namespace) == 0 &&
+	       disk->ops->identify(disk, path, &id) == SYNOD_OK &&
+	       startup_is_journal_trimmed(member);
+}
+
+/* No other member will repair the database, so it is never moved aside. */
+static int
+open_for_recovery(struct member *member, struct opened *opened, char *why)
+{
+	int error = open_intact_rows(member, DATABASE, opened, why);
+
+	if (!error && was_set_aside(member, opened)) {
+		close_state(opened);
+		error = open_intact_rows(member, SNAPSHOT_DAMAGED, opened, why);
+		if (opened->extraction == EXTRACTION_NONE)
+			opened->extraction = EXTRACTION_COMPLETE;
+	}
+	if (error ? error != SYNOD_CORRUPT : opened->extraction != EXTRACTION_WITHOUT_SESSIONS)
+		return error;
+	if (startup_is_journal_trimmed(member))
+		return error ? refuse_damage(
+				       opened,
+				       "the journal has been trimmed: recover another member, "
+				       "or restore the newest backup",
+				       why)
+		             : SYNOD_OK;
+	close_state(opened);
+	startup_remove_extracted(&member->options);
+	opened->extraction = EXTRACTION_FROM_JOURNAL;
+	return open_state(member, EXTRACTED, opened, why);
+}
+
+/* ---- for a start ---- */
 
 int
 startup_open_database(struct member *member, struct opened *opened, char *why)
 {
 	int error = install_snapshot(member, why);
 
-	if (!error)
-		error = open_state(member, opened, why);
+	if (error)
+		return error;
+	if (opened->is_recovery)
+		return open_for_recovery(member, opened, why);
+	error = open_state(member, DATABASE, opened, why);
 	if (error != SYNOD_CORRUPT)
 		return error;
-	if (!can_rebuild(member)) {
-		size_t used = strlen(why);
-
-		if (opened->database)
-			damage_log(database_handle(opened->database));
-		snprintf(why + used, MEMBER_WHY_SIZE - used,
-		         "; no other member has a copy and the journal has been trimmed: %s"
-		         "restore the newest backup, see synodd(8), DAMAGE",
-		         opened->is_recovery ? "" : "run `synodd --recover`, or ");
-		return error;
-	}
+	if (!can_rebuild(member))
+		return refuse_damage(opened,
+		                     "no other member has a copy and the journal has been trimmed: "
+		                     "run `synodd --recover`, or restore the newest backup",
+		                     why);
 	log_error("%s: moving the database aside and rebuilding it from the journal or from "
 	          "another member",
 	          why);
-	database_close(opened->database);
-	opened->database = NULL;
+	close_state(opened);
 	error = startup_set_aside(member);
-	if (error)
-		return error;
-	return open_state(member, opened, why);
+	return error ? error : open_state(member, DATABASE, opened, why);
 }
 
 int

@@ -13,12 +13,14 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-#define ASIDE     RECOVERY_ASIDE
-#define MOVING    ASIDE ".part"
-#define SAVED     RECOVERY_SAVED
-#define SAVING    SAVED ".part"
-#define NAME_SIZE 256
-#define PATH_SIZE (4096 + 2 * NAME_SIZE)
+#define ASIDE          RECOVERY_ASIDE
+#define MOVING         ASIDE ".part"
+#define SAVED          RECOVERY_SAVED
+#define SAVING         SAVED ".part"
+#define NAME_SIZE      256
+#define PATH_SIZE      (4096 + 2 * NAME_SIZE)
+
+#define BUILT_IN_NODES 2 /* the root and /synod */
 
 static const char *
 path_in(const struct member_options *options, const char *name, char *path)
@@ -50,8 +52,8 @@ begins_with(const char *name, const char *start)
 }
 
 /* Certificates, settings and logs may be in the directory too, and must stay where they are. */
-static bool
-is_member_file(const char *name)
+bool
+recovery_is_member_file(const char *name)
 {
 	static const char *const starts[] = {"namespace.db", "promise.",  "pledges",
 	                                     "snapshot.",    "snapshot-", "restore-vote"};
@@ -78,7 +80,7 @@ note_name(void *context, const char *name)
 		names->has_moving = true;
 	else if (strcmp(name, ASIDE) == 0)
 		names->has_aside = true;
-	else if (is_member_file(name) && strlen(name) < NAME_SIZE)
+	else if (recovery_is_member_file(name) && strlen(name) < NAME_SIZE)
 		memcpy(names->other, name, strlen(name) + 1);
 	if (strcmp(name, "promise.a") == 0 || strcmp(name, "promise.b") == 0)
 		names->has_promise = true;
@@ -194,6 +196,16 @@ last_slot(const struct opened *opened)
 	return recovered->length;
 }
 
+static int
+refuse_empty(const struct member_options *options, char *why)
+{
+	snprintf(why, MEMBER_WHY_SIZE,
+	         "%.512s contains none of the ensemble's data: its member never received the "
+	         "database or has lost it. Recover another member, or restore a backup",
+	         options->data);
+	return SYNOD_NOT_FOUND;
+}
+
 int
 recovery_look(const struct member_options *options, struct recovery *recovery, char *why)
 {
@@ -231,13 +243,7 @@ recovery_look(const struct member_options *options, struct recovery *recovery, c
 	recovery_find_crashes(options, &opened, recovery);
 	memcpy(recovery->known, pledges_of(member, 0), sizeof recovery->known);
 	close_member(member, &opened, NULL);
-	if (recovery->last > 0)
-		return SYNOD_OK;
-	snprintf(why, MEMBER_WHY_SIZE,
-	         "%.512s contains none of the ensemble's data: its member never received the "
-	         "database or has lost it. Recover another member, or restore a backup",
-	         options->data);
-	return SYNOD_NOT_FOUND;
+	return recovery->last > 0 ? SYNOD_OK : refuse_empty(options, why);
 }
 
 /* The rule by which a new leader chooses a log: server/paxos/proposer.c. */
@@ -253,14 +259,29 @@ recovery_compare(const struct durable_state *a, const struct durable_state *b)
 
 /* ---- saving ---- */
 
+/* Return true if this member or another is known to have had slots that cannot be kept. */
+static bool
+lacks_slots(struct member *member, const struct opened *opened)
+{
+	uint64_t last = last_slot(opened);
+	bool is_lacking = last == 0 || last < opened->recovered.length;
+
+	for (unsigned i = 0; i < member->identity.member_count; i++)
+		is_lacking |= last < pledges_of(member, 0)[i].length;
+	return is_lacking;
+}
+
 static int
 save_opened(struct member *member, struct opened *opened, char *why)
 {
 	const struct member_options *options = &member->options;
 	char path[PATH_SIZE], saved[PATH_SIZE];
+	struct backup_facts facts;
 
 	int error = recovery_replay(options, opened, last_slot(opened),
-	                            path_in(options, SAVING, path), why);
+	                            path_in(options, SAVING, path), &facts, why);
+	if (!error && facts.nodes <= BUILT_IN_NODES && lacks_slots(member, opened))
+		error = refuse_empty(options, why);
 	if (error) {
 		options->disk->ops->remove(options->disk, path); /* the disk may be full of it */
 		return error;

@@ -54,14 +54,17 @@ struct recovery {
 	} crashes[CRASH_SLOTS_MAX];
 };
 
+/* Return true if NAME, in a data directory, belongs to the member and not to the operator. */
+bool recovery_is_member_file(const char *name);
+
 /* Return true if SLOT is among options->skip_slots. */
 bool recovery_skips(const struct member_options *options, uint64_t slot);
 
 /*
  * Look at options->data, which no member may be using.  It is opened as for a start, which
- * changes nothing of what it says.  The other OPTIONS are those of a start.  SYNOD_OK;
- * SYNOD_NOT_FOUND: there is no member; SYNOD_LOCKED: one is running; or what makes the directory
- * unusable, with WHY (MEMBER_WHY_SIZE bytes).
+ * completes unfinished work in its files, but a damaged database stays.  The other OPTIONS are
+ * those of a start.  SYNOD_OK; SYNOD_NOT_FOUND: there is no member; SYNOD_LOCKED: one is running;
+ * or what makes the directory unusable, with WHY (MEMBER_WHY_SIZE bytes).
  */
 int recovery_look(const struct member_options *options, struct recovery *recovery, char *why);
 
@@ -80,7 +83,8 @@ struct recovery_others {
 
 /*
  * The member NAME, to which options->data belongs, takes part in the old ensemble for some seconds,
- * without clients, to see who is there.  An error, with WHY, if it cannot.
+ * without clients, to see who is there.  An error, with WHY, if it cannot.  Its database must be
+ * intact, or it would be moved aside.
  */
 int recovery_look_for_others(const struct member_options *options, const char *name, bool has_voted,
                              struct recovery_others *others, char *why);

@@ -134,15 +134,14 @@ add_entries(void *context, struct namespace *namespace, bool *is_done)
 
 int
 recovery_replay(const struct member_options *options, struct opened *opened, uint64_t last,
-                const char *path, char *why)
+                const char *path, struct backup_facts *facts, char *why)
 {
 	struct replay replay = {.options = options, .journal = opened->journal, .last = last};
-	struct backup_facts facts;
 	int error;
 
 	open_record(options, &replay.record);
 	error = salvage(options->disk, opened->database, options->vfs, path, add_entries, &replay,
-	                &facts, why);
+	                facts, why);
 	crash_record_close(&replay.record);
 	buffer_fini(&replay.result);
 	return error;

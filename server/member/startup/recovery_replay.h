@@ -4,6 +4,7 @@
 
 #include "server/member/startup/recovery.h"
 #include "server/member/startup/startup.h"
+#include "server/storage/backup/backup.h"
 
 /* Fill in the crashes of RECOVERY, whose `applied` and `last` must be set. */
 void recovery_find_crashes(const struct member_options *options, struct opened *opened,
@@ -11,6 +12,6 @@ void recovery_find_crashes(const struct member_options *options, struct opened *
 
 /* Write a backup to PATH that has the database and the journal up to slot LAST. */
 int recovery_replay(const struct member_options *options, struct opened *opened, uint64_t last,
-                    const char *path, char *why);
+                    const char *path, struct backup_facts *facts, char *why);
 
 #endif

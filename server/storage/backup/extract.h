@@ -14,6 +14,7 @@ enum extraction {
 	EXTRACTION_NONE,
 	EXTRACTION_COMPLETE,
 	EXTRACTION_WITHOUT_SESSIONS, /* and without leases; later commands cannot be applied */
+	EXTRACTION_FROM_JOURNAL,     /* no rows were copied, and the journal has every command */
 };
 
 /* Read all pages of DATABASE, and return true if one is damaged. */

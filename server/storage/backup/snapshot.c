@@ -17,7 +17,7 @@
 #define PART      "snapshot.part"
 #define DECIDED   "snapshot.db"
 #define DATABASE  "namespace.db"
-#define DAMAGED   "namespace.db.damaged"
+#define DAMAGED   SNAPSHOT_DAMAGED
 #define DIVERGED  "namespace.db.diverged"
 #define ANNOUNCED "snapshot-"
 

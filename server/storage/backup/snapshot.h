@@ -25,6 +25,8 @@
 #include "server/namespace/namespace.h"
 #include "server/storage/identity.h"
 
+#define SNAPSHOT_DAMAGED  "namespace.db.damaged" /* see snapshot_set_aside() */
+
 #define SNAPSHOT_WHY_SIZE 512
 
 struct snapshot;

@@ -164,13 +164,40 @@ log_node(void *context, const char *path)
 		log_error("the data of node %s is damaged", path);
 }
 
-/* The log of namespace/deferred/log.h.  Databases of earlier versions have none. */
+/* Databases of earlier versions lack some tables. */
 static bool
-is_deferred_log_damaged(sqlite3 *db)
+is_table_damaged(sqlite3 *db, const char *table)
 {
-	int result = sqlite3_exec(db, "SELECT records FROM deferred_log", NULL, NULL, NULL);
+	char sql[64];
 
-	return (result & 0xff) == SQLITE_CORRUPT;
+	snprintf(sql, sizeof sql, "SELECT * FROM %s NOT INDEXED", table);
+	return (sqlite3_exec(db, sql, NULL, NULL, NULL) & 0xff) == SQLITE_CORRUPT;
+}
+
+/* A recovery verifies the nodes with the state hash (server/storage/backup/extract.h), and for that
+ * it needs the rows of these tables.  Returns false if none is damaged. */
+static bool
+log_needed_table(sqlite3 *db)
+{
+	static const struct {
+		const char *name;
+		bool may_be_empty;
+	} tables[] = {
+		{"meta", false}, {"member", false}, {"quota", true}, {"cut", true}, {"acl", true},
+	};
+
+	for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++) {
+		if (!is_table_damaged(db, tables[i].name))
+			continue;
+		log_error("the table %s is damaged, so %s: restore the newest backup%s; see DAMAGE "
+		          "in synodd(8)",
+		          tables[i].name,
+		          tables[i].may_be_empty ? "a recovery works only if it was empty"
+		                                 : "no recovery is possible",
+		          tables[i].may_be_empty ? " if `synodd --recover -n` refuses" : "");
+		return true;
+	}
+	return false;
 }
 
 void
@@ -186,10 +213,10 @@ damage_log(sqlite3 *db)
 		log_error("the data of %lu more node%s is damaged",
 		          (unsigned long)(count - NODES_TOLD_MAX),
 		          count - NODES_TOLD_MAX == 1 ? "" : "s");
-	if (is_deferred_log_damaged(db))
+	if (is_table_damaged(db, "deferred_log"))
 		log_error(
 			"the write buffer is damaged: the latest changes of any node may be lost");
-	else if (count == 0)
+	else if (count == 0 && !log_needed_table(db))
 		log_warning("no node is affected, but backups fail: to save the nodes, stop the "
 		            "member and run `synodd --recover`; see DAMAGE in synodd(8)");
 }

@@ -359,6 +359,22 @@ a_member_that_would_be_refused_can_be_recovered(void **state)
 	fixture_fini(&fixture);
 }
 
+/* The directory may have changed since recovery_look(). */
+static void
+a_directory_without_data_is_not_recovered(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	fixture_init(&fixture);
+	assert_int_equal(system("rm " DATA "/journal/*"), 0);
+	assert_int_equal(recover(&fixture), SYNOD_NOT_FOUND);
+	assert_non_null(strstr(fixture.why, "contains none of the ensemble's data"));
+	assert_int_equal(access(DATA "/promise.a", F_OK), 0);
+	assert_int_not_equal(access(DATA "/" RECOVERY_SAVED, F_OK), 0);
+	fixture_fini(&fixture);
+}
+
 int
 main(void)
 {
@@ -366,6 +382,7 @@ main(void)
 		cmocka_unit_test(what_was_accepted_is_kept),
 		cmocka_unit_test(a_recovery_that_was_broken_off_anywhere_is_done_again),
 		cmocka_unit_test(a_directory_without_a_member_is_refused),
+		cmocka_unit_test(a_directory_without_data_is_not_recovered),
 		cmocka_unit_test(what_was_set_aside_is_not_overwritten),
 		cmocka_unit_test(a_member_that_would_be_refused_can_be_recovered),
 	};
