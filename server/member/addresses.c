@@ -705,7 +705,11 @@ obstacle(const struct member *member)
 	if (!level_has(member->level, RULE_READDRESS))
 		return "that needs feature level 2; finish the upgrade, or run `synod member move`";
 	if (!is_own_move_certified(member))
-		return "this member's certificate is not valid for the new host name; replace it";
+		return "no other member is connected, or this member's certificate is not valid "
+		       "for "
+		       "the new host name; start one, replace the certificate, or run `synod "
+		       "member "
+		       "move`";
 	return "another member may still have that address in `synod member list`; start that "
 	       "member at its new address, or move or remove it";
 }

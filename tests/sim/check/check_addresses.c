@@ -207,14 +207,16 @@ renumber(struct check_addresses *check)
 	enter(check, STEP_QUORUM);
 }
 
-/* Return true if a member is going to join.  Below level 5, the leader would refuse it. */
+/* Return true if a member is going to join.  The leader would refuse it below level 5, and while it
+ * runs alone, because another member must have verified its new address. */
 static bool
 add_member(struct check_addresses *check)
 {
 	struct world *world = check->world;
 	unsigned index = (unsigned)world->options.members;
 
-	if (check->late == NULL || check->is_rotation || sites_leader(world)->member->level < 5)
+	if (check->late == NULL || check->is_rotation || world->options.members < 3 ||
+	    sites_leader(world)->member->level < 5)
 		return false;
 	check->added = changes_add_newcomer(world, NULL);
 	if (check->added == NULL)

@@ -157,7 +157,9 @@ check_divergence_on_fatal(struct check_divergence *check, const struct host *hos
 void
 check_divergence_on_snapshot(struct check_divergence *check, const struct host *host)
 {
-	if (host == check->victim && check->step == STEP_OUTVOTED && !check->lacks_majority)
+	/* Once a majority has confirmed its state, a member may send it to a victim that lags. */
+	if (host == check->victim && check->step == STEP_OUTVOTED &&
+	    (!check->lacks_majority || check->is_decidable))
 		enter(check, STEP_REBUILD);
 }
 
