@@ -122,7 +122,7 @@ check_layer() {
 		[[ $file != server/gateway/catalog/* ]] || return # it only evaluates access rules
 		;;
 	server/network/peer/link_transport.h | server/network/listening.h | server/storage/sqlite_setup.h)
-		[ "$file" != server/daemon/main.c ] || return # set-up of the whole process
+		[[ $file != server/daemon/@(main|validation_listeners).c ]] || return # set-up of the whole process
 		;;
 	server/gateway/consul/agent/*)
 		[[ $file == server/gateway/consul/* ]] || complain "$file: \"$included\": private to Consul's API"

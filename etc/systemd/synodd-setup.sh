@@ -51,7 +51,7 @@ stage_files() {
 		-e '/^data = "${SYNOD_CONFIG_DIR}/,$s|^#http = |http = |' \
 		-e "s|^data = .*|data = \"$data\"|" \
 		-e 's|^\(tls_[a-z]* = "\)\([^/]*"\)$|\1synod/\2|' "$source/synod.conf" >"$stage/synod.conf"
-	synodd -f "$stage/synod.conf" -n >"$stage/check" 2>&1 ||
+	synodd -f "$stage/synod.conf" -n --prepare >"$stage/check" 2>&1 ||
 		fail "the files are not valid; nothing was changed" "$(cat "$stage/check")"
 }
 

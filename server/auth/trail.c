@@ -211,6 +211,21 @@ open_destination(struct trail *trail, const char *syslog, int *fd, char *why)
 }
 
 int
+trail_check_syslog(const char *syslog, char *why)
+{
+	struct trail *trail = calloc(1, sizeof *trail);
+	int error, fd;
+
+	snprintf(why, TRAIL_WHY_SIZE, "out of memory for the audit log");
+	if (trail == NULL)
+		return SYNOD_NO_MEMORY;
+	trail->socket = -1;
+	error = open_destination(trail, syslog, &fd, why);
+	trail_free(trail);
+	return error;
+}
+
+int
 trail_open(const char *file, const char *syslog, const char *member, struct trail **out, char *why)
 {
 	struct trail *trail = calloc(1, sizeof *trail);

@@ -27,6 +27,9 @@ struct trail;
 int trail_open(const char *file, const char *syslog, const char *member, struct trail **trail,
                char *why);
 
+/* Return what trail_open() would for the socket SYSLOG, without sending anything. */
+int trail_check_syslog(const char *syslog, char *why);
+
 /* Any thread.  A line with its line feed; NULL: one was left out by whoever calls.  CONTEXT is the
  * trail. */
 void trail_put(void *context, const char *line, size_t size);

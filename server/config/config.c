@@ -344,18 +344,6 @@ finish_members(struct config *config, char *why)
 static int
 check_addresses(struct config *config, char *why)
 {
-	const char *peer_address = config->listen;
-
-	if (!peer_address[0] && config->self != 0)
-		peer_address = config->members[config->self - 1].address;
-	if (config->join == NULL && strcmp(config->clients, peer_address) == 0 &&
-	    !naming_port_is_free(config->clients)) {
-		snprintf(why, CONFIG_WHY_SIZE,
-		         "clients and members cannot share the address %s: choose another port for "
-		         "clients",
-		         config->clients);
-		return SYNOD_BAD_CONFIG;
-	}
 	if (config->advertise[0] && naming_port_is_free(config->advertise)) {
 		snprintf(why, CONFIG_WHY_SIZE,
 		         "advertise: \"%s\": clients need a port from 1 to 65535",
@@ -492,14 +480,6 @@ check_zookeeper(struct config *config, char *why)
 {
 	if (strcmp(config->zookeeper, "off") == 0)
 		config->zookeeper[0] = '\0';
-	if (strcmp(config->zookeeper, config->clients) == 0 &&
-	    !naming_port_is_free(config->clients)) {
-		snprintf(why, CONFIG_WHY_SIZE,
-		         "zookeeper and clients cannot share the address %s: choose another port "
-		         "for zookeeper, such as 2181",
-		         config->clients);
-		return SYNOD_BAD_CONFIG;
-	}
 	if (config->zookeeper_tls == CONFIG_TLS_UNSET)
 		config->zookeeper_tls = config->tls;
 	if (config->zookeeper_tls != CONFIG_TLS_OFF && config->tls == CONFIG_TLS_OFF) {

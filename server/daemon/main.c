@@ -1,6 +1,5 @@
 /* synodd: reads the configuration, runs one member, and stops it cleanly. */
 #include <errno.h>
-#include <libgen.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -31,10 +30,9 @@
 #include "server/daemon/process.h"
 #include "server/daemon/recover.h"
 #include "server/daemon/rejoin.h"
+#include "server/daemon/validation.h"
 #include "server/member/member.h"
-#include "server/member/startup/founding.h"
 #include "server/member/startup/joining.h"
-#include "server/member/startup/recovery.h"
 #include "server/network/peer/link_transport.h"
 #include "server/storage/sqlite_setup.h"
 #include "shared/base/check.h"
@@ -53,13 +51,10 @@
 
 /* After a failed write, an operator must check the disk before the member restarts.  A supervisor
  * that retries failed starts (status 1) sets this variable to get a distinct exit status. */
-#define FATAL_STATUS "SYNODD_FATAL_STATUS"
+#define FATAL_STATUS  "SYNODD_FATAL_STATUS"
 
-/* The exit status for what another attempt cannot fix. */
-#define STATUS_BAD_CONFIG 2
-
-#define FATAL_LIMIT_S     2
-#define FLUSH_MS          1000
+#define FATAL_LIMIT_S 2
+#define FLUSH_MS      1000
 
 /* A link changes to direct receiving after so many receives, which is beyond its handshake. */
 #define DIRECT_AFTER 8
@@ -535,19 +530,8 @@ open_member(const struct invitation *invitation, struct member **member)
 	const struct config *config = invitation->config;
 	const struct member_options *options = invitation->options;
 	char why[MEMBER_WHY_SIZE] = "";
-	const char *next_step;
-	int error;
+	int error = member_new(options, member, why);
 
-	if (recovery_is_interrupted(options))
-		return fail_to_start(SYNOD_CORRUPT,
-		                     "a recovery was interrupted in this data directory",
-		                     "run `synodd --recover` again to resume it");
-	next_step = first_start_check(config, options, why);
-	if (next_step != NULL) {
-		fail_to_start(SYNOD_BAD_CONFIG, why, next_step);
-		return STATUS_BAD_CONFIG;
-	}
-	error = member_new(options, member, why);
 	if (invitation->is_stopping)
 		return 0;
 	if (error)
@@ -680,10 +664,27 @@ complain(enum log_level level, const char *format, ...)
 	        level == LOG_LEVEL_WARNING ? "warning: " : "", text);
 }
 
+/* Run the one validation of a start and of -n. */
+static bool
+is_valid(const struct config *config, struct validation *validation)
+{
+	struct member_options options;
+	bool has_passed;
+
+	fill_options(config, &options);
+	choose_joining(config, NULL, &options);
+	validation->config = config;
+	validation->options = &options;
+	has_passed = validate(validation);
+	validation->options = NULL;
+	return has_passed;
+}
+
 static int
 start(const struct config *config)
 {
 	long cpus = sysconf(_SC_NPROCESSORS_ONLN);
+	struct validation validation = {0};
 	struct sasl_store_options sasl;
 	bool is_restarting = false;
 	unsigned wanted, found;
@@ -739,6 +740,12 @@ start(const struct config *config)
 	check_on_failure = say_last_words;
 	for (unsigned i = 0; i < config->warning_count; i++)
 		log_warning("%s", config->warnings[i]);
+	/* A recovery serves no clients, and its host may have lost the member's addresses. */
+	if (!config->recovers && !is_valid(config, &validation)) {
+		fail_to_start(validation.error, validation.why, validation.hint);
+		log_close();
+		return validation.status;
+	}
 	if (sasl_options_of(config, &sasl))
 		sasl_store = sasl_store_open(&sasl);
 	status = open_trail(config) == SYNOD_OK ? run(config, &signals, &is_restarting) : 1;
@@ -750,28 +757,10 @@ start(const struct config *config)
 	return status;
 }
 
-/* Report whether FILE, the value of SETTING, would prevent a start.  That is certain, and the
- * result false, only with the member's own user and sandbox: in the unit's ExecReload, which has
- * MAINPID. */
-static bool
-check_log_file(const char *setting, const char *file)
+static void
+warn(const char *text)
 {
-	char path[CONFIG_PATH_MAX + 1];
-	const char *directory;
-
-	snprintf(path, sizeof path, "%s", file);
-	directory = dirname(path);
-	if (getenv("MAINPID") != NULL && strcmp(directory, "/dev") != 0 &&
-	    access(access(file, F_OK) == 0 ? file : directory, W_OK) != 0) {
-		complain(LOG_LEVEL_ERROR, "%s: the service cannot write to %s: %s", setting, file,
-		         strerror(errno));
-		return false;
-	}
-	if (access(directory, F_OK) != 0 && errno == ENOENT)
-		complain(LOG_LEVEL_WARNING,
-		         "%s needs the directory %s, which is missing: create it first", setting,
-		         directory);
-	return true;
+	complain(LOG_LEVEL_WARNING, "%s", text);
 }
 
 static void
@@ -792,55 +781,31 @@ check_name_rules(const struct config *config)
 	       sasl_store_check_rules(&sasl, complain_about_rule);
 }
 
-/* -n: the settings are valid, but certificates may be missing, and the data directory may have been
- * created for another configuration.  It is only read, so a member may be using it. */
+/* -n.  It also fails for the files of SASL, without which a member starts and serves all other
+ * clients. */
 static int
 check(const struct config *config)
 {
-	struct member_options options;
+	struct validation validation = {.warn = warn};
 	struct sasl_store_options sasl;
-	struct identity identity;
-	char text[FOUNDING_TEXT_SIZE] = "";
 	char why[MEMBER_WHY_SIZE];
-	enum founding founding = FOUNDING_SAME;
-	int error;
 
 	for (unsigned i = 0; i < config->warning_count; i++)
-		complain(LOG_LEVEL_WARNING, "%s", config->warnings[i]);
-	if (encryption_check(config, why) != SYNOD_OK ||
-	    (sasl_options_of(config, &sasl) && !sasl_store_check(&sasl, why, sizeof why)) ||
-	    (rejoin_has_secret(config) && rejoin_read_key(config, rejoin_key, why) != SYNOD_OK)) {
+		warn(config->warnings[i]);
+	if (!is_valid(config, &validation)) {
+		complain(LOG_LEVEL_ERROR, "%s", validation.why);
+		fprintf(stderr, "%s  %s\n", priority(LOG_LEVEL_ERROR), validation.hint);
+		return validation.status;
+	}
+	if (sasl_options_of(config, &sasl) && !sasl_store_check(&sasl, why, sizeof why)) {
 		complain(LOG_LEVEL_ERROR, "%s", why);
 		return 1;
 	}
 	if (!check_name_rules(config))
 		return 1;
-	if (encryption_is_of_another(config, why, sizeof why))
-		complain(LOG_LEVEL_WARNING, "%s", why);
-	if (config->log_file[0] != '\0' && !check_log_file("log_file", config->log_file))
-		return 1;
-	if (strcmp(config->audit, "off") != 0 && strcmp(config->audit, "syslog") != 0 &&
-	    !check_log_file("audit", config->audit))
-		return 1;
-	fill_options(config, &options);
-	if (config->join != NULL)
-		options.join = join;
-	error = identity_look(options.disk, config->data, &identity, why);
-	if (error == SYNOD_OK)
-		founding = founding_judge(&identity, &options, text);
-	else if (error != SYNOD_NOT_FOUND)
-		complain(LOG_LEVEL_WARNING, "the data directory cannot be checked: %s", why);
-	else if (options.peer_count == 0 && options.join == NULL && !config->rejoin)
-		complain(LOG_LEVEL_WARNING,
-		         "the data directory is new and peers is not set: start the "
-		         "member with the command that `synod member add` prints");
-	if (text[0])
-		complain(LOG_LEVEL_WARNING, "%s", text);
-	if (founding == FOUNDING_SETTLED || founding == FOUNDING_FOREIGN)
+	if (validation.founding == FOUNDING_SETTLED)
 		puts("configuration is valid, but the data directory was created with a different "
 		     "configuration");
-	else if (error != SYNOD_OK && error != SYNOD_NOT_FOUND)
-		puts("configuration is valid, but the data directory could not be checked");
 	else
 		puts("configuration is valid");
 	return 0;

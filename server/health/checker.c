@@ -335,11 +335,6 @@ checker_open(const struct checker_settings *settings, const struct gateway_optio
 {
 	struct checker *checker;
 
-	if (settings->ca_file != NULL && access(settings->ca_file, R_OK) != 0) {
-		snprintf(why, size, "check_ca: cannot read %s: %s", settings->ca_file,
-		         strerrordesc_np(errno));
-		return SYNOD_BAD_CONFIG;
-	}
 	admission_configure(settings->networks, settings->checks_max);
 	checker = checker_new(settings, options);
 	if (checker->prober == NULL || event_loop_start(&checker->loop, run, checker) != SYNOD_OK) {

@@ -52,19 +52,25 @@ listen_and_start(struct dns *dns, const char *address, char *reason, size_t size
 	return error;
 }
 
-/* Store DOMAIN without a final dot.  Return false if it is not a valid domain name. */
-static bool
-set_domain(struct dns *dns, const char *domain)
+bool
+dns_is_domain(const char *text)
 {
-	size_t size = strlen(domain);
-	ldns_rdf *name = ldns_dname_new_frm_str(domain);
+	ldns_rdf *name = ldns_dname_new_frm_str(text);
 	bool is_valid = name != NULL && ldns_dname_label_count(name) > 0;
 
 	ldns_rdf_deep_free(name);
+	return is_valid;
+}
+
+/* Store DOMAIN without a final dot. */
+static void
+set_domain(struct dns *dns, const char *domain)
+{
+	size_t size = strlen(domain);
+
 	if (size > 0 && domain[size - 1] == '.')
 		size--;
 	snprintf(dns->domain, sizeof dns->domain, "%.*s", (int)size, domain);
-	return is_valid;
 }
 
 int
@@ -79,11 +85,7 @@ dns_open(const char *address, const char *domain, unsigned ttl_s, unsigned addre
 	*result = NULL;
 	dns->port =
 		(struct dns_port){.loop = &dns->loop, .on_query = dns_handle_query, .context = dns};
-	if (!set_domain(dns, domain)) {
-		snprintf(reason, size, "dns_domain \"%s\" is not a valid domain name", domain);
-		dns_free(dns);
-		return SYNOD_BAD_ARGUMENT;
-	}
+	set_domain(dns, domain);
 	dns->zone = (struct dns_zone){
 		.domain = dns->domain,
 		.ttl_s = ttl_s,

@@ -14,6 +14,9 @@ struct dns;
 /* Request metrics, by query type and response code. */
 extern const struct gateway_counters dns_counters;
 
+/* Return true if TEXT is a valid DOMAIN for dns_open(). */
+bool dns_is_domain(const char *text);
+
 /* Serve DOMAIN on ADDRESS, with TTL_S in every record, and at most ADDRESSES_MAX addresses of each
  * family for a service unless it is 0.  With port 0, the system chooses a port. On failure, return
  * SYNOD_IN_USE, SYNOD_BAD_ARGUMENT, SYNOD_IO or SYNOD_NO_MEMORY, and write a message to REASON,

@@ -28,7 +28,7 @@ expect() {
 
 expect 0 'valid' -n
 expect 0 'valid' -n -f etc/synod.conf
-expect 0 'could not be checked' -n --data etc/synod.conf
+expect 1 'Not a directory' -n --data etc/synod.conf
 expect 0 'Examples:' --help
 expect 0 'synod [0-9]' --version
 expect 2 'unknown option; did you mean --clients' --client-s h:1
@@ -113,18 +113,13 @@ stop
 expect 0 '^configuration is valid$' -n --name a --data "$place/a" --peers "$right"
 ! grep -q warning "$place/out" || { cat "$place/out"; exit 1; }
 
-for setting in log-file audit; do
-	expect 0 "^synodd: warning: ${setting/-/_} needs the directory $place/missing, which is missing" \
-		-n --name a --data "$place/a" --peers "$right" "--$setting" "$place/missing/file"
-done
-
 # A member alone takes part at once: it keeps its list, and says so.
 start a=127.0.0.1:1
 logged 'adopts the corrected peers'
 logged 'leading: '
 expect 0 "current: a=127.0.0.1:1; configured: $right" -n --name a --data "$place/a" --peers "$right"
 expect 0 'valid, but the data directory was created with a different configuration' -n --name a --data "$place/a" --peers "$right"
-expect 0 'belongs to member "a", not "b"' -n --name b --data "$place/a" --peers "$right"
+expect 1 'belongs to member "a", not "b"' -n --name b --data "$place/a" --peers "$right"
 stop
 start "$right"
 logged "warning .*are ignored: .*current: a=127.0.0.1:1; configured: $right"

@@ -94,7 +94,7 @@ wait "$pid" || fail "after reloading an invalid file, the member ended with stat
 # relative_paths COUNT TEXT [OPTION...]: the check of a file with TEXT warns of COUNT relative paths.
 relative_paths() {
 	printf '%b\n' "$2" >"$place/conf"
-	(synodd -n -f "$place/conf" "${@:3}") >"$place/out" 2>&1
+	(synodd -n -f "$place/conf" "${@:3}") >"$place/out" 2>&1 || grep -q 'start the syslog daemon' "$place/out"
 	[ "$(grep -c 'warning: .* relative to the working' "$place/out")" = "$1" ] || fail "$(cat "$place/out")"
 }
 relative_paths 3 'data = data\nlog_file = log\naudit = false'

@@ -272,16 +272,6 @@ refuses_times_that_cannot_work_together(void **state)
 }
 
 static void
-refuses_one_address_for_clients_and_members(void **state)
-{
-	(void)state;
-	assert_int_equal(parse("--clients", "127.0.0.1:7401"), SYNOD_BAD_CONFIG);
-	assert_says("cannot share the address 127.0.0.1:7401");
-	assert_int_equal(parse("--clients", "127.0.0.1:7401", "--listen", "127.0.0.1:0"), SYNOD_OK);
-	assert_int_equal(parse("--clients", "h:0", "--listen", "h:0"), SYNOD_OK);
-}
-
-static void
 warns_when_clients_cannot_be_told_the_address(void **state)
 {
 	(void)state;
@@ -785,8 +775,6 @@ zookeeper_settings_are_validated(void **state)
 	assert_string_equal(config.zookeeper, "127.0.0.1:2181");
 	assert_int_equal(parse("--zookeeper", "off"), SYNOD_OK);
 	assert_string_equal(config.zookeeper, "");
-	assert_int_equal(parse("--zookeeper", "127.0.0.1:7400"), SYNOD_BAD_CONFIG);
-	assert_says("zookeeper and clients cannot share");
 	assert_int_equal(parse("--zookeeper-timeout-min-ms", "40000"), SYNOD_OK);
 	assert_int_equal(parse("--zookeeper-timeout-min-ms", "40001"), SYNOD_BAD_CONFIG);
 	assert_says("must not exceed zookeeper_timeout_max_ms 40000");
@@ -915,7 +903,6 @@ main(void)
 		cmocka_unit_test(sizes_may_carry_a_unit),
 		cmocka_unit_test(refuses_an_unknown_log_level),
 		cmocka_unit_test(refuses_times_that_cannot_work_together),
-		cmocka_unit_test(refuses_one_address_for_clients_and_members),
 		cmocka_unit_test(warns_when_clients_cannot_be_told_the_address),
 		cmocka_unit_test(reads_every_setting_from_a_file),
 		cmocka_unit_test(names_file_line_key_and_value_of_a_wrong_setting),

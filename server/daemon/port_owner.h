@@ -1,0 +1,14 @@
+/* Tells whether a port that cannot be bound now belongs to the member that a restart would stop. */
+#ifndef SERVER_DAEMON_PORT_OWNER_H
+#define SERVER_DAEMON_PORT_OWNER_H
+
+enum port_owner {
+	PORT_OF_MEMBER, /* the synodd that runs in the data directory */
+	PORT_NOT_OF_MEMBER,
+	PORT_OF_UNKNOWN, /* perhaps the member: it cannot be inspected, or has another directory */
+};
+
+/* Look PORT up in /proc.  PROTOCOL is "tcp" or "udp". */
+enum port_owner port_owner_of(const char *data, const char *protocol, unsigned port);
+
+#endif
