@@ -12,10 +12,16 @@
 
 /* A nearly full disk trims the journal even in seeds without `journal_keep`. */
 bool
+check_recovery_is_needed(struct host *host)
+{
+	return host->world->options.members == 1 && host->base > 0 &&
+	       sim_disk_has_corrupt_page(host->disk);
+}
+
+bool
 check_recovery_takes_over(struct host *host)
 {
-	if (host->world->options.members > 1 || host->base == 0 ||
-	    !sim_disk_has_corrupt_page(host->disk))
+	if (!check_recovery_is_needed(host))
 		return false;
 	host_crash(host, false);
 	sim_disk_heal(host->disk);

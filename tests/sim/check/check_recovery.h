@@ -14,4 +14,7 @@ bool check_recovery_takes_over(struct host *host);
 /* Recover it, and check the result.  This replaces the seed's final checks. */
 void check_recovery_run(struct host *host);
 
+/* Return true if HOST is a single member with damage that only a recovery can repair. */
+bool check_recovery_is_needed(struct host *host);
+
 #endif

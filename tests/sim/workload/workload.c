@@ -9,6 +9,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/check/check_placement.h"
+#include "tests/sim/check/check_recovery.h"
 #include "tests/sim/history.h"
 #include "tests/sim/moves.h"
 #include "tests/sim/workload/living.h"
@@ -493,6 +494,9 @@ on_log(void *context, const struct synod_result *result)
 	struct client *client = context;
 	struct world *world = client->host->world;
 
+	/* The read stays unanswered, so the run ends with the recovery. */
+	if (result->error != SYNOD_OK && check_recovery_is_needed(world->hosts[0]))
+		return;
 	client->workload->answers_due--;
 	if (result->error == SYNOD_OK)
 		ask_page(client, result);
