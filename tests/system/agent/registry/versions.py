@@ -80,6 +80,7 @@ def an_old_agent_uses_new_members(agent: Agent) -> None:
     shell("member_stop a")
     shell("start_member a")
     wait_until(lambda: agent.ask("PUT", "/v1/agent/service/register", with_ttl("second"))[0] == 200)
+    expect(second="critical")  # the agent may have stored it
     replace_agent(agent, OLD)
 
 
