@@ -18,25 +18,33 @@ import (
 	"google.golang.org/grpc/resolver"
 )
 
-// Scheme begins a target, as in synod:///orders or synod:///orders?tag=blue.
+// Scheme begins a target, as in synod:///orders or synod:///orders?tag=blue&prefer_zone=east.
 const Scheme = "synod"
 
 const retryPause = time.Second
 
 // NewClient returns a connection that spreads its calls over the instances of a service in turn. The
-// name may end in ?tag=TAG. It does not wait for the ensemble or the instances.
+// name may end in a query with tag=TAG and prefer_zone=ZONE. It begins to load the instances and to
+// connect, but waits for neither.
 //
-// An option [grpc.WithDefaultServiceConfig] replaces the default, and must then name a balancer itself.
+// An option [grpc.WithDefaultServiceConfig] replaces the default, and must then name [Balancer] or another.
+// The connection never goes idle, because gRPC would then discard the instances that it needs in an outage.
 func NewClient(client *synod.Client, service string, options ...grpc.DialOption) (*grpc.ClientConn, error) {
 	defaults := []grpc.DialOption{
 		grpc.WithResolvers(NewBuilder(client)),
-		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"round_robin": {}}]}`),
+		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"` + Balancer + `": {}}]}`),
+		grpc.WithIdleTimeout(0),
 	}
-	return grpc.NewClient(Scheme+":///"+service, append(defaults, options...)...)
+	conn, err := grpc.NewClient(Scheme+":///"+service, append(defaults, options...)...)
+	if err == nil {
+		conn.Connect()
+	}
+	return conn, err
 }
 
 // NewBuilder returns a builder for [grpc.WithResolvers] or [resolver.Register]. The options, such as
-// [synod.WithFilter], apply to all its targets. Without a service config, gRPC uses only one instance.
+// [synod.WithFilter], select the instances of all its targets; only a target can prefer a zone.
+// Without a service config, gRPC uses only one instance. Use the defaults of [NewClient] with it.
 func NewBuilder(client *synod.Client, options ...synod.ResolverOption) resolver.Builder {
 	return builder{client, options}
 }
@@ -54,11 +62,13 @@ func (b builder) Build(target resolver.Target, conn resolver.ClientConn, _ resol
 	for _, tag := range query["tag"] {
 		options = append(options, synod.WithTag(tag))
 	}
+	zone := query.Get("prefer_zone")
+	query.Del("prefer_zone")
 	if query.Del("tag"); len(query) > 0 || target.URL.Host != "" {
-		return nil, fmt.Errorf("synodgrpc: invalid target %s: expected synod:///SERVICE or synod:///SERVICE?tag=TAG", &target.URL)
+		return nil, fmt.Errorf("synodgrpc: invalid target %s: expected synod:///SERVICE, optionally with ?tag=TAG&prefer_zone=ZONE", &target.URL)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	f := &follower{conn: conn, cancel: cancel, done: make(chan struct{})}
+	f := &follower{conn: conn, zone: zone, cancel: cancel, done: make(chan struct{})}
 	go f.run(ctx, func() (*synod.Resolver, error) { return b.client.NewResolver(ctx, target.Endpoint(), options...) })
 	return f, nil
 }
@@ -66,6 +76,7 @@ func (b builder) Build(target resolver.Target, conn resolver.ClientConn, _ resol
 // A follower passes each change of a service on to one connection.
 type follower struct {
 	conn   resolver.ClientConn
+	zone   string // the preferred one, or ""
 	cancel context.CancelFunc
 	done   chan struct{}
 }
@@ -102,7 +113,7 @@ func (f *follower) run(ctx context.Context, load func() (*synod.Resolver, error)
 func (f *follower) update(service *synod.Resolver) error {
 	var addresses []resolver.Address
 	for _, in := range service.Instances() {
-		addresses = append(addresses, resolver.Address{Addr: in.HostPort()})
+		addresses = append(addresses, newAddress(in.HostPort(), f.zone != "" && in.Zone == f.zone))
 	}
 	// The balancer returns an error for an empty list, but still drops its connections.
 	_ = f.conn.UpdateState(resolver.State{Addresses: addresses})

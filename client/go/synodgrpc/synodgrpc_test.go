@@ -6,9 +6,11 @@ import (
 	"crypto/x509"
 	"net"
 	"net/http/httptest"
+	"reflect"
 	"runtime"
 	"sort"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,7 +27,7 @@ import (
 
 const (
 	waitLimit  = time.Minute
-	noInstance = "code = Unavailable" // newer versions of round_robin replace the resolver's message
+	noInstance = "code = Unavailable"
 )
 
 var (
@@ -43,9 +45,10 @@ func must[T any](value T, err error) T {
 type server struct {
 	*synod.Registration
 	health *health.Server
+	grpc   *grpc.Server
 }
 
-// serve starts and registers a server that sends its ID in a header. The ID is also its tag.
+// serve starts and registers a server that sends its ID in a header. The ID is also its tag and its zone.
 func serve(t *testing.T, client *synod.Client, service, id string, options ...grpc.ServerOption) server {
 	addID := func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 		must(0, grpc.SetHeader(ctx, metadata.Pairs("id", id)))
@@ -56,8 +59,8 @@ func serve(t *testing.T, client *synod.Client, service, id string, options ...gr
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
 	go s.Serve(listener)
 	t.Cleanup(s.Stop)
-	instance := synod.Instance{ID: id, Address: "127.0.0.1", Port: listener.Addr().(*net.TCPAddr).Port, Tags: []string{id}}
-	return server{must(client.Register(ctx, service, instance)), checks}
+	instance := synod.Instance{ID: id, Address: "127.0.0.1", Port: listener.Addr().(*net.TCPAddr).Port, Tags: []string{id}, Zone: id}
+	return server{must(client.Register(ctx, service, instance)), checks, s}
 }
 
 func connect(t *testing.T, client *synod.Client, service string, option grpc.DialOption) *grpc.ClientConn {
@@ -149,6 +152,63 @@ func TestCallsOutlastAnOutageOfTheEnsemble(t *testing.T) {
 	reaches(t, late, "<ab>")
 }
 
+func TestAConnectionWithoutCallsKeepsItsInstancesThroughAnOutage(t *testing.T) {
+	member := synodtest.Start(t)
+	client := member.Client(t)
+	serve(t, client, "web", "a")
+	conn := connect(t, client, "web", plainText)
+	eventually(t, "READY", func() string { return conn.GetState().String() })
+	member.Kill()
+	if got := answers(conn); got != "<a>" {
+		t.Errorf("during the outage: %s", got)
+	}
+	// gRPC's default is 30 minutes, and it has no getter.
+	if timeout := reflect.ValueOf(conn).Elem().FieldByName("dopts").FieldByName("idleTimeout").Int(); timeout != 0 {
+		t.Errorf("it goes idle after %v", time.Duration(timeout))
+	}
+	must(0, member.Restart(ctx))
+}
+
+func TestCallsPreferTheReadyInstancesOfAZone(t *testing.T) {
+	client := synodtest.Start(t).Client(t)
+	serve(t, client, "web", "b")
+	serve(t, client, "web", "c")
+	conn := connect(t, client, "web?prefer_zone=a", plainText)
+	reaches(t, conn, "<bc>")
+	a := serve(t, client, "web", "a")
+	reaches(t, conn, "<a>")
+	must(0, a.Update(ctx, func(in *synod.Instance) { in.Zone = "elsewhere" }))
+	reaches(t, conn, "<abc>")
+	must(0, a.Update(ctx, func(in *synod.Instance) { in.Zone = "a" }))
+	reaches(t, conn, "<a>")
+	a.grpc.Stop() // it stays registered
+	reaches(t, conn, "<bc>")
+}
+
+func TestARetryLeavesTheZoneWhenItsInstanceDiesDuringTheCall(t *testing.T) {
+	client := synodtest.Start(t).Client(t)
+	var dying atomic.Pointer[grpc.Server]
+	die := func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+		if s := dying.Swap(nil); s != nil {
+			go s.Stop()
+			<-ctx.Done() // the connection is closed
+		}
+		return handle(ctx, request)
+	}
+	a := serve(t, client, "web", "a", grpc.ChainUnaryInterceptor(die))
+	serve(t, client, "web", "b")
+	conn := must(synodgrpc.NewClient(client, "web?prefer_zone=a", plainText, grpc.WithDefaultServiceConfig(`{
+		"loadBalancingConfig": [{"synod": {}}],
+		"methodConfig": [{"name": [{}], "retryPolicy": {"maxAttempts": 3, "retryableStatusCodes": ["UNAVAILABLE"],
+			"initialBackoff": "0.1s", "maxBackoff": "1s", "backoffMultiplier": 2}}]}`)))
+	defer conn.Close()
+	reaches(t, conn, "<a>")
+	dying.Store(a.grpc)
+	if got := answers(conn); got != "<b>" {
+		t.Error(got)
+	}
+}
+
 func TestTLSVerifiesTheNameOfTheService(t *testing.T) {
 	issuer := httptest.NewTLSServer(nil) // its certificate is for example.com and 127.0.0.1
 	issuer.Close()
@@ -182,7 +242,7 @@ func TestClosingTheConnectionStopsItsResolver(t *testing.T) {
 	conn.Close()
 	eventually(t, "stopped", func() string {
 		all := make([]byte, 1<<20)
-		if stacks := string(all[:runtime.Stack(all, true)]); strings.Contains(stacks, "Resolver).run") {
+		if stacks := string(all[:runtime.Stack(all, true)]); strings.Contains(stacks, "localCopy") {
 			return "a running resolver"
 		}
 		return "stopped"
