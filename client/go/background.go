@@ -2,22 +2,24 @@ package synod
 
 import "time"
 
-// A BackgroundOption modifies [Client.Register], [Client.NewResolver] and [Client.Watch].
+// A BackgroundOption modifies [Client.Register], [Client.NewResolver], [Client.NewCache] and [Client.Watch].
 type BackgroundOption interface {
 	RegisterOption
 	ResolverOption
+	CacheOption
 	WatchOption
 }
 
 type inBackground struct{}
 
 func (inBackground) applyRegister(r *Registration) { r.isBackground = true }
-func (inBackground) applyResolver(r *Resolver)     { r.isBackground = true }
+func (inBackground) applyResolver(r *Resolver)     { r.copy.isBackground = true }
+func (inBackground) applyCache(c *Cache)           { c.copy.isBackground = true }
 func (inBackground) applyWatch(s *stream)          { s.isBackground = true }
 
 // InBackground makes the call return once its arguments are checked, without waiting for the ensemble.
-// [Registration.State], [Resolver.Err] and [Watch.Next] report what happens next. A watch then begins
-// with the state, unless it has [AfterRevision].
+// [Registration.State], [Resolver.Err], [Cache.Err] and [Watch.Next] report what happens next. A watch
+// then begins with the state, unless it has [AfterRevision].
 func InBackground() BackgroundOption { return inBackground{} }
 
 // A retrier paces the attempts of a background object, and logs each new reason for a failure.

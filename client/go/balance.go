@@ -20,10 +20,11 @@ const (
 type targets struct {
 	instances []*Instance
 	totals    []uint64
+	preferred *targets // those in the balancer's zone; nil if there are none
 }
 
 func newTargets(instances []*Instance) targets {
-	t, total := targets{instances, make([]uint64, 0, len(instances))}, uint64(0)
+	t, total := targets{instances: instances, totals: make([]uint64, 0, len(instances))}, uint64(0)
 	for _, in := range instances {
 		total += uint64(in.Weight)
 		t.totals = append(t.totals, total)
@@ -34,6 +35,7 @@ func newTargets(instances []*Instance) targets {
 // A balancer picks by weight, and avoids the addresses that have recently failed. Afterwards it lets
 // one trial through at a time, so that an instance that still hangs delays few requests.
 type balancer struct {
+	zone     string // the preferred one, or ""
 	position atomic.Uint64
 	mu       sync.Mutex
 	failed   map[hostPort]time.Time // when the latest failure ended or the latest trial began
@@ -46,6 +48,15 @@ type hostPort struct {
 
 func keyOf(in *Instance) hostPort { return hostPort{in.Address, in.Port} }
 
+func (b *balancer) targets(instances []*Instance) targets {
+	t := newTargets(instances)
+	if near := filter(instances, func(in *Instance) bool { return b.zone != "" && in.Zone == b.zone }); near != nil {
+		preferred := newTargets(near)
+		t.preferred = &preferred
+	}
+	return t
+}
+
 // next advances by the golden ratio of the total weight, which spreads any run of picks evenly.
 func (b *balancer) next(t targets) *Instance {
 	point, _ := bits.Mul64(b.position.Add(0x9e3779b97f4a7c15), t.totals[len(t.totals)-1])
@@ -55,29 +66,36 @@ func (b *balancer) next(t targets) *Instance {
 func (b *balancer) pick(t targets, reportsResult bool) *Instance {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	in := b.nextAvailable(t)
+	in := b.nextAvailable(t.preferred)
+	if in == nil {
+		in = b.nextAvailable(&t)
+	}
+	if in == nil { // all are avoided
+		in = b.next(t)
+	}
 	if _, hasFailed := b.failed[keyOf(in)]; hasFailed && reportsResult {
 		b.failed[keyOf(in)] = time.Now()
 	}
 	return in
 }
 
-// nextAvailable returns an avoided instance only if there is no other.
-func (b *balancer) nextAvailable(t targets) *Instance {
-	first := b.next(t)
-	if b.isAvailable(first) {
-		return first
+// nextAvailable returns an instance that is not avoided. Without one it returns nil, and does not advance.
+func (b *balancer) nextAvailable(t *targets) *Instance {
+	if t == nil {
+		return nil
 	}
+	start := b.position.Load()
 	// Skipping picks keeps the others' shares. The search is for when most are avoided.
-	for i := 0; i < 16; i++ {
-		if other := b.next(t); b.isAvailable(other) {
-			return other
+	for i := 0; i <= 16; i++ {
+		if in := b.next(*t); b.isAvailable(in) {
+			return in
 		}
 	}
 	if others := filter(t.instances, b.isAvailable); others != nil {
 		return b.next(newTargets(others))
 	}
-	return first
+	b.position.Store(start)
+	return nil
 }
 
 func (b *balancer) isAvailable(in *Instance) bool {
@@ -104,7 +122,7 @@ func (b *balancer) report(ctx context.Context, in *Instance, err error) {
 
 // Pick returns a usable instance, each in proportion to its weight, or fails with [ErrNoInstance].
 // While there are others, it leaves out those that have failed for DialContext or a Transport in the
-// last ten seconds.
+// last ten seconds. Of the rest, it takes those of [PreferZone] if there are any.
 func (r *Resolver) Pick() (Instance, error) {
 	t, err := r.targets()
 	if err != nil {
@@ -114,11 +132,11 @@ func (r *Resolver) Pick() (Instance, error) {
 }
 
 func (r *Resolver) targets() (targets, error) {
-	v := r.view.Load()
-	if len(v.instances) == 0 {
+	v := r.view()
+	if len(v.value.instances) == 0 {
 		return targets{}, &Error{Op: "resolve", Path: r.service, Code: ErrNoInstance, Err: v.err}
 	}
-	return v.targets, nil
+	return v.value, nil
 }
 
 // tryEach passes different instances to attempt, for as long as it fails and may be repeated.
@@ -134,7 +152,7 @@ func (r *Resolver) tryEach(ctx context.Context, attempt func(*Instance) (mayRepe
 		if err == nil || !mayRepeat || len(t.instances) == 1 || contextError(ctx) != nil {
 			return err
 		}
-		t = newTargets(filter(t.instances, func(other *Instance) bool { return other.ID != in.ID }))
+		t = r.balancer.targets(filter(t.instances, func(other *Instance) bool { return other.ID != in.ID }))
 	}
 }
 

@@ -13,8 +13,8 @@
 //
 // # Background objects
 //
-// A [Lease], [Registration] or [Resolver], and [Client.Lead], retry through outages and refusals until
-// they are closed or have definitely ended. With [NewClient] and [InBackground], a program can start
+// A [Lease], [Registration], [Resolver] or [Cache], and [Client.Lead], retry through outages and refusals
+// until they are closed or have definitely ended. With [NewClient] and [InBackground], a program can start
 // while the ensemble is down.
 //
 // # Contexts
@@ -27,6 +27,7 @@ package synod
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -76,6 +77,8 @@ type Client struct {
 	registered map[string]*Registration // by the path of an instance
 	listeners  set[*statusListener]
 	announced  StatusKind // Connected or Disconnected
+
+	connections, sessionsEnded, locksLost atomic.Uint64 // these need no mu
 }
 
 // Dial returns a client that is connected to a member and logged in. It keeps trying until ctx

@@ -23,7 +23,22 @@ func (c *Client) campaign(ctx context.Context, path string, value []byte, o lock
 	if err != nil {
 		return nil, opError("campaign", path, err)
 	}
-	return &Term{lock}, nil
+	term := &Term{lock}
+	c.locked(func() { lock.term = term })
+	return term, nil
+}
+
+// Term returns this client's current term in the election at path, from [Client.Lead] or [Client.Campaign].
+// It returns nil if the client does not lead. It sends no request, and reads the clock as [Term.Err] does.
+func (c *Client) Term(path string) *Term {
+	c.mu.Lock()
+	defer c.unlock()
+	for lock := range c.locks {
+		if lock.path == path && lock.term != nil && lock.hold.cause() == nil {
+			return lock.term
+		}
+	}
+	return nil
 }
 
 // Context is canceled when the term ends, with the guarantees of [Lock.Context].

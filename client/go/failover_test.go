@@ -181,7 +181,7 @@ func TestCloseEndsEverythingAndLeavesNoGoroutine(t *testing.T) {
 			relay.cut()
 		}
 		concurrently(2, func(int) { c.Close() })
-		equal(t, goroutines("Client).run", "Resolver).run", "Registration).run", "conn).exchange"), "")
+		equal(t, goroutines("Client).run", "localCopy", "Registration).run", "conn).exchange"), "")
 		for _, result := range blocked {
 			is(t, receive(t, result), synod.ErrClosed)
 		}

@@ -61,7 +61,8 @@ type Lock struct {
 	token     uint64
 	lost      error
 	hold      *hold
-	runsWork  bool // it is held for a function that Close waits for
+	term      *Term // if it was won in an election
+	runsWork  bool  // it is held for a function that Close waits for
 }
 
 var errReleased = errorf(ErrNotHeld, "it was released")
@@ -145,14 +146,15 @@ func (l *Lock) acquire(ctx context.Context, o lockOptions) error {
 	return c.await(ctx, &c.changed, func() (bool, error) {
 		if l.lost == nil && l.owner.isSafe(c.uptime()) {
 			l.hold = c.newHold(l.owner, func() { l.release() })
-			l.hold.delay, l.hold.onEnd, l.runsWork = o.delay, l.logLoss, o.runsWork
+			l.hold.delay, l.hold.onEnd, l.runsWork = o.delay, l.noteLoss, o.runsWork
 		}
 		return l.hold != nil, l.lost
 	})
 }
 
-func (l *Lock) logLoss(reason error) {
+func (l *Lock) noteLoss(reason error) {
 	if reason != errReleased && !isAny(reason, ErrClosed) {
+		l.client.locksLost.Add(1)
 		l.client.warnf("%v", l.notHeld("lock", reason))
 	}
 }
@@ -430,7 +432,8 @@ func (l *Lock) Unlock(ctx context.Context) error {
 		return l.notHeld("unlock", lost)
 	}
 	err := c.confirm(ctx, request, l.owner.remaining(c.uptime()))
-	if isAny(err, ErrSessionEnded, ErrNoLease) {
+	if isAny(err, ErrSessionEnded, ErrNoLease, ErrNotHeld) { // only the release has revealed the loss
+		c.locksLost.Add(1)
 		return l.notHeld("unlock", err)
 	}
 	return opError("unlock", l.path, err)

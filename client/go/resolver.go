@@ -1,9 +1,6 @@
 package synod
 
-import (
-	"context"
-	"sync/atomic"
-)
+import "context"
 
 // A ResolverOption modifies [Client.NewResolver].
 type ResolverOption interface{ applyResolver(*Resolver) }
@@ -21,110 +18,66 @@ func WithTag(tag string) ResolverOption {
 	return WithFilter(func(in Instance) bool { return contains(in.Tags, tag) })
 }
 
+type preferredZone string
+
+func (z preferredZone) applyResolver(r *Resolver) { r.balancer.zone = string(z) }
+
+// PreferZone makes the resolver pick among the instances of this zone that it does not avoid. If there
+// are none, it picks among all. An empty zone means no preference.
+func PreferZone(zone string) ResolverOption { return preferredZone(zone) }
+
 // A Resolver keeps a local copy of a service's usable instances, so it works while the ensemble is
 // unavailable. Usable instances are Passing or Warning. Silent ones count only if the service has no
 // others, or if an operator has set its brake and that holds.
 //
 // Results share their Tags and Metadata with the resolver: do not modify them.
 type Resolver struct {
-	client       *Client
-	service      string
-	catalog      catalog
-	view         atomic.Pointer[view]
-	balancer     balancer
-	transport    *transport // for a nil base
-	isBackground bool
-	cancel       context.CancelFunc
-	done         chan struct{}
-}
-
-// A view is an immutable state of a resolver.
-type view struct {
-	targets
-	err      error // why the copy is not updated
-	replaced chan struct{}
+	service   string
+	copy      localCopy[targets]
+	catalog   catalog
+	balancer  balancer
+	transport *transport // for a nil base
 }
 
 // NewResolver loads a service, which need not exist yet, and follows it until the resolver or the
 // client is closed. Without a quorum it starts from a member's own data.
 func (c *Client) NewResolver(ctx context.Context, service string, options ...ResolverOption) (*Resolver, error) {
-	r := &Resolver{client: c, service: service, done: make(chan struct{})}
+	path, err := servicePath(service)
+	if err != nil {
+		return nil, opError("resolve", service, err)
+	}
+	r := &Resolver{service: service, catalog: catalog{path: path}}
 	r.transport = &transport{resolver: r, base: newBaseTransport()}
+	r.copy = localCopy[targets]{
+		client: c, op: "resolve", name: service, path: path, scope: WithChildren(),
+		apply: r.apply, onEnd: r.transport.CloseIdleConnections,
+	}
 	r.balancer.position.Store(random())
 	for _, option := range options {
 		option.applyResolver(r)
 	}
-	if err := r.start(ctx); err != nil {
+	if err := r.copy.start(ctx); err != nil {
 		return nil, opError("resolve", service, err)
 	}
 	return r, nil
 }
 
-func (r *Resolver) start(ctx context.Context) (err error) {
-	if r.catalog.path, err = servicePath(r.service); err != nil {
-		return err
-	}
-	var watch *Watch
-	if r.isBackground {
-		r.publish(targets{}, errorf(ErrNoQuorum, "the service has not been loaded yet"))
-	} else if watch, err = r.load(ctx); err != nil {
-		return err
-	}
-	ctx, r.cancel = context.WithCancel(r.client.ctx)
-	r.client.locked(func() { err = r.client.spawn(func() { r.run(ctx, watch) }) })
-	return err
-}
-
-func (r *Resolver) load(ctx context.Context) (*Watch, error) {
-	ctx, cancel := r.client.limit(ctx)
-	defer cancel()
-	mayBeLocal := watchOption(func(s *stream) { s.consistency = local })
-	watch, err := r.client.Watch(ctx, r.catalog.path, WithChildren(), WithInitialState(), mayBeLocal)
-	if err != nil {
+// Services returns the names of the services that the user may read, in byte order. A service need
+// not have a usable instance.
+func (c *Client) Services(ctx context.Context, options ...ReadOption) (names []string, err error) {
+	listing, err := c.List(ctx, "/services", append([]ReadOption{WithoutData()}, options...)...)
+	if err != nil && !isAny(err, ErrNotFound) {
 		return nil, err
 	}
-	if err := r.update(ctx, watch); err != nil {
-		watch.Close()
-		return nil, err
+	for _, node := range listing.Children {
+		if isName(node.Name()) { // not the parent of the hosts' records
+			names = append(names, node.Name())
+		}
 	}
-	return watch, nil
+	return names, nil
 }
 
-// run follows the service, beginning with watch unless that is nil.
-func (r *Resolver) run(ctx context.Context, watch *Watch) {
-	defer close(r.done)
-	defer r.transport.CloseIdleConnections()
-	defer func() { close(r.view.Swap(&view{err: ErrClosed, replaced: r.done}).replaced) }()
-	for retries := r.client.newRetrier(); ; watch = nil {
-		var err error
-		if watch == nil {
-			watch, err = r.load(ctx)
-		}
-		if err == nil {
-			retries.reset()
-			for err == nil {
-				err = r.update(ctx, watch)
-			}
-			watch.Close()
-		}
-		if isAny(err, ErrCanceled, ErrClosed) {
-			return
-		}
-		if old := r.view.Load(); messageOf(old.err) != err.Error() {
-			r.publish(old.targets, err)
-		}
-		if !sleep(ctx, retries.fail(r.Err()), nil) {
-			return
-		}
-	}
-}
-
-// update waits for events, and publishes one view for all that have arrived.
-func (r *Resolver) update(ctx context.Context, watch *Watch) error {
-	var events []Event
-	if err := watch.takeAll(ctx, func(all []Event) bool { events = all; return true }); err != nil {
-		return err
-	}
+func (r *Resolver) apply(ctx context.Context, events []Event) (targets, error) {
 	apply := func() {
 		for _, event := range events {
 			r.catalog.apply(event)
@@ -133,28 +86,30 @@ func (r *Resolver) update(ctx context.Context, watch *Watch) error {
 	if r.catalog.filters == nil {
 		apply()
 	} else {
-		r.client.callbacks.call(apply) // this costs a stack trace
+		r.copy.client.callbacks.call(apply) // this costs a stack trace
 	}
 	if r.catalog.needsStat {
-		node, err := r.client.Get(ctx, r.catalog.path, AtLeast(0), WithoutData())
+		node, err := r.copy.client.Get(ctx, r.catalog.path, AtLeast(0), WithoutData())
 		if err != nil && !isAny(err, ErrNotFound) {
-			return err
+			return targets{}, err
 		}
 		r.catalog.service, r.catalog.needsStat = node.Stat, false
 	}
-	r.publish(newTargets(r.catalog.usable()), nil)
-	return nil
+	return r.balancer.targets(r.catalog.usable()), nil
 }
 
-func (r *Resolver) publish(t targets, err error) {
-	if old := r.view.Swap(&view{t, err, make(chan struct{})}); old != nil {
-		close(old.replaced)
+// view returns the latest one. That of a closed resolver has no instances.
+func (r *Resolver) view() view[targets] {
+	v := *r.copy.view.Load()
+	if v.err == ErrClosed {
+		v.value = targets{}
 	}
+	return v
 }
 
-// Instances returns the usable instances, sorted by ID.
+// Instances returns the usable instances of all zones, sorted by ID.
 func (r *Resolver) Instances() []Instance {
-	usable := r.view.Load().instances
+	usable := r.view().value.instances
 	instances := make([]Instance, len(usable))
 	for i, in := range usable {
 		instances[i] = *in
@@ -164,30 +119,24 @@ func (r *Resolver) Instances() []Instance {
 
 // Changed returns a channel that is closed at the next change of the service, or once Err is
 // [ErrClosed]. Call it before Instances, so that no change is missed.
-func (r *Resolver) Changed() <-chan struct{} { return r.view.Load().replaced }
+func (r *Resolver) Changed() <-chan struct{} { return r.view().replaced }
 
 // Wait waits until there is a usable instance.
 func (r *Resolver) Wait(ctx context.Context) error {
-	for v := r.view.Load(); len(v.instances) == 0; v = r.view.Load() {
+	for v := r.view(); len(v.value.instances) == 0; v = r.view() {
 		select {
 		case <-v.replaced:
-		case <-r.done:
+		case <-r.copy.done:
 			return opError("resolve", r.service, ErrClosed)
 		case <-ctx.Done():
-			return &Error{Op: "resolve", Path: r.service, Code: ErrNoInstance, Err: ctx.Err(), Message: messageOf(r.problem())}
+			return &Error{Op: "resolve", Path: r.service, Code: ErrNoInstance, Err: ctx.Err(), Message: messageOf(r.copy.problem())}
 		}
 	}
 	return nil
 }
 
 // Err returns why the copy may be out of date, such as [ErrNoQuorum] or [ErrDenied], or else nil.
-func (r *Resolver) Err() error { return opError("resolve", r.service, r.problem()) }
-
-func (r *Resolver) problem() error { return firstError(r.view.Load().err, r.client.Status().Err) }
+func (r *Resolver) Err() error { return r.copy.err() }
 
 // Close stops the resolver, which then has no instances. It returns nil.
-func (r *Resolver) Close() error {
-	r.cancel()
-	<-r.done
-	return nil
-}
+func (r *Resolver) Close() error { return r.copy.close() }

@@ -29,6 +29,18 @@ func (c *Client) Status() Status {
 	return status
 }
 
+// Statistics has the counts since a client was created, for export as metrics.
+type Statistics struct {
+	Reconnections uint64 // how often it was [Connected] again after it was [Disconnected]
+	SessionsEnded uint64 // how often it had the status change [SessionEnded]
+	LocksLost     uint64 // the locks and terms that ended without a release or [Client.Close]
+}
+
+// Statistics returns the client's counts, without a request.
+func (c *Client) Statistics() Statistics {
+	return Statistics{orDefault(c.connections.Load(), 1) - 1, c.sessionsEnded.Load(), c.locksLost.Load()}
+}
+
 func (c *Client) problem() error {
 	switch {
 	case c.isClosed:
@@ -100,8 +112,10 @@ func (c *Client) announce(kind StatusKind, reason error) {
 	if c.isClosed || kind == c.announced {
 		return
 	}
-	if kind != SessionEnded {
-		c.announced = kind
+	if kind == SessionEnded {
+		c.sessionsEnded.Add(1)
+	} else if c.announced = kind; kind == Connected {
+		c.connections.Add(1)
 	}
 	for l := range c.listeners {
 		l.add(StatusChange{kind, reason})
