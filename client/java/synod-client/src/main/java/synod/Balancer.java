@@ -20,16 +20,19 @@ final class Balancer {
     private static final long FORGET_AFTER = 60 * SECOND; // a failure that no trial has followed
     private static final int MAX_SKIPS = 16;
 
-    /** Instances, with the running totals of their weights. */
-    record Targets(List<Instance> instances, long[] totals) {
-        static Targets of(List<Instance> instances) {
+    /** Instances, with the running totals of their weights. Those of the preferred zone are null if there are none. */
+    record Targets(List<Instance> instances, long[] totals, String zone, Targets preferred) {
+        static Targets of(List<Instance> instances, String zone) {
             long[] totals = new long[instances.size()];
             Arrays.setAll(totals, i -> instances.get(i).weight() + (i == 0 ? 0 : totals[i - 1]));
-            return new Targets(instances, totals);
+            List<Instance> near = instances.stream()
+                    .filter(instance -> !zone.isEmpty() && instance.zone().equals(zone))
+                    .toList();
+            return new Targets(instances, totals, zone, near.isEmpty() ? null : of(near, ""));
         }
 
         Targets only(Predicate<Instance> keep) {
-            return of(instances.stream().filter(keep).toList());
+            return of(instances.stream().filter(keep).toList(), zone);
         }
 
         Targets without(Instance tried) {
@@ -56,6 +59,14 @@ final class Balancer {
 
     /** Returns an avoided instance only if there is no other. */
     synchronized Instance pick(Targets targets) {
+        Instance instance = targets.preferred == null ? null : nextAvailable(targets.preferred);
+        instance = instance == null ? nextAvailable(targets) : instance;
+        return instance == null ? next(targets) : instance;
+    }
+
+    /** Returns an instance that is not avoided. Without one it returns null, and does not advance. */
+    private Instance nextAvailable(Targets targets) {
+        long start = position;
         // Skipping picks keeps the others' shares. The search is for when most are avoided.
         for (int i = 0; i <= MAX_SKIPS; i++) {
             Instance instance = next(targets);
@@ -64,7 +75,11 @@ final class Balancer {
             }
         }
         Targets others = targets.only(this::isAvailable);
-        return next(others.isEmpty() ? targets : others);
+        if (others.isEmpty()) {
+            position = start;
+            return null;
+        }
+        return next(others);
     }
 
     /** Picks an instance for an attempt whose result will be reported. */

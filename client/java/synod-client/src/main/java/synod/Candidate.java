@@ -22,6 +22,7 @@ public final class Candidate implements AutoCloseable {
     private final Notice<Void> ended;
     private final Backoff retries = new Backoff();
     private GuardedWork running;
+    private volatile Term latest;
     private SynodException problem;
     private boolean wasQueued;
     private boolean isClosed;
@@ -69,11 +70,13 @@ public final class Candidate implements AutoCloseable {
 
     private void serve(GuardedWork granted) {
         running = granted;
-        Callable<Void> term = () -> {
-            work.run(new Term(granted.contender));
+        Term term = new Term(granted.contender);
+        latest = term;
+        Callable<Void> task = () -> {
+            work.run(term);
             return null;
         };
-        Job.spawn(core, () -> granted.call(term), (done, failure) -> {
+        Job.spawn(core, () -> granted.call(task), (done, failure) -> {
             granted.end();
             resign(granted.contender, failure == null ? null : SynodException.of(failure));
         });
@@ -110,6 +113,11 @@ public final class Candidate implements AutoCloseable {
         }
         life.close();
         changed.fire();
+    }
+
+    /** Returns the current term, or nothing if it does not lead. It reads the clock, as {@link Term#isHeld} does. */
+    public Optional<Term> term() {
+        return Optional.ofNullable(latest).filter(Term::isHeld);
     }
 
     /** Returns the refusal that it is retrying, or the failure that has ended it. */

@@ -115,8 +115,15 @@ final class Contender {
                 .map(safe -> {
                     hold = new Hold(core, owner, this::release);
                     hold.delay = options.delay;
+                    hold.onEnd = this::countLoss;
                     return null;
                 });
+    }
+
+    private void countLoss(SynodException reason) {
+        if (reason != RELEASED && !SynodException.has(reason, ErrorCode.CLOSED, ErrorCode.CANCELLED)) {
+            core.notifications.locksLost.incrementAndGet();
+        }
     }
 
     private Step<Void> until(Scope scope, Signal signal, BooleanSupplier condition) {
@@ -302,7 +309,14 @@ final class Contender {
         }
         return scope.limit(owner.remaining())
                 .confirm(call)
-                .recover(error -> Step.failed(notHeld(error)), ErrorCode.SESSION_ENDED, ErrorCode.NO_LEASE)
+                .recover(
+                        error -> {
+                            countLoss(error); // only the release has revealed it
+                            return Step.failed(notHeld(error));
+                        },
+                        ErrorCode.SESSION_ENDED,
+                        ErrorCode.NO_LEASE,
+                        ErrorCode.NOT_HELD)
                 .discard();
     }
 }

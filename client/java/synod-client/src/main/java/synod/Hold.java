@@ -2,6 +2,7 @@ package synod;
 
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 
 /** A period in which the application may rely on a session or lease. It ends at the owner's deadline at the latest. */
 final class Hold {
@@ -14,6 +15,8 @@ final class Hold {
     long delay;
 
     long cleanupAt;
+    /** Takes the reason once, with or without the lock. */
+    volatile Consumer<SynodException> onEnd = cause -> {};
 
     private final Set<Hold> all;
     private final AtomicReference<SynodException> reason = new AtomicReference<>();
@@ -37,14 +40,20 @@ final class Hold {
     }
 
     void end(SynodException cause) {
-        reason.compareAndSet(null, cause);
+        setReason(cause);
         changed.fire();
+    }
+
+    private void setReason(SynodException cause) {
+        if (reason.compareAndSet(null, cause)) {
+            onEnd.accept(cause);
+        }
     }
 
     /** Returns why it has ended, or null. It needs no lock and reads the clock, so it is right even just after a pause. */
     SynodException cause() {
         if (reason.get() == null && owner.remaining() <= 0) {
-            reason.compareAndSet(null, ErrorCode.NOT_RENEWED.error());
+            setReason(ErrorCode.NOT_RENEWED.error());
         }
         return reason.get();
     }

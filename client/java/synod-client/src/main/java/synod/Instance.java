@@ -103,7 +103,11 @@ public record Instance(
         return address.isEmpty() || Endpoint.wildcard(address) != null;
     }
 
-    Instance withDefaultId() {
+    /** Fills in an empty ID as a registration does. That needs an address other than a wildcard. */
+    public Instance withDefaultId() {
+        if (lacksAddress()) {
+            return this;
+        }
         String host = address.replaceAll("[^A-Za-z0-9._-]", "-").replaceFirst("^[._-]+", "");
         String suffix = "-" + port;
         return id.isEmpty() ? withId(Text.cut(host, Text.MAX_NAME - suffix.length()) + suffix) : this;

@@ -41,6 +41,17 @@ final class Reads {
         return Step.repeat(() -> addPage(path, children));
     }
 
+    /** Leaves out the children of /services that are no services, such as the parent of the hosts' records. */
+    Step<List<String>> services() {
+        options.hasData = false;
+        return list("/services")
+                .map(listing -> listing.children().stream()
+                        .map(Node::name)
+                        .filter(Text::isName)
+                        .toList())
+                .recover(missing -> Step.of(List.of()), ErrorCode.NOT_FOUND);
+    }
+
     /** Results in null while there are more pages. */
     private Step<Listing> addPage(String path, List<Node> children) {
         Node last = children.isEmpty() ? null : children.get(children.size() - 1);

@@ -17,10 +17,7 @@ import java.util.stream.Stream;
  * holds.
  */
 public final class Resolver implements AutoCloseable {
-    /** An immutable state. Its problem says why it is not updated, or is null. */
-    private record View(Balancer.Targets targets, SynodException problem) {}
-
-    private static final Balancer.Targets NONE = Balancer.Targets.of(List.of());
+    private static final Balancer.Targets NONE = Balancer.Targets.of(List.of(), "");
 
     final Core core;
     final String service;
@@ -28,30 +25,29 @@ public final class Resolver implements AutoCloseable {
 
     private final String path;
     private final String host;
-    private final Predicate<Instance> filter;
-    private final Signal changed;
-    private final Notice<Void> nextChange;
+    private final String zone;
+    private final Catalog catalog;
+    private final LocalCopy<Balancer.Targets> copy;
     private final Notice<Void> available;
-    private final Scope life;
-    private final Backoff retries = new Backoff();
-    private volatile View view = new View(NONE, ErrorCode.NO_QUORUM.error("the service has not been loaded yet"));
-    private Watch watch;
-    private Catalog catalog;
-    private boolean isClosed;
 
     private Resolver(Core core, String service, ResolverOption[] options) {
         this.core = core;
         this.service = service;
         path = Text.servicePath(service);
         host = hostOf(service);
-        filter = Stream.of(options).map(option -> option.filter).reduce(instance -> true, Predicate::and);
-        changed = new Signal(core);
-        nextChange = new Notice<>(core, "resolve", service, scope -> {
-            View known = view;
-            return until(scope, latest -> latest != known);
-        });
-        available = new Notice<>(core, "resolve", service, scope -> until(scope, latest -> !latest.targets.isEmpty()));
-        life = new Scope(core);
+        zone = Stream.of(options)
+                .map(option -> option.zone)
+                .reduce("", (earlier, later) -> Text.orElse(later, earlier));
+        Predicate<Instance> filter =
+                Stream.of(options).map(option -> option.filter).reduce(instance -> true, Predicate::and);
+        catalog = new Catalog(core.threads, path, filter);
+        copy = new LocalCopy<>(
+                core, new LocalCopy.Source("resolve", service, path, WatchOption.children()), NONE, this::apply);
+        available = new Notice<>(
+                core,
+                "resolve",
+                service,
+                scope -> copy.until(scope, latest -> !latest.value().isEmpty()));
     }
 
     private static String hostOf(String service) {
@@ -62,113 +58,45 @@ public final class Resolver implements AutoCloseable {
     }
 
     static Step<Resolver> open(Core core, Scope scope, String service, ResolverOption... options) {
-        core.checkOpen();
         Resolver resolver = new Resolver(core, service, options);
-        Step<Void> first =
-                List.of(options).contains(ResolverOption.inBackground()) ? Step.of(null) : resolver.update(scope);
-        return first.onFailure(error -> resolver.stop()).map(loaded -> {
-            resolver.follow();
-            return resolver;
-        });
+        return resolver.copy
+                .start(scope, List.of(options).contains(ResolverOption.inBackground()))
+                .map(started -> resolver);
     }
 
-    /** Waits for events, and publishes one view for all that have arrived. Without a watch, it loads the service. */
-    private Step<Void> update(Scope scope) {
-        if (watch == null) {
-            return Watch.open(
-                            core,
-                            scope,
-                            path,
-                            WatchOption.children(),
-                            WatchOption.initialState(),
-                            WatchOption.MAY_BE_LOCAL)
-                    .then(opened -> {
-                        watch = opened;
-                        catalog = new Catalog(core.threads, path, filter);
-                        return update(scope);
-                    });
-        }
-        Catalog copy = catalog;
-        return watch.takeAll(scope, events -> events)
-                .then(events -> scope.offload(() -> {
-                    events.forEach(copy::apply);
-                    return copy.needsStat ? null : Balancer.Targets.of(copy.usable());
-                }))
-                .then(targets -> targets != null ? Step.of(targets) : readStat(scope, copy))
-                .map(targets -> {
-                    retries.reset();
-                    publish(new View(targets, null));
-                    return null;
-                });
+    private Step<Balancer.Targets> apply(Scope scope, List<Event> events) {
+        return scope.offload(() -> {
+                    events.forEach(catalog::apply);
+                    return catalog.needsStat ? null : Balancer.Targets.of(catalog.usable(), zone);
+                })
+                .then(targets -> targets != null ? Step.of(targets) : readStat(scope));
     }
 
-    private Step<Balancer.Targets> readStat(Scope scope, Catalog copy) {
+    private Step<Balancer.Targets> readStat(Scope scope) {
         return new Reads(core, scope, ReadOption.atLeast(0), ReadOption.withoutData())
                 .get(path)
                 .ignore(ErrorCode.NOT_FOUND)
                 .then(node -> scope.offload(() -> {
-                    copy.service = node == null ? null : node.stat();
-                    copy.needsStat = false;
-                    return Balancer.Targets.of(copy.usable());
+                    catalog.service = node == null ? null : node.stat();
+                    catalog.needsStat = false;
+                    return Balancer.Targets.of(catalog.usable(), zone);
                 }));
     }
 
-    private void follow() {
-        Step.repeat(() -> update(life)).onDone((never, error) -> {
-            if (life.isCancelled() || core.isClosed) {
-                stop();
-                return;
-            }
-            stopWatch();
-            if (view.problem == null || !view.problem.getMessage().equals(error.getMessage())) {
-                publish(new View(view.targets, error));
-            }
-            life.sleep(retries.after(error.named("resolve", service), core.threads))
-                    .onDone((slept, cancelled) -> follow());
-        });
-    }
-
-    private void publish(View next) {
-        if (!isClosed) {
-            view = next;
-            changed.fire();
-        }
-    }
-
-    private void stopWatch() {
-        if (watch != null) {
-            watch.stop();
-            watch = null;
-        }
-    }
-
-    private void stop() {
-        publish(new View(NONE, ErrorCode.CLOSED.error()));
-        isClosed = true;
-        life.cancel(view.problem);
-        stopWatch();
-    }
-
-    /** Returns the usable instances, sorted by ID. */
+    /** Returns the usable instances of all zones, sorted by ID. */
     public List<Instance> instances() {
-        return view.targets.instances();
+        LocalCopy.View<Balancer.Targets> view = copy.view();
+        return view.isClosed() ? List.of() : view.value().instances();
     }
 
     /** Returns why the copy may be out of date, such as NO_QUORUM, DENIED or CLOSED. */
     public Optional<SynodException> problem() {
-        return Optional.ofNullable(core.read(() -> SynodException.first(view.problem, core.problem())));
+        return copy.problem();
     }
 
     /** Returns a future of the next change of the service. Call it before {@link #instances}, so that none is missed. */
     public CompletableFuture<Void> whenChanged() {
-        return nextChange.future();
-    }
-
-    private Step<Void> until(Scope scope, Predicate<View> condition) {
-        return scope.until(changed, () -> {
-            SynodException.throwIfAny(isClosed ? view.problem : null);
-            return condition.test(view);
-        });
+        return copy.whenChanged();
     }
 
     /** Waits until there is a usable instance, or fails with TIMEOUT. */
@@ -183,16 +111,17 @@ public final class Resolver implements AutoCloseable {
 
     /** Needs no lock. */
     Balancer.Targets targets() {
-        View current = view;
-        if (current.targets.isEmpty()) {
-            throw ErrorCode.NO_INSTANCE.causedBy(current.problem).named("resolve", service);
+        LocalCopy.View<Balancer.Targets> view = copy.view();
+        if (view.isClosed() || view.value().isEmpty()) {
+            throw ErrorCode.NO_INSTANCE.causedBy(view.problem()).named("resolve", service);
         }
-        return current.targets;
+        return view.value();
     }
 
     /**
      * Returns a usable instance, each in proportion to its weight, or fails with NO_INSTANCE. While there are others, it
-     * leaves out those that have failed for {@link #connect} or an HTTP client in the last ten seconds.
+     * leaves out those that have failed for {@link #connect} or an HTTP client in the last ten seconds. Of the rest, it
+     * takes those of {@link ResolverOption#preferZone} if there are any.
      */
     public Instance pick() {
         return balancer.pick(targets());
@@ -259,6 +188,6 @@ public final class Resolver implements AutoCloseable {
     /** Stops the resolver, which then has no instances. It does not block. */
     @Override
     public void close() {
-        core.locked(this::stop);
+        copy.close();
     }
 }

@@ -35,6 +35,15 @@ public final class SynodClient implements AutoCloseable {
      */
     public record Status(String endpoint, long session, Optional<SynodException> problem) {}
 
+    /**
+     * The counts since a client was created, for export as metrics.
+     *
+     * @param reconnections how often it was CONNECTED again after it was DISCONNECTED
+     * @param sessionsEnded how often it had the status change SESSION_ENDED
+     * @param locksLost the locks and terms that ended without a release, a cancellation or the client's close
+     */
+    public record Statistics(long reconnections, long sessionsEnded, long locksLost) {}
+
     final Core core;
 
     private SynodClient(Config config) {
@@ -93,6 +102,11 @@ public final class SynodClient implements AutoCloseable {
                 core.connection == null ? "" : core.connection.endpoint.toString(),
                 core.sessions.current == null ? 0 : core.sessions.current.id,
                 Optional.ofNullable(problem())));
+    }
+
+    /** Returns the client's counts, without a request. */
+    public Statistics statistics() {
+        return core.read(core.notifications::statistics);
     }
 
     private SynodException problem() {
@@ -205,6 +219,23 @@ public final class SynodClient implements AutoCloseable {
     /** Like {@link #watch}, as a future. */
     public CompletableFuture<Watch> watchAsync(String path, WatchOption... options) {
         return watchCall(path, options).ownedFuture();
+    }
+
+    private Operation<TreeCache> cacheCall(String path, CacheOption[] options) {
+        return call("cache", path, scope -> TreeCache.open(core, scope, path, options));
+    }
+
+    /**
+     * Loads a subtree, which need not exist yet, and follows it until the cache or the client is closed. Without a quorum
+     * it starts from a member's own data. It fails with TOO_LARGE if the subtree exceeds the limit of a watch's state.
+     */
+    public TreeCache cache(String path, CacheOption... options) {
+        return cacheCall(path, options).join();
+    }
+
+    /** Like {@link #cache}, as a future. */
+    public CompletableFuture<TreeCache> cacheAsync(String path, CacheOption... options) {
+        return cacheCall(path, options).ownedFuture();
     }
 
     private Operation<Session> sessionCall() {
@@ -409,6 +440,20 @@ public final class SynodClient implements AutoCloseable {
     /** Like {@link #register}, as a future. */
     public CompletableFuture<Registration> registerAsync(String service, Instance instance, RegisterOption... options) {
         return registerCall(service, instance, List.of(options)).ownedFuture();
+    }
+
+    private Operation<List<String>> servicesCall(ReadOption[] options) {
+        return call("list", "/services", scope -> new Reads(core, scope, options).services());
+    }
+
+    /** Returns the names of the services that the user may read, in order. A service need not have a usable instance. */
+    public List<String> services(ReadOption... options) {
+        return servicesCall(options).join();
+    }
+
+    /** Like {@link #services}, as a future. */
+    public CompletableFuture<List<String>> servicesAsync(ReadOption... options) {
+        return servicesCall(options).future();
     }
 
     private Operation<Resolver> resolveCall(String service, ResolverOption[] options) {
