@@ -14,14 +14,24 @@ export const addressOf = ({ address, port }: Instance) => joinAddress(address, p
 /** Instances with the running totals of their weights. */
 export class Targets {
   readonly totals: number[];
+  /** Those in the preferred zone, if there are any. */
+  readonly preferred?: Targets;
 
-  constructor(readonly instances: readonly Instance[]) {
+  constructor(
+    readonly instances: readonly Instance[],
+    readonly zone = '',
+  ) {
     let total = 0;
     this.totals = instances.map(({ weight }) => (total += weight));
+    const near = zone ? instances.filter((instance) => instance.zone === zone) : [];
+    if (near.length > 0) this.preferred = new Targets(near);
   }
 
   without(instance: Instance): Targets {
-    return new Targets(this.instances.filter((other) => other !== instance));
+    return new Targets(
+      this.instances.filter((other) => other !== instance),
+      this.zone,
+    );
   }
 }
 
@@ -48,13 +58,22 @@ export class Balancer {
 
   /** Returns an avoided instance only if there is no other. The targets must not be empty. */
   pick(targets: Targets): Instance {
+    const { preferred } = targets;
+    return (preferred && this.#nextAvailable(preferred)) ?? this.#nextAvailable(targets) ?? this.#next(targets);
+  }
+
+  /** Returns an instance that is not avoided. Without one, it does not advance. */
+  #nextAvailable(targets: Targets): Instance | undefined {
+    const start = this.#position;
     // Skipping picks keeps the others' shares. The search is for when most are avoided.
     for (let count = 0; count < 16; count++) {
       const instance = this.#next(targets);
       if (this.#isAvailable(instance)) return instance;
     }
     const others = targets.instances.filter(this.#isAvailable);
-    return this.#next(others.length > 0 ? new Targets(others) : targets);
+    if (others.length > 0) return this.#next(new Targets(others));
+    this.#position = start;
+    return undefined;
   }
 
   /** Picks an instance for an attempt whose result will be reported. */

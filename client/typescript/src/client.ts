@@ -1,20 +1,21 @@
 // The public calls.
 
 import { badArgument, type CallOptions, checkInteger, type Data } from './arguments';
+import { type CacheOptions, TreeCache } from './cache';
 import { close } from './close';
 import { Contender, type Request } from './contender';
 import { Core } from './core';
 import { type CampaignOptions, Candidates, lead, type Leader, type LeadOptions, Term, watchLeader } from './election';
 import { about, ignoring, is, succeeds, SynodError } from './errors';
-import type { InstanceFields } from './instance';
+import { type InstanceFields, isName } from './instance';
 import { currentSession, grant, Lease, type Session } from './lease';
 import { Lock, type LockOptions } from './lock';
-import { get, list, type Listing, type Node, type ReadOptions } from './node';
+import { baseName, get, list, type Listing, type Node, type ReadOptions } from './node';
 import { Owner } from './owner';
 import { type RegisterOptions, Registration } from './registration';
 import { type ResolveOptions, Resolver } from './resolver';
 import { type ClientOptions, readSettings } from './settings';
-import { serializable, type Status, type StatusChange } from './status';
+import { serializable, type Statistics, type Status, type StatusChange } from './status';
 import { openBacklog, Watch, type WatchOptions } from './watch';
 import { isWithinWork, runLocked } from './work';
 import type {
@@ -31,6 +32,7 @@ import { encodeBody, OPERATIONS, transact, write, type WriteOptions } from './wr
 const READ_KEYS = ['local', 'atLeast', 'withData'];
 const LOCK_KEYS = ['shared', 'holders', 'delayMs', 'value'];
 const REGISTER_KEYS = ['checks', 'standby', 'background'];
+const RESOLVE_KEYS = ['tag', 'filter', 'preferZone', 'background'];
 const WATCH_KEYS = ['scope', 'initial', 'after', 'withData', 'background'];
 
 /**
@@ -77,6 +79,12 @@ export class Client implements AsyncDisposable {
     const { connection, session } = core;
     const error = core.problem() ?? (session?.id && !session.isSafe() ? new SynodError('NOT_RENEWED') : undefined);
     return serializable({ endpoint: connection?.address, session: session?.id ?? 0n, error });
+  }
+
+  /** The counts since the client was created, for export as metrics. */
+  get statistics(): Statistics {
+    const { connections, sessionsEnded, locksLost } = this.#core.announcer;
+    return { reconnections: Math.max(connections - 1, 0), sessionsEnded, locksLost };
   }
 
   /**
@@ -167,6 +175,16 @@ export class Client implements AsyncDisposable {
     });
   }
 
+  /**
+   * Loads a subtree, which need not exist yet, and follows it. Without a quorum it starts from a member's own data. It
+   * fails with `TOO_LARGE` if the subtree exceeds the limit of a watch's state.
+   */
+  cache(path: string, options: CacheOptions = {}): Promise<TreeCache> {
+    return this.#core.run({ name: 'cache', keys: ['background'] }, path, options, (scope) => {
+      return TreeCache.start(this.#core, scope, path, options);
+    });
+  }
+
   /** Returns the current session, and opens one if there is none. */
   session(options: CallOptions = {}): Promise<Session> {
     return this.#core.run({ name: 'session' }, '', options, (scope) => currentSession(this.#core, scope));
@@ -245,6 +263,14 @@ export class Client implements AsyncDisposable {
     return leading;
   }
 
+  /**
+   * Returns this client's current term in an election, from `lead` or `campaign`, or nothing if it does not lead. It
+   * sends no request, and reads the clock as the term's `error` does.
+   */
+  term(path: string): Term | undefined {
+    return [...this.#core.contenders].find((each) => each.path === path && each.term && !each.hold.reason)?.term;
+  }
+
   /** Returns the leader of an election, or fails with `NO_LEADER`. */
   leader(path: string, options: ReadOptions = {}): Promise<Leader> {
     return this.#core.run({ name: 'leader', keys: READ_KEYS }, path, options, async (scope) => {
@@ -276,9 +302,18 @@ export class Client implements AsyncDisposable {
     });
   }
 
+  /** Returns the names of the services that the user may read, in order. A service need not have a usable instance. */
+  services(options: Omit<ReadOptions, 'withData'> = {}): Promise<string[]> {
+    return this.#core.run({ name: 'list', keys: ['local', 'atLeast'] }, '/services', options, async (scope) => {
+      const reading = list(this.#core, scope, '/services', { ...options, withData: false });
+      const children = (await reading.catch(ignoring('NOT_FOUND')))?.children ?? [];
+      return children.map(({ path }) => baseName(path)).filter(isName); // not the parent of the hosts' records
+    });
+  }
+
   /** Loads a service, which need not exist yet, and follows it. Without a quorum it starts from a member's own data. */
   resolve(service: string, options: ResolveOptions = {}): Promise<Resolver> {
-    return this.#core.run({ name: 'resolve', keys: ['tag', 'filter', 'background'] }, service, options, (scope) => {
+    return this.#core.run({ name: 'resolve', keys: RESOLVE_KEYS }, service, options, (scope) => {
       return Resolver.start(this.#core, scope, service, options);
     });
   }

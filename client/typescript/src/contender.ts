@@ -4,6 +4,7 @@ import { checkInteger, checkPath, type CleanupOptions, toBytes } from './argumen
 import { Call, Consistency, Flag, Op, type Response } from './call';
 import { Backoff } from './clock';
 import type { Core } from './core';
+import type { Term } from './election';
 import { about, is, isOutage, reword, SynodError } from './errors';
 import { grant, revoke } from './lease';
 import type { LockOptions } from './lock';
@@ -34,6 +35,8 @@ export class Contender implements StreamListener {
   from = 0n;
   /** Exists once the lock is held. */
   hold!: Hold;
+  /** Exists once it has won an election. */
+  term?: Term;
   /** The session if that owns the node, and otherwise a lease of its own. */
   #owner?: Owner;
   #session?: SessionState;
@@ -152,7 +155,7 @@ export class Contender implements StreamListener {
       if (!owner.isSafe()) return false;
       this.hold = this.core.keepalive.hold(owner, () => this.release(), this.#describe);
       this.hold.delayMs = Number(delayMs);
-      this.hold.onEnd = this.#logLoss;
+      this.hold.onEnd = this.#noteLoss;
       if (runsWork) this.core.working.add(this);
       return true;
     });
@@ -168,8 +171,10 @@ export class Contender implements StreamListener {
 
   readonly #describe = (reason: SynodError) => about('lock', this.path, notHeld(reason));
 
-  readonly #logLoss = (reason: SynodError): void => {
-    if (reason !== RELEASED && reason.code !== 'CLOSED') this.core.settings.warn(this.#describe(reason).message);
+  readonly #noteLoss = (reason: SynodError): void => {
+    if (reason === RELEASED || reason.code === 'CLOSED') return;
+    this.core.announcer.locksLost++;
+    this.core.settings.warn(this.#describe(reason).message);
   };
 
   onStart(): void {
@@ -238,7 +243,9 @@ export class Contender implements StreamListener {
       try {
         await this.core.confirm(call, options, this.hold.owner.deadline);
       } catch (error) {
-        throw is(error, 'SESSION_ENDED', 'NO_LEASE') ? notHeld(error as SynodError) : error;
+        if (!is(error, 'SESSION_ENDED', 'NO_LEASE', 'NOT_HELD')) throw error;
+        this.core.announcer.locksLost++; // only the release has revealed the loss
+        throw notHeld(error as SynodError);
       }
     });
   }

@@ -30,6 +30,12 @@ export interface Leader {
 
 /** One period of leadership. */
 export class Term extends Grant {
+  /** @internal */
+  constructor(contender: Contender, signal?: AbortSignal) {
+    super(contender, signal);
+    contender.term = this;
+  }
+
   /** Ends the term, like `Lock.release`. */
   resign(options: CleanupOptions = {}): Promise<void> {
     return this.contender.unlock('resign', options);

@@ -7,6 +7,7 @@ import './bundling';
 export { Client } from './client';
 export { type ErrorCode, SynodError } from './errors';
 export type { CallOptions, CleanupOptions, Data } from './arguments';
+export type { CacheOptions, TreeCache } from './cache';
 export type { Check, CheckOutcome } from './check';
 export type { Condition, Conditions, Guard } from './condition';
 export type { CampaignOptions, Leader, LeadOptions, Term } from './election';
@@ -17,7 +18,8 @@ export type { Listing, Node, NodeKind, ReadOptions } from './node';
 export type { RegisterOptions, Registration, RegistrationState } from './registration';
 export type { ResolveOptions, Resolver } from './resolver';
 export type { ClientOptions } from './settings';
-export type { Status, StatusChange } from './status';
+export type { CachedNode, Snapshot } from './snapshot';
+export type { Statistics, Status, StatusChange } from './status';
 export type { Change, Watch, WatchEvent, WatchOptions } from './watch';
 export type {
   CreateOptions,

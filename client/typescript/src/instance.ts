@@ -36,7 +36,7 @@ export const HEALTHS: readonly Health[] = ['passing', 'warning', 'starting', 'cr
 export const MAX_LIST = 64;
 const NAME_RULE = '1 to 63 characters from A-Z a-z 0-9 . _ -, starting with a letter or digit';
 
-const isName = (name: unknown) => typeof name === 'string' && /^[A-Za-z0-9][\w.-]{0,62}$/.test(name);
+export const isName = (name: unknown) => typeof name === 'string' && /^[A-Za-z0-9][\w.-]{0,62}$/.test(name);
 
 export function isSmallNumber(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= 65535;

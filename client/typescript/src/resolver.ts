@@ -2,18 +2,20 @@
 
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import type { CallOptions } from './arguments';
-import { Backlog } from './backlog';
+import { badArgument, type CallOptions } from './arguments';
 import { addressOf, Balancer, DIAL_TIMEOUT_MS, Targets } from './balancer';
-import { Consistency } from './call';
 import { Catalog } from './catalog';
 import type { Core } from './core';
-import { about, ignoring, is, succeeds, SynodError, toError } from './errors';
+import { about, ignoring, SynodError, toError } from './errors';
 import { createFetch } from './fetch';
 import { type Instance, servicePath } from './instance';
+import { LocalCopy } from './local-copy';
 import { serviceNames } from './names';
 import { get } from './node';
-import { Latch, Notifier, Scope } from './scope';
+import type { Scope } from './scope';
+import type { WatchEvent } from './watch';
+
+const NONE = new Targets(Object.freeze([]));
 
 export interface ResolveOptions extends CallOptions {
   /** Keeps only the instances that have this tag. */
@@ -23,6 +25,8 @@ export interface ResolveOptions extends CallOptions {
    * If it throws, the error is logged and that instance is left out.
    */
   filter?: (instance: Instance) => boolean;
+  /** Picks among the instances of this zone that the resolver does not avoid, and among all if there are none. */
+  preferZone?: string;
   /** Returns without waiting for the ensemble. `error` reports what happens next. */
   background?: boolean;
 }
@@ -40,15 +44,11 @@ export class Resolver implements Disposable {
   readonly #core: Core;
   readonly #service: string;
   readonly #catalog: Catalog;
-  readonly #life: Scope;
+  readonly #copy: LocalCopy<Targets>;
   readonly #balancer = new Balancer();
-  readonly #changed = new Notifier();
-  #nextChange = new Latch();
-  #targets = new Targets([]);
-  /** Why the copy is not updated. */
-  #error?: SynodError = new SynodError('NO_QUORUM', 'the service has not been loaded yet');
 
-  private constructor(core: Core, service: string, { tag, filter = () => true }: ResolveOptions) {
+  private constructor(core: Core, service: string, { tag, filter = () => true, preferZone = '' }: ResolveOptions) {
+    if (typeof preferZone !== 'string') throw badArgument('preferZone must be a string');
     const matches = (instance: Instance) => {
       try {
         return (tag === undefined || instance.tags.includes(tag)) && filter(instance);
@@ -59,106 +59,68 @@ export class Resolver implements Disposable {
     };
     this.#core = core;
     this.#service = service;
-    this.#catalog = new Catalog(servicePath(service), matches);
-    this.#life = new Scope(core.life);
-    this.#life.add(() => this.#publish([], this.#life.error));
+    const path = servicePath(service);
+    const apply = async (events: WatchEvent[], scope: Scope) =>
+      new Targets(await this.#apply(events, scope), preferZone);
+    this.#catalog = new Catalog(path, matches);
+    this.#copy = new LocalCopy(core, { call: 'resolve', name: service, path, scope: 'children', apply }, NONE);
     this.fetch = this.createFetch({});
   }
 
   /** @internal */
   static async start(core: Core, scope: Scope, service: string, options: ResolveOptions): Promise<Resolver> {
-    if (core.isClosed) throw new SynodError('CLOSED');
     const resolver = new Resolver(core, service, options);
-    const backlog = resolver.#watch();
-    try {
-      if (!options.background) await resolver.#update(scope, backlog);
-    } catch (error) {
-      backlog.close();
-      resolver.close();
-      throw error;
-    }
-    void resolver.#run(backlog);
+    await resolver.#copy.start(scope, options.background);
     return resolver;
   }
 
-  #watch(): Backlog {
-    const options = { path: this.#catalog.path, withData: true, initial: true, consistency: Consistency.LOCAL };
-    return new Backlog(this.#core, { ...options, scope: 'children' });
-  }
-
-  async #run(backlog: Backlog): Promise<void> {
-    for (let retry = this.#core.newRetrier(); ; backlog = this.#watch()) {
-      try {
-        for (; ; retry = this.#core.newRetrier()) await this.#update(this.#life, backlog);
-      } catch (cause) {
-        backlog.close();
-        if (this.#life.error || is(cause, 'CLOSED')) return this.close();
-        const error = cause instanceof SynodError ? cause : new SynodError('BAD_MESSAGE', '', cause);
-        if (error.message !== this.#error?.message) this.#publish(this.instances, error);
-        if (!(await this.#life.sleep(retry(about('resolve', this.#service, error))))) return;
-      }
-    }
-  }
-
-  /** Waits for events, and publishes one list for all that have arrived. */
-  async #update(scope: Scope, backlog: Backlog): Promise<void> {
+  async #apply(events: WatchEvent[], scope: Scope): Promise<readonly Instance[]> {
     const catalog = this.#catalog;
-    await catalog.apply(await backlog.take(scope, Infinity, (events) => events));
+    await catalog.apply(events);
     if (catalog.needsStat) {
       const options = { atLeast: 0n, withData: false };
       catalog.service = await get(this.#core, scope, catalog.path, options).catch(ignoring('NOT_FOUND'));
       catalog.needsStat = false;
     }
-    this.#life.check();
-    this.#publish(catalog.usable());
-  }
-
-  #publish(instances: readonly Instance[], error?: SynodError): void {
-    this.#targets = new Targets(Object.freeze(instances));
-    this.#error = error;
-    this.#changed.notify();
-    this.#nextChange.set();
-    this.#nextChange = new Latch();
+    return Object.freeze(catalog.usable());
   }
 
   #usable(): Targets {
-    if (this.#targets.instances.length > 0) return this.#targets;
-    throw about('resolve', this.#service, new SynodError('NO_INSTANCE', '', this.#error));
+    if (this.instances.length > 0) return this.#copy.value;
+    throw about('resolve', this.#service, new SynodError('NO_INSTANCE', '', this.#copy.failure));
   }
 
-  /** The usable instances, sorted by ID. */
+  /** The usable instances of all zones, sorted by ID. */
   get instances(): readonly Instance[] {
-    return this.#targets.instances;
+    return (this.#copy.life.error ? NONE : this.#copy.value).instances;
   }
 
   /** Resolves at the next change of the service, or when the resolver is closed. After that it rejects with `CLOSED`. */
   get changed(): Promise<void> {
-    if (!this.#life.error) return this.#nextChange.promise;
-    const closed = Promise.reject(about('resolve', this.#service, new SynodError('CLOSED')));
-    void succeeds(closed);
-    return closed;
+    return this.#copy.changed;
   }
 
   /** Why the copy may be out of date, such as `NO_QUORUM` or `DENIED`. */
   get error(): SynodError | undefined {
-    return about('resolve', this.#service, this.#error ?? this.#core.problem());
+    return this.#copy.error;
   }
 
   /** Waits until there is a usable instance. After a timeout or an abort it fails with `NO_INSTANCE`. */
   wait(options: CallOptions = {}): Promise<void> {
     return this.#core.run({ name: 'resolve', waits: true }, this.#service, options, async (scope) => {
       while (this.instances.length === 0) {
-        this.#life.check();
+        this.#copy.life.check();
         if (scope.error)
-          throw new SynodError('NO_INSTANCE', (this.#error ?? this.#core.problem())?.message, scope.error);
-        await scope.sleep(Infinity, this.#changed);
+          throw new SynodError('NO_INSTANCE', (this.#copy.failure ?? this.#core.problem())?.message, scope.error);
+        await scope.sleep(Infinity, this.#copy.updated);
       }
     });
   }
 
   /**
    * Returns a usable instance, each in proportion to its weight, or throws `NO_INSTANCE`. While there are others, it
-   * leaves out those that have failed for `fetch` or `connect` in the last ten seconds.
+   * leaves out those that have failed for `fetch` or `connect` in the last ten seconds. Of the rest, it takes those
+   * of `preferZone` if there are any.
    */
   pick(): Instance {
     return this.#balancer.pick(this.#usable());
@@ -185,12 +147,12 @@ export class Resolver implements Disposable {
   /** Returns a `fetch` with its own connections and TLS options, such as a private `ca` or another `servername`. */
   createFetch(tls: ConnectionOptions): typeof fetch {
     const name = this.#service.toLowerCase();
-    return createFetch({ name, life: this.#life, balancer: this.#balancer, targets: () => this.#usable() }, tls);
+    return createFetch({ name, life: this.#copy.life, balancer: this.#balancer, targets: () => this.#usable() }, tls);
   }
 
   /** Stops the resolver, which then has no instances. */
   close(): void {
-    this.#life.cancel();
+    this.#copy.life.cancel();
   }
 
   [Symbol.dispose](): void {

@@ -16,6 +16,15 @@ export interface Status {
   error?: SynodError;
 }
 
+export interface Statistics {
+  /** How often the client was `connected` again after it was `disconnected`. */
+  reconnections: number;
+  /** How often it had the status change `session_ended`. */
+  sessionsEnded: number;
+  /** The locks and terms that ended without a release or the client's `close`. */
+  locksLost: number;
+}
+
 export interface StatusChange {
   /**
    * - `connected`: the client is connected and logged in, for the first time or again.
@@ -34,6 +43,9 @@ export function serializable(status: Status): Status {
 }
 
 export class Announcer {
+  connections = 0;
+  sessionsEnded = 0;
+  locksLost = 0;
   readonly #subscriptions = new Set<(change: StatusChange) => void>();
   #connection: StatusChange['kind'] = 'disconnected';
 
@@ -58,7 +70,9 @@ export class Announcer {
   /** Reports a change, unless it only repeats the state of the connection. */
   announce(kind: StatusChange['kind'], error?: Error): void {
     if (kind === this.#connection) return;
-    if (kind !== 'session_ended') this.#connection = kind;
+    if (kind === 'connected') this.connections++;
+    if (kind === 'session_ended') this.sessionsEnded++;
+    else this.#connection = kind;
     for (const deliver of this.#subscriptions) deliver(error ? { kind, error } : { kind });
   }
 
