@@ -34,6 +34,7 @@ class _HostSandbox:
 
 class Cluster(Ensemble):
     """`admin` is the runner's own client, and `user_credentials` may use /app and /services.
+    The catalog also has the hosts and instances of tests/support/shared_catalog.sh.
 
     With IS_HIDDEN, the members advertise a closed port, so clients can use only the endpoints that they are given."""
 
@@ -51,6 +52,7 @@ class Cluster(Ensemble):
         self.user_credentials = self.add_user("app", {"/app": PERMISSIONS, "/services": PERMISSIONS})
         self._open_admin()
         self.admin.put("/app")
+        subprocess.run(["tests/support/shared_catalog.sh", self.synod], env=self.environment(), check=True)
         return self
 
     def pki(self, *names: str) -> str:

@@ -25,7 +25,8 @@ WAIT = float(os.environ.get("CONFORMANCE_WAIT", 60))  # seconds; only a failing 
 
 ABSENT = {"active": False, "ended": False, "drained": False, "is_state": False, "compacted": False,
           "problem": 0, "token": 0, "terms": 0, "revision": 0, "version": 0, "status": 0,
-          "data": "", "value": "", "body": "", "owner": "0" * 16, "changes": [], "nodes": [], "instances": []}
+          "data": "", "value": "", "body": "", "owner": "0" * 16, "changes": [], "nodes": [], "instances": [],
+          "names": []}
 
 
 class Failure(Exception):

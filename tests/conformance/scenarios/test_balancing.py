@@ -112,6 +112,41 @@ def test_an_instance_that_refuses_connections_is_avoided(program: Program, ensem
     assert served.count("") <= FAILURES_MAX
 
 
+def test_requests_stay_in_the_zone_while_it_has_a_working_instance(program: Program, ensemble: Cluster) -> None:
+    service, url = program.name, f"http://{program.name}/"
+    east, west = (program.cleanup.enter_context(Backend(zone)) for zone in ("east", "west"))
+    add_instance(ensemble, service, "west", west.server_port, zone="west")
+    resolver = program.connect().resolve(service=service, prefer_zone="east")
+
+    def served() -> set[str]:
+        return {try_fetch(resolver, url) for _ in range(20)}
+
+    assert served() == {"west"}
+    add_instance(ensemble, service, "east", east.server_port, zone="east")
+    resolver.until(instances=["east", "west"])
+    assert served() == {"east"} and {resolver.pick()["instance"] for _ in range(20)} == {"east"}
+
+    add_instance(ensemble, service, "east", east.server_port, zone="east", state="draining")
+    resolver.until(instances=["west"])
+    assert served() == {"west"}
+    add_instance(ensemble, service, "east", east.server_port, zone="east")
+    resolver.until(instances=["east", "west"])
+    assert served() == {"east"}
+
+    east.fault, east.requests = "closes", 0  # it stays registered, as after a crash
+    assert [try_fetch(resolver, url) for _ in range(REQUESTS)].count("") <= FAILURES_MAX
+    east.fault = ""
+    until(lambda: served() == {"east"}, "the requests return to the zone")
+
+
+def test_a_shared_catalog_has_only_services_and_their_usable_instances(program: Program) -> None:
+    client = program.connect()
+    names = client.services()["names"]
+    assert names == sorted(names) and "billing" in names and "@nodes" not in names
+    client.resolve(service="billing").until(instances=["billing-1-afca6a26ecac", "curator"])
+    client.resolve(service=next(name for name in names if name.startswith("batch-jobs-"))).has(instances=[])
+
+
 def test_https_verifies_the_name_of_the_service(program: Program, ensemble: Cluster) -> None:
     directory, client = Path(ensemble.directory, program.name), program.connect()
     directory.mkdir()

@@ -4,9 +4,10 @@ import contextlib
 
 import pytest
 
+import synod
 from cluster import Cluster
 from credentials import Certificate, Token
-from program import Program
+from program import Program, until
 from protocol import Failure, Remote
 from steps import session_of
 
@@ -31,6 +32,34 @@ def test_outages_and_the_end_of_a_session_are_notified(program: Program, ensembl
     ensemble.admin.end_session(session)
     await_event(notifications, "session_ended")
     notifies_an_outage()  # without a session
+
+
+def test_reconnections_ended_sessions_and_lost_locks_are_counted(program: Program, ensemble: Cluster) -> None:
+    client = program.connect()
+
+    def counts() -> tuple[int, int]:
+        statistics = client.statistics()
+        return statistics["sessions_ended"], statistics["locks_lost"]
+
+    try:
+        assert counts() == (0, 0) and client.statistics()["reconnections"] == 0
+    except Failure as failure:
+        if failure.is_one_of(synod.Unsupported):
+            pytest.skip("the library has other counts")
+        raise
+    client.lock(path=program.path + "/released").close()
+    lock, candidate = client.lock(path=program.path + "/lock"), client.campaign(path=program.path + "/election")
+    candidate.until(active=True)
+    with program.during(ensemble.down):
+        client.until(active=False)
+    until(lambda: client.statistics()["reconnections"] > 0, "the reconnection is counted")
+    assert counts() == (0, 0)
+    ensemble.admin.end_session(session_of(client, program))
+    candidate.until(active=True, terms=2)
+    with contextlib.suppress(Failure):
+        lock.close()
+    candidate.close()
+    assert counts() == (1, 2)
 
 
 def test_closing_is_not_notified_as_the_end_of_the_session(program: Program) -> None:

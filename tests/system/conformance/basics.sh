@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Conformance of all clients: the gate's selection from sessions.sh, watches.sh and services.sh.
+# Conformance of all clients: the gate's selection from sessions.sh, watches.sh, caches.sh and services.sh.
 # test: omit=asan,coverage
 scenarios=(
 	test_sessions.py::test_a_new_session_follows_one_that_was_ended
@@ -8,5 +8,7 @@ scenarios=(
 	test_watches.py::test_a_watch_has_no_gap_when_members_fail
 	test_registration.py::test_an_instance_is_found_while_it_is_registered_and_healthy
 	test_registration.py::test_a_drain_lasts_until_the_operator_ends_it
+	test_caches.py::test_a_cache_follows_a_subtree_that_comes_and_goes
+	test_balancing.py::test_a_shared_catalog_has_only_services_and_their_usable_instances
 )
 exec bash tests/conformance/run.sh "${scenarios[@]/#/tests/conformance/scenarios/}"

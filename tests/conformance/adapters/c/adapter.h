@@ -20,6 +20,7 @@ enum kind {
 	KIND_REGISTRATION,
 	KIND_RESOLVER,
 	KIND_NOTIFICATIONS,
+	KIND_CACHE,
 };
 
 /* Objects are never freed, so callbacks and waiting threads can always use them. */
@@ -78,6 +79,7 @@ struct operation {
 extern const struct operation node_operations[];
 extern const struct operation lock_operations[];
 extern const struct operation discovery_operations[];
+extern const struct operation cache_operations[];
 
 /* These return false, 0 or NULL for an argument that is absent or empty. */
 bool argument_flag(const struct request *request, const char *name);

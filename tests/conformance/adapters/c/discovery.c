@@ -120,7 +120,10 @@ static int
 resolver_open(struct request *request)
 {
 	const char *tag;
-	const struct synod_resolver_options options = {.filter = filter_of(request, &tag)};
+	const struct synod_resolver_options options = {
+		.filter = filter_of(request, &tag),
+		.zone = argument_text(request, "prefer_zone"),
+	};
 	struct synod_resolver *resolver = NULL;
 	int error = synod_resolver_open(request->on->synod, argument_text(request, "service"),
 	                                &options, &resolver);
@@ -240,11 +243,25 @@ resolver_close(struct request *request)
 	return SYNOD_OK;
 }
 
+static int
+list_services(struct request *request)
+{
+	cJSON *names = cJSON_AddArrayToObject(request->response, "names");
+	struct synod_services *list;
+	int error = synod_services(request->on->synod, request->timeout_ms, &list);
+
+	for (size_t i = 0; error == SYNOD_OK && i < list->count; i++)
+		cJSON_AddItemToArray(names, cJSON_CreateString(list->services[i].name));
+	synod_services_free(list);
+	return error;
+}
+
 const struct operation discovery_operations[] = {
 	{"register", KIND_CLIENT, KIND_REGISTRATION, registration_open},
 	{"state", KIND_REGISTRATION, KIND_NONE, registration_state},
 	{"update", KIND_REGISTRATION, KIND_NONE, registration_update},
 	{"close", KIND_REGISTRATION, KIND_NONE, registration_close},
+	{"services", KIND_CLIENT, KIND_NONE, list_services},
 	{"resolve", KIND_CLIENT, KIND_RESOLVER, resolver_open},
 	{"state", KIND_RESOLVER, KIND_NONE, resolver_state},
 	{"pick", KIND_RESOLVER, KIND_NONE, resolver_pick},

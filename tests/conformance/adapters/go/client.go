@@ -30,7 +30,7 @@ func connect(ctx context.Context, r request) (_ fields, err error) {
 	objects.Store(r.ID, object{
 		"get": c.get, "put": c.put, "watch": c.watch, "lease": c.lease, "lock": c.lock, "campaign": c.campaign,
 		"observe": c.observe, "register": c.register, "resolve": c.resolve, "close": closer(c.Close),
-		"work": c.work, "notifications": c.notifications,
+		"work": c.work, "notifications": c.notifications, "cache": c.cache, "services": c.services, "statistics": c.statistics,
 		"state": func(context.Context, request) (fields, error) {
 			err := c.Status().Err
 			return state(err == nil, errors.Is(err, synod.ErrClosed), err), nil
@@ -58,6 +58,11 @@ func (c client) notifications(_ context.Context, r request) (fields, error) {
 		},
 	})
 	return nil, nil
+}
+
+func (c client) statistics(context.Context, request) (fields, error) {
+	counts := c.Statistics()
+	return fields{"reconnections": counts.Reconnections, "sessions_ended": counts.SessionsEnded, "locks_lost": counts.LocksLost}, nil
 }
 
 func (c client) get(ctx context.Context, r request) (fields, error) {

@@ -48,6 +48,11 @@ func (c client) register(ctx context.Context, r request) (fields, error) {
 	return nil, nil
 }
 
+func (c client) services(ctx context.Context, _ request) (fields, error) {
+	names, err := c.Services(ctx)
+	return fields{"names": names}, err
+}
+
 type resolver struct {
 	*synod.Resolver
 	mu      sync.Mutex
@@ -55,7 +60,7 @@ type resolver struct {
 }
 
 func (c client) resolve(ctx context.Context, r request) (fields, error) {
-	var options []synod.ResolverOption
+	options := []synod.ResolverOption{synod.PreferZone(r.PreferZone)}
 	if r.Tag != "" {
 		options = append(options, synod.WithTag(r.Tag))
 	}

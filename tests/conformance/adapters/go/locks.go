@@ -76,7 +76,8 @@ func (c client) work(_ context.Context, r request) (fields, error) {
 
 // A candidate runs Lead until it is closed.
 type candidate struct {
-	term    atomic.Pointer[synod.Term] // the latest
+	term    func() *synod.Term // the current one
+	begun   atomic.Uint64      // the token of the latest term in terms
 	terms   atomic.Int64
 	refusal atomic.Int64 // its number
 	cancel  context.CancelFunc
@@ -86,12 +87,12 @@ type candidate struct {
 
 func (c client) campaign(_ context.Context, r request) (fields, error) {
 	life, cancel := context.WithCancel(context.Background())
-	k := &candidate{cancel: cancel, stopped: make(chan struct{})}
+	k := &candidate{term: func() *synod.Term { return c.Term(r.Path) }, cancel: cancel, stopped: make(chan struct{})}
 	go func() {
 		defer close(k.stopped)
 		k.result = c.Lead(life, r.Path, []byte(r.Value), func(ctx context.Context, term *synod.Term) error {
 			k.terms.Add(1)
-			k.term.Store(term)
+			k.begun.Store(term.Token())
 			return c.runWork(ctx, r, term.Token())
 		}, synod.WithDelay(millis(r.DelayMS)), synod.OnRefusal(func(err error) { k.refusal.Store(int64(errorNumber(err))) }))
 	}()
@@ -103,17 +104,15 @@ func (k *candidate) state(context.Context, request) (fields, error) {
 	if isClosed(k.stopped) {
 		return state(false, true, k.result), nil
 	}
-	term := k.term.Load()
-	result := state(term != nil && term.Err() == nil, false, nil)
+	term := k.term()
+	result := state(term != nil && term.Token() == k.begun.Load(), false, nil)
 	result["terms"], result["problem"] = k.terms.Load(), k.refusal.Load()
-	if term != nil {
-		result["token"] = term.Token()
-	}
+	result["token"] = k.begun.Load()
 	return result, nil
 }
 
 func (k *candidate) update(ctx context.Context, r request) (fields, error) {
-	return nil, k.term.Load().Proclaim(ctx, []byte(r.Value))
+	return nil, k.term().Proclaim(ctx, []byte(r.Value))
 }
 
 func (k *candidate) close(ctx context.Context, _ request) (fields, error) {

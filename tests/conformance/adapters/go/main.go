@@ -21,7 +21,7 @@ type request struct {
 	Value, Service, Instance, Address, Tag, Zone, Check  string
 	Health, URL, CA, Journal                             string
 	Background, Ephemeral, Initial, Try, Shared, Detach  bool
-	After                                                uint64
+	After, Revision                                      uint64
 
 	TimeoutMS        int    `json:"timeout_ms"`
 	SessionTimeoutMS int    `json:"session_timeout_ms"`
@@ -29,6 +29,7 @@ type request struct {
 	StopMS           int    `json:"stop_ms"`
 	DelayMS          int    `json:"delay_ms"`
 	CloseClient      bool   `json:"close_client"`
+	PreferZone       string `json:"prefer_zone"`
 	GuardPath        string `json:"guard_path"`
 	GuardToken       uint64 `json:"guard_token"`
 }

@@ -38,6 +38,9 @@ final class Clients {
             case "get" -> get(client, next);
             case "put" -> put(client, next);
             case "watch" -> watch(client, next);
+            case "cache" -> Caches.open(client, next);
+            case "services" -> Map.of("names", next.await(client.servicesAsync()));
+            case "statistics" -> statistics(client.statistics());
             case "lease" -> lease(client, next);
             case "lock" -> Locks.lock(client, next);
             case "campaign" -> Locks.campaign(client, next);
@@ -68,6 +71,13 @@ final class Clients {
             default -> next.unknown();
         });
         return Adapter.NOTHING;
+    }
+
+    private static Map<String, Object> statistics(SynodClient.Statistics counts) {
+        return Map.of(
+                "reconnections", counts.reconnections(),
+                "sessions_ended", counts.sessionsEnded(),
+                "locks_lost", counts.locksLost());
     }
 
     private static Map<String, Object> get(SynodClient client, Adapter.Request request) {

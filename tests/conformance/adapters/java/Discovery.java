@@ -70,7 +70,7 @@ final class Discovery {
     }
 
     static Map<String, Object> resolve(SynodClient client, Adapter.Request request) {
-        List<ResolverOption> options = new ArrayList<>();
+        List<ResolverOption> options = new ArrayList<>(List.of(ResolverOption.preferZone(request.text("prefer_zone"))));
         if (!request.text("tag").isEmpty()) {
             options.add(ResolverOption.tag(request.text("tag")));
         }

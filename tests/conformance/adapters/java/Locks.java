@@ -107,7 +107,9 @@ final class Locks {
     private static Map<String, Object> state(Candidate candidate, List<Term> terms) {
         Term latest = terms.isEmpty() ? null : terms.get(terms.size() - 1);
         Map<String, Object> state = Adapter.state(
-                latest != null && latest.isHeld(), candidate.whenEnded().isDone(), candidate.problem());
+                latest != null && candidate.term().orElse(null) == latest,
+                candidate.whenEnded().isDone(),
+                candidate.problem());
         state.putAll(Map.of("terms", terms.size(), "token", latest == null ? 0 : latest.token()));
         return state;
     }

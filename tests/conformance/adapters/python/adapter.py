@@ -75,6 +75,12 @@ class Client:
         problem = self.client.problem()
         return {"active": problem is None and self.client.statistics().member is not None, "problem": code(problem)}
 
+    def services(self, request: Request) -> Fields:
+        return {"names": [service.name for service in self.client.services(request.timeout)]}
+
+    def statistics(self, _: Request) -> Fields:
+        raise synod.Unsupported("", "the package has other counts")
+
     def close(self, _: Request) -> None:
         self.client.close()
 
@@ -102,6 +108,30 @@ class Watch:
 
     def close(self, _: Request) -> None:
         self.watch.close()
+
+
+class Cache:
+    def __init__(self, client: synod.Client, request: Request) -> None:
+        self.cache = client.cache(request.path, load=not request.background, wait=request.timeout)
+
+    def state(self, _: Request) -> Fields:
+        status = self.cache.status
+        return {"active": not status.is_stale, "problem": code(status.error)}
+
+    def wait(self, request: Request) -> Fields:
+        self.cache.wait(request.revision or 0, request.timeout)
+        snapshot = self.cache.snapshot()
+        return {"revision": snapshot.revision,
+                "nodes": [{"path": path, "data": text(node.data)} for path, node in snapshot.nodes().items()]}
+
+    def get(self, request: Request) -> Fields:
+        snapshot = self.cache.snapshot()
+        node = snapshot.get(request.path)
+        return {"data": text(node.data), "revision": node.modified, "version": node.version,
+                "owner": f"{node.owner:016x}", "names": [child.name for child in snapshot.list(request.path)]}
+
+    def close(self, _: Request) -> None:
+        self.cache.close()
 
 
 class Lease:
@@ -242,7 +272,7 @@ class Registration:
 class Resolver:
     def __init__(self, client: synod.Client, request: Request) -> None:
         self.filter = synod.Filter(tags=[request.tag] if request.tag else [], zone=request.zone or None)
-        self.resolver = client.resolver(request.service, filter=self.filter)
+        self.resolver = client.resolver(request.service, filter=self.filter, zone=request.prefer_zone)
         if not request.background:
             self.resolver.wait(0, request.timeout)
 
@@ -272,7 +302,8 @@ class Resolver:
 
 
 CONSTRUCTORS = {"watch": Watch, "lease": Lease, "lock": Lock, "campaign": Candidate, "observe": Observer,
-                "register": Registration, "resolve": Resolver, "work": Work, "notifications": Notifications}
+                "register": Registration, "resolve": Resolver, "work": Work, "notifications": Notifications,
+                "cache": Cache}
 
 
 def execute(request: Request) -> Optional[Fields]:

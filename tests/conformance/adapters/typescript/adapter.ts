@@ -4,10 +4,10 @@ import { EventEmitter, once } from 'node:events';
 import fs from 'node:fs';
 import readline from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client, type Health, type Lock, SynodError, type Term, type Watch } from 'synod-client';
+import { Client, type Health, type Lock, SynodError, type Term, type TreeCache, type Watch } from 'synod-client';
 
 type Texts = 'op' | 'endpoints' | 'credentials' | 'path' | 'data' | 'lease' | 'value' | 'guard_path' | 'service';
-type MoreTexts = 'instance' | 'address' | 'tag' | 'zone' | 'check' | 'url' | 'ca' | 'journal';
+type MoreTexts = 'instance' | 'address' | 'tag' | 'zone' | 'check' | 'url' | 'ca' | 'journal' | 'prefer_zone';
 type Numbers =
   'id' | 'on' | 'port' | 'weight' | 'holders' | 'after' | 'guard_token' | 'ttl_ms' | 'stop_ms' | 'delay_ms';
 type Flags = 'background' | 'ephemeral' | 'initial' | 'try' | 'shared' | 'detach' | 'close_client';
@@ -15,6 +15,7 @@ type Flags = 'background' | 'ephemeral' | 'initial' | 'try' | 'shared' | 'detach
 /** An absent field means false, 0 or "". */
 interface Request extends Record<Texts | MoreTexts, string>, Record<Numbers, number>, Record<Flags, boolean> {
   timeout_ms: number;
+  revision?: number;
   session_timeout_ms: number;
   scope?: 'node' | 'children' | 'subtree';
   health: Health;
@@ -51,6 +52,36 @@ function watchHandlers<T>(watch: Watch<T>, describe: (event: T) => Fields): Hand
       const { done, value } = await watch.next(limit);
       if (done) throw new SynodError('CLOSED');
       return describe(value);
+    },
+  };
+}
+
+function cacheHandlers(cache: TreeCache): Handlers {
+  return {
+    state: () => state(!cache.error, cache.error?.code === 'CLOSED', cache.error),
+    close: () => cache.close(),
+    async wait({ revision = 0 }, { timeoutMs }) {
+      const timeout = sleep(timeoutMs, 'timeout');
+      while (!cache.snapshot.isLoaded || cache.snapshot.revision < revision) {
+        if (await Promise.race([cache.changed, timeout])) throw new SynodError('TIMEOUT');
+      }
+      const { snapshot } = cache;
+      return {
+        revision: snapshot.revision,
+        nodes: snapshot.nodes.map(({ path, data }) => ({ path, data: text(data) })),
+      };
+    },
+    get({ path }) {
+      const node = cache.snapshot.get(path);
+      if (!node) throw new SynodError('NOT_FOUND');
+      const names = cache.snapshot.children(path).map(({ name }) => name);
+      return {
+        data: text(node.data),
+        revision: node.modified,
+        version: node.version,
+        owner: hex(node.owner) || '0',
+        names,
+      };
     },
   };
 }
@@ -107,7 +138,11 @@ function candidateHandlers(client: Client, request: Request): Handlers {
     .catch((error: unknown) => (problem = error))
     .finally(() => (ended = true));
   return {
-    state: () => ({ ...state(term?.signal.aborted === false, ended, problem), terms, token: term?.token ?? 0 }),
+    state: () => ({
+      ...state(term !== undefined && client.term(path) === term, ended, problem),
+      terms,
+      token: term?.token ?? 0,
+    }),
     update: (request, limit) => term?.proclaim(request.value ?? '', limit),
     async close() {
       stop.abort();
@@ -146,6 +181,14 @@ function clientHandlers(client: Client): Handlers {
         nodes: nodes.map(({ path, data }) => ({ path, data: text(data) })),
       }));
       objects.set(id, handlers);
+    },
+    async cache({ id, path, background }, limit) {
+      objects.set(id, cacheHandlers(await client.cache(path, { ...limit, background })));
+    },
+    services: async (_, limit) => ({ names: await client.services(limit) }),
+    statistics() {
+      const { reconnections, sessionsEnded, locksLost } = client.statistics;
+      return { reconnections, sessions_ended: sessionsEnded, locks_lost: locksLost };
     },
     async observe({ id, path }, limit) {
       const watch = await client.watchLeader(path, limit);
@@ -191,9 +234,15 @@ function clientHandlers(client: Client): Handlers {
         close: (_, closing) => registration.deregister(closing),
       });
     },
-    async resolve({ id, service, tag, zone, background }, limit) {
+    async resolve({ id, service, tag, zone, prefer_zone: preferZone, background }, limit) {
       const filter = (instance: { zone: string }) => !zone || instance.zone === zone;
-      const resolver = await client.resolve(service, { ...limit, tag: tag || undefined, filter, background });
+      const resolver = await client.resolve(service, {
+        ...limit,
+        tag: tag || undefined,
+        filter,
+        preferZone,
+        background,
+      });
       let balanced: typeof fetch | undefined;
       objects.set(id, {
         state() {
