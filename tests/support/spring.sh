@@ -36,6 +36,8 @@ spring_create_user() {
 	setup_synod -q role preset service shop --resolve stock
 	setup_synod -q create -p /shedlock/shop ''
 	setup_synod -q create -p /services/shop ''
+	setup_synod -q access grant service:shop read,watch /config/shop
+	tests/support/shared_catalog.sh "$ENSEMBLE_SYNOD"
 }
 
 # spring_run_tests VERSION: SPRING_TESTS=REGEX selects classes.

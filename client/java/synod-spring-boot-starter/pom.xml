@@ -38,6 +38,12 @@
       <version>5.16.0</version>
       <optional>true</optional>
     </dependency>
+    <dependency>
+      <groupId>io.micrometer</groupId>
+      <artifactId>micrometer-core</artifactId>
+      <version>1.12.13</version>
+      <optional>true</optional>
+    </dependency>
     <!-- The health API of Spring Boot 4, that of Spring Boot 3, and the annotations that they use. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>

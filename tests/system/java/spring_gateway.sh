@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Spring Cloud Gateway's discovery locator follows services that come and go, with the oldest and the newest Spring Boot.
+# Spring Cloud Gateway's discovery locator follows services that come and go in a shared catalog, with the oldest and the newest Spring Boot.
 # test: suite=nightly needs=spring-gateways
 set -eu
 # shellcheck source=tests/support/ensemble.sh
@@ -52,6 +52,7 @@ printf apples >"$ENSEMBLE_DIR/stock/items"
 python3 -m http.server -b 127.0.0.1 -d "$ENSEMBLE_DIR/stock" "$stock_port" >/dev/null 2>&1 &
 MEMBER_PID[stock]=$!
 add early
+tests/support/shared_catalog.sh "$ENSEMBLE_SYNOD"
 
 check_gateway "$SPRING_NEWEST" watching --spring.cloud.service-registry.auto-registration.enabled=false
 check_gateway "${SPRING_VERSIONS[0]}" polling

@@ -22,7 +22,7 @@ import org.springframework.context.ApplicationEvent;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
-import org.springframework.context.annotation.DependsOn;
+import org.springframework.context.event.EventListener;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 import synod.Change;
 import synod.Health;
@@ -45,28 +45,45 @@ class ShutdownTest {
 
         @Bean
         @ConditionalOnProperty("own-client")
-        @DependsOn("taskScheduler")
         SynodClient ownClient() {
             return SynodClient.connect();
+        }
+
+        @Bean
+        Ledger ledger() {
+            return new Ledger();
+        }
+    }
+
+    /** A bean that has nothing to do with Synod. */
+    static class Ledger {
+        volatile int booked;
+
+        @EventListener
+        void book(Integer order) {
+            booked = order;
         }
     }
 
     @Test
-    void jobThatFinishesDuringTheShutdownReleasesItsLockBeforeTheClientCloses() {
+    void jobThatFinishesDuringTheShutdownHasItsBeansAndTheClient() {
         for (String option : new String[] {"own-client=false", "own-client=true"}) {
             ConfigurableApplicationContext context = start(Jobs.class, AS_SHOP, option);
             SynodClient client = context.getBean(SynodClient.class);
             ThreadPoolTaskScheduler scheduler = context.getBean(ThreadPoolTaskScheduler.class);
+            Ledger ledger = context.getBean(Ledger.class);
             // The second round needs the lock that the first has released.
             SimpleLock lock = context.getBean(LockProvider.class)
                     .lock(new LockConfiguration(Instant.now(), "late", Duration.ofHours(1), Duration.ZERO))
                     .orElseThrow();
             CompletableFuture<Void> job = scheduler.submitCompletable(() -> {
                 until(scheduler.getScheduledExecutor()::isShutdown);
+                context.publishEvent(Integer.valueOf(7));
                 lock.unlock();
             });
             context.close();
             job.join();
+            assertEquals(7, ledger.booked);
             assertTrue(client.getAsync("/")
                     .handle((node, error) -> error)
                     .join()

@@ -3,6 +3,7 @@ package synod.spring;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static synod.spring.StarterTest.AS_SHOP;
@@ -29,6 +30,7 @@ import org.springframework.cloud.client.discovery.event.HeartbeatEvent;
 import org.springframework.cloud.client.discovery.event.HeartbeatMonitor;
 import org.springframework.cloud.client.discovery.event.InstancePreRegisteredEvent;
 import org.springframework.cloud.client.discovery.event.InstanceRegisteredEvent;
+import org.springframework.cloud.client.loadbalancer.LoadBalancerClient;
 import org.springframework.cloud.client.serviceregistry.Registration;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -160,12 +162,60 @@ class SpringCloudTest {
         }
     }
 
+    /** Reads the bean before there is a server or a registration. */
+    @EnableAutoConfiguration
+    static class Named {
+        final String id;
+        final URI uri;
+
+        Named(Registration own) {
+            id = own.getInstanceId();
+            uri = own.getUri();
+        }
+    }
+
+    @Test
+    void registrationHasAnIdAndAUriWhileBeansAreCreated() {
+        try (ConfigurableApplicationContext context =
+                start(Named.class, "server.address=127.0.0.1", "server.port=8123")) {
+            assertEquals("127.0.0.1-8123", context.getBean(Named.class).id);
+            assertEquals(URI.create("http://127.0.0.1:8123"), context.getBean(Named.class).uri);
+            assertNull(context.getBean(Registrar.class).registration(), "nothing listens on that port");
+        }
+        try (ConfigurableApplicationContext context =
+                start(Named.class, "server.address=0.0.0.0", "server.port=8123")) {
+            String id = context.getBean(Named.class).id;
+            assertTrue(id.matches(".+-8123") && !id.startsWith("0.0.0.0"), id);
+        }
+    }
+
+    @Test
+    void zonePreferenceUsesTheZoneOfTheRegistration() {
+        try (SynodClient admin = SynodClient.connect()) {
+            admin.register("zoned", Instance.onPort(1).withZone("east"));
+            admin.register("zoned", Instance.onPort(2).withZone("west"));
+            try (ConfigurableApplicationContext context = start(
+                    Worker.class,
+                    "synod.registration.zone=east",
+                    "spring.cloud.loadbalancer.configurations=zone-preference")) {
+                for (int i = 0; i < 4; i++) {
+                    assertEquals(
+                            1,
+                            context.getBean(LoadBalancerClient.class)
+                                    .choose("zoned")
+                                    .getPort());
+                }
+            }
+        }
+    }
+
     @Test
     void heartbeatsAnnounceANewServiceAndItsFirstAndLastUsableInstance() {
         try (SynodClient admin = SynodClient.connect();
                 ConfigurableApplicationContext context = start(Router.class, "synod.registration.enabled=false")) {
             Router router = context.getBean(Router.class);
-            until(() -> router.routes != null);
+            until(() -> router.routes != null && router.routes.contains("billing"));
+            assertFalse(router.discovery.getServices().contains("@nodes"));
             try (synod.Registration late = admin.register("late", Instance.onPort(1))) {
                 until(() -> router.routes.contains("late"));
                 late.update(instance -> instance.withHealth(Health.CRITICAL));

@@ -120,6 +120,7 @@ class StarterTest {
                 .web(Web.class.isAssignableFrom(application) ? WebApplicationType.SERVLET : WebApplicationType.NONE)
                 .properties("spring.main.banner-mode=off", "logging.level.root=warn", "server.port=0")
                 .properties("spring.application.name=shop", "synod.registration.drain-time=0")
+                .properties("synod.session-timeout=1m") // also limits the first load of an import
                 .properties("management.endpoint.health.show-details=always")
                 .run(Stream.of(properties).map(property -> "--" + property).toArray(String[]::new));
     }
@@ -279,8 +280,9 @@ class StarterTest {
                     .properties("synod.registration.port=1", "synod.registration.drain-time=0")
                     .run("--spring.application.name=shop")) {
                 assertTrue(health(context).matches("DOWN .*registration=PENDING, problem=.*"), health(context));
-                member.restart();
                 ReactiveDiscoveryClient discovery = context.getBean(ReactiveDiscoveryClient.class);
+                assertEquals(List.of(), discovery.getServices().collectList().block());
+                member.restart();
                 until(() -> discovery.getInstances("shop").hasElements().block()
                         && health(context).startsWith("UP"));
                 assertEquals(
@@ -289,6 +291,8 @@ class StarterTest {
                 member.kill();
                 until(() -> health(context).startsWith("DOWN"));
                 assertEquals(1, discovery.getInstances("shop").count().block());
+                assertEquals(
+                        List.of("shop"), discovery.getServices().collectList().block());
                 member.restart();
             }
         }

@@ -5,9 +5,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.cloud.client.DefaultServiceInstance;
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.client.discovery.DiscoveryClient;
@@ -17,7 +21,7 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 import synod.ErrorCode;
 import synod.Instance;
-import synod.Node;
+import synod.ReadOption;
 import synod.Resolver;
 import synod.StatusChange;
 import synod.SynodClient;
@@ -32,6 +36,7 @@ final class Discovery {
     private static final int ORDER = DiscoveryClient.DEFAULT_ORDER + 1;
 
     private static final long POLL_SECONDS = 10;
+    private static final long LIST_SECONDS = 10;
 
     private final SynodClient client;
     private final Runnable onChange;
@@ -39,6 +44,9 @@ final class Discovery {
     private final Map<String, CompletableFuture<Resolver>> resolvers = new ConcurrentHashMap<>();
 
     private final AtomicBoolean followsServices = new AtomicBoolean();
+    private final List<BiConsumer<String, Resolver>> resolverListeners = new CopyOnWriteArrayList<>();
+    /** Null until the first attempt to list them has ended. */
+    private volatile List<String> lastServices;
 
     /** Calls onChange whenever one of its earlier answers may be out of date, or a failed lookup may now succeed. */
     Discovery(SynodClient client, Runnable onChange) {
@@ -66,12 +74,19 @@ final class Discovery {
             if (error == null) {
                 follow(loaded);
                 loading.complete(loaded);
+                resolverListeners.forEach(listener -> listener.accept(service, loaded));
             } else {
                 resolvers.remove(service);
                 loading.completeExceptionally(error);
             }
         });
         return loading;
+    }
+
+    /** Passes on each service that is loaded, now or later, at least once. */
+    void forEachResolver(BiConsumer<String, Resolver> listener) {
+        resolverListeners.add(listener);
+        resolvers.forEach((service, loading) -> loading.thenAccept(resolver -> listener.accept(service, resolver)));
     }
 
     private void follow(Resolver resolver) {
@@ -108,21 +123,34 @@ final class Discovery {
         return new DefaultServiceInstance(instance.id(), service, host, instance.port(), isSecure, metadata);
     }
 
-    /** Few users may read all services, so only an application that asks for them watches them. */
+    /**
+     * Needs no quorum, and returns the last list without a member: Gateway does not start if this fails. Few users may read
+     * all services, so only an application that asks for them watches them.
+     */
     private List<String> services() {
         if (!followsServices.getAndSet(true)) {
             client.watchAsync(
                             "/services", WatchOption.children(), WatchOption.withoutData(), WatchOption.inBackground())
                     .thenAccept(this::follow);
         }
-        try {
-            return client.list("/services").children().stream().map(Node::name).toList();
-        } catch (SynodException e) {
-            if (e.code() == ErrorCode.NOT_FOUND) {
-                return List.of();
-            }
-            throw e;
+        if (lastServices != null && client.status().endpoint().isEmpty()) {
+            return lastServices;
         }
+        try {
+            lastServices = client.servicesAsync(ReadOption.local())
+                    .orTimeout(LIST_SECONDS, TimeUnit.SECONDS)
+                    .join();
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof SynodException refusal && refusal.code() == ErrorCode.DENIED) {
+                throw refusal;
+            }
+            Throwable reason =
+                    client.status().problem().map(Throwable.class::cast).orElse(e.getCause());
+            LogFactory.getLog(Discovery.class).warn("using the last list of services: " + reason);
+            lastServices = lastServices == null ? List.of() : lastServices;
+            onChange.run(); // a member that is only slow causes no other heartbeat
+        }
+        return lastServices;
     }
 
     /** Returns why one of the local copies may be out of date. */

@@ -1,9 +1,12 @@
 package synod.spring;
 
 import static java.util.Objects.requireNonNullElse;
+import static java.util.Objects.requireNonNullElseGet;
 import static org.springframework.util.StringUtils.hasText;
 
+import java.net.InetAddress;
 import java.net.URI;
+import java.net.UnknownHostException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.springframework.cloud.client.ServiceInstance;
@@ -45,8 +48,26 @@ final class OwnInstance implements Registration, AutoServiceRegistration {
         latest = registration;
     }
 
+    /** The host's name stands in for a default address until the client has found that. */
     private ServiceInstance current() {
-        return Discovery.convert(getServiceId(), latest == null ? describe() : latest.instance());
+        Instance instance = latest == null ? describe() : latest.instance();
+        instance = instance.withPort(Math.max(instance.port(), 0));
+        boolean hasAddress = !instance.withId("").withDefaultId().id().isEmpty();
+        return Discovery.convert(
+                getServiceId(), (hasAddress ? instance : instance.withAddress(hostName())).withDefaultId());
+    }
+
+    private static String hostName() {
+        try {
+            return InetAddress.getLocalHost().getHostName();
+        } catch (UnknownHostException e) {
+            return requireNonNullElse(System.getenv("HOSTNAME"), "localhost");
+        }
+    }
+
+    /** Reports whether there is a port to register. Unlike getPort, it does not count a server that has not started. */
+    boolean hasPort() {
+        return requireNonNullElse(properties.port(), environment.getProperty("local.server.port", int.class, -1)) >= 0;
     }
 
     @Override
@@ -66,10 +87,13 @@ final class OwnInstance implements Registration, AutoServiceRegistration {
         return current().getHost();
     }
 
-    /** Returns -1 while the application has no server. */
+    /** Returns -1 while it is unknown. */
     @Override
     public int getPort() {
-        return requireNonNullElse(properties.port(), environment.getProperty("local.server.port", int.class, -1));
+        return requireNonNullElseGet(properties.port(), () -> {
+            int configured = environment.getProperty("server.port", int.class, 0);
+            return environment.getProperty("local.server.port", int.class, configured > 0 ? configured : -1);
+        });
     }
 
     @Override

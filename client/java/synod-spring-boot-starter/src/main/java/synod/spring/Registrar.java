@@ -108,8 +108,10 @@ final class Registrar implements SmartApplicationListener, SmartLifecycle {
     }
 
     private void register() {
-        if (own.getPort() < 0) {
-            return; // it has no server
+        if (!own.hasPort()) {
+            LOG.info("not registering, because the application has no embedded web server: "
+                    + "to register a port, such as a servlet container's, set synod.registration.port");
+            return;
         }
         context.publishEvent(new InstancePreRegisteredEvent(this, own));
         RegisterOption[] options = Stream.concat(

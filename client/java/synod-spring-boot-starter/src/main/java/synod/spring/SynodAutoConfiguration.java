@@ -2,9 +2,12 @@ package synod.spring;
 
 import static org.springframework.util.StringUtils.hasText;
 
-import java.nio.file.Path;
+import io.micrometer.core.instrument.binder.MeterBinder;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.support.DefaultSingletonBeanRegistry;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -49,22 +52,8 @@ public class SynodAutoConfiguration {
     @Bean
     @ConditionalOnMissingBean
     SynodClient synodClient(ObjectProvider<Config> config, SynodProperties properties) {
-        return SynodClient.connectInBackground(config.getIfAvailable(() -> config(properties)));
-    }
-
-    private static Config config(SynodProperties properties) {
-        Config config = Config.defaults().withSessionTimeout(properties.sessionTimeout());
-        if (!properties.endpoints().isEmpty()) {
-            config = config.withEndpoints(properties.endpoints().toArray(String[]::new));
-        }
-        // Spring also binds the variable to this property. Only a file from elsewhere disables the other variables.
-        if (hasText(properties.credentials()) && !properties.credentials().equals(System.getenv("SYNOD_CREDENTIALS"))) {
-            config = config.withCredentials(Path.of(properties.credentials()));
-        }
-        if (hasText(properties.token())) {
-            config = config.withToken(properties.token());
-        }
-        return hasText(properties.site()) ? config.withSite(properties.site()) : config;
+        return SynodClient.connectInBackground(
+                config.getIfAvailable(() -> Connection.of(properties).config()));
     }
 
     /** Returns the application's name, as the default of another property. */
@@ -74,9 +63,24 @@ public class SynodAutoConfiguration {
         return name;
     }
 
+    /**
+     * Makes Spring close the client last: a bean such as a scheduler runs code that uses it, without depending on it. Spring
+     * destroys beans in the reverse order of these entries, and keeps the position when it replaces the placeholder.
+     */
     @Bean
-    ClientCloseOrder synodClientCloseOrder(ConfigurableApplicationContext context) {
-        return new ClientCloseOrder(context);
+    static BeanFactoryPostProcessor synodClientCloseOrder() {
+        return beans -> {
+            for (String client : beans.getBeanNamesForType(SynodClient.class, false, false)) {
+                if (beans instanceof DefaultSingletonBeanRegistry registry && !beans.containsSingleton(client)) {
+                    registry.registerDisposableBean(client, () -> {});
+                }
+            }
+        };
+    }
+
+    @Bean
+    ConfigFollower.All synodConfigFollowers(SynodClient client, ConfigurableApplicationContext context) {
+        return new ConfigFollower.All(client, context);
     }
 
     @Bean
@@ -121,6 +125,15 @@ public class SynodAutoConfiguration {
         @ConditionalOnProperty(name = "spring.cloud.discovery.reactive.enabled", matchIfMissing = true)
         ReactiveDiscoveryClient synodReactiveDiscoveryClient(Discovery discovery) {
             return discovery.new Reactive();
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(MeterBinder.class)
+    static class MetricsConfiguration {
+        @Bean
+        MeterBinder synodMetrics(SynodClient client, ConfigurableListableBeanFactory beans) {
+            return new Metrics(client, beans);
         }
     }
 

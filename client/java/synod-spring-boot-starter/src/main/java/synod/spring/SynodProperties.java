@@ -24,7 +24,7 @@ public record SynodProperties(
         String credentials,
         String token,
         String site,
-        @DefaultValue("10s") Duration sessionTimeout,
+        @DefaultValue(Connection.SESSION_TIMEOUT) Duration sessionTimeout,
         @DefaultValue Registration registration,
         @DefaultValue Shedlock shedlock) {
     /** Omits the token. */
@@ -42,7 +42,7 @@ public record SynodProperties(
      * @param address Address for callers. The default is server.address, or this host's address towards the ensemble.
      * @param port Port for callers. The default is that of the web server.
      * @param weight Share of the traffic, from 1 to 65535.
-     * @param zone Zone of the instance.
+     * @param zone Zone of the instance, and the default of spring.cloud.loadbalancer.zone.
      * @param tags Tags of the instance.
      * @param metadata Metadata of the instance.
      * @param drainTime How long the application keeps serving after it has left lookups.

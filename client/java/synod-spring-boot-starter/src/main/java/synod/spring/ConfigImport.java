@@ -1,0 +1,96 @@
+package synod.spring;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.springframework.boot.context.config.ConfigDataResource;
+import org.springframework.core.env.EnumerablePropertySource;
+import synod.Snapshot;
+
+/**
+ * One location of spring.config.import, and its current values. They are in layers, the weakest first: the document and the
+ * nodes at its path, and then those of each profile. Each layer is a property source, so that Boot's rules for overriding
+ * lists and differently spelled names apply.
+ */
+final class ConfigImport extends ConfigDataResource {
+    static final String PREFIX = "synod:";
+
+    final String path;
+    final boolean isOptional;
+    final Connection connection;
+    /** Replaced as a whole, so that all layers change at once. */
+    volatile List<Map<String, Object>> layers;
+
+    private final List<String> roots;
+
+    ConfigImport(String path, List<String> profiles, boolean isOptional, Connection connection) {
+        super(isOptional);
+        this.path = path;
+        this.isOptional = isOptional;
+        this.connection = connection;
+        roots = Stream.concat(
+                        Stream.of(path), profiles.stream().map(name -> path + "/" + ConfigParser.PROFILE_MARK + name))
+                .toList();
+        layers = Collections.nCopies(2 * roots.size(), Map.of());
+    }
+
+    /** Returns the layers in a snapshot, or throws an IllegalStateException whose message has no values. */
+    List<Map<String, Object>> parse(Snapshot snapshot) {
+        if (!isOptional && snapshot.get(path).isEmpty()) {
+            throw new IllegalStateException("there is no node " + path + ": create it, or import optional:" + this);
+        }
+        List<Map<String, Object>> parsed = new ArrayList<>();
+        for (String root : roots) {
+            parsed.add(snapshot.get(root).map(ConfigParser::document).orElse(Map.of()));
+            parsed.add(ConfigParser.nodes(snapshot, root));
+        }
+        return parsed;
+    }
+
+    List<Layer> propertySources() {
+        return IntStream.range(0, layers.size())
+                .mapToObj(index -> new Layer(this, index))
+                .toList();
+    }
+
+    @Override
+    public boolean equals(Object other) {
+        return other instanceof ConfigImport that && path.equals(that.path);
+    }
+
+    @Override
+    public int hashCode() {
+        return path.hashCode();
+    }
+
+    @Override
+    public String toString() {
+        return PREFIX + path;
+    }
+
+    static final class Layer extends EnumerablePropertySource<ConfigImport> {
+        private final int index;
+
+        private Layer(ConfigImport source, int index) {
+            super(PREFIX + source.roots.get(index / 2) + (index % 2 == 0 ? " (document)" : " (nodes)"), source);
+            this.index = index;
+        }
+
+        boolean isOfProfile() {
+            return index >= 2;
+        }
+
+        @Override
+        public String[] getPropertyNames() {
+            return source.layers.get(index).keySet().toArray(String[]::new);
+        }
+
+        @Override
+        public Object getProperty(String name) {
+            return source.layers.get(index).get(name);
+        }
+    }
+}
