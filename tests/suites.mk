@@ -24,6 +24,7 @@ TARGETS_FOR_releases              = releases
 TARGETS_FOR_simulator             = $(B)/synod-sim
 TARGETS_FOR_spring                = spring-newest
 TARGETS_FOR_spring-gateways       = spring-gateways
+TARGETS_FOR_spring-recipes        = spring-recipes
 TARGETS_FOR_spring-tour           = $(TOUR_OF_spring)
 TARGETS_FOR_spring-versions       = spring-versions
 TARGETS_FOR_typescript            = typescript-client

@@ -1,4 +1,4 @@
-// Registration, lookup, an election and a lock. Run it with `make example-go`, or `go run .`.
+// Registration, lookup, an election, a lock and a tree cache. Run it with `make example-go`, or `go run .`.
 package main
 
 import (
@@ -79,13 +79,26 @@ func countRun(ctx context.Context, client *synod.Client) error {
 	})
 }
 
+// readCache has only one read, but a server would keep the cache, and take a snapshot for each request.
+func readCache(ctx context.Context, client *synod.Client) error {
+	cache, err := client.NewCache(ctx, "/example/tour")
+	if err != nil {
+		return err
+	}
+	defer cache.Close()
+	if runs, exists := cache.Snapshot().Get("/example/tour/runs"); exists {
+		fmt.Printf("cached %s = %s\n", runs.Path, runs.Data)
+	}
+	return nil
+}
+
 func run(ctx context.Context) error {
 	client, err := synod.Dial(ctx, synod.Config{})
 	if err != nil {
 		return err
 	}
 	defer client.Close() // removes the instance
-	for _, step := range []func(context.Context, *synod.Client) error{register, lookUp, lead, countRun} {
+	for _, step := range []func(context.Context, *synod.Client) error{register, lookUp, lead, countRun, readCache} {
 		if err := step(ctx, client); err != nil {
 			return err
 		}

@@ -13,8 +13,12 @@ import synod.Registration;
 import synod.Resolver;
 import synod.SynodClient;
 import synod.SynodException;
+import synod.TreeCache;
 
-/** Registration, lookup, an election and a lock. Run it with `make example-java`, or `java -cp "$JARS/*" Tour.java`. */
+/**
+ * Registration, lookup, an election, a lock and a tree cache.
+ * Run it with `make example-java`, or `java -cp "$JARS/*" Tour.java`.
+ */
 public class Tour {
     public static void main(String[] arguments) throws Exception {
         // Listen first, so that callers can reach every instance that they find.
@@ -32,6 +36,7 @@ public class Tour {
             lookUp(client);
             lead(client);
             countRun(client);
+            readCache(client);
         } finally {
             server.stop(0);
         }
@@ -64,6 +69,15 @@ public class Tour {
             return next;
         });
         System.out.println("counted run " + runs + " under the lock");
+    }
+
+    /** Has only one read, but a server would keep the cache, and take a snapshot for each request. */
+    static void readCache(SynodClient client) {
+        try (TreeCache cache = client.cache("/example/tour")) {
+            cache.snapshot()
+                    .get("/example/tour/runs")
+                    .ifPresent(runs -> System.out.println("cached " + runs.path() + " = " + runs.text()));
+        }
     }
 
     static long readRuns(SynodClient client) {

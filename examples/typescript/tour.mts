@@ -1,4 +1,4 @@
-// Registration, lookup, an election and a lock. Run it with `make example-typescript`, or with the package installed:
+// Registration, lookup, an election, a lock and a tree cache. Run it with `make example-typescript`, or with the package installed:
 //
 //     tsc --target es2022 --module node16 --types node tour.mts && node tour.mjs
 import { once } from 'node:events';
@@ -36,3 +36,8 @@ await client.withLock('/example/tour/lock', async ({ guard, signal }) => {
   await client.put('/example/tour/runs', String(runs), { if: guard, signal });
   console.log(`counted run ${runs} under the lock`);
 });
+
+// A server would keep the cache, and take a snapshot for each request.
+using cache = await client.cache('/example/tour');
+const runs = cache.snapshot.get('/example/tour/runs');
+if (runs) console.log(`cached ${runs.path} = ${runs.data}`);

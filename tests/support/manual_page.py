@@ -13,7 +13,7 @@ from typing import Callable, Iterator
 from waiting import wait_until
 
 USES = ["Registration", "Discovery", "Locks", "Leader election"]
-BODIES = USES + ["Nodes, transactions and leases", "Watches"]
+BODIES = USES + ["Nodes, transactions and leases", "Watches", "Tree caches", "Zones and retries"]
 
 
 class Page:
@@ -77,6 +77,13 @@ class Program:
     def run(self, section: str, expected: str = "") -> None:
         with self.running(section) as process:
             finish(process, expected)
+
+    def check_cache(self, missing: str, present: str) -> None:
+        """Its example prints a line that ends like this, before and after /config/db/host is db1."""
+        with self.running("Tree caches") as cache:
+            assert cache.stdout.readline().endswith(missing + "\n")
+            synod("put", "-p", "/config/db/host", "db1")
+            assert cache.stdout.readline().endswith(present + "\n")
 
     def check_uses(self, discovery_output: str) -> None:
         with self.running("Registration") as registration:

@@ -25,6 +25,7 @@ check_tours() {
 looked up tour-$tour: $found
 elected with token +([0-9])
 counted run $runs under the lock"
+		[[ $tour == @(c|cpp|python) ]] || expected+=$'\n'"cached /example/tour/runs = $runs"
 		output=$("$@" examples/run.sh "$tour") || fail "the $name tour has failed: $output"
 		# shellcheck disable=SC2053 # a pattern is meant
 		[[ $output == $expected ]] || fail "the $name tour printed: $output"

@@ -6,14 +6,24 @@ from pathlib import Path
 
 from manual_page import BODIES, Page, Program, start_web_server, synod
 from shutdown_example import check_shutdown
+from zone_example import check_zones
 
 MODULE, PROJECT = sys.argv[2:]
-SECTIONS = [*BODIES, "gRPC", "Shutdown", "Status changes"]
+SECTIONS = [*BODIES, "gRPC", "Zones and retries with gRPC", "Metrics", "Shutdown", "Status changes"]
 RUN = """package main
-import ("context"; "io"; "log"; "net"; "net/http"; "os"; "os/signal"; "syscall"; "time")
+import ("context"; "errors"; "fmt"; "io"; "log"; "net"; "net/http"; "os"; "os/signal"; "syscall"; "time")
 import (synod "%(module)s"; "%(module)s/synodgrpc")
 import ("google.golang.org/grpc"; "google.golang.org/grpc/credentials/insecure"; "google.golang.org/grpc/health")
 import healthpb "google.golang.org/grpc/health/grpc_health_v1"
+import ("github.com/prometheus/client_golang/prometheus"; "github.com/prometheus/client_golang/prometheus/promauto")
+func serveMetrics() error { return prometheus.WriteToTextfile("metrics", prometheus.DefaultGatherer) }
+func showItems(get func(string) ([]byte, error)) error {
+    for ; ; time.Sleep(20 * time.Millisecond) {
+        body, err := get("http://stock/items")
+        if err != nil { return err }
+        fmt.Println(string(body))
+    }
+}
 func callOrders(ctx context.Context, conn *grpc.ClientConn) error {
     listener, err := net.Listen("tcp", "127.0.0.1:9090")
     if err != nil { return err }
@@ -46,7 +56,7 @@ def build(page: Page) -> None:
     Path("run.go").write_text(RUN % {"module": MODULE, "cases": cases})
     Path("run_test.go").write_text(
         f'package main\nimport ("context"; "testing"; "{MODULE}/synodtest")\n{blocks["Testing"]}')
-    script = f"go mod init program\n{''.join(page.others['sh'])}go build\nSECTION=Locks go test -vet=off"
+    script = f"{''.join(page.others['sh'])}go build\nSECTION=Locks go test -vet=off"
     subprocess.run(["bash", "-ec", script], check=True)
 
 
@@ -62,6 +72,11 @@ def main() -> None:
     program.check_uses("[^\n]* 200 web/orders\n")
     synod("service", "add", "orders", "--address", "127.0.0.1", "--port", "9090")
     program.run("gRPC", "[^\n]* SERVING\n")
+    program.run("Zones and retries with gRPC", "[^\n]* SERVING\n")
+    program.check_cache("  false", " db1 true")
+    check_zones(program, "Zones and retries")
+    program.run("Metrics")
+    assert {"mail_leading 0", "synod_locks_lost_total 0"} <= set(Path("metrics").read_text().splitlines())
     with program.running("Watches") as watch:
         assert "true [] []" in watch.stdout.readline()
         program.run("Nodes, transactions and leases")

@@ -29,5 +29,7 @@ git -C "$repository" tag -f "client/go/v$(sed -n 's/^VERSION *:= *//p' Makefile)
 # The cache keeps gRPC and its compiled packages, but nothing of an earlier run's repository.
 rm -rf "$GOPATH"/pkg/mod/{"${GO_MODULE%/*}",cache/vcs,cache/download/"${GO_MODULE%/*}"}
 mkdir "$ENSEMBLE_DIR/project"
+cp tests/system/go/outside/go.{mod,sum} "$ENSEMBLE_DIR/project"
+(cd "$ENSEMBLE_DIR/project" && go mod download) || skip_without "Prometheus' client" "make go-modules downloads it"
 SYNODD=$SYNOD_BIN/synodd TMPDIR=$ENSEMBLE_DIR \
 	python3 -B tests/system/go/outside.py "$ENSEMBLE_SYNOD" "$GO_MODULE" "$ENSEMBLE_DIR/project"

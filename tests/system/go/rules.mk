@@ -10,7 +10,8 @@ $(NEWEST_GO)/complete:
 # Tests that run in parallel have no network.  Without the modules, they report that they are skipped.
 .PHONY: go-modules
 go-modules: deps-all
-	-$(Q)cd client/go/synodgrpc && GOPATH=$(abspath $(B)/../go-cache/path) GOMODCACHE= go mod download -modcacherw
+	-$(Q)for module in client/go/synodgrpc tests/system/go/outside; do \
+		(cd $$module && GOPATH=$(abspath $(B)/../go-cache/path) GOMODCACHE= go mod download -modcacherw); done
 
 .PHONY: check-go-platforms check-go-newest fuzz-go
 check-go-platforms: deps-all ## cross-compile the Go module for macOS, Windows and 32-bit Linux

@@ -36,6 +36,10 @@ until_true has "$place/second.out" '^registered http'
 url=$(sed -n 's/^registered //p' "$place/second.out")
 demo_synod resolve shop | grep -F "${url#http://}"
 curl -q --noproxy '*' -fsS "$url/items" | grep '^web[123]$'
+greets() { [ "$(curl -q --noproxy '*' -fsS "$url/greeting")" = "$1" ]; }
+greets Hello
+demo_synod put -p /config/shop/greeting/text Welcome
+until_true greets Welcome
 ! has "$place/second.out" '^elected' || fail "both copies lead"
 kill "$first"
 ends 143 "$first"

@@ -11,10 +11,11 @@ from pathlib import Path
 
 from manual_page import BODIES, Page, Program, start_web_server, synod
 from waiting import wait_until
+from zone_example import check_zones
 
 PROJECTS, RUNNER = sys.argv[2:]
 SECTIONS = [*BODIES, "Futures and cancellation", "Shutting down"]
-PAGE = Page("docs/using/java.md", "java", SECTIONS, ["sh", "xml"])
+PAGE = Page("docs/using/java.md", "java", [*SECTIONS, "Metrics"], ["sh", "xml"])
 BLOCKS, DEPENDENCIES, (INSTALL, WITHOUT_MAVEN) = PAGE.blocks, PAGE.others["xml"], PAGE.others["sh"]
 HOST_OPTION = re.search(r"`(-Djdk.httpclient[^`]*)`", PAGE.text)[1]
 POM = """<project><modelVersion>4.0.0</modelVersion>
@@ -22,6 +23,20 @@ POM = """<project><modelVersion>4.0.0</modelVersion>
 <properties><maven.compiler.release>17</maven.compiler.release></properties>
 <dependencies>%s</dependencies><build>%s</build></project>
 """
+METRICS = """import io.micrometer.core.instrument.*;
+class Meters {
+    public static void main(String[] arguments) throws Exception {
+        try (var client = synod.SynodClient.connect()) {
+            var registry = new io.micrometer.core.instrument.simple.SimpleMeterRegistry();
+            var candidate = client.lead("/leaders/metered", null, term -> Thread.sleep(Long.MAX_VALUE));
+            %s
+            while (registry.get("mail.leading").gauge().value() != 1) Thread.sleep(20);
+            System.out.println(registry.get("synod.locks.lost").functionCounter().count());
+        }
+    }
+}
+"""
+BLOCKS["Zones and retries"] += "for (;; Thread.sleep(20)) System.out.println(items.call());\n"
 
 
 def write_main(path: str) -> None:
@@ -107,6 +122,11 @@ def main() -> None:
         assert "path=/app/owner, kind=CREATED" in watch.stdout.readline()
     program.run("Futures and cancellation")
     assert synod("get", "/report") == "done later"
+    program.check_cache("none", "db1")
+    check_zones(program, "Zones and retries")
+    write("Meters.java", METRICS % BLOCKS["Metrics"])
+    meters = ["java", "-cp", f"target/dependency/*:{RUNNER}/metrics/*", "Meters.java"]
+    Program(lambda _: meters).run("Metrics", ".*\n0.0\n")
     check_sigterm(program)
     check_artifacts()
 

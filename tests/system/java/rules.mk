@@ -11,6 +11,8 @@ JAVA_ADAPTER := $(wildcard tests/conformance/adapters/java/*.java)
 JAVA_RUNNER  := org.junit.platform:junit-platform-console-standalone:1.14.5
 # Spring Boot 3.2 imposes Jackson 2.15.
 JAVA_JACKSON := com.fasterxml.jackson.core:jackson-core:2.15.3
+# For the example in docs/using/java.md.
+JAVA_METRICS := io.micrometer:micrometer-core:1.12.13 io.micrometer:micrometer-commons:1.12.13
 MAVEN        := MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC $$MAVEN_OPTS" \
                 mvn -B -q -f client/java -Doutput=$(JAVA_BUILD) -Dmaven.repo.local=$(JAVA_BUILD)/repository
 
@@ -27,6 +29,7 @@ $(JAVA_BUILD)/runner/complete: tests/system/java/rules.mk | $(JAVA_BUILD)/comple
 	$(Q)rm -rf $(@D)
 	$(Q)$(MAVEN) -N dependency:copy -Dartifact=$(JAVA_RUNNER) -DoutputDirectory=$(@D)
 	$(Q)$(MAVEN) -N dependency:copy -Dartifact=$(JAVA_JACKSON) -DoutputDirectory=$(@D)/oldest
+	$(Q)for jar in $(JAVA_METRICS); do $(MAVEN) -N dependency:copy -Dartifact=$$jar -DoutputDirectory=$(@D)/metrics || exit; done
 	$(Q)touch $@
 
 $(JAVA_BUILD)/adapter.jar: $(JAVA_ADAPTER) $(JAVA_BUILD)/complete

@@ -12,14 +12,16 @@ page=$PWD/docs/using/spring.md
 sources=$PWD/examples/spring/src/main/java/shop
 SYNOD_BIN=$(realpath "$SYNOD_BIN")
 
-# blocks LANGUAGE [N]: prints all blocks of a language, or the Nth.
+# blocks LANGUAGE [N]: prints all blocks of a language, or the Nth.  spring_recipes.sh runs the recipes.
 blocks() {
 	awk -v language="$1" -v number="${2:-}" '
+		/^## Recipes/ { exit }
 		/^```/ { inside = $0 == "```" language; count += inside; next }
 		inside && (number == "" || count == number)' "$page"
 }
 
 http() { curl -sS --noproxy '*' "http://127.0.0.1:$port$1"; }
+greets() { [ "$(http /greeting)" = "$1" ]; }
 
 # check_application CLASS_PATH: starts the application, and uses what all its variants have.
 check_application() {
@@ -28,6 +30,10 @@ check_application() {
 	spring_await_start shop
 	synod resolve shop --wait 180 | grep ":$port"
 	[ "$(http /items)" = apples ]
+	greets Welcome
+	synod put /config/shop/greeting/text Again
+	until_true greets Again
+	synod put /config/shop/greeting/text Welcome
 }
 
 stop_application() {
@@ -43,10 +49,10 @@ ln -s "$ENSEMBLE_PKI" ensemble
 eval "$(blocks sh)"
 blocks properties | sed "s/10.0.0.1,.*/$ENDPOINTS/; s,/etc/shop,ensemble/shop," >application.properties
 echo management.endpoint.health.show-components=always >>application.properties
-for number in $(seq "$(grep -c '^```java' "$page")"); do
+for number in $(seq "$(sed '/^## Recipes/q' "$page" | grep -c '^```java')"); do
 	[[ $(sed 's/^ *//' "$sources"/*) == *"$(blocks java "$number" | sed 's/^ *//')"* ]] || fail "Java block $number is not in the example"
 done
-cp "$sources"/{Shop,Items}.java .
+cp "$sources"/{Shop,Items,Greeting}.java .
 # It is due every second, and its lock allows one run.
 sed 's,"\*/10 ,"* ,; s/"5s"/"5m"/; s/"1m"/"30m"/' "$sources/Jobs.java" >Jobs.java
 
@@ -62,7 +68,7 @@ synod resolve web --wait 60
 for version in "${SPRING_VERSIONS[@]}"; do
 	spring_use "$version"
 	jars=$SPRING_PROJECT/jars
-	javac -J-XX:TieredStopAtLevel=1 -cp "$jars/*" -d "$version" Shop.java Items.java Jobs.java
+	javac -J-XX:TieredStopAtLevel=1 -cp "$jars/*" -d "$version" Shop.java Items.java Greeting.java Jobs.java
 	check_application "$version:$jars/*"
 	http /actuator/health | jq -e '.status == "UP" and .components.synod.status == "UP"'
 	until_true has shop.log 'writing the report on apples'
@@ -72,7 +78,7 @@ for version in "${SPRING_VERSIONS[@]}"; do
 
 	# Without the optional dependencies.
 	rm "$version"/shop/Jobs.class
-	check_application "$version:$(spring_jars_without 'shedlock|actuator|health|webflux')"
+	check_application "$version:$(spring_jars_without 'shedlock|actuator|health|webflux|micrometer-core|micrometer-metrics|micrometer-jakarta')"
 	stop_application
 done
 

@@ -1,11 +1,11 @@
-"""spring_project.py PAGE BOOT_VERSION [gateway]: prints the POM of an application that follows the page."""
+"""spring_project.py PAGE BOOT_VERSION [gateway|recipes]: prints the POM of an application that follows the page."""
 import re
 import sys
 from pathlib import Path
 
 page, boot = Path(sys.argv[1]).read_text(), sys.argv[2]
 cloud, shedlock = re.search(rf"^\| {re.escape(boot)} \| (\S+) \| (\S+) \|", page, re.M).groups()
-starter, cloud_import, shedlock_spring = re.findall(r"^```xml\n(.*?)^```", page, re.M | re.S)
+starter, cloud_import, shedlock_spring, *recipes = re.findall(r"^```xml\n(.*?)^```", page, re.M | re.S)
 
 
 def with_version(dependency: str, version: str) -> str:
@@ -21,6 +21,9 @@ if sys.argv[3:] == ["gateway"]:
     needs_import = True
     flavour = "-server-webflux" if cloud >= "2025" else ""
     others = managed("org.springframework.cloud", f"spring-cloud-starter-gateway{flavour}")
+elif sys.argv[3:] == ["recipes"]:
+    others = "".join(recipes) + managed("org.springframework", "spring-web")
+    others += managed("io.grpc", "grpc-services").replace("</artifactId>", "</artifactId><version>1.63.0</version>")
 else:
     others = (managed("org.springframework.boot", "spring-boot-starter-web")
               + managed("org.springframework", "spring-webflux") + with_version(shedlock_spring, shedlock))

@@ -6,15 +6,20 @@ from pathlib import Path
 
 from manual_page import BODIES, Page, Program, start_web_server
 from shutdown_example import check_shutdown
+from zone_example import check_zones
 
-TOOLS, DIRECTORY = sys.argv[2:]
+TOOLS, DIRECTORY, PROM_CLIENT = sys.argv[2:]
 COMPILED = {"Testing": "Testing.cjs", "script": "script.cjs"}
-SECTIONS = [*BODIES, "Shutdown", "Status changes"]
+SECTIONS = [*BODIES, "Metrics", "Shutdown", "Status changes"]
 HANDLER = """
 function handler(request: http.IncomingMessage, response: http.ServerResponse) {
   request.resume().on('end', () => response.end('finished'));
 }
 """
+CALLER = """
+for (;; await new Promise((resolve) => setTimeout(resolve, 20))) console.log(await get('http://stock/items'));
+"""
+SCRAPE = "console.log(await (await import('prom-client')).register.metrics());\n"
 
 
 def build(programs: dict[str, str], commands: str, checks_types: bool) -> None:
@@ -23,6 +28,7 @@ def build(programs: dict[str, str], commands: str, checks_types: bool) -> None:
     assert not list(Path("node_modules").rglob("*.node")), "a dependency has native code"
     assert "hasInstallScript" not in Path("package-lock.json").read_text()
     assert all(Path("node_modules", os.environ["NPM_NAME"], name).is_file() for name in ("README.md", "LICENSE"))
+    Path("node_modules/prom-client").symlink_to(PROM_CLIENT)
     for name, text in programs.items():
         Path(name).write_text(text)
     options = f"--strict --target es2022 --lib es2022 --module node16 --typeRoots {TOOLS}/@types".split()
@@ -35,6 +41,8 @@ def main() -> None:
     (script,) = page.others["js"]
     sources = {f"{name}.mts": page.blocks["Connecting"] + page.blocks[name] for name in SECTIONS}
     sources["Shutdown.mts"] += HANDLER
+    sources["Zones and retries.mts"] += CALLER
+    sources["Metrics.mts"] += SCRAPE
     sources.update({"Testing.cts": page.blocks["Testing"], "script.cjs": script})
     program = Program(lambda section: ["node", COMPILED.get(section, f"{section}.mjs")])
     for number, commands in enumerate(page.others["sh"]):
@@ -50,6 +58,9 @@ def main() -> None:
         assert watch.stdout.readline() == "state of 0 nodes\n"
         program.run("Nodes, transactions and leases")
         assert [watch.stdout.readline() for _ in range(2)] == ["/app created\n", "/app/owner created\n"]
+    program.check_cache("none", "db1")
+    check_zones(program, "Zones and retries")
+    program.run("Metrics", ".*\nmail_leading 0\n.*\nsynod_locks_lost_total 0\n.*")
     program.run("Status changes", "connected \n")
     program.run("Testing", ".*pass 1\n.*")
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Projects outside the checkout install the npm package from a file and from a git URL, and run docs/using/typescript.md.
-# test: suite=nightly
+# test: suite=nightly needs=typescript-toolchains
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -9,6 +9,8 @@ set -eu
 # shellcheck source=tests/support/typescript.sh
 . tests/support/typescript.sh
 need_tool git
+prom_client=$TYPESCRIPT_BUILD/toolchains/node_modules/prom-client
+[ -d "$prom_client" ] || skip_without prom-client "make typescript-toolchains downloads it"
 need_namespaces --net # the page names a fixed port
 ip link set lo up
 
@@ -24,4 +26,4 @@ git -C "$repository" -c user.name=test -c user.email=test@example.org commit -qm
 cp -r "$TYPESCRIPT_BUILD/cache" "$ENSEMBLE_DIR/cache"
 export npm_config_cache=$ENSEMBLE_DIR/cache npm_config_offline=true npm_config_audit=false npm_config_fund=false npm_config_loglevel=error
 PACKAGE=$(echo "$TYPESCRIPT_BUILD"/*.tgz) SYNODD=$SYNOD_BIN/synodd TMPDIR=$ENSEMBLE_DIR \
-	python3 -B tests/system/typescript/outside.py "$ENSEMBLE_SYNOD" "$TYPESCRIPT_PACKAGE/node_modules" "$ENSEMBLE_DIR"
+	python3 -B tests/system/typescript/outside.py "$ENSEMBLE_SYNOD" "$TYPESCRIPT_PACKAGE/node_modules" "$ENSEMBLE_DIR" "$prom_client"
