@@ -11,12 +11,14 @@
 #define DEL          0x7f
 #define DIGITS       "0123456789"
 #define COUNT_DIGITS 2 /* regcomp() copies a character as often as it may repeat */
-#define ESCAPABLE    " !\"#$%&()*+,-./:;=?@[\\]^_{|}~" /* glibc gives \<, \>, \` and \' a meaning */
+#define ESCAPABLE    " !\"#$%&()*+,-./:;=?@[]^_{|}~" /* glibc gives \<, \>, \` and \' a meaning */
 
 #define USE_ASCII    "use only printable ASCII characters"
 #define USE_FORM                                                                                   \
 	"write one rule per line, as RULE:[N:FORMAT](PATTERN)s/OLD/NEW/, with no flag but g"
 #define USE_NUMBERS "follow each $ in the format with one digit, at most the number of components"
+#define USE_NO_SHELL                                                                               \
+	"remove the backslashes that were meant for the shell: write $1 and \\. instead"
 #define USE_ESCAPES "escape only punctuation: write [0-9] for \\d, and A\\.B for \\QA.B\\E"
 #define USE_CLASSES "put only characters and ascending ranges into brackets, without \\, [ or &"
 #define USE_REPEATS                                                                                \
@@ -91,6 +93,8 @@ check_pattern(const char *at, bool matches_whole)
 			return USE_REPEATS;
 		else if (is_one_of(*at, "^$]}"))
 			return USE_LITERAL;
+		else if (*at == '\\' && at[1] == '\\')
+			return USE_NO_SHELL;
 		else if (*at == '\\' && !is_one_of(at[1], ESCAPABLE))
 			return USE_ESCAPES;
 		else if (*at == '[' && skip_class(at + 1) == NULL)
@@ -133,6 +137,8 @@ parse_format(struct name_rule *rule, char **at)
 	if (!skip(at, ":"))
 		return USE_FORM;
 	rule->format = strsep(at, "]");
+	if (strchr(rule->format, '\\') != NULL)
+		return USE_NO_SHELL;
 	for (const char *sign = rule->format; (sign = strchr(sign, '$')) != NULL; sign++)
 		if (strspn(sign + 1, DIGITS) != 1 || (unsigned)(sign[1] - '0') > rule->components)
 			return USE_NUMBERS;

@@ -71,8 +71,8 @@ take_rule(struct pass *pass, char *const *list)
 
 	if (strcmp(list[0], DEFAULT) == 0) {
 		pass->has_default = true;
-		return list[1] != NULL ? "put DEFAULT last, and remove the rules that it made "
-		                         "ZooKeeper skip"
+		return list[1] != NULL ? "put DEFAULT last, and keep later rules only for other "
+		                         "realms, as ZooKeeper did"
 		                       : NULL;
 	}
 	advice = name_rule_init(&rule, list[0]);
