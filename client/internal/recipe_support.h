@@ -56,6 +56,10 @@ void handle_expect_contender(struct synod *synod);
 bool watch_open_shared(struct synod *synod, const char *contender,
                        const struct synod_watch_options *options, struct synod_watch **watch);
 
+/* The callback of a write that cleans up in the background.  Unlike other calls, such a write waits
+ * while the login is rejected, because the session can continue with a later one. */
+void cleanup_done(void *context, const struct synod_result *result);
+
 /* Like synod_watch_close(), but do not wait for a callback that is running. */
 void watch_close_async(struct synod_watch *watch);
 

@@ -14,7 +14,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/internal/recipe_support.h"
 #include "client/recipes/children.h"
+#include "client/recipes/recipes.h"
 #include "client/recipes/task.h"
 #include "shared/protocol/path.h"
 
@@ -275,11 +277,22 @@ finish_withdrawing(struct barrier *barrier, const struct synod_result *result)
 	finish_with(barrier, barrier->error);
 }
 
+/* The session can continue with another login, and the participant would then still count. */
+static void
+delete_own_if_locked_out(const struct barrier *barrier, const struct synod_result *result)
+{
+	const struct synod_write_options options = {.call = {cleanup_done, NULL, RECIPE_FOREVER}};
+
+	if (result->error == SYNOD_WRONG_LOGIN && barrier->session != 0)
+		synod_delete(barrier->task.synod, barrier->own, &options, NULL);
+}
+
 static void
 on_withdrawn(void *context, const struct synod_result *result)
 {
 	struct barrier *barrier = context;
 
+	delete_own_if_locked_out(barrier, result);
 	if (result->error != SYNOD_CONFLICT)
 		finish_with(barrier, barrier->error);
 	else if (barrier->phase->on_view != NULL)
@@ -419,13 +432,20 @@ on_dispersing_view(struct barrier *barrier, const struct view *view)
 }
 
 static void
+finish_leaving(struct barrier *barrier, const struct synod_result *result)
+{
+	delete_own_if_locked_out(barrier, result);
+	finish(barrier, result);
+}
+
+static void
 on_own_deleted(void *context, const struct synod_result *result)
 {
 	static const struct phase dispersing = {look, on_dispersing_view, finish, INTERRUPTIBLE};
 	struct barrier *barrier = context;
 
 	if (result->error != SYNOD_OK || barrier->opened == 0)
-		finish(barrier, result);
+		finish_leaving(barrier, result);
 	else
 		begin_phase(barrier, &dispersing);
 }
@@ -444,8 +464,9 @@ start_barrier(struct task *task)
 {
 	static const struct phase arriving = {arrive, on_arriving_view, withdraw_if_uncertain,
 	                                      INTERRUPTIBLE};
-	static const struct phase leaving = {look, on_leaving_view, finish, INTERRUPTIBLE};
-	static const struct phase leaving_anyway = {look, on_leaving_view, finish, TASK_TIMED};
+	static const struct phase leaving = {look, on_leaving_view, finish_leaving, INTERRUPTIBLE};
+	static const struct phase leaving_anyway = {look, on_leaving_view, finish_leaving,
+	                                            TASK_TIMED};
 	struct barrier *barrier = (struct barrier *)task;
 
 	barrier->children = (struct children){

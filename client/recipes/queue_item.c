@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/internal/recipe_support.h"
 #include "client/recipes/recipes.h"
 
 #define TICK "/n"
@@ -63,15 +64,8 @@ queue_item_deliveries(const struct queue_item *item)
 
 /* ---- taking and claiming ---- */
 
-static void
-ignore_result(void *context, const struct synod_result *result)
-{
-	(void)context;
-	(void)result;
-}
-
 /* A write with this call is executed unless the session ends, which ends its claims too. */
-static const struct synod_call in_background = {ignore_result, NULL, RECIPE_FOREVER};
+static const struct synod_call in_background = {cleanup_done, NULL, RECIPE_FOREVER};
 
 int
 queue_item_take(struct synod *synod, const struct queue_item *item, const struct synod_call *call,

@@ -48,6 +48,7 @@ struct call {
 	bool is_abandoned; /* its caller has its outcome; only the session's number is still in use
 	                    */
 	unsigned attempts; /* times it was sent */
+	unsigned rejections; /* those copies of a write that the log refused for their login */
 	unsigned timeout_ms;
 	uint64_t sent_us; /* the last time */
 	uint64_t deadline_us;

@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "client/internal/recipe_support.h"
 #include "client/session/pages.h"
 #include "client/session/request.h"
 #include "client/session/session.h"
@@ -461,7 +462,7 @@ begin_anew(struct session *session, const struct call *call)
 		if (other->seq < first || other->is_abandoned || other == &session->close_call)
 			continue;
 		other->seq = 0;
-		other->attempts = 0;
+		other->attempts = other->rejections = 0;
 		if (cancel_is_called(&other->cancel))
 			shorten(session, other, 0);
 	}
@@ -521,6 +522,8 @@ on_answer(struct session *session, struct call *call, const struct response *res
 		requests_on_refusal(session, backlog, error);
 		return;
 	}
+	if (is_write(call) && error == SYNOD_RETRY && response->revision != 0)
+		call->rejections++;
 	/* A second attempt that is refused says nothing of the first; and what keeps a number in
 	 * use must be taken in the end. */
 	if ((requests_is_transient(error) && !has_lost_its_place(call, response)) ||
@@ -786,12 +789,45 @@ close_reads(struct session *session)
 	}
 }
 
+/* Nothing repeats such a write, so what it removes would stay for as long as the session. */
+static bool
+is_cleanup(const struct session *session, const struct call *call)
+{
+	return session->life == LIFE_OPEN &&
+	       (call->done == cleanup_done ||
+	        (call->op == OP_RELEASE && call->timeout_ms == UINT_MAX && call->waiter == NULL));
+}
+
+/* End the writes that are known not to be executed.  One that was sent keeps its number. */
+static void
+refuse_writes(struct session *session, int error, const char *message)
+{
+	struct backlog *backlog = &session->backlogs[BACKLOG_WRITES];
+	struct call *next;
+
+	go_back(session, backlog);
+	for (struct call *call = TAILQ_FIRST(&backlog->queue); call != NULL; call = next) {
+		next = TAILQ_NEXT(call, link);
+		if (call->attempts > call->rejections || is_cleanup(session, call))
+			continue;
+		if (call->attempts == 0) {
+			backlog_remove(backlog, call, false);
+			finish_with_error(session, call, error, message);
+		} else if (!call->is_abandoned && !is_our_own(session, call)) {
+			outcomes_tell_error(session, call, error, message);
+			reduce_to_nothing(session, call);
+		}
+		outcomes_tell_kept(session);
+	}
+	backlog_on_answer(backlog);
+}
+
 void
 requests_refuse_all(struct session *session, int error, const char *message)
 {
 	struct call *call;
 
-	requests_fail_writes(session, false, error, message);
+	refuse_writes(session, error, message);
 	for (unsigned i = BACKLOG_READS; i < BACKLOG_COUNT; i++) {
 		while ((call = TAILQ_FIRST(&session->backlogs[i].queue)) != NULL) {
 			backlog_remove(&session->backlogs[i], call, false);

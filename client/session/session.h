@@ -257,7 +257,7 @@ void requests_close(struct session *session);
  */
 void requests_fail_writes(struct session *session, bool was_sent, int error, const char *message);
 
-/* End everything that was never sent with ERROR. */
+/* End with ERROR what is known not to be executed, except the writes that clean up. */
 void requests_refuse_all(struct session *session, int error, const char *message);
 
 /* Send what may be sent. */

@@ -143,6 +143,48 @@ a_watch_ends_when_its_user_can_no_longer_log_in(void **state)
 	synod_watch_close(watch);
 }
 
+/* Return the outcome of a write that gets RETRY with REVISION until the login is rejected. */
+static int
+write_until_locked_out(uint64_t revision)
+{
+	const struct fake_fault retry = {.op = OP_PUT,
+	                                 .count = 1000,
+	                                 .action = revision != 0 ? FAKE_RESULT : FAKE_ANSWER,
+	                                 .error = SYNOD_RETRY,
+	                                 .result = slice_of("\xc0"),
+	                                 .revision = revision};
+	struct reply reply;
+	int error;
+
+	for (unsigned i = 0; i < 2; i++)
+		fake_member_fault(setting->members[i], retry);
+	setting_put(setting, "/refused", 0, &reply);
+	fake_world_run_for(setting->world, 100);
+	for (unsigned i = 0; i < 2; i++) {
+		fake_member_clear_faults(setting->members[i]);
+		refuse_logins(i, 1000, SYNOD_WRONG_LOGIN);
+		fake_member_drop_all(setting->members[i]);
+	}
+	error = setting_await(setting, &reply, 60000);
+	for (unsigned i = 0; i < 2; i++)
+		fake_member_clear_faults(setting->members[i]);
+	fake_world_run_for(setting->world, 400 * 1000);
+	setting_put(setting, "/later", 0, &reply);
+	assert_int_equal(setting_await(setting, &reply, 1000), SYNOD_OK);
+	return error;
+}
+
+static void
+write_that_the_log_refused_for_its_login_has_a_known_outcome(void **state)
+{
+	(void)state;
+	setting_open(setting, 2, TIMEOUT_MS);
+	assert_int_equal(write_until_locked_out(5), SYNOD_WRONG_LOGIN);
+	assert_int_equal(write_until_locked_out(0), SYNOD_UNKNOWN);
+	for (unsigned i = 0; i < setting->ensemble->write_count; i++)
+		assert_string_not_equal(setting->ensemble->writes[i], "PUT /refused");
+}
+
 static void
 a_member_that_cannot_tell_now_is_left_for_another(void **state)
 {
@@ -242,6 +284,7 @@ main(void)
 		TEST(a_wrong_login_ends_calls_at_once_and_says_why),
 		TEST(a_wrong_login_is_tried_ever_more_seldom_until_it_is_right),
 		TEST(a_watch_ends_when_its_user_can_no_longer_log_in),
+		TEST(write_that_the_log_refused_for_its_login_has_a_known_outcome),
 		TEST(a_member_that_cannot_tell_now_is_left_for_another),
 		TEST(a_member_of_before_lets_everybody_in),
 		TEST(a_silent_member_is_left_while_it_thinks_about_a_login),
