@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"math/big"
@@ -116,16 +115,20 @@ func TestServicePresetIsEnoughForDiscovery(t *testing.T) {
 	is(t, r.Err(), synod.ErrRemoved)
 }
 
-func TestARegistrationDoesNotWaitForTheSessionOfItsRevokedToken(t *testing.T) {
+func TestARegistrationDoesNotWaitForTheSessionOfItsChangedPassword(t *testing.T) {
 	s := setUpSecured(t)
+	setPassword := func(verb, password string) {
+		file := t.TempDir() + "/password"
+		is(t, os.WriteFile(file, []byte(password), 0o600), nil)
+		s.command(t, "user", verb, "rotating", "--file", file)
+	}
+	setPassword("add", "the first one")
 	s.command(t, "role", "preset", "service", "rotating")
-	config := s.withFile(t, "token = "+s.command(t, "user", "token", "rotating"))
-	var old []struct{ ID string }
-	is(t, json.Unmarshal([]byte(s.command(t, "--json", "user", "tokens", "rotating")), &old), nil)
+	config := s.withFile(t, "user = rotating\npassword = the first one")
 	c := dial(t, config)
 	r, session := must(c.Register(ctx, "rotating", synod.Instance{Port: 1})), must(c.Session(ctx))
-	is(t, os.Rename(s.withFile(t, "token = "+s.command(t, "user", "token", "rotating")).CredentialsFile, config.CredentialsFile), nil)
-	s.command(t, "user", "revoke", old[0].ID)
+	is(t, os.Rename(s.withFile(t, "user = rotating\npassword = the second one").CredentialsFile, config.CredentialsFile), nil)
+	setPassword("passwd", "the second one")
 	receive(t, session.Context().Done())
 	reaches(t, r, synod.RegistrationActive)
 }

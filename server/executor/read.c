@@ -137,11 +137,18 @@ attach(struct executor *executor, struct pending *pending, int *error)
 {
 	struct slice hash = {pending->body, SECRET_HASH_SIZE};
 	struct slice address = {pending->body + hash.size, pending->body_size - hash.size};
+	int fault;
 
 	pending->control.has_moved =
 		namespace_session_has_moved(executor->namespace, pending->session, address);
-	return namespace_attach(executor->namespace, pending->session, hash, pending_user(pending),
-	                        error, &executor->result);
+	fault = namespace_attach(executor->namespace, pending->session, hash, pending_user(pending),
+	                         error, &executor->result);
+	if (fault == SYNOD_OK && *error == SYNOD_OK && pending->client->is_tied_to_token &&
+	    namespace_session_has_lost_token(executor->namespace, pending->session)) {
+		*error = SYNOD_SESSION_ENDED;
+		buffer_clear(&executor->result);
+	}
+	return fault;
 }
 
 static void

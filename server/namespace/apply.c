@@ -176,20 +176,20 @@ apply_write(struct namespace *namespace, const struct command *command, struct a
             struct applied *applied)
 {
 	struct session *session = session_find(namespace, command->session);
-	bool is_orphan;
-	int error;
+	const char *why;
+	int error, refusal;
 
 	if (session == NULL || session->is_lease)
 		return answer_error(answer, SYNOD_SESSION_ENDED, NULL);
 	/* Each member remembers its own verdicts, so the lookups are not charged. */
 	namespace->meter.mode = METER_OFF;
-	error = session_judge(namespace, session, &is_orphan);
+	error = session_judge_write(namespace, session, command->login, &refusal, &why);
 	namespace->meter.mode = METER_COUNTING;
 	if (error != SYNOD_OK)
 		return error;
-	if (is_orphan && command->op != OP_SESSION_CLOSE)
-		return answer_error(answer, SYNOD_SESSION_ENDED,
-		                    "the credentials that opened this session are no longer valid");
+	/* A session that cannot continue can still be closed. */
+	if (refusal == SYNOD_RETRY || (refusal != SYNOD_OK && command->op != OP_SESSION_CLOSE))
+		return answer_error(answer, refusal, why);
 	namespace->user = writer_of(namespace, session, command);
 	namespace->identities = command->identities;
 	if (PLANTED(DEDUPE_BY_SEQ_ALONE))

@@ -22,7 +22,8 @@ clocks_encode(struct buffer *out, const struct command *command)
 static void
 client_encode(struct buffer *out, const struct command *command)
 {
-	uint32_t count = command->identities.size > 0            ? 10
+	uint32_t count = command->login.size > 0                 ? 11
+	                 : command->identities.size > 0          ? 10
 	                 : command->space != COMMAND_SPACE_AMPLE ? 9
 	                                                         : 8;
 
@@ -38,6 +39,8 @@ client_encode(struct buffer *out, const struct command *command)
 		pack_u64(out, command->space);
 	if (count > 9)
 		pack_binary(out, command->identities);
+	if (count > 10)
+		pack_binary(out, command->login);
 }
 
 static void
@@ -188,7 +191,7 @@ space_decode(struct cursor *cursor)
 }
 
 static struct slice
-identities_decode(struct cursor *cursor)
+optional_bytes_decode(struct cursor *cursor)
 {
 	struct cursor field;
 
@@ -219,7 +222,11 @@ command_decode(struct slice bytes, struct command *command)
 		known++;
 	}
 	if (!cursor.failed && command->type == COMMAND_CLIENT && count > known) {
-		command->identities = identities_decode(&cursor);
+		command->identities = optional_bytes_decode(&cursor);
+		known++;
+	}
+	if (!cursor.failed && command->type == COMMAND_CLIENT && count > known) {
+		command->login = optional_bytes_decode(&cursor);
 		known++;
 	}
 	if (!cursor.failed)

@@ -2,14 +2,15 @@
  * Commands: what the bytes of a chosen value mean.
  *
  *   CLIENT   [1, uptime_ms, wall_ms, session, seq, acknowledged, op, body, space,
- *            identities]
+ *            identities, login]
  *            op and body as the client sent them (shared/protocol/protocol.h); session,
  *            seq and acknowledged 0 for SESSION_OPEN; op REFUSED with an error
  *            number as its body: a write that the leader refused, which uses up its
  *            seq and has the refusal as its answer.  SPACE (enum command_space) is left out
  *            when it is 0, and counts from feature level 2 on.  So do IDENTITIES, those of
  *            the client's connection as bytes (shared/protocol/acl.h); they are left out if
- *            there are none
+ *            there are none.  LOGIN is that of the connection (struct access_login).  It
+ *            counts from level 7 on, and is left out for an anonymous client
  *   EXPIRE   [2, uptime_ms, wall_ms, session, generation, [epoch, round, member]]
  *   MEMBER   [3, uptime_ms, wall_ms, member_id, name, peer address, client address, disk_id]
  *            a member's facts, recorded at the first contact and when they change.
@@ -91,6 +92,7 @@ struct command {
 	uint8_t space;                /* CLIENT: enum command_space */
 	bool is_silent;               /* SILENCE, whose body is the array */
 	struct slice identities;      /* CLIENT */
+	struct slice login;           /* CLIENT */
 	uint64_t generation;          /* EXPIRE */
 	struct command_ballot ballot; /* EXPIRE, START */
 	uint64_t member;              /* MEMBER */

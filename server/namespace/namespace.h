@@ -155,6 +155,8 @@ int namespace_read_bulk(struct namespace *namespace, const struct requester *cal
  * session), SYNOD_WRONG_SECRET or SYNOD_DENIED (it is not USER's), in *ERROR. */
 int namespace_attach(struct namespace *namespace, uint64_t session, struct slice secret_hash,
                      struct slice user, int *error, struct buffer *result);
+/* After that has succeeded: return true if the token that opened SESSION has ended. */
+bool namespace_session_has_lost_token(struct namespace *namespace, uint64_t session);
 
 /*
  * Who may do what, see shared/protocol/access.h.  Commands are judged as they are applied, by the

@@ -43,6 +43,9 @@ uint64_t generate_lease(struct driver *driver); /* mostly the client's own, gran
 void act_end_owner(struct driver *driver);
 void act_session(struct driver *driver);
 
+/* logins.c: runs once, at the end of a seed. */
+void act_logins(struct driver *driver);
+
 /* generate_admin.c */
 void generate_setup(struct driver *driver);
 void act_rule(struct driver *driver);

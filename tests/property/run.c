@@ -171,6 +171,7 @@ static void
 finish(struct driver *driver)
 {
 	settle(driver);
+	act_logins(driver);
 	if (driver->group.allocation_peak > driver->totals->allocation_peak)
 		driver->totals->allocation_peak = driver->group.allocation_peak;
 	for (unsigned i = 0; i < CLIENTS; i++)

@@ -1,6 +1,7 @@
 """The parts of libsynod's credentials that the conformance suite cannot reach."""
 
 import base64
+import concurrent.futures
 import hashlib
 import os
 import pathlib
@@ -127,6 +128,28 @@ def test_revoking_the_previous_certificate_ends_its_watches(ensemble: Ensemble, 
     with pytest.raises(synod.Untrusted, match="revoked"):
         watch.next(60)
     pytest.raises(synod.Untrusted, client.get, "/")
+
+
+def test_claims_and_barriers_that_were_given_up_without_a_login_end_with_the_next_one(
+        ensemble: Ensemble, tmp_path: pathlib.Path, path: str) -> None:
+    ensemble.add_user("dan", {"/": "read,write,create,delete,watch"}, password="correct horse")
+    file, admin, token = tmp_path / "credentials", ensemble.client(), ensemble.run("user", "token", "dan").strip()
+    write(file, ensemble, token=token)
+    client = ensemble.client(credentials=file, session_timeout=300)
+    admin.put(path + "/gathering", parents=True)
+    admin.queue(path + "/jobs").put("job")
+    claim, entered = client.queue(path + "/jobs").claim(), client.barrier(path + "/entered", 1)
+    entered.enter()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        entering = pool.submit(client.barrier(path + "/gathering", 2).enter)
+        until(lambda: admin.names(path + "/gathering"))
+        ensemble.run("user", "revoke", token)
+        for call in entering.result, claim.release, entered.leave:
+            pytest.raises(synod.WrongLogin, call)
+
+    write(file, ensemble, token=ensemble.run("user", "token", "dan").strip())
+    assert admin.queue(path + "/jobs").take(60).data == b"job"
+    until(lambda: admin.names(path + "/gathering") == [] and admin.names(path + "/entered") == ["ready"])
 
 
 def test_a_new_digest_replaces_the_old_one(ensemble: Ensemble, tmp_path: pathlib.Path, path: str) -> None:

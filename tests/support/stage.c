@@ -612,6 +612,12 @@ is_closed(void *context)
 void
 caller_open(struct caller *caller, struct stage *stage, unsigned index)
 {
+	caller_open_as(caller, stage, index, "test");
+}
+
+void
+caller_open_as(struct caller *caller, struct stage *stage, unsigned index, const char *software)
+{
 	static const struct connection_handler handler = {on_frame, on_closed};
 	static const struct actor_handler actor_handler = {on_item, NULL};
 	static uint8_t number;
@@ -620,7 +626,7 @@ caller_open(struct caller *caller, struct stage *stage, unsigned index)
 		.version_max = PROTOCOL_VERSION_MAX,
 		.role = HELLO_CLIENT,
 		.name = slice_of("caller"),
-		.software = slice_of("test"),
+		.software = slice_of(software),
 	};
 	struct buffer body = BUFFER_EMPTY;
 

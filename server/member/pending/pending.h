@@ -53,6 +53,8 @@ struct pending_write {
 	uint64_t slot;        /* for which this member has proposed it, */
 	uint64_t target, tag; /* or the leader that it was forwarded to, and its number there */
 	struct buffer forwarded_identities; /* the storage of `identities`, without a client */
+	struct buffer
+		login; /* that the write is checked against when it is applied; may be empty */
 };
 
 /* server/member/request/read.c */

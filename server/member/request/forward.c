@@ -60,6 +60,7 @@ forward_request(struct member *member, struct pending *pending, struct request r
 	uint64_t leader = member->view.leader;
 	struct forwards *forwards = member->forwards;
 	struct pending **slot = place_of(forwards, forwards->next_tag);
+	uint32_t count = pending->write.login.size > 0 ? 5 : pending->identities.size > 0 ? 4 : 3;
 
 	if (*slot) {
 		pending_fail(member, pending, SYNOD_BUSY,
@@ -67,15 +68,17 @@ forward_request(struct member *member, struct pending *pending, struct request r
 		return;
 	}
 	buffer_clear(&member->scratch);
-	pack_array(&member->scratch, pending->identities.size > 0 ? 4 : 3);
+	pack_array(&member->scratch, count);
 	pack_u64(&member->scratch, forwards->next_tag);
 	pack_u64(&member->scratch, pending->session);
 	if (!level_has(member->level, RULE_TRACE_CONTEXT))
 		request.trace = (struct slice){NULL, 0};
 	CHECK(request.body.size > 0);
 	request_encode(&member->scratch, &request);
-	if (pending->identities.size > 0) /* released members ignore them */
+	if (count > 3) /* released members ignore them */
 		pack_binary(&member->scratch, pending->identities);
+	if (count > 4)
+		pack_binary(&member->scratch, buffer_slice(&pending->write.login));
 	if (leader == 0 || leader == member->identity.self ||
 	    !links_send(member->links, leader, FRAME_FORWARD, buffer_slice(&member->scratch))) {
 		pending_fail(member, pending, SYNOD_RETRY, "no leader is known at the moment");
@@ -93,7 +96,7 @@ forward_on_request(struct member *member, uint64_t from, struct slice body)
 	struct request request;
 	struct cursor cursor;
 	uint64_t tag, session;
-	struct slice packed, identities = {NULL, 0};
+	struct slice packed, identities = {NULL, 0}, login = {NULL, 0};
 	uint32_t count;
 
 	cursor_init(&cursor, body);
@@ -105,7 +108,9 @@ forward_on_request(struct member *member, uint64_t from, struct slice body)
 	packed = cursor_raw(&cursor);
 	if (count > 3)
 		identities = cursor_binary(&cursor);
-	if (cursor.failed || request_decode(packed, &request) ||
+	if (count > 4)
+		login = cursor_binary(&cursor);
+	if (cursor.failed || request_decode(packed, &request) || login.size > ACCESS_LOGIN_MAX ||
 	    !acl_identities_are_valid(identities))
 		return SYNOD_BAD_MESSAGE;
 	pending = pending_new(member, request.xid, request.op);
@@ -124,7 +129,8 @@ forward_on_request(struct member *member, uint64_t from, struct slice body)
 		return SYNOD_OK;
 	}
 	buffer_append(&pending->write.forwarded_identities, identities.bytes, identities.size);
-	CHECK(!pending->write.forwarded_identities.failed);
+	buffer_append(&pending->write.login, login.bytes, login.size);
+	CHECK(!pending->write.forwarded_identities.failed && !pending->write.login.failed);
 	pending->identities = buffer_slice(&pending->write.forwarded_identities);
 	write_on_request(member, pending, &request);
 	return SYNOD_OK;

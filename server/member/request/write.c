@@ -140,6 +140,19 @@ pay_for_lease(struct member *member, struct pending *pending, struct request *re
 	request->body = buffer_slice(&member->body);
 }
 
+/* A certificate counts only by its user's name: it is checked for the sessions that it opened. */
+static void
+stamp_login(const struct member *member, struct pending *pending)
+{
+	struct slice login = pending_login(pending);
+
+	if (!level_has(member->identity.level, RULE_TOKEN_ROTATION) ||
+	    pending->client->is_tied_to_token)
+		return;
+	buffer_append(&pending->write.login, login.bytes, login.size);
+	CHECK(!pending->write.login.failed);
+}
+
 /* A changed body is in member->body. */
 static int
 stamp(struct member *member, struct pending *pending, struct request *request, const char **why)
@@ -160,6 +173,8 @@ stamp(struct member *member, struct pending *pending, struct request *request, c
 		*why = "the session secret must be 16 to 64 bytes long";
 		return error;
 	}
+	if (op_class(request->op) == OP_CLASS_WRITE)
+		stamp_login(member, pending);
 	location_stamp(member, pending->client, request);
 	if (request->op == OP_REGISTER)
 		origin_stamp(member, pending->client, request);
@@ -214,6 +229,7 @@ propose(struct member *member, struct pending *pending, const struct request *re
 		.acknowledged = request->acknowledged,
 		.op = request->op,
 		.body = request->body,
+		.login = buffer_slice(&pending->write.login),
 	};
 
 	if (refusal == SYNOD_RETRY) { /* the client resends it with the same number */
@@ -261,6 +277,7 @@ write_on_finished(struct member *member, struct pending *pending)
 {
 	turns_done(member, pending);
 	buffer_fini(&pending->write.forwarded_identities);
+	buffer_fini(&pending->write.login);
 	if (!pending->is_paid_for)
 		return;
 	if (pending_has_succeeded(pending))

@@ -4,7 +4,13 @@
  * Sessions keep the login that opened them.  So a write that was under way when the user was
  * removed, or the certificate revoked, is not executed, on whatever member it came in, and however
  * late.
+ *
+ * From feature level 7 on, a session that a token opened lasts as long as its user, so that the
+ * token can be replaced.  Each write then carries the login of its connection.  If that has ended,
+ * the write is refused without using up its number, and the client resends it with its new login.
  */
+#include <stdio.h>
+
 #include "server/namespace/session/session.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
@@ -101,10 +107,32 @@ namespace_judge_login(struct namespace *namespace, struct slice text, const char
 	return SYNOD_OK;
 }
 
+/* A user whose node is newer than the token was removed and created again. */
+static int
+has_same_user(struct namespace *namespace, const struct access_login *login, bool *is_same)
+{
+	char path[sizeof ACCESS_USERS_PATH + 1 + ACCESS_NAME_MAX];
+	struct node *node = NULL;
+	int error;
+
+	snprintf(path, sizeof path, ACCESS_USERS_PATH "/%.*s", (int)login->user.size,
+	         (const char *)login->user.bytes);
+	error = node_find(namespace, slice_of(path), &node);
+	*is_same = error == SYNOD_OK && node != NULL &&
+	           (node->stat.created <= login->revision || PLANTED(SESSION_OUTLIVES_USER));
+	return error;
+}
+
+static struct slice
+opening_login(const struct session *session)
+{
+	return (struct slice){session->user, session->login_size};
+}
+
 int
 session_judge(struct namespace *namespace, struct session *session, bool *is_orphan)
 {
-	struct slice login = {session->user, session->login_size};
+	struct access_login login;
 	const char *why = NULL;
 	int error;
 
@@ -112,9 +140,61 @@ session_judge(struct namespace *namespace, struct session *session, bool *is_orp
 	if (session->login_size == session->user_size ||
 	    session->judged >= namespace->access.logins_changed || PLANTED(SESSION_KEEPS_LOGIN))
 		return SYNOD_OK;
-	error = namespace_judge_login(namespace, login, &why);
-	*is_orphan = why != NULL;
+	session->has_lost_token = false;
+	error = namespace_judge_login(namespace, opening_login(session), &why);
+	if (error == SYNOD_OK && why != NULL && level_has(namespace->level, RULE_TOKEN_ROTATION) &&
+	    access_login_read(opening_login(session), &login) && login.token.size > 0)
+		error = has_same_user(namespace, &login, &session->has_lost_token);
+	*is_orphan = why != NULL && !session->has_lost_token;
 	if (error == SYNOD_OK && !*is_orphan)
 		session->judged = namespace->applied;
 	return error;
+}
+
+bool
+session_belongs_to(const struct namespace *namespace, const struct session *session,
+                   struct slice text)
+{
+	struct access_login login;
+
+	if (!namespace->access.is_closed)
+		return true;
+	if (!access_login_read(text, &login))
+		login.user = (struct slice){NULL, 0};
+	return login.user.size == session->user_size &&
+	       (login.user.size == 0 || slice_equal(login.user, session_user(session)));
+}
+
+int
+session_judge_write(struct namespace *namespace, struct session *session, struct slice login,
+                    int *refusal, const char **why)
+{
+	bool has_login = login.size > 0 && level_has(namespace->level, RULE_TOKEN_ROTATION);
+	bool is_orphan;
+	int error = session_judge(namespace, session, &is_orphan);
+
+	*refusal = SYNOD_OK;
+	if (error != SYNOD_OK)
+		return error;
+	if (is_orphan || (session->has_lost_token &&
+	                  !(has_login && session_belongs_to(namespace, session, login)))) {
+		*refusal = SYNOD_SESSION_ENDED;
+		*why = "the credentials that opened this session are no longer valid";
+		return SYNOD_OK;
+	}
+	if (!has_login || PLANTED(REVOKED_TOKEN_WRITES) ||
+	    (!session->has_lost_token && slice_equal(login, opening_login(session))))
+		return SYNOD_OK;
+	error = namespace_judge_login(namespace, login, why);
+	if (*why != NULL)
+		*refusal = SYNOD_RETRY;
+	return error;
+}
+
+bool
+namespace_session_has_lost_token(struct namespace *namespace, uint64_t id)
+{
+	const struct session *session = session_find(namespace, id);
+
+	return session != NULL && session->has_lost_token;
 }

@@ -54,19 +54,6 @@ find_resumable(struct namespace *namespace, const struct operation *resume, stru
 	return error;
 }
 
-static bool
-belongs_to(const struct namespace *namespace, const struct session *session, struct slice text)
-{
-	struct access_login login;
-
-	if (!namespace->access.is_closed)
-		return true;
-	if (!access_login_read(text, &login))
-		login.user = (struct slice){NULL, 0};
-	return login.user.size == session->user_size &&
-	       (login.user.size == 0 || slice_equal(login.user, session_user(session)));
-}
-
 static void
 fence(struct namespace *namespace, struct session *session, uint64_t timeout_ms)
 {
@@ -103,7 +90,7 @@ session_command_resume(struct namespace *namespace, const struct command *comman
 		return error;
 	if (session == NULL)
 		return answer_error(answer, SYNOD_SESSION_ENDED, NULL);
-	if (!belongs_to(namespace, session, resume.user))
+	if (!session_belongs_to(namespace, session, resume.user))
 		return answer_error(answer, SYNOD_DENIED, "the session belongs to another user");
 	if (session->seq > RESUMABLE_SEQ_MAX)
 		return answer_error(answer, SYNOD_LIMIT,

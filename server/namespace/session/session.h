@@ -36,6 +36,7 @@ struct session {
 	uint64_t silent_since_ms; /* see silence.h; 0: it has no mark */
 	uint64_t stored_since_ms; /* the same in the database */
 	uint64_t judged;          /* the applied slot when the credential was last checked */
+	bool has_lost_token;      /* as of then: only another login of its user can continue it */
 };
 
 #define SECRET_HASH_SIZE 32
@@ -64,8 +65,16 @@ struct session *session_find_owner(struct namespace *namespace, uint64_t id);
 struct session *session_find_by_secret(struct namespace *namespace, struct slice secret_hash);
 struct session *session_open(struct namespace *namespace, uint64_t id, uint64_t timeout_ms,
                              struct slice secret_hash, struct slice login);
-/* Set *IS_ORPHAN if the credentials that opened SESSION are no longer valid (login.c). */
+/* Set *IS_ORPHAN if SESSION cannot continue, because of the credentials that opened it (login.c).
+ */
 int session_judge(struct namespace *namespace, struct session *session, bool *is_orphan);
+/* Check a write in SESSION from a connection with LOGIN, which may be empty.  *REFUSAL is SYNOD_OK,
+ * SESSION_ENDED, or RETRY if another login may resend the write.  *WHY is a static text. */
+int session_judge_write(struct namespace *namespace, struct session *session, struct slice login,
+                        int *refusal, const char **why);
+/* Return true if LOGIN is of the user of SESSION, or access control is disabled. */
+bool session_belongs_to(const struct namespace *namespace, const struct session *session,
+                        struct slice login);
 /* Open a lease that belongs to namespace->user. */
 struct session *lease_open(struct namespace *namespace, uint64_t id, uint64_t ttl_ms);
 struct slice session_user(const struct session *session);

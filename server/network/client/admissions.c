@@ -101,6 +101,16 @@ admissions_judge(struct admissions *admissions,
 	return SYNOD_OK;
 }
 
+bool
+admission_is_tied_to_token(struct slice software)
+{
+	static const char prefix[] = "libsynod 0.";
+	size_t minor = strlen(prefix);
+
+	return software.size > minor + 1 && memcmp(software.bytes, prefix, minor) == 0 &&
+	       software.bytes[minor] < '8' && software.bytes[minor + 1] == '.';
+}
+
 void
 admissions_fini(struct admissions *admissions)
 {

@@ -383,6 +383,7 @@ on_hello(struct entry *entry, const struct frame *frame)
 	connection_reply(connection, buffer_slice(&clients->scratch));
 	connection->is_up = true;
 	entry->client.upload.needs_padding = progress_needs_padding(hello.software);
+	entry->client.is_tied_to_token = admission_is_tied_to_token(hello.software);
 	/* The ZooKeeper filter measures its own input. */
 	if (!entry->client.is_zookeeper && !stream_is_in_process(connection->stream))
 		connection->on_input = on_input;

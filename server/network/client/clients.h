@@ -70,6 +70,7 @@ struct client {
 	unsigned watch_count;          /* that they have taken; the member's */
 	bool is_gateway;               /* it has logged in with this member's key */
 	bool is_zookeeper;             /* it came to the ZooKeeper port */
+	bool is_tied_to_token;         /* see admission_is_tied_to_token() */
 	bool is_logging_in;            /* and nothing else is taken; the member's */
 	/* See server/member/session/location.h. */
 	bool has_moved, is_locating;

@@ -82,7 +82,7 @@ def test_objects_that_were_closed_in_an_outage_do_not_return(program: Program, e
 @pytest.mark.parametrize("kind", [Token, Certificate])
 def test_credentials_are_read_again_for_each_connection(program: Program, ensemble: Cluster, kind: Callable) -> None:
     login = kind(program, ensemble)
-    # The locks of a session whose credentials are revoked last until its timeout.
+    # The locks of a session that cannot continue last until its timeout.
     client = program.connect(SHORT_SESSION, credentials=str(login.credentials))
     background = Background(program, ensemble, client)
     background.await_working()

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Conformance of all clients: the gate's selection from sessions.sh, watches.sh, caches.sh and services.sh.
+# Conformance of all clients: the gate's selection from sessions.sh, rotation.sh, watches.sh, caches.sh and services.sh.
 # test: omit=asan,coverage
 scenarios=(
 	test_sessions.py::test_a_new_session_follows_one_that_was_ended
 	test_sessions.py::test_writes_whose_responses_were_lost_are_applied_once
+	test_rotation.py::test_a_token_rotation_costs_no_lock_term_registration_or_write
 	test_watches.py::test_a_watch_begins_with_a_state_or_after_a_revision
 	test_watches.py::test_a_watch_has_no_gap_when_members_fail
 	test_registration.py::test_an_instance_is_found_while_it_is_registered_and_healthy

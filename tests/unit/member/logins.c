@@ -67,9 +67,8 @@ put(struct caller *caller, const char *path, const char *data)
 
 /* ann has the password "right one", and the token "hers" with a remark behind her name. */
 static struct stage *
-stage_with_ann(unsigned count)
+add_ann(struct stage *stage)
 {
-	struct stage *stage = stage_new(count);
 	char stored[crypto_pwhash_STRBYTES];
 	struct buffer path = BUFFER_EMPTY;
 	struct caller caller;
@@ -91,6 +90,12 @@ stage_with_ann(unsigned count)
 	buffer_fini(&path);
 	caller_close(&caller);
 	return stage;
+}
+
+static struct stage *
+stage_with_ann(unsigned count)
+{
+	return add_ann(stage_new(count));
 }
 
 /* The name that the answer to XID says. */
@@ -401,6 +406,211 @@ nobody_keeps_a_session_whose_login_has_ended(void **state)
 	stage_free(stage);
 }
 
+/* ---- replacing a token ---- */
+
+/* HOLDER has opened a session with the token "hers" at a follower, and holds /lock. */
+struct rotation {
+	struct stage *stage;
+	struct caller admin, holder;
+	const char *software;
+};
+
+static void
+rotation_begin(struct rotation *rotation, unsigned level, const char *software)
+{
+	struct stage *stage = add_ann(stage_new_at_level(3, level));
+
+	rotation->stage = stage;
+	rotation->software = software;
+	caller_open(&rotation->admin, stage, 0);
+	caller_open_session(&rotation->admin, TIMEOUT_MS);
+	put(&rotation->admin, token_path("second"), "ann");
+	put(&rotation->admin, token_path("third"), "ann");
+	caller_open_as(&rotation->holder, stage, 2, software);
+	assert_true(is_named(&rotation->holder, ask_login(&rotation->holder, NULL, "hers", NULL),
+	                     "ann"));
+	caller_open_session(&rotation->holder, TIMEOUT_MS);
+	assert_int_equal(try_lock(&rotation->holder), SYNOD_OK);
+}
+
+static void
+rotation_end(struct rotation *rotation)
+{
+	caller_close(&rotation->holder);
+	caller_close(&rotation->admin);
+	stage_free(rotation->stage);
+}
+
+/* Return the result of attaching the holder's session on a new connection. */
+static int
+reconnect(struct rotation *rotation, const char *user, const char *password_or_token)
+{
+	struct caller *holder = &rotation->holder;
+	const struct caller before = *holder;
+
+	caller_close(holder);
+	caller_open_as(holder, rotation->stage, 2, rotation->software);
+	assert_int_equal(caller_result(holder, ask_login(holder, user, password_or_token, NULL)),
+	                 SYNOD_OK);
+	holder->session = before.session;
+	holder->seq = before.seq;
+	memcpy(holder->secret, before.secret, sizeof holder->secret);
+	return caller_result(holder, caller_attach(holder, holder->session, holder->secret));
+}
+
+static int
+look_up(struct rotation *rotation, const char *path)
+{
+	return caller_result(&rotation->admin,
+	                     caller_read(&rotation->admin, path, CONSISTENCY_LINEARIZABLE, 0));
+}
+
+/* Return the result of OP, which the holder's member forwards before it knows that SECRET is gone.
+ */
+static int
+write_during_revocation(struct rotation *rotation, const char *secret, uint8_t op, const char *path)
+{
+	struct caller *holder = &rotation->holder;
+	uint64_t xid;
+
+	rotation->stage->members[2].is_executor_stuck = true;
+	delete_node(&rotation->admin, secret);
+	xid = path != NULL ? caller_write(holder, op, path, "data")
+	                   : caller_request(holder, &(struct operation){.op = op});
+	stage_run(rotation->stage, 100);
+	rotation->stage->members[2].is_executor_stuck = false;
+	assert_true(is_turned_out(rotation->stage, holder));
+	return caller_result(holder, xid);
+}
+
+static void
+write_of_a_revoked_token_is_refused_and_can_be_resent(void **state)
+{
+	static const char *const tokens[] = {"hers", "second", "third"}, *const paths[] = {"/a",
+	                                                                                   "/b"};
+	struct rotation rotation;
+	struct caller *holder = &rotation.holder;
+
+	(void)state;
+	rotation_begin(&rotation, LEVEL_NEWEST, "libsynod 0.8.0");
+	for (unsigned i = 0; i < 2; i++) {
+		assert_int_equal(write_during_revocation(&rotation, token_path(tokens[i]),
+		                                         OP_CREATE, paths[i]),
+		                 SYNOD_RETRY);
+		assert_int_equal(look_up(&rotation, paths[i]), SYNOD_NOT_FOUND);
+		assert_int_equal(reconnect(&rotation, NULL, tokens[i + 1]), SYNOD_OK);
+		for (unsigned copy = 0; copy < 2;
+		     copy++) { /* a second execution would give EXISTS */
+			holder->seq--;
+			assert_int_equal(caller_result(holder, caller_write(holder, OP_CREATE,
+			                                                    paths[i], "data")),
+			                 SYNOD_OK);
+		}
+		assert_int_equal(look_up(&rotation, paths[i]), SYNOD_OK);
+	}
+	assert_int_equal(
+		write_during_revocation(&rotation, token_path("third"), OP_SESSION_CLOSE, NULL),
+		SYNOD_RETRY);
+	assert_int_equal(try_lock(&rotation.admin), SYNOD_HELD);
+	rotation_end(&rotation);
+}
+
+static void
+write_is_checked_against_its_connection_while_the_opening_token_is_valid(void **state)
+{
+	struct rotation rotation;
+
+	(void)state;
+	rotation_begin(&rotation, LEVEL_NEWEST, "test");
+	assert_int_equal(reconnect(&rotation, NULL, "second"), SYNOD_OK);
+	assert_int_equal(write_during_revocation(&rotation, token_path("second"), OP_CREATE, "/a"),
+	                 SYNOD_RETRY);
+	assert_int_equal(reconnect(&rotation, "ann", "right one"), SYNOD_OK);
+	rotation.holder.seq--;
+	assert_int_equal(write_during_revocation(&rotation, ACCESS_USERS_PATH "/ann/password",
+	                                         OP_CREATE, "/a"),
+	                 SYNOD_RETRY);
+	assert_int_equal(look_up(&rotation, "/a"), SYNOD_NOT_FOUND);
+	rotation_end(&rotation);
+}
+
+static void
+session_outlives_an_expired_token_and_a_restart(void **state)
+{
+	struct rotation rotation;
+
+	(void)state;
+	rotation_begin(&rotation, LEVEL_NEWEST, "test");
+	assert_int_equal(
+		outcome(&rotation.admin, &(struct operation){.op = OP_CREATE,
+	                                                     .path = slice_of(token_path("brief")),
+	                                                     .data = slice_of("ann"),
+	                                                     .kind = NODE_TTL,
+	                                                     .ttl_ms = 3000}),
+		SYNOD_OK);
+	caller_close(&rotation.holder);
+	assert_int_equal(login(rotation.stage, 2, &rotation.holder, NULL, "brief"), SYNOD_OK);
+	caller_open_session(&rotation.holder, TIMEOUT_MS);
+	assert_true(is_turned_out(rotation.stage, &rotation.holder));
+	stage_stop(rotation.stage, 2);
+	assert_int_equal(stage_start(rotation.stage, 2), SYNOD_OK);
+	stage_run(rotation.stage, 3000);
+	assert_int_equal(reconnect(&rotation, "ann", "right one"), SYNOD_OK);
+	put(&rotation.holder, "/a", "data");
+	rotation_end(&rotation);
+}
+
+static void
+other_and_recreated_users_cannot_continue_a_session(void **state)
+{
+	struct rotation rotation;
+	struct caller *holder = &rotation.holder;
+	struct buffer rules = BUFFER_EMPTY;
+
+	(void)state;
+	rotation_begin(&rotation, LEVEL_NEWEST, "test");
+	put(&rotation.admin, token_path("of bob"), "bob");
+	access_rules_path(&rules, slice_of("/"));
+	buffer_append(&rules, "", 1);
+	put(&rotation.admin, (const char *)rules.bytes, "/");
+	rules.size--;
+	buffer_append(&rules, "/everyone", sizeof "/everyone");
+	put(&rotation.admin, (const char *)rules.bytes, "admin");
+	buffer_fini(&rules);
+	put(&rotation.admin, ACCESS_CLOSED_PATH, "");
+	delete_node(&rotation.admin, token_path("hers"));
+
+	assert_int_equal(reconnect(&rotation, NULL, "of bob"), SYNOD_DENIED);
+	caller_open_session(holder, TIMEOUT_MS); /* the same secret binds the same session */
+	assert_int_equal(caller_result(holder, caller_write(holder, OP_CREATE, "/a", "data")),
+	                 SYNOD_SESSION_ENDED);
+	assert_int_equal(reconnect(&rotation, NULL, "second"), SYNOD_OK);
+
+	delete_node(&rotation.admin, ACCESS_USERS_PATH "/ann");
+	assert_int_equal(reconnect(&rotation, NULL, "second"), SYNOD_SESSION_ENDED);
+	put(&rotation.admin, ACCESS_USERS_PATH "/ann", "");
+	assert_int_equal(reconnect(&rotation, NULL, "second"), SYNOD_SESSION_ENDED);
+	rotation_end(&rotation);
+}
+
+static void
+session_ends_with_its_token_at_level_6_and_for_an_earlier_libsynod(void **state)
+{
+	(void)state;
+	for (unsigned is_level_6 = 0; is_level_6 < 2; is_level_6++) {
+		struct rotation rotation;
+
+		rotation_begin(&rotation, is_level_6 ? 6 : LEVEL_NEWEST,
+		               is_level_6 ? "libsynod 0.8.0" : "libsynod 0.7.0");
+		assert_int_equal(
+			write_during_revocation(&rotation, token_path("hers"), OP_CREATE, "/a"),
+			SYNOD_SESSION_ENDED);
+		assert_int_equal(reconnect(&rotation, NULL, "second"), SYNOD_SESSION_ENDED);
+		assert_int_equal(try_lock(&rotation.admin), SYNOD_HELD);
+		rotation_end(&rotation);
+	}
+}
+
 /* The answer comes before the end, also through a member that does not lead. */
 static void
 who_changes_his_own_password_hears_that_it_is_done(void **state)
@@ -523,6 +733,13 @@ main(void)
 		cmocka_unit_test(who_has_lost_his_login_is_turned_out_at_every_member),
 		cmocka_unit_test(a_write_that_is_under_way_when_its_login_ends_is_not_executed),
 		cmocka_unit_test(nobody_keeps_a_session_whose_login_has_ended),
+		cmocka_unit_test(write_of_a_revoked_token_is_refused_and_can_be_resent),
+		cmocka_unit_test(
+			write_is_checked_against_its_connection_while_the_opening_token_is_valid),
+		cmocka_unit_test(session_outlives_an_expired_token_and_a_restart),
+		cmocka_unit_test(other_and_recreated_users_cannot_continue_a_session),
+		cmocka_unit_test(
+			session_ends_with_its_token_at_level_6_and_for_an_earlier_libsynod),
 		cmocka_unit_test(who_changes_his_own_password_hears_that_it_is_done),
 		cmocka_unit_test(who_could_log_in_before_still_can_when_there_is_no_leader),
 		cmocka_unit_test(
