@@ -173,7 +173,7 @@ validate_writing(struct validation *validation)
 	struct stat status;
 
 	snprintf(path, sizeof path, "%s", data);
-	while (failure == ENOENT && strlen(nearest) > 1) {
+	while (failure == ENOENT && strcmp(nearest, ".") != 0 && strcmp(nearest, "/") != 0) {
 		nearest = dirname(nearest);
 		failure = probe_writing(nearest, true);
 	}

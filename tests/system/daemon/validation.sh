@@ -12,7 +12,7 @@ out=$ENSEMBLE_DIR
 failure_context() { tail -n 5 "$out/said" "$out/a.log"; }
 clients=$(free_port) peer=$(free_port) http=$(free_port) dns=$(free_port) zookeeper=$(free_port)
 taken=$(free_port) taken_udp=$(free_port) spare=$(free_port)
-member=("$SYNOD_BIN/synodd" --name a --data "$out/a" --peers "a=127.0.0.1:$peer" --clients "127.0.0.1:$clients"
+member=("$(realpath "$SYNOD_BIN/synodd")" --name a --data "$out/a" --peers "a=127.0.0.1:$peer" --clients "127.0.0.1:$clients"
 	--http "127.0.0.1:$http" --dns "127.0.0.1:$dns" --zookeeper "127.0.0.1:$zookeeper" --segment-bytes 1M)
 
 member_spawn stranger python3 -c 'import signal, socket, sys
@@ -57,6 +57,7 @@ accepted() {
 }
 
 accepted --log-file "$out/new.log" --audit "$out/new.audit"
+(cd "$out" && accepted --data d && accepted --data d/below/)
 exits 1 compgen -G "$out/new*"
 [ ! -e "$out/a" ] || fail "-n has created the data directory"
 
