@@ -28,7 +28,7 @@ struct search {
 };
 
 struct process {
-	bool is_readable, has_lock, has_port;
+	bool has_lock, has_port;
 };
 
 static void
@@ -82,7 +82,6 @@ inspect(const struct search *search, const char *pid)
 	for (const struct dirent *file; (file = readdir(files)) != NULL;) {
 		if (file->d_name[0] == '.' || fstatat(dirfd(files), file->d_name, &status, 0) != 0)
 			continue;
-		process.is_readable = true;
 		process.has_lock |= status.st_dev == search->lock.st_dev &&
 		                    status.st_ino == search->lock.st_ino;
 		for (unsigned i = 0; i < search->socket_count && S_ISSOCK(status.st_mode); i++)
@@ -124,7 +123,7 @@ port_owner_of(const char *data, const char *protocol, unsigned port)
 		if (strtol(entry->d_name, NULL, 10) <= 0 || !is_synodd(entry->d_name))
 			continue;
 		process = inspect(&search, entry->d_name);
-		is_in_doubt |= process.has_port || !process.is_readable;
+		is_in_doubt |= process.has_port;
 	}
 	closedir(processes);
 	if (process.has_lock)
