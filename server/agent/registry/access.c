@@ -1,5 +1,4 @@
 /* Learns permissions from the members' responses, and applies them while no member answers. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "server/agent/registry/state.h"
@@ -73,7 +72,7 @@ static bool
 is_summary(const struct registry_request *request)
 {
 	return request->route->action == ACTION_HEALTH_BY_NAME && request->id[0] != '\0' &&
-	       (request->http->head.method == METHOD_HEAD || local_reads_want_text(request->http));
+	       (request->is_head || request->wants_text);
 }
 
 bool
@@ -126,10 +125,8 @@ note_rows(const struct registry_request *request, const char *body)
 {
 	struct registry *registry = request->registry;
 	enum registry_action action = request->route->action;
-	char *filter = agent_request_parameter(request->http, "filter");
-	bool is_complete = filter == NULL || filter[0] == '\0', has_node;
+	bool has_node;
 
-	free(filter);
 	ENTRIES_EACH (entry, &registry->accepted)
 		entry->is_shown = false;
 	has_node = mark_shown(request, body);
@@ -146,7 +143,7 @@ note_rows(const struct registry_request *request, const char *body)
 				: service == entry && (action == ACTION_SERVICES ||
 		                                       strcmp(entry->name, request->id) == 0);
 
-		if (is_expected && (is_shown || is_complete))
+		if (is_expected && (is_shown || !request->has_filter))
 			access_note(registry, request->credentials, PERMISSION_READ, service,
 			            is_shown);
 	}
@@ -161,11 +158,11 @@ access_note_read(const struct registry_request *request, const struct call_respo
 	bool is_found = response->status != 404;
 
 	/* The header tells a warning or a failure from a member that is busy. */
-	if (action < ACTION_HEALTH_BY_ID
-	            ? response->status != 200 || request->http->head.method == METHOD_HEAD
-	            : head_count(response->head, "x-consul-reason") == 0)
+	if (action == ACTION_SERVICE       ? response->status != 200 && is_found
+	    : action < ACTION_HEALTH_BY_ID ? response->status != 200 || request->is_head
+	                                   : head_count(response->head, "x-consul-reason") == 0)
 		return;
-	if (action == ACTION_HEALTH_BY_ID) {
+	if (action == ACTION_HEALTH_BY_ID || action == ACTION_SERVICE) {
 		if (service != NULL)
 			access_note(registry, request->credentials, PERMISSION_READ, service,
 			            is_found);

@@ -1,4 +1,5 @@
 /* Answers the reads of services and checks, and of the node, while no member does. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +12,8 @@
 #include "server/gateway/consul/self.h"
 #include "shared/base/json_writer.h"
 
-#define HEAD_FORMAT "HTTP/1.1 200 OK\r\nContent-Type: %s\r\nX-Consul-KnownLeader: false\r\n\r\n"
+#define HEAD_FORMAT "HTTP/1.1 200 OK\r\nContent-Type: %s\r\nX-Consul-KnownLeader: false\r\n%s\r\n"
+#define HASH_FORMAT "X-Consul-ContentHash: %s\r\n"
 
 /* From best to worst. */
 enum aggregate {
@@ -31,6 +33,7 @@ struct view {
 	struct json_writer json;
 	bool has_keys; /* the rows are the members of an object */
 	bool sees_all; /* of one name, because the response has only their status */
+	char hash[17]; /* of a single service; a watch needs one to block on */
 	bool has_rows; /* the token may read something that the request asks for */
 };
 
@@ -126,6 +129,11 @@ write_service(struct view *view, const char *key, const struct entry *entry)
 	json_number(&row, "Warning", service.passing_weight > 0 ? service.warning_weight : 1);
 	json_close(&row, '}');
 	json_bool(&row, "EnableTagOverride", service.enables_tag_override);
+	if (key == NULL) {
+		snprintf(view->hash, sizeof view->hash, "%016" PRIx64,
+		         hash_bytes(json_slice(&row)));
+		json_string(&row, "ContentHash", view->hash);
+	}
 	add_row(view, key, &row);
 }
 
@@ -242,14 +250,16 @@ write_rows(struct view *view, enum registry_action action, const char *name)
 	VIEW_EACH (entry, view) {
 		bool is_service = entry->kind == ENTRY_SERVICE;
 
-		if ((action == ACTION_HEALTH_BY_ID &&
+		if (((action == ACTION_HEALTH_BY_ID || action == ACTION_SERVICE) &&
 		     (!is_service || strcmp(entry->id, name) != 0)) ||
 		    (action == ACTION_HEALTH_BY_NAME &&
 		     (!is_service || strcmp(entry->name, name) != 0)) ||
 		    !(view->sees_all || may_read(view, entry)))
 			continue;
 		view->has_rows = true;
-		if (!view->has_keys)
+		if (action == ACTION_SERVICE)
+			write_service(view, NULL, entry);
+		else if (!view->has_keys)
 			worst = worse(worst, write_health(view, entry));
 		else if (action == ACTION_CHECKS && is_service)
 			add_maintenance(view, entry);
@@ -297,11 +307,15 @@ local_reads_want_text(const struct agent_request *http)
 static void
 respond(struct agent_request *http, const struct view *view, enum aggregate worst)
 {
-	bool is_text = !view->has_keys && local_reads_want_text(http);
-	char text[sizeof HEAD_FORMAT + 20];
+	bool is_text = !view->has_keys && view->hash[0] == '\0' && local_reads_want_text(http);
+	char field[sizeof HASH_FORMAT + sizeof view->hash] = "";
+	char text[sizeof HEAD_FORMAT + 20 + sizeof field];
 	struct head head;
 
-	snprintf(text, sizeof text, HEAD_FORMAT, is_text ? "text/plain" : "application/json");
+	if (view->hash[0] != '\0')
+		snprintf(field, sizeof field, HASH_FORMAT, view->hash);
+	snprintf(text, sizeof text, HEAD_FORMAT, is_text ? "text/plain" : "application/json",
+	         field);
 	head_read_response(slice_of(text), &head);
 	agent_request_pass(http,
 	                   &(struct call_response){CALL_ANSWERED, aggregate_statuses[worst], &head,
@@ -313,9 +327,10 @@ bool
 local_reads_respond(const struct registry_request *request)
 {
 	enum registry_action action = request->route->action;
+	bool is_list = action != ACTION_HEALTH_BY_ID && action != ACTION_SERVICE;
 	struct view view = {.registry = request->registry,
 	                    .credentials = request->credentials,
-	                    .has_keys = action < ACTION_HEALTH_BY_ID,
+	                    .has_keys = is_list && action < ACTION_HEALTH_BY_ID,
 	                    .sees_all = access_allows_summary(request)};
 	char *filter = view.has_keys ? agent_request_parameter(request->http, "filter") : NULL;
 	char why[FILTER_ERROR_SIZE] = "";
@@ -330,13 +345,13 @@ local_reads_respond(const struct registry_request *request)
 		consul_filter_free(view.filter);
 		return false;
 	}
-	if (action != ACTION_HEALTH_BY_ID)
+	if (is_list)
 		json_open(&view.json, NULL, view.has_keys ? '{' : '[');
 	if (action == ACTION_SELF)
 		view.has_rows = write_self(&view.json, request->registry->agent);
 	else
 		worst = write_rows(&view, action, request->id);
-	if (action != ACTION_HEALTH_BY_ID)
+	if (is_list)
 		json_close(&view.json, view.has_keys ? '}' : ']');
 	if (view.has_rows)
 		respond(request->http, &view, worst);

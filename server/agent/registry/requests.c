@@ -45,7 +45,18 @@ static const struct registry_route routes[] = {
 	{"self", READ, .action = ACTION_SELF},
 	{"health/service/id/", READ, true, .action = ACTION_HEALTH_BY_ID},
 	{"health/service/name/", READ, true, .action = ACTION_HEALTH_BY_NAME},
+	{"service/", READ, true, .action = ACTION_SERVICE},
 };
+
+static bool
+has_value(const struct agent_request *http, const char *parameter)
+{
+	char *value = agent_request_parameter(http, parameter);
+	bool is_set = value != NULL && value[0] != '\0';
+
+	free(value);
+	return is_set;
+}
 
 static const struct registry_route *
 find_route(const struct agent_request *http, const char **id)
@@ -99,7 +110,9 @@ end_request(struct registry_request *request)
 
 	call_cancel(request->call);
 	call_cancel(request->duplicate);
-	wakeup_cancel(&request->duplicate_timer);
+	wakeup_cancel(&request->delay_timer);
+	request->registry->requests.answered -= http == NULL;
+	free(request->id);
 	text_erase(request->credentials);
 	free(request);
 	return http;
@@ -158,7 +171,7 @@ note_permissions(const struct registry_request *request, const struct call_respo
 	enum registry_action action = request->route->action;
 	const struct entry *check = entries_find(&registry->accepted, ENTRY_CHECK, request->id);
 
-	if (!may_serve_alone(request))
+	if (request->http != NULL && !may_serve_alone(request))
 		return;
 	access_note_refusal(registry, request->credentials, permission_of(action), response);
 	if (permission_of(action) == PERMISSION_READ)
@@ -212,7 +225,9 @@ finish_concurrent(struct registry_request *request, const struct call_response *
 		if (own != check)
 			reports_record_status(request, own, false);
 	}
-	if (!is_unanswered(request, response) || !serve_alone(request))
+	if (request->http == NULL)
+		end_request(request);
+	else if (!is_unanswered(request, response) || !serve_alone(request))
 		agent_request_pass(end_request(request), response);
 }
 
@@ -236,6 +251,20 @@ duplicate_report(void *context)
 	if (request->may_duplicate)
 		request->duplicate = call_duplicate(request->call, on_duplicate_response, request);
 	request->may_duplicate = false;
+}
+
+/* A load balancer gives up before the heartbeats find that the members hang.  The call goes on,
+ * because its response may end the permission. */
+static void
+answer_delayed_read(void *context)
+{
+	struct registry_request *request = context;
+
+	if (request->registry->requests.answered < WAITING_MAX && may_serve_alone(request) &&
+	    local_reads_respond(request)) {
+		request->http = NULL;
+		request->registry->requests.answered++;
+	}
 }
 
 static void
@@ -272,8 +301,9 @@ start_concurrent(struct registry *registry, struct registry_request *request)
 	if (agent_contact(registry->agent) == CONTACT_NONE && serve_alone(request))
 		return;
 	request->may_duplicate = is_report;
-	if (is_report)
-		wakeup_by(&request->duplicate_timer, request->arrived_ms + REGISTRY_DUPLICATE_MS);
+	request->delay_timer.run = is_report ? duplicate_report : answer_delayed_read;
+	if (request->route->action != ACTION_SELF)
+		wakeup_by(&request->delay_timer, request->arrived_ms + REGISTRY_DUPLICATE_MS);
 	request->overlaps_update =
 		registry->reported != NULL && strcmp(registry->reported->id, request->id) == 0;
 	TAILQ_INSERT_TAIL(&registry->requests.relayed, request, link);
@@ -304,18 +334,21 @@ requests_intercept(void *context, struct agent_request *http)
 	const char *id;
 	const struct registry_route *route = find_route(http, &id);
 
-	if (route == NULL)
+	/* Only a member can hold a blocking query. */
+	if (route == NULL || (route->action == ACTION_SERVICE && has_value(http, "hash")))
 		return false;
 	request = check_malloc(sizeof *request);
-	*request = (struct registry_request){.registry = registry,
-	                                     .http = http,
-	                                     .route = route,
-	                                     .id = id,
-	                                     .credentials = agent_request_credentials(http),
-	                                     .arrived_ms = registry->agent->loop.now_ms,
-	                                     .duplicate_timer = {.agent = registry->agent,
-	                                                         .run = duplicate_report,
-	                                                         .context = request}};
+	*request = (struct registry_request){
+		.registry = registry,
+		.http = http,
+		.route = route,
+		.id = check_strdup(id),
+		.is_head = http->head.method == METHOD_HEAD,
+		.wants_text = local_reads_want_text(http),
+		.has_filter = has_value(http, "filter"),
+		.credentials = agent_request_credentials(http),
+		.arrived_ms = registry->agent->loop.now_ms,
+		.delay_timer = {.agent = registry->agent, .context = request}};
 	if (route->action >= ACTION_REPORT)
 		start_concurrent(registry, request);
 	else if (registry->requests.count < WAITING_MAX)
@@ -335,7 +368,9 @@ requests_fail(struct registry_requests *list, const char *why)
 		next = TAILQ_NEXT(request, link);
 		if (list == &request->registry->requests.waiting)
 			request->registry->requests.count--;
-		agent_request_respond(end_request(request), 500, why);
+		if (request->http != NULL)
+			agent_request_respond(request->http, 500, why);
+		end_request(request);
 	}
 	TAILQ_INIT(list);
 }

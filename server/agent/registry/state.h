@@ -20,7 +20,7 @@
 #define REGISTRY_TEXT_SIZE    128
 #define REGISTRY_RETRY_MS     250
 #define REGISTRY_SYNC_MS      10000 /* also the longest pause between two attempts */
-#define REGISTRY_DUPLICATE_MS 500   /* then an unanswered report also goes to a second member */
+#define REGISTRY_DUPLICATE_MS 500   /* then a report goes to a second member, and a read is local */
 
 enum registry_phase {
 	REGISTRY_UNSYNCED, /* updates wait for the first sync */
@@ -36,6 +36,7 @@ enum registry_action {
 	ACTION_LEAVE,
 	/* These do not wait in the queue. */
 	ACTION_REPORT,
+	ACTION_SERVICE,
 	ACTION_SERVICES,
 	ACTION_CHECKS,
 	ACTION_SELF,
@@ -56,14 +57,15 @@ struct registry_route {
 struct registry_request {
 	TAILQ_ENTRY(registry_request) link;
 	struct registry *registry;
-	struct agent_request *http;
+	struct agent_request *http; /* NULL once a read is answered, but still waits for a member */
 	const struct registry_route *route;
-	const char *id; /* or "" */
+	char *id; /* or "" */
 	char *credentials;
 	uint64_t arrived_ms;
 	struct call *call;      /* of a report or a read */
 	struct call *duplicate; /* of a report, to a second member */
-	struct wakeup duplicate_timer;
+	struct wakeup delay_timer;
+	bool is_head, wants_text, has_filter; /* of a read */
 	bool may_duplicate;   /* it has not been duplicated, and the check has no newer report */
 	bool overlaps_update; /* of the same check, which a member may apply later */
 	bool follows_sync;    /* and the updates that are due after it */
@@ -122,7 +124,8 @@ struct registry {
 
 	struct {
 		struct registry_requests waiting, relayed;
-		size_t count; /* of the waiting ones */
+		size_t count;    /* of the waiting ones */
+		size_t answered; /* the relayed ones that have no client any more */
 		struct registry_request *current;
 		struct entries proposed;    /* by the current request */
 		char error[AGENT_WHY_SIZE]; /* its result, once a member has accepted it */

@@ -227,15 +227,19 @@ on_retired(void *context, const struct call_response *response)
 {
 	struct registry *registry = registry_end_call(context);
 
-	if (response->status != 200)
+	if (response->status != 200) {
+		note_problem(registry,
+		             "cannot report the shutdown: ", (const char *)response->body.bytes);
 		return;
+	}
 	registry->identity[0] = '\0';
 	registry->sync.due_ms = 0;
 }
 
 /* The members take a new name or address for a second agent, until the former one is silent or has
- * shut down.  Of two identity headers, the first counts. */
-static void
+ * shut down.  Of two identity headers, the first counts.  Returns false if there is no former one.
+ */
+static bool
 retire_former_identity(struct registry *registry)
 {
 	char current[AGENT_IDENTITY_SIZE], fields[AGENT_WHY_SIZE];
@@ -247,11 +251,12 @@ retire_former_identity(struct registry *registry)
 	agent_identity_format(&registry->agent->identity, current);
 	if (!host_is_same_agent(registry->identity, current) ||
 	    strcmp(registry->identity, current) == 0)
-		return;
+		return false;
 	log_info("reporting a shutdown of the former name or address of this host");
 	snprintf(fields, sizeof fields, AGENT_HEADER ": %s\r\n%s", registry->identity,
 	         registry->agent->key_field);
 	registry->call = call_start(registry->agent, &options, on_retired, registry);
+	return true;
 }
 
 /* A refused token or bad metadata must not stop the checks, so a minimal sync follows. */
@@ -260,14 +265,15 @@ on_failure(struct registry *registry, const struct call_response *response)
 {
 	unsigned status = response->status;
 
+	registry->sync.is_joined &= status != 409;
+	if (status == 409 && retire_former_identity(registry)) {
+		retry_later(registry);
+		return;
+	}
 	if (response->outcome == CALL_ANSWERED)
 		note_problem(registry, "cannot register this host: ",
 		             status != 200 ? (const char *)response->body.bytes
 		                           : "the member's response is invalid");
-	if (status == 409) {
-		registry->sync.is_joined = false;
-		retire_former_identity(registry);
-	}
 	registry->sync.is_minimal = !registry->sync.is_minimal && status >= 400 && status <= 403;
 	if (!registry->sync.is_minimal && status != 429 && (status < 500 || status == 501)) {
 		memcpy(registry->agent->problem, registry->sync.problem, AGENT_WHY_SIZE);

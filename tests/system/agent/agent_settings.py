@@ -113,6 +113,7 @@ def the_node_moves_to_an_address_that_appears_later() -> None:
             run_ip("link add vpn0 up type bridge", "address add 10.61.0.1/24 dev vpn0")
         agent.process.send_signal(signal.SIGHUP)
         wait_until(lambda: addresses() == ["10.61.0.1"], addresses)
+        assert "is in use" not in agent.log.read_text(), agent.log.read_text()
         assert status(agent) == "ok\n", status(agent)
         agent.ok("PUT", "/v1/agent/leave")
         agent.process.wait(60)

@@ -15,6 +15,7 @@
 #define MAINTAIN          "/v1/agent/service/maintenance/web"
 #define HEALTH            "/v1/agent/health/service/id/web"
 #define BY_NAME           "/v1/agent/health/service/name/web"
+#define SERVICE           "/v1/agent/service/web"
 #define SERVICES          "/v1/agent/services"
 #define CHECKS            "/v1/agent/checks"
 #define ONE_MINUTE        ",'DeregisterCriticalServiceAfter':'1m'"
@@ -784,6 +785,7 @@ a_token_reads_what_a_member_has_shown_it(void **state)
 		{CHECKS, "{'c':{'ServiceID':'web','ServiceName':'web'}}", 200, "{}"},
 		{BY_NAME, "[{'Service':{'ID':'web','Service':'web'}}]", 404, "[]"},
 		{HEALTH "?format=text", "passing", 404, "not found"},
+		{SERVICE, "{}", 404, "unknown service ID"},
 		{HEALTH, "{}", 403, "Permission denied"},
 	};
 
@@ -798,6 +800,10 @@ a_token_reads_what_a_member_has_shown_it(void **state)
 		assert_int_equal(ask_alone("bob", SERVICES, NULL), 200);
 		assert_null(strstr(why, "secret"));
 		assert_int_equal(ask_alone("eve", BY_NAME, NULL), 500);
+		assert_int_equal(ask_alone("bob", SERVICE, NULL), 200);
+		assert_ptr_equal(strstr(why, "{'ID':'web',"), why);
+		assert_has(why, "'ContentHash':'");
+		assert_int_equal(ask_alone("bob", "/v1/agent/service/secret", NULL), 500);
 		assert_int_equal(ask_alone("bob", DEREGISTER, ""), 500);
 		show("bob", reads[i].path, reads[i].status, reads[i].hidden);
 		assert_int_equal(ask_alone("bob", BY_NAME, NULL), 500);
@@ -811,6 +817,37 @@ a_token_reads_what_a_member_has_shown_it(void **state)
 	assert_int_equal(ask_alone("ann", DEREGISTER, ""), 200);
 	assert_int_equal(ask_alone("ann", REGISTER, "{'Name':'other','ID':'web'}"), 200);
 	assert_int_equal(ask_alone("bob", HEALTH, NULL), 500);
+}
+
+static void
+a_delayed_read_is_answered_and_a_later_refusal_counts(void **state)
+{
+	(void)state;
+	add_passing(WEB);
+	for (unsigned refusal = 403; refusal <= 404; refusal++) {
+		show("bob", BY_NAME "?format=text", 200, "passing");
+		client.responses = 0;
+		ask("bob", BY_NAME "?format=text", NULL);
+		advance(REGISTRY_DUPLICATE_MS - 1);
+		assert_int_equal(client.status, 0);
+		advance(1);
+		assert_string_equal(why, "passing");
+		/* The connection has gone on to another request. */
+		ask("eve", SERVICE, NULL);
+		advance(REGISTRY_DUPLICATE_MS);
+		end_call(&beside, refusal, "no");
+		assert_int_equal(client.responses, 1);
+		end_call(&later, LOST, "");
+		assert_int_equal(client.status, 500);
+		assert_int_equal(ask_alone("bob", BY_NAME "?format=text", NULL), 500);
+	}
+	contact = CONTACT_READY;
+	ask("ann", SERVICE, NULL);
+	advance(REGISTRY_DUPLICATE_MS);
+	assert_int_equal(client.status, 200);
+	assert_int_equal(registry->requests.answered, 1);
+	restart("{}");
+	assert_int_equal(client.status, 200);
 }
 
 static void
@@ -945,6 +982,7 @@ main(void)
 		TEST(a_registration_restarts_the_period_and_a_reload_does_not),
 		TEST(changes_are_stored_while_the_name_is_in_conflict),
 		TEST(a_token_reads_what_a_member_has_shown_it),
+		TEST(a_delayed_read_is_answered_and_a_later_refusal_counts),
 		TEST(a_balancer_follows_a_task_that_restarts_during_an_outage),
 		TEST(a_refusal_ends_the_pending_probes_of_a_token),
 		TEST(a_second_token_delivers_its_own_report),

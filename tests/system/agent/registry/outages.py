@@ -71,7 +71,8 @@ def local_reads_equal_those_of_the_members(agent: Agent) -> None:
     shell("member_kill a")
     assert read_all() == before, f"{read_all()}\n{before}"
     assert set(agent.get("services", ANN)) == {"api", "web"} and set(agent.get("services", BALANCER)) == {"api"}
-    for path in READS:
+    assert agent.get("service/api", BALANCER)["Service"] == "api"
+    for path in *READS, "service/api":
         assert agent.ask("GET", "/v1/agent/" + path, token=BOB)[0] == 500
 
 
