@@ -198,8 +198,8 @@ add_check(struct view *view, const struct entry *entry)
 {
 	const struct registry *registry = view->registry;
 	const struct entry *old = entries_find(&registry->accepted, ENTRY_CHECK, entry->id);
-	struct check_status current =
-		entry_status(entry_status_source(entry, old), registry->agent->loop.now_ms);
+	struct check_status current = entry_status(entry_status_source(entry, old),
+	                                           requests_ttl_time_ms(registry, entry));
 	struct synod_check_definition check = *entry_definition(entry);
 
 	check.status = current.status;

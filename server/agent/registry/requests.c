@@ -133,6 +133,7 @@ static bool
 serve_alone(struct registry_request *request)
 {
 	struct registry *registry = request->registry;
+	struct entry *check;
 
 	if (!may_serve_alone(request))
 		return false;
@@ -142,8 +143,11 @@ serve_alone(struct registry_request *request)
 		end_request(request);
 		return true;
 	}
-	if (!reports_record_status(request, reports_find_check(request), false))
+	check = reports_find_check(request);
+	if (!reports_record_status(request, check, false))
 		return false;
+	if (check->report.arrived_ms == request->arrived_ms) /* see requests_ttl_time_ms() */
+		check->report.expires_ms += registry->agent->loop.now_ms - request->arrived_ms;
 	sync_before_updates(registry);
 	request->is_stored = true;
 	if (registry->store.due_ms == 0)
@@ -322,6 +326,21 @@ requests_is_reporting(const struct registry *registry, const struct entry *check
 			return true;
 	}
 	return false;
+}
+
+uint64_t
+requests_ttl_time_ms(const struct registry *registry, const struct entry *check)
+{
+	const struct registry_request *request;
+
+	TAILQ_FOREACH(request, &registry->requests.relayed, link)
+	{
+		if (request->route->action == ACTION_REPORT &&
+		    strcmp(request->id, check->id) == 0 && may_serve_alone(request) &&
+		    reports_find_check(request) == check)
+			return request->arrived_ms;
+	}
+	return registry->agent->loop.now_ms;
 }
 
 /* ---- the queue ---- */

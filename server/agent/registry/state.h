@@ -267,6 +267,9 @@ void requests_finish(struct registry *registry);
 void requests_fail(struct registry_requests *list, const char *why);
 /* Return true while a client's report to CHECK is being relayed. */
 bool requests_is_reporting(const struct registry *registry, const struct entry *check);
+/* Return the time against which the agent's own reads compare the TTL of CHECK.  It stands still
+ * while a permitted report waits for the members, because its client cannot send the next one. */
+uint64_t requests_ttl_time_ms(const struct registry *registry, const struct entry *check);
 /* Return true if the current request is a reload. */
 bool requests_is_reloading(const struct registry *registry);
 

@@ -820,6 +820,24 @@ a_token_reads_what_a_member_has_shown_it(void **state)
 }
 
 static void
+a_ttl_does_not_run_while_its_report_waits_for_hung_members(void **state)
+{
+	(void)state;
+	add(TTL);
+	assert_int_equal(relay("ann", PASS, NULL, 200), 200);
+	ask("ann", PASS, NULL);
+	agent.loop.now_ms += 40000;
+	contact = CONTACT_NONE;
+	ask("ann", BY_NAME "?format=text", NULL);
+	assert_string_equal(why, "passing");
+	end_call(&beside, LOST, "");
+	advance(29000);
+	assert_int_equal(ask_alone("ann", BY_NAME "?format=text", NULL), 200);
+	advance(1000);
+	assert_int_equal(ask_alone("ann", BY_NAME "?format=text", NULL), 503);
+}
+
+static void
 a_delayed_read_is_answered_and_a_later_refusal_counts(void **state)
 {
 	(void)state;
@@ -982,6 +1000,7 @@ main(void)
 		TEST(a_registration_restarts_the_period_and_a_reload_does_not),
 		TEST(changes_are_stored_while_the_name_is_in_conflict),
 		TEST(a_token_reads_what_a_member_has_shown_it),
+		TEST(a_ttl_does_not_run_while_its_report_waits_for_hung_members),
 		TEST(a_delayed_read_is_answered_and_a_later_refusal_counts),
 		TEST(a_balancer_follows_a_task_that_restarts_during_an_outage),
 		TEST(a_refusal_ends_the_pending_probes_of_a_token),
