@@ -19,7 +19,9 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterAll;
@@ -27,6 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.InitializingBean;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.context.properties.ConfigurationProperties;
@@ -61,11 +64,31 @@ class ConfigTest {
     }
 
     @ConfigurationProperties("pool")
-    static class Pool {
+    static class Pool implements InitializingBean {
         volatile int size;
+        private final Map<String, String> flags = new HashMap<>();
+
+        public Map<String, String> getFlags() {
+            return flags;
+        }
 
         public void setSize(int value) {
             size = value;
+        }
+
+        @Override
+        public void afterPropertiesSet() {
+            if (size < 0) {
+                throw new IllegalArgumentException("negative size");
+            }
+        }
+    }
+
+    static class Scoped {
+        private final Map<String, String> flags = new HashMap<>();
+
+        public Map<String, String> getFlags() {
+            return flags;
         }
     }
 
@@ -78,6 +101,13 @@ class ConfigTest {
         @RefreshScope
         Database database() {
             return new Database();
+        }
+
+        @Bean
+        @RefreshScope
+        @ConfigurationProperties("scoped")
+        Scoped scoped() {
+            return new Scoped();
         }
 
         @EventListener
@@ -182,13 +212,15 @@ class ConfigTest {
         String top = "/config/shop/bad";
         String location = "spring.config.import=synod:" + top;
         put(top, "db.host: good\npool.size: 2");
-        try (ConfigurableApplicationContext context = start(Configured.class, AS_SHOP, location)) {
+        try (ConfigurableApplicationContext context =
+                start(Configured.class, AS_SHOP, location, "logging.level.synod.spring=info")) {
             StringBuffer log = captureLog();
             String[][] cases = {
                 {"db.host: bad\npassword: \"hunter2", "not valid YAML at line 2"},
                 {"db.host=hunter2", "not a YAML mapping"},
                 {"db.host: bad\n---\ndb.host: hunter2", "several or conditional"},
-                {"db.host: bad\npool.size: hunter2", "pool.size"}
+                {"db.host: bad\npool: {size: hunter2, flags: {leak: 1}}", "revision"},
+                {"db.host: bad\npool.size: -1\npassword=hunter2: x", "has failed with"}
             };
             for (String[] bad : cases) {
                 put(top, bad[0]);
@@ -196,17 +228,31 @@ class ConfigTest {
                 context.getBean(ContextRefresher.class).refresh(); // as /actuator/refresh does
                 assertEquals("good:0", address(context));
                 assertEquals(2, context.getBean(Pool.class).size);
+                assertEquals(Map.of(), context.getBean(Pool.class).getFlags());
             }
             admin.delete(top);
             until(() -> log.toString().contains("there is no node"));
             assertEquals("good:0", address(context));
-            put(top, "db.host: better\npool.size: 3");
+            put(top, "db.host: better\npool.size: 3\npassword=hunter2: x");
             until(() -> address(context).equals("better:0") && isCurrent(context));
             assertFalse(log.toString().matches("(?s).*(hunter2|TRACE).*"), log.toString());
         }
         put(top, "password: \"hunter2");
         String trace = failureOf(AS_SHOP, location);
         assertTrue(trace.contains(top + " is not valid YAML") && !trace.contains("hunter2"), trace);
+    }
+
+    @Test
+    void aRefreshScopeBeanLosesDeletedKeys() {
+        String top = "/config/shop/deleted";
+        put(top, "scoped.flags: {x: 1, y: 2}");
+        try (ConfigurableApplicationContext context =
+                start(Configured.class, AS_SHOP, "spring.config.import=synod:" + top)) {
+            Scoped scoped = context.getBean(Scoped.class);
+            assertEquals(Set.of("x", "y"), scoped.getFlags().keySet());
+            put(top, "scoped.flags: {x: 1}");
+            until(() -> scoped.getFlags().keySet().equals(Set.of("x")));
+        }
     }
 
     @Test

@@ -13,7 +13,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.beans.BeanUtils;
+import org.springframework.boot.context.properties.ConfigurationPropertiesBindingPostProcessor;
 import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
+import org.springframework.cloud.context.properties.ConfigurationPropertiesBeans;
 import org.springframework.cloud.context.refresh.ContextRefresher;
 import org.springframework.cloud.context.scope.refresh.RefreshScope;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -125,6 +129,13 @@ final class ConfigFollower {
             warn(e.getMessage());
             return false;
         }
+        // Before Boot 4, restoring the previous values would leave the update's new keys in the beans.
+        for (String bean : reboundBeans()) {
+            if (!canBind(bean, next) && canBind(bean, previous)) {
+                warn("the bean " + bean + " rejects a value of revision " + snapshot.revision());
+                return false;
+            }
+        }
         Optional<String> failure = apply(next);
         if (failure.isPresent()) {
             apply(previous);
@@ -133,7 +144,28 @@ final class ConfigFollower {
         return failure.isEmpty();
     }
 
-    /** Does what Spring Cloud's refresh does after it has read its sources. A failure is named without the value. */
+    private List<String> reboundBeans() {
+        ConfigurationPropertiesBeans beans =
+                context.getBeanProvider(ConfigurationPropertiesBeans.class).getIfUnique();
+        return beans == null ? List.of() : List.copyOf(beans.getBeanNames());
+    }
+
+    /** Binds a throwaway instance. Always false for a bean that needs more than its default constructor. */
+    private boolean canBind(String bean, List<Map<String, Object>> layers) {
+        imported.candidate.set(layers);
+        try {
+            Object fresh = BeanUtils.instantiateClass(AopProxyUtils.ultimateTargetClass(context.getBean(bean)));
+            context.getBean(ConfigurationPropertiesBindingPostProcessor.class)
+                    .postProcessBeforeInitialization(fresh, bean);
+            return true;
+        } catch (RuntimeException e) {
+            return false;
+        } finally {
+            imported.candidate.remove();
+        }
+    }
+
+    /** Does what Spring Cloud's refresh does after it has read its sources. Logs no names: a typo can put a value in one. */
     private Optional<String> apply(List<Map<String, Object>> next) {
         Set<String> names = changedNames(applied, next);
         if (names.isEmpty()) {
@@ -146,10 +178,10 @@ final class ConfigFollower {
                 context.publishEvent(new EnvironmentChangeEvent(context, names));
                 context.getBeanProvider(RefreshScope.class).ifAvailable(RefreshScope::refreshAll);
             } catch (RuntimeException e) {
-                return Optional.of(e.getClass().getName() + " for one of " + names);
+                return Optional.of(e.getClass().getName());
             }
         }
-        LOG.info("refreshed " + names + " from " + imported);
+        LOG.info("refreshed " + names.size() + " of the properties from " + imported);
         return Optional.empty();
     }
 

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.springframework.boot.context.config.ConfigDataResource;
@@ -23,6 +24,8 @@ final class ConfigImport extends ConfigDataResource {
     final Connection connection;
     /** Replaced as a whole, so that all layers change at once. */
     volatile List<Map<String, Object>> layers;
+    /** Replaces the layers for the thread that is validating an update. */
+    final ThreadLocal<List<Map<String, Object>>> candidate = new ThreadLocal<>();
 
     private final List<String> roots;
 
@@ -85,12 +88,17 @@ final class ConfigImport extends ConfigDataResource {
 
         @Override
         public String[] getPropertyNames() {
-            return source.layers.get(index).keySet().toArray(String[]::new);
+            return values().keySet().toArray(String[]::new);
         }
 
         @Override
         public Object getProperty(String name) {
-            return source.layers.get(index).get(name);
+            return values().get(name);
+        }
+
+        private Map<String, Object> values() {
+            return Objects.requireNonNullElse(source.candidate.get(), source.layers)
+                    .get(index);
         }
     }
 }
