@@ -143,7 +143,8 @@ attach(struct executor *executor, struct pending *pending, int *error)
 		namespace_session_has_moved(executor->namespace, pending->session, address);
 	fault = namespace_attach(executor->namespace, pending->session, hash, pending_user(pending),
 	                         error, &executor->result);
-	if (fault == SYNOD_OK && *error == SYNOD_OK && pending->client->is_tied_to_token &&
+	if (fault == SYNOD_OK && *error == SYNOD_OK && pending->client != NULL &&
+	    pending->client->is_tied_to_token &&
 	    namespace_session_has_lost_token(executor->namespace, pending->session)) {
 		*error = SYNOD_SESSION_ENDED;
 		buffer_clear(&executor->result);

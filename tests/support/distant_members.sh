@@ -1,5 +1,6 @@
 # Members on hosts of their own, behind links with real TCP delay: sourced after ensemble.sh and skip.sh, before anything is started.
 # shellcheck shell=bash
+# shellcheck disable=SC2004,SC2034 # ensemble.sh declares and reads these variables
 #
 #     distant_ensemble_start ROUND_TRIP_MS NAME...   like ensemble_start; the script itself is half that far from each member
 #     on_host NAME COMMAND...                        run a command on a member's host
@@ -23,7 +24,6 @@ on_host() {
 }
 
 member_prefix() {
-	# shellcheck disable=SC2034 # for ensemble.sh
 	MEMBER_PREFIX=(nsenter --net="/run/netns/$1")
 }
 
