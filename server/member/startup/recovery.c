@@ -10,17 +10,16 @@
 #include "server/member/startup/recovery_replay.h"
 #include "server/member/startup/startup.h"
 #include "server/member/state.h"
+#include "server/storage/backup/backup_open.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-#define ASIDE          RECOVERY_ASIDE
-#define MOVING         ASIDE ".part"
-#define SAVED          RECOVERY_SAVED
-#define SAVING         SAVED ".part"
-#define NAME_SIZE      256
-#define PATH_SIZE      (4096 + 2 * NAME_SIZE)
-
-#define BUILT_IN_NODES 2 /* the root and /synod */
+#define ASIDE     RECOVERY_ASIDE
+#define MOVING    ASIDE ".part"
+#define SAVED     RECOVERY_SAVED
+#define SAVING    SAVED ".part"
+#define NAME_SIZE 256
+#define PATH_SIZE (4096 + 2 * NAME_SIZE)
 
 static const char *
 path_in(const struct member_options *options, const char *name, char *path)
@@ -196,6 +195,31 @@ last_slot(const struct opened *opened)
 	return recovered->length;
 }
 
+/* Return true if this member or another may have had slots that cannot be kept.  Without a journal,
+ * nothing shows how many there were. */
+static bool
+lacks_slots(struct member *member, const struct opened *opened)
+{
+	uint64_t last = last_slot(opened);
+	bool is_lacking = last == 0 || !opened->journal || last < opened->recovered.length;
+
+	for (unsigned i = 0; i < member->identity.member_count; i++)
+		is_lacking |= last < pledges_of(member, 0)[i].length;
+	return is_lacking;
+}
+
+/* Return true if DB certainly has no node outside /synod, which an ensemble fills by itself. */
+static bool
+is_empty(sqlite3 *db)
+{
+	static const char sql[] =
+		"SELECT EXISTS (SELECT 1 FROM node WHERE parent = '/' AND name != 'synod') OR "
+		"EXISTS (SELECT 1 FROM deferred_log)";
+	int64_t has_nodes;
+
+	return backup_number(db, sql, &has_nodes) == SQLITE_OK && !has_nodes;
+}
+
 static int
 refuse_empty(const struct member_options *options, char *why)
 {
@@ -242,8 +266,12 @@ recovery_look(const struct member_options *options, struct recovery *recovery, c
 	recovery->wall_ms = newest_ms(&opened.recovered);
 	recovery_find_crashes(options, &opened, recovery);
 	memcpy(recovery->known, pledges_of(member, 0), sizeof recovery->known);
+	if (recovery->last == 0 ||
+	    (recovery->last == recovery->applied && lacks_slots(member, &opened) &&
+	     is_empty(database_handle(opened.database))))
+		error = refuse_empty(options, why);
 	close_member(member, &opened, NULL);
-	return recovery->last > 0 ? SYNOD_OK : refuse_empty(options, why);
+	return error;
 }
 
 /* The rule by which a new leader chooses a log: server/paxos/proposer.c. */
@@ -259,16 +287,16 @@ recovery_compare(const struct durable_state *a, const struct durable_state *b)
 
 /* ---- saving ---- */
 
-/* Return true if this member or another is known to have had slots that cannot be kept. */
-static bool
-lacks_slots(struct member *member, const struct opened *opened)
+static int
+check_has_nodes(const struct member_options *options, const char *path, char *why)
 {
-	uint64_t last = last_slot(opened);
-	bool is_lacking = last == 0 || last < opened->recovered.length;
+	sqlite3 *db;
+	int error = backup_open(path, options->vfs, SQLITE_OPEN_READONLY, &db, why);
 
-	for (unsigned i = 0; i < member->identity.member_count; i++)
-		is_lacking |= last < pledges_of(member, 0)[i].length;
-	return is_lacking;
+	if (!error && is_empty(db))
+		error = refuse_empty(options, why);
+	sqlite3_close(db);
+	return error;
 }
 
 static int
@@ -280,8 +308,8 @@ save_opened(struct member *member, struct opened *opened, char *why)
 
 	int error = recovery_replay(options, opened, last_slot(opened),
 	                            path_in(options, SAVING, path), &facts, why);
-	if (!error && facts.nodes <= BUILT_IN_NODES && lacks_slots(member, opened))
-		error = refuse_empty(options, why);
+	if (!error && lacks_slots(member, opened))
+		error = check_has_nodes(options, path, why);
 	if (error) {
 		options->disk->ops->remove(options->disk, path); /* the disk may be full of it */
 		return error;

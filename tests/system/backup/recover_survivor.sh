@@ -50,6 +50,10 @@ recovers() {
 	member_stop a
 }
 
+ensemble_agrees 60 || fail "the members do not agree"
+member_stop a
+cp -a "$data" "$out/young"
+member_start a
 setup_synod -e "$ENDPOINTS" -q put /precious kept
 ensemble_agrees 60 || fail "the members do not agree"
 exits 1 recover -n
@@ -74,6 +78,18 @@ member_stop c
 damage whole node
 preview 0 'will be rebuilt from the journal'
 recovers
+
+# Without the journal, a database is recovered if it has nodes outside /synod.
+rm -r "$data"
+cp -a "$out/whole" "$data"
+rm -r "$data/journal"
+cp -a "$data" "$out/no-journal"
+recovers
+rm -r "$data"
+mv "$out/no-journal" "$data"
+cp "$out/young/namespace.db" "$data"
+preview 1 "contains none of the ensemble's data"
+exits 1 recover --yes
 
 # The journal of a restored member starts after the backup, like a trimmed one.
 rm -r "$data" "$out/b" "$out/c"
