@@ -1,11 +1,13 @@
 /* Finds the running member and its sockets in /proc. */
 #include "server/daemon/port_owner.h"
 
+#include <arpa/inet.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,16 +27,59 @@ struct search {
 	struct stat lock; /* of the data directory; zero without one */
 	ino_t sockets[SOCKETS_MAX];
 	unsigned socket_count;
+	struct in6_addr wanted; /* an IPv4 address is mapped, here and below */
+	uint64_t conflicts;     /* a bit for each socket that overlaps it */
 };
 
 struct process {
-	bool has_lock, has_port;
+	bool has_lock;
+	uint64_t sockets; /* a bit for each that it has open */
 };
+
+static struct in6_addr
+parse_host(const char *host)
+{
+	char text[INET6_ADDRSTRLEN];
+	struct in6_addr address = {0};
+
+	snprintf(text, sizeof text, "%s%.*s", strchr(host, ':') == NULL ? "::ffff:" : "",
+	         (int)strcspn(host, "%"), host);
+	inet_pton(AF_INET6, text, &address);
+	return address;
+}
+
+/* /proc prints an address as one or four 32-bit words in host byte order. */
+static struct in6_addr
+parse_words(const char *hex)
+{
+	struct in6_addr address = parse_host("0.0.0.0");
+	size_t count = strlen(hex) / 8;
+
+	for (size_t i = 0; i < count; i++) {
+		char word[9] = "";
+
+		memcpy(word, hex + 8 * i, 8);
+		address.s6_addr32[4 - count + i] = (uint32_t)strtoul(word, NULL, 16);
+	}
+	return address;
+}
+
+/* A socket on [::] that shares its port with the member must be for IPv6 only. */
+static bool
+overlaps(const struct in6_addr *wanted, const struct in6_addr *bound)
+{
+	if (IN6_ARE_ADDR_EQUAL(wanted, bound) || IN6_IS_ADDR_UNSPECIFIED(wanted))
+		return true;
+	if (!IN6_IS_ADDR_V4MAPPED(wanted))
+		return IN6_IS_ADDR_UNSPECIFIED(bound);
+	return IN6_IS_ADDR_V4MAPPED(bound) &&
+	       (wanted->s6_addr32[3] == INADDR_ANY || bound->s6_addr32[3] == INADDR_ANY);
+}
 
 static void
 find_sockets(struct search *search, const char *protocol, const char *family, unsigned port)
 {
-	char line[256], local[16], state[16], inode[32];
+	char line[256], host[33], local[16], state[16], inode[32];
 	FILE *table;
 
 	snprintf(line, sizeof line, "/proc/self/net/%s%s", protocol, family);
@@ -42,12 +87,17 @@ find_sockets(struct search *search, const char *protocol, const char *family, un
 	if (table == NULL)
 		return;
 	while (search->socket_count < SOCKETS_MAX && fgets(line, sizeof line, table) != NULL)
-		if (sscanf(line, "%*s %*[0-9A-F]:%15s %*s %15s %*s %*s %*s %*s %*s %31s", local,
-		           state, inode) == 3 &&
+		if (sscanf(line, "%*s %32[0-9A-F]:%15s %*s %15s %*s %*s %*s %*s %*s %31s", host,
+		           local, state, inode) == 4 &&
 		    strtoul(local, NULL, 16) == port &&
 		    (strtoul(state, NULL, 16) == STATE_LISTEN ||
-		     strtoul(state, NULL, 16) == STATE_CLOSE))
+		     strtoul(state, NULL, 16) == STATE_CLOSE)) {
+			struct in6_addr bound = parse_words(host);
+
+			if (overlaps(&search->wanted, &bound))
+				search->conflicts |= UINT64_C(1) << search->socket_count;
 			search->sockets[search->socket_count++] = strtoull(inode, NULL, 10);
+		}
 	fclose(table);
 }
 
@@ -85,7 +135,7 @@ inspect(const struct search *search, const char *pid)
 		process.has_lock |= status.st_dev == search->lock.st_dev &&
 		                    status.st_ino == search->lock.st_ino;
 		for (unsigned i = 0; i < search->socket_count && S_ISSOCK(status.st_mode); i++)
-			process.has_port |= status.st_ino == search->sockets[i];
+			process.sockets |= (uint64_t)(status.st_ino == search->sockets[i]) << i;
 	}
 	closedir(files);
 	return process;
@@ -104,9 +154,9 @@ may_be_locked(const char *path)
 }
 
 enum port_owner
-port_owner_of(const char *data, const char *protocol, unsigned port)
+port_owner_of(const char *data, const char *protocol, const char *host, unsigned port)
 {
-	struct search search = {0};
+	struct search search = {.wanted = parse_host(host)};
 	struct process process = {0};
 	char lock[PATH_MAX + sizeof "/lock"];
 	bool is_in_doubt = false;
@@ -123,11 +173,13 @@ port_owner_of(const char *data, const char *protocol, unsigned port)
 		if (strtol(entry->d_name, NULL, 10) <= 0 || !is_synodd(entry->d_name))
 			continue;
 		process = inspect(&search, entry->d_name);
-		is_in_doubt |= process.has_port;
+		is_in_doubt |= process.sockets != 0;
 	}
 	closedir(processes);
 	if (process.has_lock)
-		return process.has_port ? PORT_OF_MEMBER : PORT_NOT_OF_MEMBER;
+		return process.sockets != 0 && (search.conflicts & ~process.sockets) == 0
+		               ? PORT_OF_MEMBER
+		               : PORT_NOT_OF_MEMBER;
 	if (search.socket_count > 0 && (is_in_doubt || may_be_locked(lock)))
 		return PORT_OF_UNKNOWN;
 	return PORT_NOT_OF_MEMBER;

@@ -8,7 +8,8 @@ enum port_owner {
 	PORT_OF_UNKNOWN, /* perhaps the member: it cannot be inspected, or has another directory */
 };
 
-/* Look PORT up in /proc.  PROTOCOL is "tcp" or "udp". */
-enum port_owner port_owner_of(const char *data, const char *protocol, unsigned port);
+/* Look PORT of the numeric address HOST up in /proc.  PROTOCOL is "tcp" or "udp". */
+enum port_owner port_owner_of(const char *data, const char *protocol, const char *host,
+                              unsigned port);
 
 #endif

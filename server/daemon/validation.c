@@ -16,6 +16,7 @@
 #include "server/daemon/hint.h"
 #include "server/daemon/rejoin.h"
 #include "server/gateway/dns/dns.h"
+#include "server/member/startup/identity.h"
 #include "server/member/startup/recovery.h"
 #include "shared/base/error.h"
 
@@ -224,6 +225,20 @@ validate_identity(struct validation *validation)
 	return true;
 }
 
+/* A start makes these checks itself, when it has the lock and has resumed unfinished work. */
+static bool
+validate_member_files(struct validation *validation)
+{
+	const struct identity *identity = validation->has_identity ? &validation->identity : NULL;
+	char why[MEMBER_WHY_SIZE];
+	int error;
+
+	if (validation->warn == NULL)
+		return true;
+	error = startup_check_files(validation->options, identity, why);
+	return error == SYNOD_OK || validation_fail(validation, error, NULL, "%s", why);
+}
+
 static bool
 validate_directory(struct validation *validation)
 {
@@ -236,7 +251,8 @@ validate_directory(struct validation *validation)
 		                       "a recovery was interrupted in this data directory");
 	next_step = first_start_check(validation->config, validation->options, why);
 	if (next_step == NULL)
-		return validate_writing(validation) && validate_identity(validation);
+		return validate_writing(validation) && validate_identity(validation) &&
+		       validate_member_files(validation);
 	validation_fail(validation, SYNOD_BAD_CONFIG, next_step, "%s", why);
 	validation->status = STATUS_BAD_CONFIG;
 	return false;

@@ -86,7 +86,7 @@ validate_socket(struct validation *validation, enum listener_kind kind, const ch
 
 	if (failure == EADDRINUSE || failure == EACCES)
 		owner = port_owner_of(validation->config->data, type == SOCK_STREAM ? "tcp" : "udp",
-		                      (unsigned)strtoul(numeric.port, NULL, 10));
+		                      numeric.host, (unsigned)strtoul(numeric.port, NULL, 10));
 	if (owner == PORT_OF_UNKNOWN && type == SOCK_STREAM)
 		validation_warn(validation,
 		                "%s is in use, which prevents a start unless this member has it",

@@ -55,6 +55,17 @@ refuse_to_restore(const struct member_options *options, char *why)
 	return SYNOD_BAD_ARGUMENT;
 }
 
+int
+startup_check_files(const struct member_options *options, const struct identity *identity,
+                    char *why)
+{
+	if (identity == NULL && check_is_new(options->disk, options->data, why) != SYNOD_CORRUPT)
+		return SYNOD_OK;
+	if (options->restore)
+		return refuse_to_restore(options, why);
+	return identity == NULL ? SYNOD_CORRUPT : startup_check_segments(options, identity, why);
+}
+
 /* Become one of the configured initial members, with a new random disk id. */
 static int
 found_ensemble(struct member *member, char *why)

@@ -92,13 +92,15 @@ find_segment(void *context, const char *name)
 }
 
 /* The first segment is created before the first promise, so a member that has promised has one. */
-static int
-check_has_segments(struct member *member, const char *directory, char *why)
+int
+startup_check_segments(const struct member_options *options, const struct identity *identity,
+                       char *why)
 {
-	struct disk *disk = member->options.disk;
-	char name[SEGMENT_NAME_SIZE] = "";
+	struct disk *disk = options->disk;
+	char directory[STARTUP_PATH_SIZE], name[SEGMENT_NAME_SIZE] = "";
 
-	if (ballot_is_none(member->identity.promised))
+	startup_path(options, "journal", directory);
+	if (ballot_is_none(identity->promised))
 		return SYNOD_OK;
 	if (disk->ops->list(disk, directory, find_segment, name) == SYNOD_OK && name[0] != '\0')
 		return SYNOD_OK;
@@ -143,7 +145,7 @@ startup_open_journal(struct member *member, struct opened *opened, char *why)
 	int error;
 
 	startup_path(&member->options, "journal", path);
-	error = check_has_segments(member, path, why);
+	error = startup_check_segments(&member->options, &member->identity, why);
 	if (error)
 		return error;
 	error = journal_open(&options, &member->identity, applied, &opened->journal,

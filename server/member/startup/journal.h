@@ -7,6 +7,10 @@
 /* Open the journal.  The database must be open. */
 int startup_open_journal(struct member *member, struct opened *opened, char *why);
 
+/* Return SYNOD_CORRUPT if the member has voted but has no journal.  This only lists files. */
+int startup_check_segments(const struct member_options *options, const struct identity *identity,
+                           char *why);
+
 /* Make the journal begin after slot BASE, creating it if it is missing. */
 int startup_make_journal(struct member *member, uint64_t base, char *why);
 

@@ -19,8 +19,9 @@ member_spawn stranger python3 -c 'import signal, socket, sys
 stream = socket.create_server(("127.0.0.1", int(sys.argv[1])))
 datagram = socket.socket(type=socket.SOCK_DGRAM)
 datagram.bind(("127.0.0.1", int(sys.argv[2])))
+neighbour = socket.create_server(("127.0.0.2", int(sys.argv[3])))
 print("bound", file=sys.stderr, flush=True)
-signal.pause()' "$taken" "$taken_udp"
+signal.pause()' "$taken" "$taken_udp" "$http"
 until_true has "$out/stranger.log" bound
 
 # refused STATUS PATTERN OPTION...: with the options of $mode.
@@ -41,11 +42,14 @@ refuses_all() {
 	refused 1 'cannot listen for clients .* does not have that address' --clients "192.0.2.1:$clients"
 	refused 1 'cannot listen for members .* does not have that address' --listen "192.0.2.1:$peer"
 	refused 1 'cannot listen for HTTP .* in use by another process' --http "127.0.0.1:$taken"
+	refused 1 'cannot listen for HTTP .* in use by another process' --http "127.0.0.2:$http"
+	refused 1 'cannot listen for HTTP .* in use by another process' --http "0.0.0.0:$http"
 	refused 1 'cannot listen for DNS .* in use by another process' --dns "127.0.0.1:$taken_udp"
 	refused 1 'cannot write the log to' --log-file "$out/missing/log"
 	refused 1 'cannot write the audit log to' --audit "$out/missing/audit"
 	refused 1 'cannot write the audit log to' --audit "$out"
 	refused 1 'belongs to member "a", not "b"' --name b --peers "b=127.0.0.1:$peer"
+	refused 1 'already contains a member' --restore "$out/stranger.log"
 	refused 1 'Not a directory' --data "$out/stranger.log/a"
 	SYNODD_START_MARKER=$out/stranger.log refused 2 'refusing to create an empty ensemble' --data "$out/new"
 }
@@ -77,3 +81,12 @@ refuses_all
 [ "$(files)" = "$before" ] || fail "-n has changed the data directory"
 mode=()
 refuses_all
+
+# lost FILES PATTERN
+lost() {
+	rm -r "$out/a/$1"*
+	mode=(-n) && refused 1 "$2"
+	mode=() && refused 1 "$2"
+}
+lost journal 'the journal has no segments'
+lost promise 'but no promise file'
