@@ -209,7 +209,7 @@ rejoin() {
 
 	step "without a quorum it waits, also after a reboot, and can be reloaded and stopped meanwhile"
 	on "$A" systemctl stop synodd
-	follow "$B" rejoining 'After the loss of a disk'
+	on "$B" bash -eu -c "$(block rejoining 'After the loss of a disk' | grep -v 'status --wait')" # that would need a quorum
 	eventually prints '^Not serving: waiting for a quorum' property "$B" synodd StatusText
 	on "$B" sh -c 'systemctl reload synodd && systemctl stop synodd'
 	prints '^success$' property "$B" synodd Result

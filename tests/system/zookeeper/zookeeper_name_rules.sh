@@ -5,6 +5,8 @@
 #     ZOOKEEPER_JARS=CLASS_PATH    another ZooKeeper than Debian's
 # test: needs=name-rules
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_tool /usr/share/zookeeper/bin/zkServer.sh zookeeper
