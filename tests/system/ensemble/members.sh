@@ -71,7 +71,7 @@ alone=$!
 until_true grep -q ' started: ' "$ENSEMBLE_DIR/alone.log"
 kill "$alone" && wait "$alone"
 refused 1 'an initial member of an ensemble' joins alone
-refused 0 'an initial member of an ensemble' joins alone -n
+refused 1 'an initial member of an ensemble' joins alone -n
 
 # ---- learning, voting, moving ----
 
