@@ -24,24 +24,8 @@ trap 'rm -rf "$CONFORMANCE_DIR"' EXIT
 printf '127.0.0.1 localhost\n' >"$CONFORMANCE_DIR/hosts"
 mount --bind "$CONFORMANCE_DIR/hosts" /etc/hosts
 
-# build_adapter NAME: writes its command line to NAME.command.  Call it in a subshell.
-build_adapter() {
-	report_failures
-	ADAPTER_DIR=$CONFORMANCE_DIR/$1 ADAPTER_COMMAND=()
-	mkdir "$ADAPTER_DIR"
-	if [ -n "${RELEASED_ADAPTERS:-}" ]; then
-		cd "$RELEASES/$LATEST_RELEASE"
-		SYNOD_BIN=${RELEASED_BIN[$LATEST_RELEASE]}
-	fi
-	# shellcheck source=/dev/null
-	. "tests/conformance/adapters/$1/adapter.sh"
-	printf '%s\n' "${ADAPTER_COMMAND[@]}" >"$ADAPTER_DIR.command"
-}
-
-for name in ${ADAPTERS:-$(ls tests/conformance/adapters)}; do
-	build_adapter "$name" > >(sed "s/^skipped: /skipped part: the $name adapter: /") &
-	wait $! || [ $? = 77 ] || fail "cannot build the $name adapter"
-done
-compgen -G "$CONFORMANCE_DIR/*.command" >/dev/null || skip "no adapter can run on this machine"
+# shellcheck source=tests/conformance/build_adapters.sh
+. tests/conformance/build_adapters.sh
+build_adapters "$CONFORMANCE_DIR"
 
 run_pytest -c tests/conformance/pytest.ini --rootdir . || exit $(($? == 5 ? 77 : $?)) # 5: no scenario is selected
