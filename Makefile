@@ -24,7 +24,7 @@ ifeq ($(MAKELEVEL),0)
 ifeq ($(filter -j%,$(MAKEFLAGS)),)
 MAKEFLAGS += -j$(shell nproc 2>/dev/null || echo 2)
 endif
-MAKEFLAGS += --output-sync=$(if $(filter demo example-%,$(MAKECMDGOALS)),none,target)
+MAKEFLAGS += --output-sync=$(if $(filter check-site demo example-%,$(MAKECMDGOALS)),none,target)
 endif
 MAKEFLAGS += --no-print-directory --no-builtin-rules
 
