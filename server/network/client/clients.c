@@ -218,6 +218,7 @@ enter_silence(struct entry *entry)
 	entry->is_silent = true;
 	entry->silent_ms = clients->now_ms;
 	entry->earlier = clients->silent_last;
+	entry->later = NULL;
 	*(entry->earlier ? &entry->earlier->later : &clients->silent_first) = entry;
 	clients->silent_last = entry;
 	clients->silent_count++;

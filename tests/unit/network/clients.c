@@ -523,16 +523,21 @@ tear_down_epoll(void **state)
 static void
 a_handshake_that_waits_for_the_member_does_not_time_out(void **state)
 {
-	struct visitor visitor;
+	struct visitor visitor, silent;
+	const struct client *first;
 
 	(void)state;
 	visitor_open(&visitor, transport, clients_address(service.clients));
 	run_until(clients_count(service.clients) == 1);
+	visitor_open(&silent, transport, clients_address(service.clients));
+	run_until(clients_count(service.clients) == 2);
 	visitor_say(&visitor, slice_of("\x01"));
 	while (actor_backlog(service.actor) == 0)
 		usleep(1000);
 	clients_tick(service.clients, now_ms() + HELLO_TIMEOUT_MS + 1000);
-	assert_false(clients_first(service.clients)->connection->is_closing);
+	first = clients_first(service.clients);
+	assert_true(first->connection->is_closing != first->next->connection->is_closing);
+	expect_refusal(&silent, SYNOD_TIMEOUT, "handshake timed out");
 	service.skipped_ms = 2 * HELLO_TIMEOUT_MS + 2000;
 	expect_refusal(&visitor, SYNOD_TIMEOUT, "handshake timed out");
 }
