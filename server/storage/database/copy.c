@@ -45,7 +45,7 @@ copy_begin(struct copy *copy, struct database *database)
 	if (copy->main_pages > copy->file_pages)
 		copy->main_pages = copy->file_pages;
 	copy->frames = check_calloc(copy->file_pages + 1, sizeof *copy->frames);
-	/* Where the main file has all of the log, that may begin anew at any time. */
+	/* Where the main file has all of the log, that may restart at any time. */
 	if (log.copied != log.pages)
 		file->pMethods->xFileControl(
 			file, PAGES_LOCATE,
