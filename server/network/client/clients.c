@@ -51,7 +51,7 @@ struct entry {
 	bool is_counted;    /* among connections_max */
 	bool is_silent;     /* it has not greeted yet, and is in that list */
 	uint64_t silent_ms; /* since when */
-	struct entry *earlier, *later;
+	TAILQ_ENTRY(entry) by_silence;
 	bool is_logged; /* its refusal */
 	struct throttled throttled;
 	size_t charged;         /* for its requests: shared/net/budget.h */
@@ -92,8 +92,8 @@ struct clients {
 	struct buffer scratch;
 	uint64_t leases[KEEPALIVE_LEASES_MAX]; /* of the keepalive that is being read */
 	struct limits *limits;
-	struct throttle throttle;                 /* for ZooKeeper clients */
-	struct entry *silent_first, *silent_last; /* in the order in which they came */
+	struct throttle throttle;   /* for ZooKeeper clients */
+	TAILQ_HEAD(, entry) silent; /* in the order in which they came */
 	unsigned silent_count;
 	struct refusal_log refusals;
 	unsigned refused_count; /* for want of descriptors, since that was last logged */
@@ -201,8 +201,7 @@ leave_silence(struct entry *entry)
 
 	if (!entry->is_silent)
 		return;
-	*(entry->earlier ? &entry->earlier->later : &clients->silent_first) = entry->later;
-	*(entry->later ? &entry->later->earlier : &clients->silent_last) = entry->earlier;
+	TAILQ_REMOVE(&clients->silent, entry, by_silence);
 	entry->is_silent = false;
 	clients->silent_count--;
 }
@@ -217,13 +216,10 @@ enter_silence(struct entry *entry)
 
 	entry->is_silent = true;
 	entry->silent_ms = clients->now_ms;
-	entry->earlier = clients->silent_last;
-	entry->later = NULL;
-	*(entry->earlier ? &entry->earlier->later : &clients->silent_first) = entry;
-	clients->silent_last = entry;
+	TAILQ_INSERT_TAIL(&clients->silent, entry, by_silence);
 	clients->silent_count++;
 	if (clients->silent_count > (most > SILENT_MIN ? most : SILENT_MIN)) {
-		struct entry *oldest = clients->silent_first;
+		struct entry *oldest = TAILQ_FIRST(&clients->silent);
 
 		leave_silence(oldest);
 		connection_close(oldest->client.connection);
@@ -775,7 +771,7 @@ close_slow_handshakes(struct clients *clients)
 {
 	struct entry *entry;
 
-	while ((entry = clients->silent_first) != NULL &&
+	while ((entry = TAILQ_FIRST(&clients->silent)) != NULL &&
 	       clients->now_ms >= entry->silent_ms + HELLO_TIMEOUT_MS) {
 		leave_silence(entry);
 		if (!is_open(&entry->client))
@@ -876,6 +872,7 @@ clients_new(const struct clients_options *options, uint64_t now_ms, struct clien
 	int error;
 
 	clients->options = *options;
+	TAILQ_INIT(&clients->silent);
 	TAILQ_INIT(&clients->checks);
 	throttle_init(&clients->throttle);
 	if (clients->options.connections_max == 0)
