@@ -5,22 +5,13 @@
 
 #include "client/cli/auth/delegated.h"
 #include "client/cli/auth/rights.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/denied.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/table.h"
 #include "shared/base/error.h"
 #include "shared/protocol/login.h"
 #include "shared/protocol/path.h"
-
-static void
-say(const struct cli *cli, const char *text)
-{
-	if (cli->json)
-		puts("{\"done\":true}");
-	else if (!cli->quiet)
-		puts(text);
-}
 
 /* ---- open and closed ---- */
 
@@ -48,15 +39,12 @@ plan_enable(struct cli *cli, struct rights *rights, void *context)
 int
 command_access_enable(struct cli *cli)
 {
-	char *administrator = NULL, *text;
+	char *administrator = NULL;
 	int code = rights_change(cli, plan_enable, &administrator);
 
-	text = must_format("access control is enabled; %s is an administrator",
-	                   administrator ? administrator : "nobody");
-	if (code == 0)
-		say(cli, text);
+	confirm_done(cli, code, "access control is enabled; %s is an administrator",
+	             administrator ? administrator : "nobody");
 	free(administrator);
-	free(text);
 	return code;
 }
 
@@ -73,12 +61,9 @@ plan_disable(struct cli *cli, struct rights *rights, void *context)
 int
 command_access_disable(struct cli *cli)
 {
-	int code = rights_change(cli, plan_disable, NULL);
-
-	if (code == 0)
-		say(cli, "access control is disabled: any client that can connect has full access; "
-		         "the rules are kept");
-	return code;
+	return confirm_done(cli, rights_change(cli, plan_disable, NULL),
+	                    "access control is disabled: any client that can connect has full "
+	                    "access; the rules are kept");
 }
 
 /* ---- rules ---- */
@@ -145,7 +130,7 @@ int
 command_access_grant(struct cli *cli)
 {
 	struct grant grant = {.subject = cli->words[0], .path = cli->words[2]};
-	char rights[ACCESS_TEXT_SIZE], *text;
+	char rights[ACCESS_TEXT_SIZE];
 	bool is_delegated = false;
 	struct slice wrong;
 	int code = check_subject(grant.subject);
@@ -168,10 +153,8 @@ command_access_grant(struct cli *cli)
 	}
 	if (code)
 		return code;
-	text = must_format("%s: %s at %s and below", grant.subject,
-	                   access_format(grant.rights, rights), grant.path);
-	say(cli, text);
-	free(text);
+	confirm_done(cli, 0, "%s: %s at %s and below", grant.subject,
+	             access_format(grant.rights, rights), grant.path);
 	if (!grant.is_known)
 		cli_warn(grant.subject,
 		         "no such user or role: the rule applies to any client "
@@ -210,18 +193,13 @@ command_access_revoke(struct cli *cli)
 	int code = check_path(grant.path,
 	                      "expected USER|ROLE PATH, for example: synod access revoke web /app");
 	bool is_delegated = false;
-	char *text;
 
 	if (code == 0)
 		code = delegated_ask(cli, &is_delegated);
 	if (code == 0)
 		code = is_delegated ? delegated_revoke(cli, grant.subject, grant.path)
 		                    : rights_change(cli, plan_revoke, &grant);
-	text = must_format("%s: removed the rule at %s", grant.subject, grant.path);
-	if (code == 0)
-		say(cli, text);
-	free(text);
-	return code;
+	return confirm_done(cli, code, "%s: removed the rule at %s", grant.subject, grant.path);
 }
 
 /* ---- looking ---- */

@@ -647,29 +647,29 @@ authority_renew_ca(const char *directory, const char *whose)
 }
 
 static int
-copy_ca(const char *directory, const char *whose, const char *name, bool prints_path)
+copy_ca(const char *directory, const char *whose, const char *name, struct written_files *files)
 {
 	char *from = must_format("%s/authority/%s.crt", directory, whose);
 	char *to = must_format("%s/%s/%s.crt", directory, name, whose);
 	bool is_needed = strcmp(name, whose) != 0 && access(to, F_OK) == 0;
 	int code = is_needed ? authority_copy_file(from, to) : 0;
 
-	if (is_needed && code == 0 && prints_path)
-		puts(to);
+	if (is_needed && code == 0 && files != NULL)
+		written_files_add(files, to, to);
 	free(from);
 	free(to);
 	return code;
 }
 
 int
-authority_distribute_cas(const char *directory, bool prints_paths)
+authority_distribute_cas(const char *directory, struct written_files *files)
 {
 	char **names = authority_names(directory);
 	int code = 0;
 
 	for (size_t i = 0; names[i] != NULL; i++)
 		for (size_t k = 0; k < AUTHORITY_CA_COUNT && code == 0; k++)
-			code = copy_ca(directory, authority_cas[k], names[i], prints_paths);
+			code = copy_ca(directory, authority_cas[k], names[i], files);
 	authority_names_free(names);
 	return code;
 }

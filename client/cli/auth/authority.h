@@ -15,6 +15,7 @@
 #define CLIENT_CLI_AUTHORITY_H
 
 #include "client/cli/cli.h"
+#include "client/cli/util/confirm.h"
 #include "shared/net/naming.h"
 #include "shared/tls/tls_issue.h"
 
@@ -68,8 +69,9 @@ int authority_renew(const char *directory, const char *name, const struct tls_or
 int authority_renew_ca(const char *directory, const char *whose);
 /* Create a CA for WHOSE in STEM.crt and STEM.key.  MARK makes its name unique. */
 int authority_create_ca(const char *directory, const char *whose, unsigned mark, const char *stem);
-/* Update the copies of the CAs' certificates in the directories of all members and clients. */
-int authority_distribute_cas(const char *directory, bool prints_paths);
+/* Update the copies of the CAs' certificates in the directories of all members and clients, and
+ * add them to FILES unless that is NULL. */
+int authority_distribute_cas(const char *directory, struct written_files *files);
 
 /* Create a private directory unless it exists; replace a file atomically and durably. */
 int authority_make_directory(const char *path);

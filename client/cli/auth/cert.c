@@ -11,6 +11,7 @@
 #include "client/cli/auth/authority.h"
 #include "client/cli/auth/renewal.h"
 #include "client/cli/auth/rotation.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "shared/base/error.h"
@@ -104,7 +105,7 @@ may_replace(struct cli *cli, const char *directory, const char *name, enum tls_u
 }
 
 static int
-issue_member(struct cli *cli, const char *directory)
+issue_member(struct cli *cli, const char *directory, struct written_files *files)
 {
 	struct place_of_member members[AUTHORITY_MEMBERS_MAX];
 	unsigned count = authority_read_members(cli, members);
@@ -118,8 +119,14 @@ issue_member(struct cli *cli, const char *directory)
 	if (code)
 		return code;
 	place = authority_quote(directory);
-	for (unsigned i = 0; i < count; i++)
-		printf("%s/%s/synod.conf\n", place, members[i].name);
+	for (unsigned i = 0; i < count; i++) {
+		char *path = must_format("%s/%s/synod.conf", directory, members[i].name);
+		char *line = must_format("%s/%s/synod.conf", place, members[i].name);
+
+		written_files_add(files, path, line);
+		free(path);
+		free(line);
+	}
 	free(place);
 	return 0;
 }
@@ -137,7 +144,7 @@ check_client(const char *name)
 }
 
 static int
-issue(struct cli *cli, const char *directory, const char *name)
+issue(struct cli *cli, const char *directory, const char *name, struct written_files *files)
 {
 	const char *wrong = name != NULL ? check_client(name) : NULL;
 	char *endpoints, *path, *quoted;
@@ -147,7 +154,7 @@ issue(struct cli *cli, const char *directory, const char *name)
 		return cli_usage(cli,
 		                 "issue takes the NAME of a client, or --member NAME=HOST:PORT");
 	if (name == NULL)
-		return issue_member(cli, directory);
+		return issue_member(cli, directory, files);
 	if (wrong != NULL)
 		return cli_usage(cli, "'%s': %s", name, wrong);
 	endpoints = endpoints_of(cli, directory);
@@ -159,7 +166,7 @@ issue(struct cli *cli, const char *directory, const char *name)
 	path = must_format("%s/%s/credentials", directory, name);
 	quoted = authority_quote(path);
 	if (code == 0)
-		puts(quoted);
+		written_files_add(files, path, quoted);
 	free(endpoints);
 	free(path);
 	free(quoted);
@@ -394,7 +401,7 @@ warn_of_expiring_cas(const char *directory)
 }
 
 static int
-renew_cas(struct cli *cli, const char *directory)
+renew_cas(struct cli *cli, const char *directory, struct written_files *files)
 {
 	struct rotation rotation;
 	int code;
@@ -407,7 +414,7 @@ renew_cas(struct cli *cli, const char *directory)
 		                  "finish or cancel that first; see `synod cert rotate`");
 	for (size_t i = 0; i < AUTHORITY_CA_COUNT && code == 0; i++)
 		code = authority_renew_ca(directory, authority_cas[i]);
-	return code == 0 ? authority_distribute_cas(directory, true) : code;
+	return code == 0 ? authority_distribute_cas(directory, files) : code;
 }
 
 static int
@@ -439,7 +446,7 @@ renew_due(const struct cli *cli, const struct renewal *renewal, int64_t end_s)
 
 /* Renew NAME, or the members that --member names, or else all that expire soon. */
 static int
-renew(struct cli *cli, const char *directory, const char *name)
+renew(struct cli *cli, const char *directory, const char *name, struct written_files *files)
 {
 	struct place_of_member members[AUTHORITY_MEMBERS_MAX];
 	unsigned count = authority_read_members(cli, members);
@@ -447,7 +454,7 @@ renew(struct cli *cli, const char *directory, const char *name)
 	int64_t end_s = authority_end_s(cert_days(cli));
 	struct revoke_list revoked = {0};
 	struct issued_list issued;
-	struct renewal renewal = {.directory = directory, .issued = &issued};
+	struct renewal renewal = {.directory = directory, .issued = &issued, .files = files};
 	int code;
 
 	if (count == 0 && cli->options.given[OPTION_MEMBER])
@@ -485,19 +492,23 @@ cert_check_options(struct cli *cli)
 int
 command_cert_issue(struct cli *cli)
 {
+	struct written_files files = written_files_begin(cli);
+
 	if (!cli->quiet)
 		warn_of_expiring_cas(cert_directory(cli));
-	return issue(cli, cert_directory(cli), cli->words[0]);
+	return written_files_end(&files, issue(cli, cert_directory(cli), cli->words[0], &files));
 }
 
 int
 command_cert_renew(struct cli *cli)
 {
+	struct written_files files = written_files_begin(cli);
+
 	if (cli->word_count > 0 && strcmp(cli->words[0], "authority") == 0)
-		return renew_cas(cli, cert_directory(cli));
+		return written_files_end(&files, renew_cas(cli, cert_directory(cli), &files));
 	if (!cli->quiet)
 		warn_of_expiring_cas(cert_directory(cli));
-	return renew(cli, cert_directory(cli), cli->words[0]);
+	return written_files_end(&files, renew(cli, cert_directory(cli), cli->words[0], &files));
 }
 
 int

@@ -233,7 +233,8 @@ static int
 reissue(const struct run *run, const struct issued *item)
 {
 	const struct tls_facts *facts = &item->facts;
-	const struct renewal renewal = {run->rotation.directory, &run->issued, &run->revoked};
+	const struct renewal renewal = {run->rotation.directory, &run->issued, &run->revoked,
+	                                run->rotation.files};
 
 	if (needs_successor(run, facts)) {
 		if (facts->use == TLS_USE_MEMBER && !is_in_ensemble(run, facts->name)) {
@@ -246,7 +247,7 @@ reissue(const struct run *run, const struct issued *item)
 	}
 	if (rotation_is_from_new(&run->rotation, facts) &&
 	    !revoke_list_covers(&run->revoked, facts))
-		puts(item->file);
+		written_files_add(renewal.files, item->file, item->file);
 	return 0;
 }
 
@@ -431,8 +432,15 @@ command_cert_rotate(struct cli *cli)
 	code = open_authority(directory, step != NULL, &fd);
 	if (code == 0)
 		code = rotation_read(directory, &run->rotation);
-	if (code == 0)
+	if (code == 0 && step != NULL) {
+		struct written_files files = written_files_begin(cli);
+
+		run->rotation.files = &files;
+		code = written_files_end(&files, function(run));
+		run->rotation.files = NULL;
+	} else if (code == 0) {
 		code = function(run);
+	}
 	fflush(stdout);
 	if (code == 0 && step != NULL)
 		advise(run, next_steps[run->rotation.step]);

@@ -6,7 +6,7 @@
 #include "client/cli/auth/authority.h"
 #include "client/cli/auth/rejoin_config.h"
 #include "client/cli/auth/unit_config.h"
-#include "client/cli/util/json.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/memory.h"
 
 #define ADMINISTRATOR "admin"
@@ -54,8 +54,8 @@ write_all(const struct founding *founding, const char *directory, unsigned days)
 	return code;
 }
 
-static void
-print_json(const struct founding *founding, const char *directory)
+static struct json_writer
+describe(const struct founding *founding, const char *directory)
 {
 	struct json_writer json = json_begin('{');
 	char *credentials = must_format("%s/%s/credentials", directory, ADMINISTRATOR);
@@ -75,8 +75,8 @@ print_json(const struct founding *founding, const char *directory)
 	json_close(&json, ']');
 	json_string(&json, "credentials", credentials);
 	json_string(&json, "endpoints", founding->endpoints);
-	json_end(&json, '}');
 	free(credentials);
+	return json;
 }
 
 static void
@@ -121,7 +121,6 @@ command_init(struct cli *cli)
 	                                                : AUTHORITY_DAYS;
 	struct founding founding = {.is_for_systemd = cli->options.given[OPTION_SYSTEMD],
 	                            .rejoins = cli->options.given[OPTION_REJOIN]};
-	char *directory;
 	int code;
 
 	if (!cli->options.given[OPTION_MEMBER])
@@ -138,12 +137,14 @@ command_init(struct cli *cli)
 	founding.peers = list(&founding, true);
 	founding.endpoints = list(&founding, false);
 	code = write_all(&founding, cli->words[0], days);
-	directory = code == 0 ? must(realpath(cli->words[0], NULL)) : NULL;
-	if (code == 0 && cli->json)
-		print_json(&founding, directory);
-	else if (code == 0)
-		print_steps(&founding, directory);
-	free(directory);
+	if (code == 0) {
+		char *directory = must(realpath(cli->words[0], NULL));
+		struct json_writer json = describe(&founding, directory);
+
+		if (confirm_result(cli, &json, NULL))
+			print_steps(&founding, directory);
+		free(directory);
+	}
 	free(founding.peers);
 	free(founding.endpoints);
 	return code;

@@ -8,7 +8,7 @@
 #include "client/cli/auth/people.h"
 #include "client/cli/auth/revoke.h"
 #include "client/cli/auth/rights.h"
-#include "client/cli/util/json.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/secret.h"
 #include "client/cli/util/show.h"
@@ -52,15 +52,6 @@ static char *
 path_of_user(const char *name)
 {
 	return must_format("%s/%s", ACCESS_USERS_PATH, name);
-}
-
-static void
-say_done(const struct cli *cli, const char *text)
-{
-	if (cli->json)
-		puts("{\"done\":true}");
-	else if (!cli->quiet)
-		printf("%s\n", text);
 }
 
 /* ---- passwords ---- */
@@ -143,7 +134,7 @@ static int
 set_password(struct cli *cli, bool is_new, const char *done)
 {
 	struct secret_change change = {.name = cli->words[0], .is_new = is_new};
-	char *password = NULL, *stored = NULL, *text;
+	char *password = NULL, *stored = NULL;
 	int code = people_check_name(change.name);
 	bool sees_others = true;
 
@@ -164,11 +155,7 @@ set_password(struct cli *cli, bool is_new, const char *done)
 	change.stored = stored;
 	code = sees_others ? rights_change(cli, plan_password, &change) : change_own(cli, &change);
 	free(stored);
-	text = must_format("%s %s", change.name, done);
-	if (code == 0)
-		say_done(cli, text);
-	free(text);
-	return code;
+	return confirm_done(cli, code, "%s %s", change.name, done);
 }
 
 int
@@ -243,6 +230,7 @@ command_user_token(struct cli *cli)
 		.ttl_ms = cli->options.number[OPTION_TTL],
 	};
 	int code = people_check_name(change.user);
+	struct json_writer json;
 
 	if (file == NULL)
 		secret_draw(token);
@@ -252,17 +240,12 @@ command_user_token(struct cli *cli)
 		code = rights_change(cli, plan_token, &change);
 	if (code)
 		return code;
-	if (file != NULL) {
-		say_done(cli, "the token was adopted");
-	} else if (cli->json) {
-		struct json_writer json = json_begin('{');
-
-		json_string(&json, "user", change.user);
-		json_string(&json, "token", token);
-		json_end(&json, '}');
-	} else {
-		puts(token);
-	}
+	if (file != NULL)
+		return confirm_done(cli, 0, "the token was adopted");
+	json = json_begin('{');
+	json_string(&json, "user", change.user);
+	json_string(&json, "token", token);
+	confirm_result(cli, &json, "%s", token);
 	return 0;
 }
 
@@ -303,11 +286,8 @@ plan_revoke(struct cli *cli, struct rights *rights, void *context)
 int
 command_user_revoke(struct cli *cli)
 {
-	int code = rights_change(cli, plan_revoke, cli->words[0]);
-
-	if (code == 0)
-		say_done(cli, "the token was revoked");
-	return code;
+	return confirm_done(cli, rights_change(cli, plan_revoke, cli->words[0]),
+	                    "the token was revoked");
 }
 
 static void
@@ -469,7 +449,6 @@ command_user_remove(struct cli *cli)
 	struct rights rights;
 	int code = rights_read(cli, &rights);
 	bool is_known = code == 0 && rights_find_person(&rights, name);
-	char *text;
 
 	for (size_t i = 0; i < rights.rule_count && !is_known; i++)
 		is_known = strcmp(rights.rules[i].subject, name) == 0 &&
@@ -485,13 +464,10 @@ command_user_remove(struct cli *cli)
 		                  "`synod user ls` lists the users; for a name that has only a "
 		                  "certificate, use `synod cert revoke`");
 	code = rights_change(cli, plan_removal, (void *)name);
-	text = must_format(
+	return confirm_done(
+		cli, code,
 		"removed user %s and its tokens, roles and rules, and revoked any certificates",
 		name);
-	if (code == 0)
-		say_done(cli, text);
-	free(text);
-	return code;
 }
 
 /* ---- roles ---- */
@@ -530,17 +506,12 @@ command_role_add(struct cli *cli)
 {
 	struct role_change change = {cli->words[0], cli->words[1]};
 	int code = people_check_name(change.role);
-	char *text;
 
 	if (code == 0)
 		code = people_check_name(change.user);
 	if (code == 0)
 		code = rights_change(cli, plan_role_add, &change);
-	text = must_format("%s has the role %s", change.user, change.role);
-	if (code == 0)
-		say_done(cli, text);
-	free(text);
-	return code;
+	return confirm_done(cli, code, "%s has the role %s", change.user, change.role);
 }
 
 static int
@@ -587,15 +558,10 @@ command_role_remove(struct cli *cli)
 {
 	struct role_change change = {cli->words[0], cli->words[1]};
 	int code = rights_change(cli, plan_role_remove, &change);
-	char *text = must_format("%s%s%s", change.user ? change.user : change.role,
-	                         change.user ? " no longer has the role "
-	                                     : " was removed, with its rules",
-	                         change.user ? change.role : "");
 
-	if (code == 0)
-		say_done(cli, text);
-	free(text);
-	return code;
+	if (change.user == NULL)
+		return confirm_done(cli, code, "%s was removed, with its rules", change.role);
+	return confirm_done(cli, code, "%s no longer has the role %s", change.user, change.role);
 }
 
 int

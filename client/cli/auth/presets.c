@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client/cli/auth/people.h"
-#include "client/cli/util/json.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/memory.h"
 #include "shared/base/error.h"
 #include "shared/net/naming.h"
@@ -215,7 +215,7 @@ plan_preset(struct cli *cli, struct rights *rights, void *context)
 /* ---- the result ---- */
 
 static void
-print_json(const struct preset *preset)
+report(const struct cli *cli, const struct preset *preset)
 {
 	struct json_writer json = json_begin('{');
 	char text[ACCESS_TEXT_SIZE];
@@ -232,16 +232,8 @@ print_json(const struct preset *preset)
 		json_close(&json, '}');
 	}
 	json_close(&json, ']');
-	json_end(&json, '}');
-}
-
-static void
-print_text(const struct preset *preset)
-{
-	char text[ACCESS_TEXT_SIZE];
-
-	cli_print_name(preset->user);
-	printf(" has the role %s\n", preset->role);
+	if (!confirm(cli, &json, "%s has the role %s", preset->user, preset->role))
+		return;
 	for (size_t i = 0; i < preset->rule_count; i++)
 		printf("%s: %s at %s and below\n", preset->role,
 		       access_format(preset->rules[i].rights, text), preset->rules[i].path);
@@ -259,10 +251,8 @@ command_role_preset(struct cli *cli)
 		code = people_check_name(preset.user);
 	if (code == 0)
 		code = rights_change(cli, plan_preset, &preset);
-	if (code == 0 && cli->json)
-		print_json(&preset);
-	else if (code == 0 && !cli->quiet)
-		print_text(&preset);
+	if (code == 0)
+		report(cli, &preset);
 	for (size_t i = 0; i < preset.rule_count; i++)
 		free(preset.rules[i].path);
 	free(preset.role);

@@ -78,7 +78,7 @@ sign(const struct renewal *renewal, const char *name, const struct tls_facts *fa
 	cli_warn(name,
 	         "created a new key, because %s\n  install it together with the certificate%s",
 	         problem, is_revoked ? "; they give this name access again" : "");
-	puts(key_file);
+	written_files_add(renewal->files, key_file, key_file);
 	return 0;
 }
 
@@ -106,7 +106,7 @@ renewal_run(const struct renewal *renewal, const char *name, const char *hosts, 
 	else
 		code = sign(renewal, name, &facts, order);
 	if (code == 0)
-		puts(file);
+		written_files_add(renewal->files, file, file);
 	free(file);
 	free(key);
 	return code;

@@ -10,14 +10,16 @@
 
 #include "client/cli/auth/issued.h"
 #include "client/cli/auth/revoke.h"
+#include "client/cli/util/confirm.h"
 
 struct renewal {
 	const char *directory;
 	const struct issued_list *issued;
 	const struct revoke_list *revoked; /* NULL if they could not be read */
+	struct written_files *files;
 };
 
-/* Renew the certificate of NAME until END_S, and print the files that changed.  HOSTS replaces a
+/* Renew the certificate of NAME until END_S, and report the files that changed.  HOSTS replaces a
  * member's hosts unless it is NULL.  Returns 0, or an exit code after a message. */
 int renewal_run(const struct renewal *renewal, const char *name, const char *hosts, int64_t end_s);
 

@@ -15,6 +15,7 @@
 #include "client/cli/auth/authority.h"
 #include "client/cli/auth/issued.h"
 #include "client/cli/auth/rights.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/denied.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
@@ -341,6 +342,7 @@ record(struct cli *cli, const struct tls_facts *facts, bool is_by_name)
 {
 	revoker *write_nodes = is_by_name ? revoke_name : revoke_certificate;
 	char path[REVOCATION_PATH_SIZE];
+	struct json_writer json;
 	int error = synod_create(cli->synod, REVOCATIONS_PATH, NULL, 0, NULL, NULL);
 
 	if (error != SYNOD_OK && error != SYNOD_EXISTS)
@@ -350,7 +352,9 @@ record(struct cli *cli, const struct tls_facts *facts, bool is_by_name)
 	                                       : write_nodes(cli->synod, facts, path, 0);
 	if (error != SYNOD_OK)
 		return fail(cli, error);
-	puts(path);
+	json = json_begin('{');
+	json_string(&json, "path", path);
+	confirm_result(cli, &json, "%s", path);
 	if (cli->quiet)
 		return 0;
 	if (is_by_name)

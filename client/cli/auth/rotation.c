@@ -349,7 +349,7 @@ rotation_start(struct rotation *rotation)
 		code = create_cas(rotation);
 	if (code == 0)
 		code = write_bundles(rotation, "old", "new");
-	return code == 0 ? authority_distribute_cas(rotation->directory, true) : code;
+	return code == 0 ? authority_distribute_cas(rotation->directory, rotation->files) : code;
 }
 
 int
@@ -367,7 +367,7 @@ rotation_switch(struct rotation *rotation)
 	if (code == 0)
 		code = use_new_keys(rotation);
 	/* Only the order of the CAs changes, so these files need not be installed again. */
-	return code == 0 ? authority_distribute_cas(rotation->directory, false) : code;
+	return code == 0 ? authority_distribute_cas(rotation->directory, NULL) : code;
 }
 
 int
@@ -385,7 +385,7 @@ rotation_finish(struct rotation *rotation)
 		code = record_step(rotation, ROTATION_FINISHED);
 	if (code == 0)
 		code = retire_old_cas(rotation);
-	return code == 0 ? authority_distribute_cas(rotation->directory, true) : code;
+	return code == 0 ? authority_distribute_cas(rotation->directory, rotation->files) : code;
 }
 
 /* The step is removed last, because nothing could complete an interrupted cancellation after it. */
@@ -398,7 +398,7 @@ rotation_cancel(struct rotation *rotation)
 
 	code = write_bundles(rotation, "old", NULL);
 	if (code == 0)
-		code = authority_distribute_cas(rotation->directory, true);
+		code = authority_distribute_cas(rotation->directory, rotation->files);
 	if (code == 0)
 		code = record_step(rotation, ROTATION_NONE);
 	return code == 0 ? remove_new_keys(rotation) : code;

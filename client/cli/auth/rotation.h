@@ -25,6 +25,7 @@ enum rotation_step {
 
 struct rotation {
 	const char *directory;
+	struct written_files *files; /* set it before a step */
 	enum rotation_step step;
 	/* Unless the step is ROTATION_NONE; in the order of authority_cas. */
 	struct tls_facts old_cas[AUTHORITY_CA_COUNT], new_cas[AUTHORITY_CA_COUNT];
@@ -39,7 +40,7 @@ bool rotation_is_running(const struct rotation *rotation);
 bool rotation_is_from_old(const struct rotation *rotation, const struct tls_facts *facts);
 bool rotation_is_from_new(const struct rotation *rotation, const struct tls_facts *facts);
 
-/* The rest return 0, or an exit code after a message.  They print the files to install. */
+/* The rest return 0, or an exit code after a message.  They add the files to install to `files`. */
 
 int rotation_read(const char *directory, struct rotation *rotation);
 

@@ -11,8 +11,8 @@
 #include "client/cli/auth/rights.h"
 #include "client/cli/cli.h"
 #include "client/cli/cluster/place.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/denied.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/table.h"
@@ -115,6 +115,7 @@ command_member_transfer(struct cli *cli)
 {
 	const char *name = cli->words[0];
 	int error = synod_transfer(cli->synod, name, (unsigned)cli->options.number[OPTION_TIMEOUT]);
+	struct json_writer json;
 
 	if (error == SYNOD_BAD_ARGUMENT && name)
 		return cli_refuse(name, error, "no such member",
@@ -130,10 +131,9 @@ command_member_transfer(struct cli *cli)
 		                  "`synod status` shows why; choose another member");
 	if (error)
 		return denied_fail(cli, name ? name : "member transfer", error, ACCESS_ADMIN, "/");
-	if (cli->json)
-		puts("{\"started\":true}");
-	else if (!cli->quiet)
-		printf("transferring leadership to %s\n", name ? name : "another member");
+	json = json_begin('{');
+	json_bool(&json, "started", true);
+	confirm(cli, &json, "transferring leadership to %s", name ? name : "another member");
 	return 0;
 }
 
@@ -262,17 +262,13 @@ add(struct cli *cli, const char *name, const char *address, const char *replaces
 	if (error) {
 		code = cli_fail(cli, name, error, result);
 	} else {
-		write_command(cli, members, name, address, token, command);
-		if (cli->json) {
-			struct json_writer json = json_begin('{');
+		struct json_writer json = json_begin('{');
 
-			json_number(&json, "id", result->id);
-			json_string(&json, "token", token);
-			json_string(&json, "command", command);
-			json_end(&json, '}');
-		} else {
-			puts(command);
-		}
+		write_command(cli, members, name, address, token, command);
+		json_number(&json, "id", result->id);
+		json_string(&json, "token", token);
+		json_string(&json, "command", command);
+		confirm_result(cli, &json, "%s", command);
 	}
 	synod_result_free(result);
 	synod_members_free(members);
@@ -351,13 +347,7 @@ change(struct cli *cli, int standing, const char *address, const char *done)
 	synod_result_free(result);
 	if (code == 0 && standing)
 		code = wait_for(cli, name, (uint64_t)standing);
-	if (code)
-		return code;
-	if (cli->json)
-		puts("{\"done\":true}");
-	else if (!cli->quiet)
-		printf("%s %s%s\n", name, done, address ? address : "");
-	return 0;
+	return confirm_done(cli, code, "%s %s%s", name, done, address ? address : "");
 }
 
 /* ---- the words ---- */

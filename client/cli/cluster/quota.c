@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/util/json.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/show.h"
@@ -217,7 +217,7 @@ set(struct cli *cli, const char *path)
 	} while (error == SYNOD_CONFLICT && monotonic_ns() < deadline_ns);
 	if (error)
 		code = fail_quotas(cli, path, error, result);
-	else if (!cli->quiet)
+	else if (cli->json || !cli->quiet)
 		code = show(cli, path, path);
 	synod_result_free(result);
 	free(place);
@@ -240,7 +240,7 @@ take_away(struct cli *cli, const char *path)
 		code = fail_quotas(cli, path, error, result);
 	synod_result_free(result);
 	free(place);
-	return code;
+	return confirm_done(cli, code, NULL);
 }
 
 /* ---- the command ---- */

@@ -110,7 +110,7 @@ change_setting(struct cli *cli, const struct ensemble_setting *setting, const ch
 
 	if (error != SYNOD_OK && error != SYNOD_NOT_FOUND)
 		code = fail_settings(cli, setting->name, error, result);
-	else if (!cli->quiet)
+	else if (cli->json || !cli->quiet)
 		code = show_settings(cli);
 	synod_result_free(result);
 	return code;

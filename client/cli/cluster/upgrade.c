@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "client/cli/cluster/status.h"
-#include "client/cli/util/json.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "shared/base/error.h"
@@ -229,18 +229,15 @@ look(struct cli *cli, bool needs_admin, struct upgrade *upgrade)
 static int
 report(const struct cli *cli, const struct upgrade *upgrade)
 {
-	if (cli->json) {
-		struct json_writer json = json_begin('{');
+	struct json_writer json = json_begin('{');
 
-		json_number(&json, "level", upgrade->level);
-		json_number(&json, "level_supported",
-		            upgrade->target > upgrade->level ? upgrade->target : upgrade->level);
-		json_bool(&json, "held", upgrade->is_held);
-		json_string(&json, "blockers", upgrade->blockers);
-		json_end(&json, '}');
-	} else if (!cli->quiet) {
+	json_number(&json, "level", upgrade->level);
+	json_number(&json, "level_supported",
+	            upgrade->target > upgrade->level ? upgrade->target : upgrade->level);
+	json_bool(&json, "held", upgrade->is_held);
+	json_string(&json, "blockers", upgrade->blockers);
+	if (confirm(cli, &json, NULL))
 		print_sentence(upgrade);
-	}
 	return 0;
 }
 

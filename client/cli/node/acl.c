@@ -5,8 +5,8 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/util/acl_list.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/files.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/secret.h"
 #include "client/json/acl.h"
@@ -38,16 +38,11 @@ note_error(struct walk *walk, const char *path, int error, const struct synod_re
 static void
 print_result(const struct cli *cli, const char *path, const struct synod_result *result)
 {
+	struct json_writer json = json_begin('{');
 	char *text;
 
-	if (cli->json) {
-		struct json_writer json = json_begin('{');
-
-		json_acl_result(&json, path, result);
-		json_end(&json, '}');
-		return;
-	}
-	if (result->acl == NULL && cli->quiet)
+	json_acl_result(&json, path, result);
+	if (!(result->acl != NULL ? confirm_result(cli, &json, NULL) : confirm(cli, &json, NULL)))
 		return;
 	if (cli->options.given[OPTION_RECURSIVE]) {
 		cli_print_name(path);
@@ -132,21 +127,15 @@ static void
 print_digest(const struct cli *cli, const char *user, const char *password)
 {
 	char *secret = must_format("%s:%s", user, password);
+	struct json_writer json = json_begin('{');
 	struct buffer id = BUFFER_EMPTY;
 
 	acl_digest_id(&id, slice_of(secret));
 	buffer_append(&id, "", 1);
 	must(id.failed ? NULL : id.bytes);
-	if (cli->json) {
-		struct json_writer json = json_begin('{');
-
-		json_string(&json, "scheme", ACL_DIGEST);
-		json_string(&json, "id", (const char *)id.bytes);
-		json_end(&json, '}');
-	} else {
-		cli_print_name((const char *)id.bytes);
-		putchar('\n');
-	}
+	json_string(&json, "scheme", ACL_DIGEST);
+	json_string(&json, "id", (const char *)id.bytes);
+	confirm_result(cli, &json, "%s", (const char *)id.bytes);
 	buffer_fini(&id);
 	secret_free(secret);
 }

@@ -7,8 +7,8 @@
 #include "client/cli/cli.h"
 #include "client/cli/node/expiry.h"
 #include "client/cli/util/acl_list.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/escape.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
 #include "client/cli/util/show_client.h"
@@ -272,26 +272,21 @@ print_previous(const struct synod_result *result)
 	free(data);
 }
 
+/* Confirm a write of PATH, with its COUNT under the given NAME. */
 static void
-print_written(const struct cli *cli, const char *path, const struct synod_result *result)
+confirm_write(const struct cli *cli, const char *path, const struct synod_result *result,
+              const char *name, uint64_t count)
 {
 	bool with_previous = cli->options.given[OPTION_PREVIOUS];
+	struct json_writer json = json_begin('{');
 
-	if (cli->json) {
-		struct json_writer json = json_begin('{');
-
-		json_string(&json, "path", path);
-		json_number(&json, "revision", result->revision);
-		json_number(&json, "version", result->node.stat.version);
-		if (with_previous)
-			write_previous(&json, result);
-		json_end(&json, '}');
-		return;
-	}
-	if (!cli->quiet)
-		printf("revision %" PRIu64 " version %" PRIu64 "\n", result->revision,
-		       result->node.stat.version);
+	json_string(&json, "path", path);
+	json_number(&json, "revision", result->revision);
+	json_number(&json, name, count);
 	if (with_previous)
+		write_previous(&json, result);
+	confirm(cli, &json, "revision %" PRIu64 " %s %" PRIu64, result->revision, name, count);
+	if (with_previous && !cli->json)
 		print_previous(result);
 }
 
@@ -327,7 +322,7 @@ command_set(struct cli *cli)
 		else if (write.options.kind == SYNOD_PERSISTENT)
 			expiry_warn(path, &result->node.stat);
 		if (code == 0)
-			print_written(cli, path, result);
+			confirm_write(cli, path, result, "version", result->node.stat.version);
 	}
 	synod_result_free(result);
 	write_fini(&write);
@@ -339,17 +334,14 @@ static void
 print_created(const struct cli *cli, const char *path, const struct synod_result *result)
 {
 	const char *created = result->node.path ? result->node.path : path;
+	struct json_writer json = json_begin('{');
 
-	if (cli->json) {
-		struct json_writer json = json_begin('{');
-
-		json_string(&json, "path", created);
-		json_number(&json, "revision", result->revision);
-		json_end(&json, '}');
-	} else if (!cli->quiet || cli->options.given[OPTION_SEQUENTIAL]) {
-		cli_print_name(created);
-		putchar('\n');
-	}
+	json_string(&json, "path", created);
+	json_number(&json, "revision", result->revision);
+	if (cli->options.given[OPTION_SEQUENTIAL])
+		confirm_result(cli, &json, "%s", created);
+	else
+		confirm(cli, &json, "%s", created);
 }
 
 int
@@ -381,29 +373,6 @@ command_create(struct cli *cli)
 	return code;
 }
 
-static void
-print_deleted(const struct cli *cli, const char *path, const struct synod_result *result)
-{
-	bool with_previous = cli->options.given[OPTION_PREVIOUS];
-
-	if (cli->json) {
-		struct json_writer json = json_begin('{');
-
-		json_string(&json, "path", path);
-		json_number(&json, "revision", result->revision);
-		json_number(&json, "deleted", result->deleted);
-		if (with_previous)
-			write_previous(&json, result);
-		json_end(&json, '}');
-		return;
-	}
-	if (!cli->quiet)
-		printf("revision %" PRIu64 " deleted %" PRIu64 "\n", result->revision,
-		       result->deleted);
-	if (with_previous)
-		print_previous(result);
-}
-
 int
 command_delete(struct cli *cli)
 {
@@ -423,7 +392,7 @@ command_delete(struct cli *cli)
 	if (error)
 		code = cli_fail(cli, path, error, result);
 	else
-		print_deleted(cli, path, result);
+		confirm_write(cli, path, result, "deleted", result->deleted);
 	synod_result_free(result);
 	write_fini(&write);
 	return code;

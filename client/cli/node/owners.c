@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/util/json.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/outlet.h"
 #include "client/cli/util/show.h"
 #include "client/cli/util/show_client.h"
@@ -219,15 +219,13 @@ end_owner(struct cli *cli, const struct owner_kind *kind)
 	                                                                  &result);
 	if (error) {
 		code = cli_fail(cli, cli->words[0], error, result);
-	} else if (cli->json) {
+	} else {
 		struct json_writer json = json_begin('{');
 
 		json_number(&json, "revision", result->revision);
 		json_number(&json, "deleted", result->deleted);
-		json_end(&json, '}');
-	} else if (!cli->quiet) {
-		printf("revision %" PRIu64 " deleted %" PRIu64 "\n", result->revision,
-		       result->deleted);
+		confirm(cli, &json, "revision %" PRIu64 " deleted %" PRIu64, result->revision,
+		        result->deleted);
 	}
 	synod_result_free(result);
 	return code;
@@ -250,14 +248,12 @@ command_lease_grant(struct cli *cli)
 	error = synod_lease_grant(cli->synod, ttl_ms, NULL, &result);
 	if (error) {
 		code = cli_fail(cli, cli->words[0], error, result);
-	} else if (cli->json) {
+	} else {
 		struct json_writer json = json_begin('{');
 
 		json_number(&json, "id", result->id);
 		json_number(&json, "ttl_ms", result->ttl_ms);
-		json_end(&json, '}');
-	} else {
-		printf("%" PRIu64 "\n", result->id);
+		confirm_result(cli, &json, "%" PRIu64, result->id);
 	}
 	synod_result_free(result);
 	return code;
@@ -279,13 +275,15 @@ keep_until_signal(struct cli *cli, const struct synod_owner *lease)
 {
 	static bool has_ended;
 	int error = synod_lease_keep(cli->synod, lease->id, lease->timeout_ms, on_end, &has_ended);
+	struct json_writer json;
 
 	if (error)
 		return cli_fail(cli, cli->words[0], error, NULL);
-	if (!cli->quiet) {
-		printf("renewing lease %" PRIu64 " until interrupted\n", lease->id);
-		fflush(stdout);
-	}
+	json = json_begin('{');
+	json_number(&json, "id", lease->id);
+	json_number(&json, "ttl_ms", lease->timeout_ms);
+	confirm(cli, &json, "renewing lease %" PRIu64 " until interrupted", lease->id);
+	fflush(stdout);
 	while (!has_ended) {
 		int signal = signals_wait(LOOK_MS);
 

@@ -8,8 +8,8 @@
 #include "client/cli/cli.h"
 #include "client/cli/node/expiry.h"
 #include "client/cli/node/txn_script.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/escape.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/value.h"
 #include "shared/base/error.h"
@@ -81,22 +81,17 @@ static void
 print_done(const struct cli *cli, const struct branch *branch, const struct synod_result *result)
 {
 	size_t count = result->result_count < branch->count ? result->result_count : branch->count;
-	struct json_writer json;
+	struct json_writer json = json_begin('{');
 
-	if (!cli->json) {
-		printf("%s revision %" PRIu64 "\n", branch->name, result->revision);
-		for (size_t i = 0; i < count; i++)
-			print_operation(&branch->operations[i], &result->results[i]);
-		return;
-	}
-	json = json_begin('{');
 	json_string(&json, "branch", branch->name);
 	json_number(&json, "revision", result->revision);
 	json_open(&json, "results", '[');
 	for (size_t i = 0; i < count; i++)
 		json_operation_result(&json, &branch->operations[i], &result->results[i]);
 	json_close(&json, ']');
-	json_end(&json, '}');
+	if (confirm_result(cli, &json, "%s revision %" PRIu64, branch->name, result->revision))
+		for (size_t i = 0; i < count; i++)
+			print_operation(&branch->operations[i], &result->results[i]);
 }
 
 static void

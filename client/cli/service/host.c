@@ -5,8 +5,8 @@
 
 #include "client/cli/service/host_reader.h"
 #include "client/cli/service/services.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/escape.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/table.h"
@@ -324,14 +324,13 @@ report(const struct cli *cli, struct host_reader *reader, const struct change *c
 			continue;
 		instances += host->instance_count;
 		write_change(&json, host);
-		if (!cli->json && !cli->quiet)
-			print_change(host, change->is_drain ? "draining" : "undrained",
-			             !reader->is_partial);
 	}
-	if (cli->json)
-		json_end(&json, ']');
-	else
-		json_fini(&json);
+	if (confirm(cli, &json, NULL))
+		for (size_t i = 0; i < reader->list.count; i++)
+			if (is_meant(reader->list.hosts[i], named, change->subject))
+				print_change(reader->list.hosts[i],
+				             change->is_drain ? "draining" : "undrained",
+				             !reader->is_partial);
 	fflush(stdout);
 	if (reader->is_partial)
 		cli_warn(change->subject, "you may not read all records, so the command has not "
@@ -399,6 +398,7 @@ select_own_instances(const struct host_reader *reader, struct host *host)
 static int
 remove_records(struct cli *cli, struct change *change, const struct host *host)
 {
+	struct json_writer json;
 	int code = 0;
 
 	for (size_t i = 0; i < host->instance_count && code == 0; i++)
@@ -406,15 +406,13 @@ remove_records(struct cli *cli, struct change *change, const struct host *host)
 		                     host->instances[i]->instance.id, remove_record);
 	if (code == 0 && host->node != NULL)
 		code = write_node(cli, change, host, remove_record);
-	if (code == 0 && cli->json) {
-		struct json_writer json = json_begin('[');
-
-		write_change(&json, host);
-		json_end(&json, ']');
-	} else if (code == 0 && !cli->quiet) {
+	if (code != 0)
+		return code;
+	json = json_begin('[');
+	write_change(&json, host);
+	if (confirm(cli, &json, NULL))
 		print_change(host, "removed", true);
-	}
-	if (code == 0 && !cli->quiet && host_has_agent(host) && !host_has_silent_agent(host))
+	if (!cli->quiet && host_has_agent(host) && !host_has_silent_agent(host))
 		cli_warn(host->identity.name,
 		         "its agent is running, so the host will return with its services and no "
 		         "drain: use `synod host drain`, or run `consul leave` on the host");

@@ -6,7 +6,6 @@
 #include "client/cli/service/instance_lookup.h"
 #include "client/cli/service/offer.h"
 #include "client/cli/service/services.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/record/instance_record.h"
 
@@ -68,18 +67,8 @@ fail_call(struct cli *cli, const struct instance_call *call, int error)
 static int
 end_call(struct cli *cli, const struct instance_call *call, int error, const char *verb)
 {
-	if (error != SYNOD_OK)
-		return fail_call(cli, call, error);
-	if (cli->json) {
-		struct json_writer json = json_begin('{');
-
-		json_string(&json, "service", call->service);
-		json_string(&json, "id", call->id);
-		json_end(&json, '}');
-	} else if (!cli->quiet) {
-		printf("%s %s/%s\n", verb, call->service, call->id);
-	}
-	return 0;
+	return error != SYNOD_OK ? fail_call(cli, call, error)
+	                         : service_confirm(cli, verb, call->service, call->id);
 }
 
 static int

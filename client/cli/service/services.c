@@ -12,9 +12,9 @@
 #include "client/cli/service/instance_lookup.h"
 #include "client/cli/service/instances.h"
 #include "client/cli/service/offer.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/denied.h"
 #include "client/cli/util/escape.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/suggest.h"
 #include "client/json/instance.h"
@@ -460,6 +460,19 @@ command_service_show(struct cli *cli)
 
 /* ---- changing it ---- */
 
+int
+service_confirm(const struct cli *cli, const char *verb, const char *service, const char *id)
+{
+	struct json_writer json = json_begin('{');
+
+	json_string(&json, "service", service);
+	if (id != NULL)
+		json_string(&json, "id", id);
+	confirm(cli, &json, "%s %s%s%s", verb, service, id != NULL ? "/" : "",
+	        id != NULL ? id : "");
+	return 0;
+}
+
 /* RIGHTS: the permissions that the change needs. */
 static int
 fail_change(struct cli *cli, const char *service, const char *id, int error, unsigned rights)
@@ -494,8 +507,8 @@ remove_service(struct cli *cli, const char *service)
 			"`synod service show` lists them; give the ID of the one to remove");
 	else if (error)
 		code = fail_change(cli, service, NULL, error, ACCESS_DELETE);
-	else if (!cli->quiet)
-		printf("removed %s\n", service);
+	else
+		service_confirm(cli, "removed", service, NULL);
 	synod_result_free(result);
 	return code;
 }
@@ -520,8 +533,7 @@ command_service_remove(struct cli *cli)
 	error = synod_delete(cli->synod, path, NULL, NULL);
 	if (error)
 		return fail_change(cli, service, id, error, ACCESS_DELETE);
-	if (!cli->quiet)
-		printf("removed %s/%s\n", service, id);
+	service_confirm(cli, "removed", service, id);
 	if (has_agent)
 		cli_warn(id, "the instance will return if its agent is running: then use `synod "
 		             "service drain`, or deregister it at that agent");
@@ -532,6 +544,9 @@ int
 command_service_brake(struct cli *cli)
 {
 	const char *service = cli->words[0];
+	char text[BRAKE_TEXT_SIZE];
+	struct brake_setting brake;
+	struct json_writer json;
 	unsigned percent = 0;
 	int code, error;
 
@@ -545,10 +560,12 @@ command_service_brake(struct cli *cli)
 	if (error)
 		return fail_change(cli, service, NULL, error,
 		                   ACCESS_READ | ACCESS_WRITE | ACCESS_CREATE);
-	if (!cli->quiet && percent == 0)
-		printf("brake of %s: default\n", service);
-	else if (!cli->quiet)
-		printf("brake of %s: %u%%\n", service, percent);
+	brake = (struct brake_setting){percent != 0 ? percent : BRAKE_PERCENT, percent != 0};
+	json = json_begin('{');
+	json_string(&json, "service", service);
+	json_number(&json, "brake_percent", brake.percent);
+	json_bool(&json, "brake_explicit", brake.is_explicit);
+	confirm(cli, &json, "brake of %s: %s", service, brake_text(text, brake));
 	return 0;
 }
 

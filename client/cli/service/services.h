@@ -16,4 +16,7 @@ int service_check_name(struct cli *cli);
 /* Check the HOST of a subcommand of `synod host`, and connect.  Returns 0 or an exit code. */
 int host_prepare(struct cli *cli);
 
+/* Confirm that VERB was done to SERVICE, or to its instance unless ID is NULL.  Returns 0. */
+int service_confirm(const struct cli *cli, const char *verb, const char *service, const char *id);
+
 #endif

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client/cli/service/discovery_words.h"
-#include "client/cli/util/json.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/signals.h"
@@ -147,19 +147,14 @@ print_registered(const struct upkeep *upkeep)
 	const struct synod_instance *instance = &upkeep->offer->options.instance;
 	const char *id = synod_service_id(upkeep->service);
 	char address[ADDRESS_TEXT_SIZE];
+	struct json_writer json = json_begin('{');
 
-	if (upkeep->cli->json) {
-		struct json_writer json = json_begin('{');
-
-		json_string(&json, "service", upkeep->offer->service);
-		json_string(&json, "id", id);
-		json_string(&json, "address", instance->address);
-		json_number(&json, "port", instance->port);
-		json_end(&json, '}');
-	} else {
-		printf("registered %s %s\n", upkeep->subject,
-		       address_text(address, instance->address, instance->port));
-	}
+	json_string(&json, "service", upkeep->offer->service);
+	json_string(&json, "id", id);
+	json_string(&json, "address", instance->address);
+	json_number(&json, "port", instance->port);
+	confirm_result(upkeep->cli, &json, "registered %s %s", upkeep->subject,
+	               address_text(address, instance->address, instance->port));
 	fflush(stdout);
 }
 

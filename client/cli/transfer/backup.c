@@ -13,8 +13,8 @@
 #include "client/cli/transfer/backup.h"
 #include "client/cli/transfer/backup_series.h"
 #include "client/cli/transfer/backup_stream.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/files.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/progress.h"
 #include "client/cli/util/units.h"
@@ -281,20 +281,17 @@ report(const struct cli *cli, const char *what, const char *file, const struct b
        double seconds)
 {
 	char count[UNIT_TEXT_SIZE];
+	struct json_writer json = json_begin('{');
 
-	if (cli->json) {
-		struct json_writer json = json_begin('{');
-
-		json_number(&json, "revision", facts->revision);
-		json_number(&json, "nodes", facts->nodes);
-		json_number(&json, "sessions", facts->sessions);
-		json_number(&json, "leases", facts->leases);
-		json_string(&json, "state_hash", facts->state_hash);
-		json_real(&json, "seconds", seconds);
-		if (file)
-			json_string(&json, "file", file);
-		json_end(&json, '}');
-	} else if (!cli->quiet) {
+	json_number(&json, "revision", facts->revision);
+	json_number(&json, "nodes", facts->nodes);
+	json_number(&json, "sessions", facts->sessions);
+	json_number(&json, "leases", facts->leases);
+	json_string(&json, "state_hash", facts->state_hash);
+	json_real(&json, "seconds", seconds);
+	if (file)
+		json_string(&json, "file", file);
+	if (confirm(cli, &json, NULL)) {
 		printf("%s: %s node%s at revision %llu, state hash %s, in %.1f s\n", what,
 		       format_count(count, facts->nodes), plural(facts->nodes),
 		       (unsigned long long)facts->revision, facts->state_hash, seconds);

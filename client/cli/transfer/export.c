@@ -12,8 +12,8 @@
 #include "client/cli/transfer/node_file.h"
 #include "client/cli/transfer/snapshot_acl.h"
 #include "client/cli/transfer/snapshot_listing.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/files.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/progress.h"
 #include "client/cli/util/units.h"
@@ -306,17 +306,14 @@ report(const struct export *export)
 	double seconds = progress_seconds(&export->progress);
 	char count[UNIT_TEXT_SIZE];
 	char size[UNIT_TEXT_SIZE];
+	struct json_writer json = json_begin('{');
 
-	if (export->cli->json) {
-		struct json_writer json = json_begin('{');
-
-		json_number(&json, "nodes", export->nodes);
-		json_number(&json, "bytes", export->bytes);
-		json_real(&json, "seconds", seconds);
-		json_number(&json, "revision", export->snapshot.revision);
-		json_number(&json, "left_out", export->left_out);
-		json_end(&json, '}');
-	} else if (!export->cli->quiet) {
+	json_number(&json, "nodes", export->nodes);
+	json_number(&json, "bytes", export->bytes);
+	json_real(&json, "seconds", seconds);
+	json_number(&json, "revision", export->snapshot.revision);
+	json_number(&json, "left_out", export->left_out);
+	if (confirm(export->cli, &json, NULL)) {
 		printf("%s node%s, %s in %.1f s\n", format_count(count, export->nodes),
 		       plural_of_report(export->nodes), format_size(size, export->bytes), seconds);
 		if (export->left_out)

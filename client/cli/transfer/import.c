@@ -11,8 +11,8 @@
 #include "client/cli/transfer/node_file.h"
 #include "client/cli/transfer/zookeeper_import.h"
 #include "client/cli/util/acl_list.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/files.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/units.h"
 #include "shared/base/error.h"
@@ -325,7 +325,7 @@ invalid_names(const struct import *import)
 	return import->bad_names + import->bad_paths;
 }
 
-static void
+static struct json_writer
 report_json(const struct import *import, double seconds)
 {
 	struct json_writer json = json_begin('{');
@@ -347,7 +347,7 @@ report_json(const struct import *import, double seconds)
 		json_number(&json, "unchanged", import->unchanged);
 		json_number(&json, "expiring", import->expiring);
 	}
-	json_end(&json, '}');
+	return json;
 }
 
 /* WHAT is counted with an ENDING, but for one; or it is a word that needs none. */
@@ -400,10 +400,9 @@ report(const struct import *import)
 {
 	const struct cli *cli = import->cli;
 	double seconds = progress_seconds(&import->progress);
+	struct json_writer json = report_json(import, seconds);
 
-	if (cli->json)
-		report_json(import, seconds);
-	else if (!cli->quiet && !(import->stop_error && import->nodes == 0))
+	if (confirm(cli, &json, NULL) && !(import->stop_error && import->nodes == 0))
 		report_text(import, seconds);
 	if (import->stop_error)
 		return error_exit_code(import->stop_error);

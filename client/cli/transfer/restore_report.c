@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "client/cli/transfer/restore.h"
-#include "client/cli/util/json.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/units.h"
 #include "shared/base/error.h"
@@ -140,16 +140,13 @@ static void
 print_summary(const struct restore *restore)
 {
 	char count[UNIT_TEXT_SIZE];
+	struct json_writer json = json_begin('{');
 
-	if (restore->cli->json) {
-		struct json_writer json = json_begin('{');
-
-		json_number(&json, "backup_revision", restore->revision);
-		json_bool(&json, "dry_run", restore->is_dry_run);
-		for (int i = 0; i < RESTORE_ACTIONS; i++)
-			json_number(&json, actions[i].participle, restore->counts[i]);
-		json_end(&json, '}');
-	} else if (!restore->cli->quiet) {
+	json_number(&json, "backup_revision", restore->revision);
+	json_bool(&json, "dry_run", restore->is_dry_run);
+	for (int i = 0; i < RESTORE_ACTIONS; i++)
+		json_number(&json, actions[i].participle, restore->counts[i]);
+	if (confirm(restore->cli, &json, NULL)) {
 		printf("%sbackup of revision %" PRIu64,
 		       restore->is_dry_run ? "dry run, nothing was written; " : "",
 		       restore->revision);

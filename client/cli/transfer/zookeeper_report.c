@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client/cli/transfer/zookeeper_import.h"
-#include "client/cli/util/json.h"
+#include "client/cli/util/confirm.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/units.h"
 #include "shared/protocol/path.h"
@@ -123,29 +123,25 @@ void
 zk_report_caught_up(const struct zk_import *import)
 {
 	uint64_t zxid = zk_client_zxid(import->client), failures = zk_findings_failures(import);
-	struct json_writer json;
+	struct json_writer json = json_begin('{');
 
-	if (import->cli->json) {
-		json = json_begin('{');
-		json_bool(&json, "caught_up", true);
-		json_number(&json, "zxid", zxid);
-		json_number(&json, "failed", failures);
-		json_end(&json, '}');
-	} else if (failures > 0) {
-		printf("caught up at zxid 0x%" PRIx64 ", except for %" PRIu64 " failed node%s\n",
-		       zxid, failures, plural(failures));
-	} else if (import->stat_refusal != NULL) {
-		printf("caught up at zxid 0x%" PRIx64 ", except for versions, times and zxids\n",
-		       zxid);
-	} else {
-		printf("caught up at zxid 0x%" PRIx64
-		       ": stop ZooKeeper's clients, then interrupt this command\n",
-		       zxid);
-	}
+	json_bool(&json, "caught_up", true);
+	json_number(&json, "zxid", zxid);
+	json_number(&json, "failed", failures);
+	if (failures > 0)
+		confirm_result(import->cli, &json,
+		               "caught up at zxid 0x%" PRIx64 ", except for %" PRIu64
+		               " failed node%s",
+		               zxid, failures, plural(failures));
+	else
+		confirm_result(import->cli, &json, "caught up at zxid 0x%" PRIx64 "%s", zxid,
+		               import->stat_refusal != NULL
+		                       ? ", except for versions, times and zxids"
+		                       : ": stop ZooKeeper's clients, then interrupt this command");
 	fflush(stdout);
 }
 
-static void
+static struct json_writer
 report_json(const struct zk_import *import, bool is_verified, double seconds)
 {
 	struct json_writer json = json_begin('{');
@@ -181,7 +177,7 @@ report_json(const struct zk_import *import, bool is_verified, double seconds)
 		json_close(&json, '}');
 	}
 	json_close(&json, ']');
-	json_end(&json, '}');
+	return json;
 }
 
 static void
@@ -231,8 +227,8 @@ report_text(const struct zk_import *import, bool is_verified, double seconds)
 void
 zk_report(const struct zk_import *import, bool is_verified, double seconds)
 {
-	if (import->cli->json)
-		report_json(import, is_verified, seconds);
-	else if (!import->cli->quiet)
+	struct json_writer json = report_json(import, is_verified, seconds);
+
+	if (confirm(import->cli, &json, NULL))
 		report_text(import, is_verified, seconds);
 }
