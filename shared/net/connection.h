@@ -6,7 +6,7 @@
  * runs in that actor.  Writing is thread-safe.
  *
  * A connection is "up" once HELLO went both ways; until then only HELLO and
- * REFUSED are let through, within HELLO_TIMEOUT_MS (enforced by the owner).
+ * REFUSED are let through, within a time that the owner enforces.
  */
 #ifndef SHARED_CONNECTION_H
 #define SHARED_CONNECTION_H
@@ -18,7 +18,7 @@
 #include "shared/protocol/frame.h"
 #include "shared/protocol/protocol.h"
 
-#define HELLO_TIMEOUT_MS 5000
+#define HELLO_TIMEOUT_MS 5000 /* between members */
 
 struct connection;
 

@@ -772,7 +772,7 @@ close_slow_handshakes(struct clients *clients)
 	struct entry *entry;
 
 	while ((entry = TAILQ_FIRST(&clients->silent)) != NULL &&
-	       clients->now_ms >= entry->silent_ms + HELLO_TIMEOUT_MS) {
+	       clients->now_ms >= entry->silent_ms + CLIENTS_HELLO_MS) {
 		leave_silence(entry);
 		if (!is_open(&entry->client))
 			continue;

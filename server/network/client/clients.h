@@ -5,7 +5,7 @@
  * refused with BUSY; of those that have not greeted, the oldest goes once they are half of them),
  * what one user or address may have (limits.h), requests in progress per connection
  * (CLIENT_REQUESTS_MAX: BUSY), output not read by the client (STREAM_OUTPUT_MAX: closed), no HELLO
- * in HELLO_TIMEOUT_MS (closed), silence for IDLE_MS without a session or keepalive (default 5 min:
+ * in CLIENTS_HELLO_MS (closed), silence for IDLE_MS without a session or keepalive (default 5 min:
  * closed).
  *
  * All functions run in the actor given to clients_new().
@@ -118,6 +118,10 @@ struct clients_handler {
 #define SLOW_REQUEST_MS         1000 /* those that take longer are logged */
 #define AWAY_NOTICE_MS          2000
 #define CLIENTS_IDLE_MS         300000
+
+/* About as long as the libraries wait.  A client that is short of CPU time needs seconds for its
+ * side of a TLS handshake, and closing the connection makes both sides compute it again. */
+#define CLIENTS_HELLO_MS 15000
 
 /* The default bounds of a ZooKeeper client's session timeout. */
 #define ZOOKEEPER_TIMEOUT_MIN_MS 4000

@@ -308,7 +308,7 @@ the_page_shows_the_limits(void **state)
 		{SESSION_REPLY_BYTES_MAX, "stored responses of a session"},
 		{CLIENT_REQUESTS_MAX, "requests in flight on a connection"},
 		{STREAM_OUTPUT_MAX, "output that the client has not read"},
-		{HELLO_TIMEOUT_MS, "ms until HELLO"},
+		{CLIENTS_HELLO_MS, "ms until HELLO"},
 		{CLIENTS_IDLE_MS, "ms without a frame from a client that has no session"},
 		{SESSION_TIMEOUT_MIN_MS, "shortest session timeout in ms"},
 		{SESSION_TIMEOUT_MAX_MS, "longest session timeout in ms"},

@@ -494,9 +494,23 @@ refuses_who_does_not_greet_in_time(void **state)
 	visitor_say(&visitor, slice_of("\x00\x00"));
 	run_until(clients_count(service.clients) == 1);
 	assert_int_equal(0, visitor.refusal);
-	service.skipped_ms = HELLO_TIMEOUT_MS + 1000;
+	service.skipped_ms = CLIENTS_HELLO_MS + 1000;
 	expect_refusal(&visitor, SYNOD_TIMEOUT, "handshake timed out");
 	assert_int_equal(0, service.gone_count);
+}
+
+static void
+a_client_may_need_ten_seconds_for_its_handshake(void **state)
+{
+	struct visitor visitor;
+
+	(void)state;
+	visitor_open(&visitor, transport, clients_address(service.clients));
+	run_until(clients_count(service.clients) == 1);
+	clients_tick(service.clients, now_ms() + 10000);
+	assert_false(clients_first(service.clients)->connection->is_closing);
+	service.skipped_ms = CLIENTS_HELLO_MS + 1000;
+	expect_refusal(&visitor, SYNOD_TIMEOUT, "handshake timed out");
 }
 
 /* Only the epoll transport reports unread input. */
@@ -534,11 +548,11 @@ a_handshake_that_waits_for_the_member_does_not_time_out(void **state)
 	visitor_say(&visitor, slice_of("\x01"));
 	while (actor_backlog(service.actor) == 0)
 		usleep(1000);
-	clients_tick(service.clients, now_ms() + HELLO_TIMEOUT_MS + 1000);
+	clients_tick(service.clients, now_ms() + CLIENTS_HELLO_MS + 1000);
 	first = clients_first(service.clients);
 	assert_true(first->connection->is_closing != first->next->connection->is_closing);
 	expect_refusal(&silent, SYNOD_TIMEOUT, "handshake timed out");
-	service.skipped_ms = 2 * HELLO_TIMEOUT_MS + 2000;
+	service.skipped_ms = 2 * CLIENTS_HELLO_MS + 2000;
 	expect_refusal(&visitor, SYNOD_TIMEOUT, "handshake timed out");
 }
 
@@ -739,6 +753,7 @@ main(void)
 		test(refuses_more_requests_than_a_client_may_have),
 		test(refuses_the_newest_connection_when_there_are_too_many),
 		test(refuses_who_does_not_greet_in_time),
+		test(a_client_may_need_ten_seconds_for_its_handshake),
 		cmocka_unit_test_setup_teardown(
 			a_handshake_that_waits_for_the_member_does_not_time_out, set_up_epoll,
 			tear_down_epoll),
