@@ -17,6 +17,17 @@ greeting_member(const struct identity *identity, member_id id)
 }
 
 /* Absent until it is agreed. */
+bool
+greeting_is_libsynod(struct slice software, int first, int last)
+{
+	static const char prefix[] = "libsynod 0.";
+	size_t at = strlen(prefix);
+
+	return software.size > at + 1 && memcmp(software.bytes, prefix, at) == 0 &&
+	       software.bytes[at] >= '0' + first && software.bytes[at] <= '0' + last &&
+	       software.bytes[at + 1] == '.';
+}
+
 static struct slice
 clients_id(const struct identity *identity)
 {

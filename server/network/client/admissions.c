@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/network/greeting.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -104,11 +105,7 @@ admissions_judge(struct admissions *admissions,
 bool
 admission_is_tied_to_token(struct slice software)
 {
-	static const char prefix[] = "libsynod 0.";
-	size_t minor = strlen(prefix);
-
-	return software.size > minor + 1 && memcmp(software.bytes, prefix, minor) == 0 &&
-	       software.bytes[minor] < '8' && software.bytes[minor + 1] == '.';
+	return greeting_is_libsynod(software, 1, 7);
 }
 
 void

@@ -7,8 +7,7 @@
  */
 #include "server/network/client/progress.h"
 
-#include <string.h>
-
+#include "server/network/greeting.h"
 #include "shared/base/check.h"
 
 #define PADDING_BYTES (20U << 10)
@@ -17,10 +16,7 @@
 bool
 progress_needs_padding(struct slice software)
 {
-	static const char prefix[] = "libsynod 0.6.";
-
-	return software.size >= strlen(prefix) &&
-	       memcmp(software.bytes, prefix, strlen(prefix)) == 0;
+	return greeting_is_libsynod(software, 6, 6);
 }
 
 /* The executor writes responses and events, and must not do so between the two parts of a frame. */
