@@ -550,9 +550,10 @@ a_handshake_that_waits_for_the_member_does_not_time_out(void **state)
 		usleep(1000);
 	clients_tick(service.clients, now_ms() + CLIENTS_HELLO_MS + 1000);
 	first = clients_first(service.clients);
-	assert_true(first->connection->is_closing != first->next->connection->is_closing);
-	expect_refusal(&silent, SYNOD_TIMEOUT, "handshake timed out");
+	assert_true(first->connection->is_closing); /* the newest comes first */
+	assert_false(first->next->connection->is_closing);
 	service.skipped_ms = 2 * CLIENTS_HELLO_MS + 2000;
+	expect_refusal(&silent, SYNOD_TIMEOUT, "handshake timed out");
 	expect_refusal(&visitor, SYNOD_TIMEOUT, "handshake timed out");
 }
 
