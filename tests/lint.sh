@@ -232,6 +232,23 @@ $found"
 	done < <(sed -n 's/^RULE(\(\w*\),.*/RULE_\1/p' shared/protocol/levels.def | grep -vxFf "$list")
 }
 
+# Only client/record reads the text of a service record.  The exceptions are the state machine, whose scanners
+# are frozen, and the code for the format of release 0.2.0.
+check_records() {
+	local own='client/record/|server/namespace/|shared/protocol/(hosts|drained_record)\.c|shared/base/json_span\.|server/gateway/consul/legacy/'
+	# These files parse other JSON: requests, responses, Consul's sessions and the agent's own files.
+	local others='server/agent/|server/gateway/(http/json|consul/(filter/match|session/description|inference/relocation)|consul_format/typed_objects)\.c'
+	local parsers='\b(cJSON_Parse\w*|json_text_parse|json_span_\w+|json_items_of|record_scan_\w+)\(' found
+	local raw='\b(record_parse|instance_record_(parse_|set_|print_)?field)\(|decoded(\.|->)json\b|consul(\.|->)object[,)]'
+	raw+='|(cJSON|json_get|json_set|json_span)\w*\([^()]*, "consul"'
+	found=$(
+		grep -rnP --include='*.[ch]' "$parsers" shared server client | grep -vE "^($own|$others)"
+		grep -rnP --include='*.[ch]' "$raw|(cJSON_Parse\w*|json_read|json_span_\w+)\(.*->text\b" shared server client | grep -vE "^($own)"
+	)
+	[ -z "$found" ] || complain "use record_decode() or instance_record_decode(), and add new fields to client/record/consul_fields.def:
+$found"
+}
+
 check_version() {
 	local major minor patch newest file
 	[ -n "${VERSION:-}" ] || VERSION=$(sed -n 's/^VERSION *:= *//p' Makefile)
@@ -330,6 +347,7 @@ check_includes
 check_references
 check_legacy_texts
 check_levels
+check_records
 check_words
 check_names
 check_version

@@ -237,7 +237,7 @@ set_data(struct catalog *catalog, struct instance *instance, const void *data, s
          const struct said *said, uint64_t now_ms)
 {
 	struct decoded_record decoded;
-	int error = record_decode(instance->id, (struct slice){data, size}, &decoded)
+	int error = record_decode_native(instance->id, (struct slice){data, size}, &decoded)
 	                    ? SYNOD_OK
 	                    : SYNOD_NO_MEMORY;
 

@@ -7,9 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <cjson/cJSON.h>
-
 #include "client/record/host_check.h"
+#include "client/record/json_access.h"
 #include "client/record/json_text.h"
 #include "client/record/record.h"
 #include "shared/base/json_writer.h"
@@ -55,30 +54,19 @@ check_result_has_field(const char *name)
 	return false;
 }
 
-static const char *
-text_of(const cJSON *object, const char *name)
-{
-	const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
-
-	return text != NULL ? text : "";
-}
-
 static uint64_t
 number_of(const cJSON *object, const char *name)
 {
-	const cJSON *item = cJSON_GetObjectItemCaseSensitive(object, name);
+	double number = json_get_number(object, name);
 
-	if (!cJSON_IsNumber(item) || !(item->valuedouble >= 0) ||
-	    item->valuedouble > EXACT_INTEGER_MAX)
-		return 0;
-	return (uint64_t)item->valuedouble;
+	return number >= 0 && number <= EXACT_INTEGER_MAX ? (uint64_t)number : 0;
 }
 
 /* A lease id is a string, because it can exceed 2^53. */
 static uint64_t
 lease_of(const cJSON *object)
 {
-	const char *text = text_of(object, "lease");
+	const char *text = json_get_text(object, "lease");
 	uint64_t lease;
 
 	if (text[strspn(text, "0123456789")] != '\0')
@@ -99,17 +87,15 @@ silence_of(const cJSON *object, const struct synod_check_result *result)
 	if (result->since_ms == 0 || number_of(object, "silent_since_ms") != result->since_ms)
 		return CHECK_NOT_SILENT;
 	/* Only a check with a period may lead to a deletion: adding one needs that permission. */
-	return result->deregister_after_ms > 0 &&
-	                       cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(object, "dormant"))
-	               ? CHECK_DORMANT
-	               : CHECK_SILENT;
+	return result->deregister_after_ms > 0 && json_get_flag(object, "dormant") ? CHECK_DORMANT
+	                                                                           : CHECK_SILENT;
 }
 
 static bool
 read_result(const cJSON *object, struct synod_check_result *result)
 {
-	int status = record_health_of(text_of(object, "status"));
-	const char *source_name = text_of(object, "source");
+	int status = record_health_of(json_get_text(object, "status"));
+	const char *source_name = json_get_text(object, "source");
 	size_t source = 0;
 
 	while (source < SOURCE_COUNT && strcmp(source_name, source_names[source]) != 0)
@@ -118,15 +104,14 @@ read_result(const cJSON *object, struct synod_check_result *result)
 	    (status != SYNOD_PASSING && status != SYNOD_WARNING && status != SYNOD_CRITICAL))
 		return false;
 	*result = (struct synod_check_result){
-		.id = text_of(object, "id"),
-		.name = text_of(object, "name"),
-		.notes = text_of(object, "notes"),
-		.output = text_of(object, "output"),
-		.kind = check_kind_of(text_of(object, "kind")),
+		.id = json_get_text(object, "id"),
+		.name = json_get_text(object, "name"),
+		.notes = json_get_text(object, "notes"),
+		.output = json_get_text(object, "output"),
+		.kind = check_kind_of(json_get_text(object, "kind")),
 		.status = (enum synod_health)status,
 		.source = (enum synod_check_source)source,
-		.is_protected = status == SYNOD_CRITICAL &&
-	                        cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(object, "protected")),
+		.is_protected = status == SYNOD_CRITICAL && json_get_flag(object, "protected"),
 		.since_ms = number_of(object, "since_ms"),
 		.ttl_ms = number_of(object, "ttl_ms"),
 		.deregister_after_ms = number_of(object, "deregister_after_ms"),

@@ -11,13 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "shared/base/utf8.h"
-
-static const cJSON *
-field(const cJSON *object, const char *name)
-{
-	return cJSON_GetObjectItemCaseSensitive(object, name);
-}
 
 /* Return 0 unless ITEM is a port number. */
 static unsigned
@@ -62,8 +57,8 @@ add_pair(struct synod_instance *instance, struct curator_fields *fields, const c
 static void
 read_metadata(const cJSON *object, struct synod_instance *instance, struct curator_fields *fields)
 {
-	const cJSON *payload = field(object, "payload");
-	unsigned ssl_port = port_of(field(object, "sslPort"));
+	const cJSON *payload = json_get(object, "payload");
+	unsigned ssl_port = port_of(json_get(object, "sslPort"));
 
 	instance->metadata = fields->metadata;
 	if (ssl_port != 0) {
@@ -71,8 +66,8 @@ read_metadata(const cJSON *object, struct synod_instance *instance, struct curat
 		add_pair(instance, fields, "ssl_port", fields->ssl_port);
 	}
 	add_pair(instance, fields, "payload", cJSON_GetStringValue(payload));
-	if (cJSON_IsObject(field(payload, "metadata")))
-		payload = field(payload, "metadata");
+	if (cJSON_IsObject(json_get(payload, "metadata")))
+		payload = json_get(payload, "metadata");
 	if (!cJSON_IsObject(payload))
 		return;
 	for (const cJSON *item = payload->child; item != NULL; item = item->next)
@@ -82,18 +77,18 @@ read_metadata(const cJSON *object, struct synod_instance *instance, struct curat
 static bool
 is_disabled(const cJSON *object)
 {
-	const char *status = cJSON_GetStringValue(
-		field(field(field(object, "payload"), "metadata"), "instance_status"));
+	const char *status = json_get_string(json_get(json_get(object, "payload"), "metadata"),
+	                                     "instance_status");
 
-	return cJSON_IsFalse(field(object, "enabled")) ||
+	return cJSON_IsFalse(json_get(object, "enabled")) ||
 	       (status != NULL && strcmp(status, "OUT_OF_SERVICE") == 0);
 }
 
 bool
 record_is_of_curator(const cJSON *object)
 {
-	return cJSON_IsString(field(object, "serviceType")) &&
-	       cJSON_IsNumber(field(object, "registrationTimeUTC"));
+	return cJSON_IsString(json_get(object, "serviceType")) &&
+	       cJSON_IsNumber(json_get(object, "registrationTimeUTC"));
 }
 
 void
@@ -103,8 +98,8 @@ record_read_curator(const cJSON *object, struct synod_instance *instance,
 	if (!record_is_of_curator(object))
 		return;
 	if (instance->port == 0)
-		instance->port = port_of(field(object, "sslPort"));
-	if (!cJSON_IsString(field(object, "state")) && is_disabled(object))
+		instance->port = port_of(json_get(object, "sslPort"));
+	if (!cJSON_IsString(json_get(object, "state")) && is_disabled(object))
 		instance->health = SYNOD_DRAINING;
 	if (instance->metadata_count == 0)
 		read_metadata(object, instance, fields);

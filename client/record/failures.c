@@ -3,9 +3,8 @@
 
 #include <string.h>
 
-#include <cjson/cJSON.h>
-
 #include "client/record/check_result.h"
+#include "client/record/json_access.h"
 #include "client/record/record.h"
 #include "shared/base/json_writer.h"
 
@@ -13,14 +12,6 @@
 #define OUTPUT_MAX     256
 #define UNIX_MS_MAX    9007199254740992.0 /* 2^53 */
 #define SHARING_MARGIN 256                /* bytes left for sharing_append() */
-
-static const char *
-text_of(const cJSON *object, const char *name)
-{
-	const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
-
-	return text != NULL ? text : "";
-}
 
 static enum synod_check_kind
 kind_of(const char *name)
@@ -34,17 +25,17 @@ kind_of(const char *name)
 static bool
 read_failure(const cJSON *object, struct synod_check_result *failure)
 {
-	double since = cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(object, "since_ms"));
-	int status = record_health_of(text_of(object, "status"));
+	double since = json_get_number(object, "since_ms");
+	int status = record_health_of(json_get_text(object, "status"));
 
 	if (status != SYNOD_WARNING && status != SYNOD_CRITICAL)
 		return false;
 	*failure = (struct synod_check_result){
-		.id = text_of(object, "id"),
+		.id = json_get_text(object, "id"),
 		.name = "",
 		.notes = "",
-		.output = text_of(object, "output"),
-		.kind = kind_of(text_of(object, "kind")),
+		.output = json_get_text(object, "output"),
+		.kind = kind_of(json_get_text(object, "kind")),
 		.status = (enum synod_health)status,
 		.source = SYNOD_SOURCE_SELF,
 		.since_ms = since >= 0 && since <= UNIX_MS_MAX ? (uint64_t)since : 0,
@@ -55,7 +46,7 @@ read_failure(const cJSON *object, struct synod_check_result *failure)
 size_t
 record_failures_read(const cJSON *object, struct synod_check_result failures[FAILURES_MAX])
 {
-	const cJSON *array = cJSON_GetObjectItemCaseSensitive(object, FIELD);
+	const cJSON *array = json_get(object, FIELD);
 	size_t count = 0;
 
 	if (!cJSON_IsArray(array))

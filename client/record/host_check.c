@@ -4,10 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <cjson/cJSON.h>
-
 #include "client/base/arena.h"
 #include "client/record/instance_error.h"
+#include "client/record/json_access.h"
 #include "client/record/json_text.h"
 #include "client/record/record.h"
 
@@ -183,7 +182,7 @@ restore_foreign_checks(struct instance_record *record, size_t index)
 	cJSON_Delete(array);
 }
 
-/* A standby takes an unusable record that has "expected" (client/discovery/register/sharing.h).
+/* A standby takes an unusable record that has "expected" (sharing.h).
  * That would erase the check, and the processes would take turns for as long as it is critical. */
 static int
 hold_standbys(struct instance_record *record, size_t index)
@@ -191,7 +190,7 @@ hold_standbys(struct instance_record *record, size_t index)
 	cJSON *sharing = instance_record_parse_field(record, "sharing");
 	int error = SYNOD_OK;
 
-	if (cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(sharing, "expected"))) {
+	if (json_get_flag(sharing, "expected")) {
 		char *text;
 
 		cJSON_DeleteItemFromObjectCaseSensitive(sharing, "expected");

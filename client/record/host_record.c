@@ -3,57 +3,6 @@
 
 #include <cjson/cJSON.h>
 
-#include "client/base/arena.h"
-#include "shared/base/json_writer.h"
-
-/* Set NAME to VALUE, which OBJECT takes, in its present position.  A NULL VALUE removes it. */
-static bool
-set_member(cJSON *object, const char *name, cJSON *value)
-{
-	if (value == NULL) {
-		cJSON_DeleteItemFromObjectCaseSensitive(object, name);
-		return true;
-	}
-	if (cJSON_GetObjectItemCaseSensitive(object, name) != NULL
-	            ? cJSON_ReplaceItemInObjectCaseSensitive(object, name, value)
-	            : cJSON_AddItemToObject(object, name, value))
-		return true;
-	cJSON_Delete(value);
-	return false;
-}
-
-static bool
-set_entry(cJSON *consul, const char *table, const char *id, cJSON *value)
-{
-	cJSON *entries;
-
-	if (!cJSON_IsObject(cJSON_GetObjectItemCaseSensitive(consul, table)))
-		set_member(consul, table, cJSON_CreateObject());
-	entries = cJSON_GetObjectItemCaseSensitive(consul, table);
-	return set_member(entries, id, value) && entries != NULL &&
-	       (entries->child != NULL || set_member(consul, table, NULL));
-}
-
-void
-host_record_set_check_entry(struct instance_record *record, const char *table, const char *id,
-                            cJSON *value)
-{
-	cJSON *consul = instance_record_parse_field(record, "consul");
-
-	if (cJSON_IsObject(consul)) {
-		char *text =
-			set_entry(consul, table, id, value) ? cJSON_PrintUnformatted(consul) : NULL;
-
-		if (text != NULL)
-			instance_record_set_field(record, "consul", slice_of(text));
-		record->arena->has_failed |= text == NULL;
-		cJSON_free(text);
-	} else {
-		cJSON_Delete(value);
-	}
-	cJSON_Delete(consul);
-}
-
 /* Return the address of the clients of /v1/agent that are on HOST.  A node of /v1/catalog has none.
  */
 static const char *
@@ -69,24 +18,17 @@ agent_of(const struct host_identity *host)
 static int
 create(struct instance_record *record, const struct host_identity *host, char *why)
 {
-	struct json_writer json = {0};
-	int error = SYNOD_NO_MEMORY;
+	const struct consul_fields consul = {
+		.node = host->name,
+		.format = {true, CONSUL_RECORD_FORMAT},
+		.host = agent_of(host) != NULL ? host->address : NULL,
+	};
+	cJSON *fields = cJSON_CreateObject();
 
-	json_open(&json, NULL, '{');
-	json_string(&json, "address", host->address);
-	json_open(&json, "consul", '{');
-	json_string(&json, "node", host->name);
-	json_number(&json, "format", CONSUL_RECORD_FORMAT);
-	if (agent_of(host) != NULL)
-		json_string(&json, "host", host->address);
-	json_close(&json, '}');
-	json_close(&json, '}');
-	if (!json.text.failed)
-		error = instance_record_register(
-			record, &(struct instance_registration){.fields = buffer_slice(&json.text)},
-			why);
-	json_fini(&json);
-	return error;
+	if (cJSON_AddStringToObject(fields, "address", host->address) != NULL)
+		return consul_record_register(record, fields, consul_fields_encode(&consul), why);
+	cJSON_Delete(fields);
+	return SYNOD_NO_MEMORY;
 }
 
 int
@@ -94,8 +36,8 @@ host_record_drain_for(struct instance_record *record, const char *owner, const c
                       char *why)
 {
 	if (!record->is_draining && owner != NULL)
-		host_record_set_check_entry(record, "check_hosts", NODE_MAINTENANCE_ID,
-		                            cJSON_CreateString(owner));
+		consul_record_set_entry(record, CONSUL_FIELD_check_hosts, NODE_MAINTENANCE_ID,
+		                        cJSON_CreateString(owner));
 	return instance_record_drain(record, reason, why);
 }
 
@@ -114,6 +56,6 @@ host_record_undrain(struct instance_record *record, char *why)
 {
 	if (!record->is_draining)
 		return SYNOD_OK;
-	host_record_set_check_entry(record, "check_hosts", NODE_MAINTENANCE_ID, NULL);
+	consul_record_set_entry(record, CONSUL_FIELD_check_hosts, NODE_MAINTENANCE_ID, NULL);
 	return instance_record_undrain(record, why);
 }

@@ -5,7 +5,7 @@
 #ifndef CLIENT_RECORD_HOST_RECORD_H
 #define CLIENT_RECORD_HOST_RECORD_H
 
-#include "client/record/instance_record.h"
+#include "client/record/consul_record.h"
 
 #define NODE_MAINTENANCE_ID "_node_maintenance"
 
@@ -26,10 +26,5 @@ int host_record_undrain(struct instance_record *record, char *why);
  * with that agent when a member joins or leaves there. */
 int host_record_drain_for(struct instance_record *record, const char *owner, const char *reason,
                           char *why);
-
-/* In the "consul" object of RECORD, set the entry for the check ID in the object TABLE to VALUE,
- * which this function frees.  A NULL VALUE removes the entry. */
-void host_record_set_check_entry(struct instance_record *record, const char *table, const char *id,
-                                 struct cJSON *value);
 
 #endif

@@ -4,10 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <cjson/cJSON.h>
-
 #include "client/base/arena.h"
 #include "client/record/instance_error.h"
+#include "client/record/json_access.h"
 #include "client/record/json_text.h"
 #include "client/record/record.h"
 #include "shared/base/json_writer.h"
@@ -44,6 +43,7 @@ instance_record_free(struct instance_record *record)
 {
 	if (record == NULL)
 		return;
+	cJSON_Delete(record->parsed);
 	arena_fini(record->arena);
 	free(record);
 }
@@ -160,7 +160,43 @@ instance_record_set_check_field(struct instance_record *record, size_t index, co
 	set_member(record->arena, &record->details[index].unknown_fields, name, value);
 }
 
+void
+instance_record_print_field(struct instance_record *record, const char *name, const cJSON *value)
+{
+	char *text = cJSON_PrintUnformatted(value);
+
+	if (text != NULL)
+		instance_record_set_field(record, name, slice_of(text));
+	record->arena->has_failed |= text == NULL;
+	cJSON_free(text);
+}
+
+void
+instance_record_set_address(struct instance_record *record, const char *address)
+{
+	cJSON *value = address != NULL ? cJSON_CreateString(address) : NULL;
+
+	record->address = address != NULL ? copy_text(record->arena, address) : NULL;
+	if (address != NULL)
+		instance_record_print_field(record, "address", value);
+	else
+		instance_record_set_field(record, "address", (struct slice){NULL, 0});
+	cJSON_Delete(value);
+}
+
 /* ---- decoding ---- */
+
+void
+instance_record_take(struct instance_record *record, cJSON *object)
+{
+	cJSON *consul = json_get(object, "consul");
+
+	object->next = record->parsed; /* cJSON_Delete() follows this link */
+	record->parsed = object;
+	record->address = json_get_string(object, "address");
+	if (consul != NULL)
+		consul_fields_decode(&record->consul, consul);
+}
 
 static void
 decode_own_state(struct instance_record *record, const cJSON *state)
@@ -174,18 +210,14 @@ decode_own_state(struct instance_record *record, const cJSON *state)
 static void
 decode_check(struct instance_record *record, size_t index, const cJSON *object, struct slice text)
 {
-	struct synod_check_result *check = &record->checks[index];
 	struct json_member **link = &record->details[index].unknown_fields;
-	struct slice rest = json_text_enter(text);
+	struct json_items rest = json_text_items(text);
 
-	check->id = copy_text(record->arena, check->id);
-	check->name = copy_text(record->arena, check->name);
-	check->notes = copy_text(record->arena, check->notes);
-	check->output = copy_text(record->arena, check->output);
 	for (const cJSON *item = object->child; item != NULL; item = item->next) {
 		struct slice value = json_text_next(&rest);
 
-		if (check_is_host(check->id) && strcmp(item->string, "own_state") == 0)
+		if (check_is_host(record->checks[index].id) &&
+		    strcmp(item->string, "own_state") == 0)
 			decode_own_state(record, item);
 		else if (!check_result_has_field(item->string))
 			link = insert_member(record->arena, link, item->string, value);
@@ -197,12 +229,12 @@ static bool
 decode_checks(struct instance_record *record, const cJSON *array, struct slice text)
 {
 	const cJSON *item = array->child;
-	struct slice rest;
+	struct json_items rest;
 
 	record->check_count = check_results_read(array, record->checks);
 	if (record->check_count == 0)
 		return false;
-	rest = json_text_enter(text);
+	rest = json_text_items(text);
 	for (size_t i = 0; i < record->check_count; i++, item = item->next)
 		decode_check(record, i, item, json_text_next(&rest));
 	return true;
@@ -221,10 +253,10 @@ decode_undrained_state(struct instance_record *record, const cJSON *item)
 static void
 decode_members(struct instance_record *record, const cJSON *object, struct slice text)
 {
-	const cJSON *checks = cJSON_GetObjectItemCaseSensitive(object, "checks");
-	const cJSON *maintenance = cJSON_GetObjectItemCaseSensitive(object, "maintenance");
+	const cJSON *checks = json_get(object, "checks");
+	const cJSON *maintenance = json_get(object, "maintenance");
 	struct json_member **link = &record->fields;
-	struct slice rest = json_text_enter(text);
+	struct json_items rest = json_text_items(text);
 
 	for (const cJSON *item = object->child; item != NULL; item = item->next) {
 		struct slice value = json_text_next(&rest);
@@ -232,7 +264,7 @@ decode_members(struct instance_record *record, const cJSON *object, struct slice
 		if (item == checks && decode_checks(record, item, value))
 			continue;
 		if (item == maintenance && record->is_draining && cJSON_IsString(item))
-			record->maintenance = copy_text(record->arena, item->valuestring);
+			record->maintenance = item->valuestring;
 		else if (strcmp(item->string, RECORD_UNDRAINED_STATE) == 0)
 			decode_undrained_state(record, item);
 		else if (strcmp(item->string, "state") != 0)
@@ -247,19 +279,17 @@ malformed(char *why, const char *problem)
 }
 
 static int
-decode_object(struct instance_record *record, const cJSON *object, struct slice text, char *why)
+decode_object(struct instance_record *record, cJSON *object, struct slice text, char *why)
 {
-	const cJSON *state = cJSON_GetObjectItemCaseSensitive(object, "state");
-	int health = SYNOD_PASSING;
+	int health = record_state_of(object);
 
 	if (!cJSON_IsObject(object))
 		return malformed(why, "not a JSON object");
-	if (state != NULL && !cJSON_IsNull(state))
-		health = cJSON_IsString(state) ? record_health_of(state->valuestring) : -1;
 	if (health < 0)
 		return malformed(why, "unknown state");
 	record->is_draining = health == SYNOD_DRAINING;
 	decode_members(record, object, text);
+	instance_record_take(record, object);
 	if (!record->is_draining && record->check_count == 0)
 		record->health = (enum synod_health)health;
 	record->has_wrong_state = (int)instance_record_health(record) != health;
@@ -274,7 +304,8 @@ instance_record_decode(struct instance_record *record, struct slice text, char *
 	cJSON *json = record_parse(text, &problem);
 	int error = json != NULL ? decode_object(record, json, text, why) : malformed(why, problem);
 
-	cJSON_Delete(json);
+	if (error == SYNOD_BAD_MESSAGE)
+		cJSON_Delete(json);
 	record->is_malformed = error == SYNOD_BAD_MESSAGE;
 	return error;
 }

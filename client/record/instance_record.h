@@ -1,15 +1,16 @@
 /*
  * An editable instance record, and the transitions of its checks.  Nothing here does I/O.
  *
- * The record interprets only "state", "checks" and the fields of a drain.  It keeps every other
- * field as JSON text, byte for byte, so it also works for records that resolvers reject, such as
- * those without a port.  All arguments are copied.  When memory runs out, instance_record_encode()
- * fails.
+ * The record writes only "state", "checks" and the fields of a drain anew.  It keeps every other
+ * field as JSON text, byte for byte until it is set, so it also works for records that resolvers
+ * reject, such as those without a port.  All arguments are copied.  When memory runs out,
+ * instance_record_encode() fails.
  */
 #ifndef CLIENT_RECORD_INSTANCE_RECORD_H
 #define CLIENT_RECORD_INSTANCE_RECORD_H
 
 #include "client/record/check_result.h"
+#include "client/record/consul_fields.h"
 
 /* The field of a draining record with the state that the end of the drain restores.  A program that
  * owns the record keeps the field only if it will follow that end. */
@@ -33,11 +34,14 @@ struct instance_record {
 	struct synod_check_result checks[INSTANCE_CHECKS_MAX];
 	size_t check_count;
 	bool is_draining;
-	const char *maintenance; /* NULL: no reason */
+	const char *maintenance;     /* NULL: no reason */
+	const char *address;         /* NULL: none */
+	struct consul_fields consul; /* edited through consul_record.h */
 
 	/* Private to this folder. */
 	struct instance_check details[INSTANCE_CHECKS_MAX];
 	struct json_member *fields;
+	struct cJSON *parsed;     /* a list of the objects that were read or registered */
 	enum synod_health health; /* the state without checks and drain */
 	bool is_reversible;       /* its owner follows the end of the drain */
 	bool has_null_state;      /* Curator's own fields decide */
@@ -71,6 +75,15 @@ int instance_record_encode(const struct instance_record *record, struct buffer *
 /* Return the "state": draining, or else the worst check. */
 enum synod_health instance_record_health(const struct instance_record *record);
 
+/* A NULL ADDRESS removes the field. */
+void instance_record_set_address(struct instance_record *record, const char *address);
+
+/* Return the check with this id, or NULL. */
+const struct synod_check_result *instance_record_check(const struct instance_record *record,
+                                                       const char *id);
+
+/* ---- private to this folder ---- */
+
 /* Return the JSON text of a field other than state, checks and maintenance; absent if missing. */
 struct slice instance_record_field(const struct instance_record *record, const char *name);
 
@@ -81,12 +94,15 @@ struct cJSON *instance_record_parse_field(const struct instance_record *record, 
 void instance_record_set_field(struct instance_record *record, const char *name,
                                struct slice value);
 
-/* Return the check with this id, or NULL. */
-const struct synod_check_result *instance_record_check(const struct instance_record *record,
-                                                       const char *id);
+/* Set such a field to the text of VALUE.  A NULL VALUE means that memory ran out. */
+void instance_record_print_field(struct instance_record *record, const char *name,
+                                 const struct cJSON *value);
 
-/* Private to this folder: get and set the uninterpreted fields of the check at INDEX, and remove
- * that check. */
+/* Take the OBJECT that was read or registered, and decode `address` and `consul` from it.  Its
+ * strings stay valid as long as the record. */
+void instance_record_take(struct instance_record *record, struct cJSON *object);
+
+/* Get and set the uninterpreted fields of the check at INDEX, and remove that check. */
 struct slice instance_record_check_field(const struct instance_record *record, size_t index,
                                          const char *name);
 void instance_record_set_check_field(struct instance_record *record, size_t index, const char *name,

@@ -2,10 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <cjson/cJSON.h>
-
 #include "client/record/instance_error.h"
 #include "client/record/instance_record.h"
+#include "client/record/json_access.h"
 #include "client/record/json_text.h"
 #include "client/record/record.h"
 
@@ -91,12 +90,8 @@ register_checks(struct instance_record *record, const struct instance_registrati
 }
 
 static int
-register_state(struct instance_record *record, const cJSON *state, char *why)
+register_state(struct instance_record *record, int health, char *why)
 {
-	int health = SYNOD_PASSING;
-
-	if (state != NULL && !cJSON_IsNull(state))
-		health = cJSON_IsString(state) ? record_health_of(state->valuestring) : -1;
 	if (health < 0)
 		return instance_error(
 			why, SYNOD_BAD_ARGUMENT,
@@ -112,10 +107,10 @@ register_fields(struct instance_record *record, const cJSON *object, struct slic
 	static const char *const replaced[] = {"address", "port", "weight",  "zone",
 	                                       "version", "tags", "metadata"};
 	const struct slice absent = {NULL, 0};
-	struct slice rest = json_text_enter(text);
+	struct json_items rest = json_text_items(text);
 
 	for (size_t i = 0; i < sizeof replaced / sizeof replaced[0]; i++)
-		if (cJSON_GetObjectItemCaseSensitive(object, replaced[i]) == NULL)
+		if (json_get(object, replaced[i]) == NULL)
 			instance_record_set_field(record, replaced[i], absent);
 	for (const cJSON *item = object->child; item != NULL; item = item->next) {
 		struct slice value = json_text_next(&rest);
@@ -129,7 +124,7 @@ register_fields(struct instance_record *record, const cJSON *object, struct slic
 			instance_record_set_field(record, item->string,
 			                          cJSON_IsNull(item) ? absent : value);
 	}
-	return register_state(record, cJSON_GetObjectItemCaseSensitive(object, "state"), why);
+	return register_state(record, record_state_of(object), why);
 }
 
 /* A dormant instance counts as deregistered, so a registration inherits no status and no drain. */
@@ -156,12 +151,12 @@ instance_record_register(struct instance_record *record,
 	int error;
 
 	reset_if_dormant(record);
-	if (cJSON_IsObject(json))
-		error = register_fields(record, json, registration->fields, why);
-	else
-		error = instance_error(why, SYNOD_BAD_ARGUMENT, "the instance: %s",
-		                       json == NULL ? problem : "not a JSON object");
-	cJSON_Delete(json);
+	if (json != NULL)
+		instance_record_take(record, json);
+	if (!cJSON_IsObject(json))
+		return instance_error(why, SYNOD_BAD_ARGUMENT, "the instance: %s",
+		                      json == NULL ? problem : "not a JSON object");
+	error = register_fields(record, json, registration->fields, why);
 	if (error != SYNOD_OK)
 		return error;
 	record->exists = record->is_registered = record->needs_room = true;

@@ -16,16 +16,6 @@ is_space(uint8_t byte)
 	return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
 }
 
-static struct slice
-trim(const uint8_t *begin, const uint8_t *end)
-{
-	while (begin < end && is_space(*begin))
-		begin++;
-	while (begin < end && is_space(end[-1]))
-		end--;
-	return (struct slice){begin, (size_t)(end - begin)};
-}
-
 /* Move *AT from an opening quote to the closing one.  Return false for a forbidden character. */
 static bool
 skip_string(struct slice text, size_t *at)
@@ -69,7 +59,7 @@ is_strict(struct slice text)
 cJSON *
 json_text_parse(struct slice text, const char **problem)
 {
-	const char *end = NULL;
+	const char *end = NULL, *limit;
 	cJSON *json;
 
 	*problem = "not valid UTF-8";
@@ -79,48 +69,30 @@ json_text_parse(struct slice text, const char **problem)
 	if (!is_strict(text))
 		return NULL;
 	*problem = "not valid JSON";
+	limit = (const char *)text.bytes + text.size;
 	json = cJSON_ParseWithLengthOpts((const char *)text.bytes, text.size, &end, false);
-	if (json != NULL && trim((const uint8_t *)end, text.bytes + text.size).size == 0)
+	while (json != NULL && end < limit && is_space((uint8_t)*end))
+		end++;
+	if (json != NULL && end == limit)
 		return json;
 	cJSON_Delete(json);
 	return NULL;
 }
 
-struct slice
-json_text_enter(struct slice text)
+/* The text may begin with a byte order mark. */
+struct json_items
+json_text_items(struct slice text)
 {
-	size_t at = 0;
-
-	while (text.bytes[at] != '{' && text.bytes[at] != '[')
-		at++;
-	return (struct slice){text.bytes + at + 1, text.size - at - 1};
+	while (text.bytes[0] != '{' && text.bytes[0] != '[')
+		text = (struct slice){text.bytes + 1, text.size - 1};
+	return json_items_of(text, (char)text.bytes[0]);
 }
 
 struct slice
-json_text_next(struct slice *rest)
+json_text_next(struct json_items *items)
 {
-	struct slice value;
-	size_t begin = 0, at;
-	unsigned depth = 0;
-
-	for (at = 0; at + 1 < rest->size; at++) {
-		uint8_t byte = rest->bytes[at];
-		bool is_close = byte == '}' || byte == ']';
-
-		if (depth == 0 && (is_close || byte == ','))
-			break;
-		if (byte == '"')
-			skip_string(*rest, &at);
-		else if (byte == '{' || byte == '[')
-			depth++;
-		else if (is_close)
-			depth--;
-		else if (byte == ':' && depth == 0)
-			begin = at + 1;
-	}
-	value = trim(rest->bytes + begin, rest->bytes + at);
-	*rest = (struct slice){rest->bytes + at + 1, rest->size - at - 1};
-	return value;
+	json_items_next(items);
+	return items->value;
 }
 
 struct slice

@@ -7,7 +7,7 @@
 #ifndef CLIENT_RECORD_JSON_TEXT_H
 #define CLIENT_RECORD_JSON_TEXT_H
 
-#include "shared/base/buffer.h"
+#include "shared/base/json_span.h"
 
 struct cJSON;
 
@@ -15,11 +15,11 @@ struct cJSON;
  * characters, U+0000, more than 32 levels and trailing text. */
 struct cJSON *json_text_parse(struct slice text, const char **problem);
 
-/* Return what follows the opening bracket of TEXT, which is a valid object or array. */
-struct slice json_text_enter(struct slice text);
+/* Return the items of TEXT, which is a valid object or array. */
+struct json_items json_text_items(struct slice text);
 
-/* Return the next value in *REST, and advance past it.  Call it once for each child. */
-struct slice json_text_next(struct slice *rest);
+/* Return the next value of ITEMS.  Call it once for each child. */
+struct slice json_text_next(struct json_items *items);
 
 /* Return the longest prefix of TEXT that has at most MAX bytes and does not split a character. */
 struct slice json_text_prefix(const char *text, size_t max);

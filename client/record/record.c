@@ -4,15 +4,38 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <cjson/cJSON.h>
-
 #include "client/record/check_result.h"
 #include "client/record/curator.h"
 #include "client/record/failures.h"
+#include "client/record/json_access.h"
 #include "client/record/json_text.h"
 #include "shared/net/wildcard.h"
 
 _Static_assert(FAILURES_MAX < INSTANCE_CHECKS_MAX, "both are read into one array");
+
+/* The fields that resolvers use, in the order in which they are written. */
+static const struct field {
+	const char *name;
+	enum {
+		TEXT,
+		NUMBER,
+		STATE,
+		TAGS,
+		METADATA
+	} type;
+	size_t offset; /* in the instance */
+} fields[] = {
+	{"address", TEXT, offsetof(struct synod_instance, address)},
+	{"port", NUMBER, offsetof(struct synod_instance, port)},
+	{"state", STATE, offsetof(struct synod_instance, health)},
+	{"weight", NUMBER, offsetof(struct synod_instance, weight)},
+	{"zone", TEXT, offsetof(struct synod_instance, zone)},
+	{"version", TEXT, offsetof(struct synod_instance, version)},
+	{"tags", TAGS, offsetof(struct synod_instance, tags)},
+	{"metadata", METADATA, offsetof(struct synod_instance, metadata)},
+};
+
+#define FIELD_COUNT (sizeof fields / sizeof fields[0])
 
 static int
 malformed(char *why, const char *field, const char *what)
@@ -44,9 +67,6 @@ note_problem(struct reading *reading, const char *field, const char *problem)
 	reading->problem = problem;
 }
 
-/* Each of these stores what can be used of ITEM, and returns its first problem, or NULL. */
-typedef const char *read_field(struct reading *reading, const cJSON *item);
-
 static const char *
 read_number(const cJSON *item, unsigned *number)
 {
@@ -69,18 +89,6 @@ read_text(const cJSON *item, const char **text)
 }
 
 static const char *
-read_address(struct reading *reading, const cJSON *item)
-{
-	return read_text(item, &reading->instance.address);
-}
-
-static const char *
-read_port(struct reading *reading, const cJSON *item)
-{
-	return read_number(item, &reading->instance.port);
-}
-
-static const char *
 read_state(struct reading *reading, const cJSON *item)
 {
 	const char *name;
@@ -93,24 +101,6 @@ read_state(struct reading *reading, const cJSON *item)
 	if (name[0] != '\0')
 		reading->instance.health = health >= 0 ? (enum synod_health)health : SYNOD_CRITICAL;
 	return health >= 0 ? NULL : "must be passing, warning, starting, critical or draining";
-}
-
-static const char *
-read_weight(struct reading *reading, const cJSON *item)
-{
-	return read_number(item, &reading->instance.weight);
-}
-
-static const char *
-read_zone(struct reading *reading, const cJSON *item)
-{
-	return read_text(item, &reading->instance.zone);
-}
-
-static const char *
-read_version(struct reading *reading, const cJSON *item)
-{
-	return read_text(item, &reading->instance.version);
 }
 
 static const char *
@@ -152,16 +142,21 @@ read_metadata(struct reading *reading, const cJSON *object)
 	return wrong;
 }
 
-static const struct field {
-	const char *name;
-	read_field *read;
-} fields[] = {
-	{"address", read_address}, {"port", read_port},         {"state", read_state},
-	{"weight", read_weight},   {"zone", read_zone},         {"version", read_version},
-	{"tags", read_tags},       {"metadata", read_metadata},
-};
+/* Store what can be used of ITEM, and return its first problem, or NULL. */
+static const char *
+read_field(struct reading *reading, const struct field *field, const cJSON *item)
+{
+	void *value = (char *)&reading->instance + field->offset;
 
-#define FIELD_COUNT (sizeof fields / sizeof fields[0])
+	switch (field->type) {
+	case TEXT: return read_text(item, (const char **)value);
+	case NUMBER: return read_number(item, value);
+	case STATE: return read_state(reading, item);
+	case TAGS: return read_tags(reading, item);
+	case METADATA: break;
+	}
+	return read_metadata(reading, item);
+}
 
 /* A member of the object.  Null is as good as absent; what is not known is let alone. */
 static void
@@ -174,7 +169,8 @@ read_member(struct reading *reading, const cJSON *item)
 		if (reading->seen & (1u << i))
 			note_problem(reading, fields[i].name, "duplicate field");
 		else if (!cJSON_IsNull(item))
-			note_problem(reading, fields[i].name, fields[i].read(reading, item));
+			note_problem(reading, fields[i].name,
+			             read_field(reading, &fields[i], item));
 		reading->seen |= 1u << i;
 		return;
 	}
@@ -203,10 +199,8 @@ read_fields(struct reading *reading, const char *id, const cJSON *json, const ch
 	for (const cJSON *item = json->child; item != NULL; item = item->next)
 		read_member(reading, item);
 	/* Fields of these names that have another form belong to the program that wrote them. */
-	instance->check_count = check_results_read(cJSON_GetObjectItemCaseSensitive(json, "checks"),
-	                                           reading->checks);
-	instance->maintenance =
-		cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(json, "maintenance"));
+	instance->check_count = check_results_read(json_get(json, "checks"), reading->checks);
+	instance->maintenance = json_get_string(json, "maintenance");
 }
 
 /* Make the INSTANCE that resolvers see, unless a field has a problem. */
@@ -261,19 +255,17 @@ foreign_problem(const struct synod_instance *instance)
 static int
 read_foreign(struct reading *reading, const cJSON *json, struct decoded_record *decoded)
 {
-	const cJSON *consul = cJSON_GetObjectItemCaseSensitive(json, "consul");
-	const char *text =
-		cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(consul, "address"));
 	struct synod_instance instance, others;
 	struct record *checked;
 	const char *problem;
 	int error;
 
-	if ((!cJSON_IsObject(consul) && !record_is_of_curator(json)) ||
+	consul_fields_decode(&decoded->consul, json_get(json, "consul"));
+	if ((decoded->consul.object == NULL && !record_is_of_curator(json)) ||
 	    complete(reading, json, &instance, NULL) != SYNOD_OK)
 		return SYNOD_BAD_MESSAGE;
 	if (instance.address == NULL)
-		instance.address = text != NULL ? text : "";
+		instance.address = nonempty_or(decoded->consul.address, "");
 	problem = foreign_problem(&instance);
 	others = instance;
 	others.id = others.address = "a";
@@ -317,7 +309,7 @@ record_read(const char *id, const void *text, size_t size, struct record **recor
 }
 
 bool
-record_decode(const char *id, struct slice text, struct decoded_record *decoded)
+record_decode_native(const char *id, struct slice text, struct decoded_record *decoded)
 {
 	const char *problem;
 	cJSON *json = record_parse(text, &problem);
@@ -334,13 +326,53 @@ record_decode(const char *id, struct slice text, struct decoded_record *decoded)
 		error = read_foreign(&reading, json, decoded);
 	decoded->is_well_formed = error == SYNOD_OK;
 	if (error == SYNOD_BAD_MESSAGE) {
-		if (reading.instance.maintenance != NULL && reading.instance.maintenance[0] == '\0')
-			reading.instance.maintenance = NULL;
+		reading.instance.maintenance = nonempty_or(reading.instance.maintenance, NULL);
 		decoded->record = record_copy(&reading.instance);
 	}
 	decoded->stored_check_count = reading.instance.check_count;
 	decoded->json = json;
 	return decoded->record != NULL;
+}
+
+bool
+record_decode(const char *id, struct slice text, struct decoded_record *decoded)
+{
+	bool has_memory = record_decode_native(id, text, decoded);
+	const cJSON *json = decoded->json;
+
+	if (decoded->is_valid) /* otherwise read_foreign() has done it */
+		consul_fields_decode(&decoded->consul, json_get(json, "consul"));
+	decoded->stored.state = json_get_string(json, "state");
+	decoded->stored.maintenance = json_get_string(json, "maintenance");
+	decoded->stored.weight = json_get_number(json, "weight");
+	decoded->stored.tags = json_get(json, "tags");
+	decoded->stored.has_metadata = json_get(json, "metadata") != NULL;
+	return has_memory;
+}
+
+bool
+record_decode_node(const char *id, const struct synod_node *node, struct decoded_record *decoded)
+{
+	struct synod_instance *instance;
+
+	if (!record_decode(id, (struct slice){node->data, node->size}, decoded))
+		return false;
+	instance = &decoded->record->instance;
+	instance->is_suspect = node->stat.kind == SYNOD_SUSPECT;
+	instance->owner = node->stat.owner;
+	instance->created = node->stat.created;
+	instance->modified = node->stat.modified;
+	return true;
+}
+
+int
+record_state_of(const cJSON *object)
+{
+	const cJSON *state = json_get(object, "state");
+
+	if (state == NULL || cJSON_IsNull(state))
+		return SYNOD_PASSING;
+	return cJSON_IsString(state) ? record_health_of(state->valuestring) : -1;
 }
 
 void
@@ -386,21 +418,33 @@ add_metadata(cJSON *object, const struct synod_instance *instance)
 	return members != NULL;
 }
 
+static bool
+add_field(cJSON *object, const struct field *field, const struct synod_instance *instance)
+{
+	const void *value = (const char *)instance + field->offset;
+
+	switch (field->type) {
+	case TEXT: return add_text(object, field->name, *(const char *const *)value);
+	case NUMBER:
+		return cJSON_AddNumberToObject(object, field->name, *(const unsigned *)value) !=
+		       NULL;
+	case STATE: return add_text(object, field->name, synod_health_name(instance->health));
+	case TAGS: return add_tags(object, instance);
+	case METADATA: break;
+	}
+	return add_metadata(object, instance);
+}
+
 static char *
 print(const struct synod_instance *instance)
 {
 	cJSON *object = cJSON_CreateObject();
+	bool has_memory = object != NULL;
 	char *text = NULL;
 
-	if (object != NULL && add_text(object, "address", instance->address) &&
-	    cJSON_AddNumberToObject(object, "port", instance->port) != NULL &&
-	    add_text(object, "state", synod_health_name(instance->health)) &&
-	    cJSON_AddNumberToObject(object, "weight", instance->weight) != NULL &&
-	    add_text(object, "zone", instance->zone) &&
-	    add_text(object, "version", instance->version) && add_tags(object, instance) &&
-	    add_metadata(object, instance) &&
-	    add_text(object, "maintenance",
-	             instance->maintenance != NULL ? instance->maintenance : ""))
+	for (size_t i = 0; i < FIELD_COUNT && has_memory; i++)
+		has_memory = add_field(object, &fields[i], instance);
+	if (has_memory && add_text(object, "maintenance", nonempty_or(instance->maintenance, "")))
 		text = cJSON_PrintUnformatted(object);
 	cJSON_Delete(object);
 	return text;

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 
 #include "client/discovery.h"
+#include "client/record/consul_fields.h"
 #include "shared/base/buffer.h"
 #include "shared/protocol/check_nodes.h"
 
@@ -53,12 +54,31 @@ struct decoded_record {
 	 * ignored. */
 	struct record *record;
 	size_t stored_check_count; /* of the record's checks; 0 if they are "failed_checks" */
-	struct cJSON *json;        /* the whole text, for other fields; NULL if it is not JSON */
+
+	struct consul_fields consul;
+	/* For Consul's API, which has other defaults than `record`.  NULL, NaN or false if absent.
+	 */
+	struct {
+		const char *state, *maintenance;
+		double weight;
+		const struct cJSON *tags;
+		bool has_metadata;
+	} stored;
+
+	struct cJSON *json; /* private: holds the values above */
 };
 
 /* Like record_read(), but also return what can be used of a record that it rejects.  Returns false
  * if memory ran out.  Call decoded_record_fini() in any case. */
 bool record_decode(const char *id, struct slice text, struct decoded_record *decoded);
+
+/* Likewise for the data of NODE, and set what its stat says of the instance. */
+bool record_decode_node(const char *id, const struct synod_node *node,
+                        struct decoded_record *decoded);
+
+/* Like record_decode(), but for resolvers, which use neither `consul` nor `stored`. */
+bool record_decode_native(const char *id, struct slice text, struct decoded_record *decoded);
+
 void decoded_record_fini(struct decoded_record *decoded);
 
 /* Parse TEXT as strict JSON within the size limit.  *PROBLEM is a static text if the result is
@@ -117,5 +137,8 @@ void instance_default_id(const char *address, unsigned port, char id[INSTANCE_ID
 
 /* The state word; -1 if there is none of that name. */
 int record_health_of(const char *name);
+
+/* Return the "state" of the record OBJECT: passing if it is absent or null, -1 if it is unknown. */
+int record_state_of(const struct cJSON *object);
 
 #endif

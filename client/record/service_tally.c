@@ -3,8 +3,6 @@
 
 #include <stdio.h>
 
-#include <cjson/cJSON.h>
-
 #include "client/record/check_result.h"
 #include "shared/protocol/outage.h"
 #include "shared/protocol/protocol.h"
@@ -50,8 +48,7 @@ service_child_read(const struct synod_node *node, struct service_child *child)
 {
 	const struct synod_stat *stat = &node->stat;
 	struct decoded_record decoded;
-	bool has_memory =
-		record_decode(node->path, (struct slice){node->data, node->size}, &decoded);
+	bool has_memory = record_decode_node(node->path, node, &decoded);
 
 	*child = (struct service_child){.node = node,
 	                                .is_resolvable = decoded.is_valid,
@@ -59,13 +56,10 @@ service_child_read(const struct synod_node *node, struct service_child *child)
 	snprintf(child->why, sizeof child->why, "%s",
 	         child->is_withheld ? "its ACL does not permit reading" : decoded.why);
 	if (has_memory && decoded.is_well_formed) {
-		const char *id = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(
-			cJSON_GetObjectItemCaseSensitive(decoded.json, "consul"), "id"));
-
-		snprintf(child->consul_id, sizeof child->consul_id, "%s", id != NULL ? id : "");
-		child->record = record_with(decoded.record, stat->kind == SYNOD_SUSPECT,
-		                            stat->owner, stat->created, stat->modified);
-		has_memory = child->record != NULL;
+		snprintf(child->consul_id, sizeof child->consul_id, "%s",
+		         nonempty_or(decoded.consul.id, ""));
+		child->record = decoded.record;
+		record_retain(child->record);
 	}
 	decoded_record_fini(&decoded);
 	return has_memory;

@@ -72,7 +72,8 @@ has_checks(const struct synod_node *node)
 
 	if (node->data == NULL || strstr(node->data, "\"checks\"") == NULL)
 		return false;
-	is_relevant = record_decode(node->path, (struct slice){node->data, node->size}, &decoded) &&
+	is_relevant = record_decode_native(node->path, (struct slice){node->data, node->size},
+	                                   &decoded) &&
 	              (check_table_is_relevant(decoded.record->instance.checks,
 	                                       decoded.stored_check_count) ||
 	               host_check_of(&decoded.record->instance) != NULL);

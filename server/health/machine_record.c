@@ -3,10 +3,8 @@
 
 #include <string.h>
 
-#include <cjson/cJSON.h>
-
+#include "client/record/consul_record.h"
 #include "server/gateway/consul_format/agent_identity.h"
-#include "shared/base/check.h"
 
 /* With the day for which it stays dormant, this is the 72 hours after which Consul reaps a node. */
 #define DEREGISTER_AFTER_MS (48 * 3600000ULL)
@@ -77,37 +75,24 @@ machine_record_bind_instance(struct instance_record *record, const struct machin
 
 /* ---- nodes ---- */
 
-struct machine
-machine_of_node(const cJSON *consul)
-{
-	const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(consul, "machine"));
-
-	return machine_parse(slice_of(text != NULL ? text : ""));
-}
-
 void
 machine_record_bind_node(struct instance_record *record, const struct machine *machine)
 {
-	cJSON *consul = instance_record_parse_field(record, "consul");
-	const struct machine old = machine_of_node(consul);
-	const char *host = cJSON_GetStringValue(cJSON_GetObjectItem(consul, "host"));
-	char name[MACHINE_TEXT_SIZE], *text;
+	struct consul_fields consul = record->consul;
+	const struct machine old = machine_parse(slice_of(nonempty_or(consul.machine, "")));
+	char name[MACHINE_TEXT_SIZE];
 
-	if (cJSON_IsObject(consul) && machine_is_known(machine) &&
-	    (host == NULL || !host_is_agent(host))) {
-		if (machine_differs(&old, machine)) {
-			machine_record_clear(record);
-			cJSON_DeleteItemFromObject(consul, "definitions");
-			cJSON_DeleteItemFromObject(consul, "check_hosts");
-			cJSON_DeleteItemFromObject(consul, "former_nodes");
-		}
-		machine_format(machine, name);
-		cJSON_DeleteItemFromObject(consul, "machine");
-		cJSON_AddStringToObject(consul, "machine", name);
-		text = cJSON_PrintUnformatted(consul);
-		CHECK(text != NULL);
-		instance_record_set_field(record, "consul", slice_of(text));
-		cJSON_free(text);
+	if (consul.object == NULL || !machine_is_known(machine) ||
+	    host_is_agent(nonempty_or(consul.host, "")))
+		return;
+	if (machine_differs(&old, machine)) {
+		machine_record_clear(record);
+		consul.definitions = consul.check_hosts = consul.former_nodes = NULL;
 	}
-	cJSON_Delete(consul);
+	/* Members of earlier releases put this field last, and all must write the same text. */
+	consul.machine = NULL;
+	consul_record_update(record, &consul);
+	machine_format(machine, name);
+	consul.machine = name;
+	consul_record_update(record, &consul);
 }

@@ -27,9 +27,6 @@ int machine_record_bind_instance(struct instance_record *record, const struct ma
 /* Make the heartbeat check pass, unless it is absent or another machine than MACHINE has it. */
 int machine_record_report(struct instance_record *record, const struct machine *machine, char *why);
 
-/* Return the machine in the "consul" object CONSUL of a node, which may be NULL. */
-struct machine machine_of_node(const struct cJSON *consul);
-
 /* Give a node to MACHINE, if that is known.  The checks and the drain of another one are removed.
  */
 void machine_record_bind_node(struct instance_record *record, const struct machine *machine);

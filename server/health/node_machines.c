@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <cjson/cJSON.h>
-
 #include "client/discovery/instance/instance_update.h"
 #include "server/base/log.h"
 #include "server/base/member_hosts.h"
@@ -63,18 +61,16 @@ find_node(struct node_machines *machines, const char *name)
 static void
 read_record(struct watched_node *node, const struct catalog_instance *record, uint64_t now_ms)
 {
-	cJSON *json = cJSON_Parse(record->text);
 	struct heartbeat_watch *old = node->watch;
 	struct host_node member;
 	bool is_member = member_hosts_find_member(record->node, false, &member);
 
 	node->modified = record->instance.modified;
-	node->machine = machine_of_node(cJSON_GetObjectItem(json, "consul"));
+	node->machine = machine_parse(slice_of(record->machine));
 	node->watch = heartbeats_watch(is_member ? member.address : record->node, &node->machine);
 	if (node->watch != old)
 		node->heard_ms = now_ms;
 	heartbeats_unwatch(old);
-	cJSON_Delete(json);
 }
 
 static int

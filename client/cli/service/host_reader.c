@@ -5,8 +5,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include <cjson/cJSON.h>
-
 #include "client/cli/util/memory.h"
 #include "shared/consul/names.h"
 #include "shared/net/address.h"
@@ -222,28 +220,12 @@ read_members(struct cli *cli, struct host_reader *reader)
 
 /* ---- records ---- */
 
-static const char *
-text_or(const cJSON *object, const char *name, const char *otherwise)
-{
-	const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
-
-	return text != NULL && text[0] != '\0' ? text : otherwise;
-}
-
-static const cJSON *
-consul_of(const struct decoded_record *decoded)
-{
-	const cJSON *consul = cJSON_GetObjectItemCaseSensitive(decoded->json, "consul");
-
-	return cJSON_IsObject(consul) ? consul : NULL;
-}
-
 static struct decoded_record
 decode(const struct synod_node *node)
 {
 	struct decoded_record decoded;
 
-	if (!record_decode(node->path, (struct slice){node->data, node->size}, &decoded))
+	if (!record_decode_node(node->path, node, &decoded))
 		must(NULL);
 	return decoded;
 }
@@ -288,18 +270,17 @@ visit_node(struct cli *cli, struct host_reader *reader, const char *service,
            const struct synod_node *child)
 {
 	struct decoded_record decoded = decode(child);
-	const char *node = text_or(consul_of(&decoded), "node", decoded.record->instance.address);
+	const char *node = nonempty_or(decoded.consul.node, decoded.record->instance.address);
 	const char *former =
-		text_or(cJSON_GetObjectItemCaseSensitive(consul_of(&decoded), "former_nodes"),
-	                NODE_MAINTENANCE_ID, NULL);
+		consul_fields_of_check(&decoded.consul, NODE_MAINTENANCE_ID).former_node;
 	char name[CONSUL_NAME_SIZE];
 
 	(void)cli;
 	(void)service;
 	consul_node_record_name(node, name);
-	if (consul_of(&decoded) != NULL && strcmp(name, child->path) == 0)
+	if (decoded.consul.object != NULL && strcmp(name, child->path) == 0)
 		host_list_add_node(&reader->list, node, decoded.record);
-	if (consul_of(&decoded) != NULL &&
+	if (decoded.consul.object != NULL &&
 	    (child->path[0] == '@' ||
 	     host_record_is_of_agent((struct slice){child->data, child->size})))
 		add_name(&reader->agents, child->path, node);
@@ -333,27 +314,25 @@ visit_instance(struct cli *cli, struct host_reader *reader, const char *service,
                const struct synod_node *child)
 {
 	struct decoded_record decoded = decode(child);
-	const cJSON *consul = consul_of(&decoded);
-	struct synod_instance instance = decoded.record->instance;
-	const char *address = instance.address;
+	const struct consul_fields *consul = &decoded.consul;
+	const char *address = decoded.record->instance.address;
 	const struct host *member = find_alias(reader, address);
 	const struct slice text = {child->data, child->size};
 	struct host_placement placement = {
 		.address = address,
-		.node = consul != NULL ? text_or(consul, "node", address) : NULL,
+		.node = consul->object != NULL ? nonempty_or(consul->node, address) : NULL,
 		.member = member != NULL ? member->identity.name : NULL,
 		.address_agent = agent_at(reader, address),
-		.node_agent = agent_at(reader, text_or(consul, "node", NULL)),
-		.is_unlisted = consul == NULL && !record_address_is_valid(address),
+		.node_agent = agent_at(reader, nonempty_or(consul->node, NULL)),
+		.is_unlisted = consul->object == NULL && !record_address_is_valid(address),
 	};
 	int code =
 		host_record_is_of_agent(text) ? exclude_other_agents(cli, reader, &placement) : 0;
 
-	instance.is_suspect = child->stat.kind == SYNOD_SUSPECT;
-	instance.owner = child->stat.owner;
-	if (consul != NULL || decoded.is_well_formed)
-		host_list_add_instance(&reader->list, service, decoded.record, &instance,
-		                       &placement, text_or(consul, "node_address", address), text);
+	if (consul->object != NULL || decoded.is_well_formed)
+		host_list_add_instance(&reader->list, service, decoded.record,
+		                       &decoded.record->instance, &placement,
+		                       nonempty_or(consul->node_address, address), text);
 	decoded_record_fini(&decoded);
 	return code;
 }

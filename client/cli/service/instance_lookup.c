@@ -1,7 +1,6 @@
 /* Looks an instance up by its own ID, and then by its ID in Consul's API. */
 #include "client/cli/service/instance_lookup.h"
 
-#include <cjson/cJSON.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,19 +72,14 @@ instance_lookup(struct cli *cli, const char *service, const char *word, char id[
 	return code;
 }
 
-/* The "host" of such a record is "ID NODE ADDRESS", and that of any other an address. */
 bool
 instance_has_agent(struct cli *cli, const char *path)
 {
 	struct synod_result *result = NULL;
-	cJSON *json = synod_get(cli->synod, path, NULL, &result) == SYNOD_OK
-	                      ? cJSON_ParseWithLength(result->node.data, result->node.size)
-	                      : NULL;
-	const char *host = cJSON_GetStringValue(
-		cJSON_GetObjectItem(cJSON_GetObjectItem(json, "consul"), "host"));
-	bool has_agent = host != NULL && strchr(host, ' ') != NULL;
+	bool has_agent =
+		synod_get(cli->synod, path, NULL, &result) == SYNOD_OK &&
+		host_record_is_of_agent((struct slice){result->node.data, result->node.size});
 
-	cJSON_Delete(json);
 	synod_result_free(result);
 	return has_agent;
 }

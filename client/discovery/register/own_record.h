@@ -4,8 +4,8 @@
 #define CLIENT_DISCOVERY_REGISTER_OWN_RECORD_H
 
 #include "client/discovery/register/reasons.h"
-#include "client/discovery/register/sharing.h"
 #include "client/record/record.h"
+#include "client/record/sharing.h"
 
 #define DRAINING_HASHES_KEPT 16
 

@@ -1,6 +1,7 @@
 /* Learns permissions from the members' responses, and applies them while no member answers. */
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "server/agent/registry/state.h"
 
 #define UNKNOWN_TOKEN_TEXT "ACL not found"
@@ -82,14 +83,6 @@ access_allows_summary(const struct registry_request *request)
 	       permissions_have(&request->registry->permissions, permission_for_summary(request));
 }
 
-static const char *
-text_of(const cJSON *row, const char *field)
-{
-	const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(row, field));
-
-	return text != NULL ? text : "";
-}
-
 /* Set is_shown in the services of the rows in BODY.  Returns true if a row is a node's check. */
 static bool
 mark_shown(const struct registry_request *request, const char *body)
@@ -104,14 +97,14 @@ mark_shown(const struct registry_request *request, const char *body)
 		const cJSON *row = action == ACTION_HEALTH_BY_NAME
 		                           ? cJSON_GetObjectItem(item, "Service")
 		                           : item;
-		const char *id = text_of(row, has_checks ? "ServiceID" : "ID");
+		const char *id = json_get_text(row, has_checks ? "ServiceID" : "ID");
 		struct entry *service =
 			entries_find(&request->registry->accepted, ENTRY_SERVICE, id);
 
 		has_node |= has_checks && id[0] == '\0';
 		if (service != NULL &&
-		    strcmp(service->name, text_of(row, has_checks ? "ServiceName" : "Service")) ==
-		            0)
+		    strcmp(service->name,
+		           json_get_text(row, has_checks ? "ServiceName" : "Service")) == 0)
 			service->is_shown = true;
 	}
 	cJSON_Delete(rows);

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "server/gateway/consul/definition/fields.h"
+#include "server/gateway/http/json.h"
 #include "server/health/target.h"
 #include "shared/base/check.h"
 #include "shared/base/text.h"
@@ -240,15 +241,6 @@ set_field(cJSON *json, const char *name, const char *value)
 	return cJSON_AddStringToObject(json, name, value)->valuestring;
 }
 
-static char *
-print(const cJSON *json)
-{
-	char *text = cJSON_PrintUnformatted(json);
-
-	CHECK(text != NULL);
-	return text;
-}
-
 static struct entry *
 new_entry(enum agent_definition_kind kind, const cJSON *body)
 {
@@ -273,7 +265,7 @@ add_service(struct entries *table, const cJSON *body, const char *id)
 	remove_field(entry->body, "Checks");
 	entry->id = set_field(entry->body, "ID", id);
 	entry->name = cJSON_GetStringValue(definition_field(entry->body, "Name"));
-	entry->text = print(entry->body);
+	entry->text = json_print(entry->body);
 	return insert(table, entry);
 }
 
@@ -287,7 +279,7 @@ add_check(struct entries *table, const struct consul_check *check, struct defini
 		set_field(entry->body, "Name", check->definition.name);
 	entry->id = set_field(entry->body, "CheckID", check->definition.id);
 	entry->service_id = set_field(entry->body, "ServiceID", check->service_id);
-	entry->text = print(entry->body);
+	entry->text = json_print(entry->body);
 	if (consul_parse_check(entry->body, &entry->parsed, error))
 		return insert(table, entry);
 	free_entry(entry);
@@ -378,7 +370,7 @@ entries_encode(const struct entry *entry, const struct entries *accepted, uint64
 	ENTRIES_EACH (check, entry->table)
 		if (entry_belongs_to(check, entry))
 			cJSON_AddItemToArray(checks, copy_body(check, accepted, now_ms));
-	text = print(body);
+	text = json_print(body);
 	cJSON_Delete(body);
 	return text;
 }

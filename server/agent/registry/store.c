@@ -31,6 +31,7 @@
 #include "server/agent/registry/state.h"
 #include "server/base/log.h"
 #include "server/gateway/consul/definition/fields.h"
+#include "server/gateway/http/json.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 #include "shared/base/text.h"
@@ -267,8 +268,7 @@ encode(const struct registry *registry)
 	pending = cJSON_AddArrayToObject(json, "pending");
 	PENDING_EACH (table, registry)
 		encode_table(registry, table, pending);
-	text = cJSON_PrintUnformatted(json);
-	CHECK(text != NULL);
+	text = json_print(json);
 	cJSON_Delete(json);
 	return text;
 }

@@ -9,6 +9,7 @@
 #include "server/base/interfaces.h"
 #include "server/base/log.h"
 #include "server/gateway/consul/definition/fields.h"
+#include "server/gateway/http/json.h"
 #include "shared/base/check.h"
 
 #define RETRY_MS          1000
@@ -372,8 +373,7 @@ sync_start(struct registry *registry)
 	add_statuses(registry, cJSON_AddObjectToObject(json, "Checks"));
 	add_removals(registry, ENTRY_SERVICE, cJSON_AddArrayToObject(json, "RemoveServices"));
 	add_removals(registry, ENTRY_CHECK, cJSON_AddArrayToObject(json, "RemoveChecks"));
-	body = cJSON_PrintUnformatted(json);
-	CHECK(body != NULL);
+	body = json_print(json);
 	registry_call(registry, "/v1/agent/sync", is_minimal ? NULL : registry->agent->credentials,
 	              true, slice_of(body), on_synced);
 	free(body);

@@ -13,13 +13,14 @@
 #include "server/gateway/consul_format/agent_identity.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/consul_format/typed_objects.h"
+#include "server/gateway/http/json.h"
 #include "shared/base/check.h"
 #include "shared/base/hash_map.h"
 #include "shared/base/utf8.h"
 #include "shared/net/wildcard.h"
 
 #define CHECKS_MAX    (INSTANCE_CHECKS_MAX + 2) /* with a check of 0.2.0 and maintenance mode */
-#define STRINGS_MAX   (8 + 6 * CHECKS_MAX)
+#define STRINGS_MAX   (9 + 7 * CHECKS_MAX)
 
 #define NAME_PART_MAX 280 /* of a service or an instance, in the names of its derived check */
 
@@ -30,8 +31,8 @@
 /* An instance under construction. */
 struct draft {
 	struct catalog_instance entry;
-	const cJSON *json, *consul;
-	const char **consul_tags; /* allocated, or NULL if they are those of the instance */
+	const struct decoded_record *decoded;
+	const struct consul_fields *consul;
 	struct catalog_check checks[CHECKS_MAX];
 	char check_id[NAME_PART_MAX + 20], check_name[NAME_PART_MAX + 20], maintenance_id[600];
 	char *printed[CHECKS_MAX + 1]; /* JSON texts, freed with the draft */
@@ -50,32 +51,10 @@ catalog_address_parse(const char *text, struct catalog_address *address)
 
 /* ---- fields ---- */
 
-/* Most of the fields are absent, so compare the first byte before calling strcmp(). */
-static const cJSON *
-field(const cJSON *json, const char *name)
-{
-	const cJSON *item = json != NULL && json->type == cJSON_Object ? json->child : NULL;
-
-	while (item != NULL && (item->string[0] != name[0] || strcmp(item->string, name) != 0))
-		item = item->next;
-	return item;
-}
-
-/* Return OTHERWISE if the field is no string, or empty. */
-static const char *
-text_or(const cJSON *json, const char *name, const char *otherwise)
-{
-	const char *text = cJSON_GetStringValue(field(json, name));
-
-	return text != NULL && text[0] != '\0' ? text : otherwise;
-}
-
 static unsigned
-number_or(const cJSON *json, const char *name, unsigned otherwise)
+weight_of(double number)
 {
-	double number = cJSON_GetNumberValue(field(json, name));
-
-	return number >= 0 && number <= 65535 ? (unsigned)number : otherwise;
+	return number >= 0 && number <= 65535 ? (unsigned)number : 1;
 }
 
 /* Free OBJECT and return its text, or "" if it is empty or not valid UTF-8. */
@@ -89,38 +68,10 @@ print_object(struct draft *draft, cJSON *object)
 		cJSON_Delete(object);
 		return "";
 	}
-	text = cJSON_PrintUnformatted(object);
-	CHECK(text != NULL);
+	text = json_print(object);
 	cJSON_Delete(object);
 	draft->printed[draft->printed_count++] = text;
 	return utf8_is_valid(slice_of(text)) ? text : "";
-}
-
-static void
-append_tags(struct draft *draft, const cJSON *array)
-{
-	for (const cJSON *tag = cJSON_IsArray(array) ? array->child : NULL; tag != NULL;
-	     tag = tag->next)
-		if (cJSON_IsString(tag))
-			draft->consul_tags[draft->entry.consul_tag_count++] = tag->valuestring;
-}
-
-static void
-read_tags(struct draft *draft)
-{
-	const cJSON *first = field(draft->consul, "tags"),
-		    *more = field(draft->consul, "more_tags");
-
-	draft->consul_tags = NULL;
-	if (first == NULL && more == NULL)
-		return;
-	if (first == NULL)
-		first = field(draft->json, "tags");
-	draft->consul_tags = (const char **)check_calloc(
-		(size_t)cJSON_GetArraySize(first) + (size_t)cJSON_GetArraySize(more) + 1,
-		sizeof(char *));
-	append_tags(draft, first);
-	append_tags(draft, more);
 }
 
 /* A record cannot claim the name of a service other than the one that it is stored in. */
@@ -128,7 +79,7 @@ static const char *
 consul_service_of(const struct draft *draft)
 {
 	const char *service = draft->entry.service;
-	const char *claimed = text_or(draft->consul, "service", service);
+	const char *claimed = nonempty_or(draft->consul->service, service);
 	char directory[CONSUL_NAME_SIZE];
 
 	if (strcmp(claimed, service) == 0)
@@ -152,54 +103,48 @@ read_consul_fields(struct draft *draft)
 {
 	struct catalog_instance *entry = &draft->entry;
 	const struct synod_instance *instance = &entry->instance;
-	const cJSON *consul = draft->consul, *tagged = field(consul, "tagged_addresses");
+	const struct consul_fields *consul = draft->consul;
+	const cJSON *tagged = consul->tagged_addresses;
 
-	entry->node = text_or(consul, "node", instance->address);
+	entry->node = nonempty_or(consul->node, instance->address);
 	entry->node_address = entry->is_node ? instance->address
-	                                     : text_or(consul, "node_address", instance->address);
+	                                     : nonempty_or(consul->node_address, instance->address);
 	if (address_is_wildcard(entry->node_address))
 		entry->node_address = "";
-	entry->node_id = text_or(consul, "node_id", "");
+	entry->node_id = nonempty_or(consul->node_id, "");
 	entry->consul_service = consul_service_of(draft);
-	entry->consul_id = text_or(consul, "id", instance->id);
-	entry->host = text_or(consul, "host", "");
-	read_tags(draft);
+	entry->consul_id = nonempty_or(consul->id, instance->id);
+	entry->host = nonempty_or(consul->host, "");
+	entry->machine = nonempty_or(consul->machine, "");
 	entry->tagged_addresses =
 		tagged != NULL ? print_object(draft, consul_typed_addresses(tagged, entry->is_node))
 			       : "";
-	entry->passing_weight =
-		entry->is_consul ? number_or(draft->json, "weight", 1) : instance->weight;
-	entry->warning_weight =
-		entry->is_consul ? number_or(consul, "weight_warning", 1) : instance->weight;
-	entry->is_legacy = entry->is_consul && field(consul, "format") == NULL;
-	entry->has_metadata = field(draft->json, "metadata") != NULL;
-	entry->is_from_catalog = cJSON_IsTrue(field(consul, "catalog"));
-	entry->is_address_omitted = cJSON_IsTrue(field(consul, "address_omitted"));
-	entry->enables_tag_override = cJSON_IsTrue(field(consul, "enable_tag_override"));
+	entry->passing_weight = entry->warning_weight = instance->weight;
+	if (entry->is_consul) {
+		entry->passing_weight = weight_of(draft->decoded->stored.weight);
+		entry->warning_weight =
+			consul->weight_warning.is_set ? weight_of(consul->weight_warning.value) : 1;
+	}
+	entry->is_legacy = entry->is_consul && !consul->format.is_set;
+	entry->has_metadata = draft->decoded->stored.has_metadata;
+	entry->is_from_catalog = consul->catalog;
+	entry->is_address_omitted = consul->address_omitted;
+	entry->enables_tag_override = consul->enable_tag_override;
 }
 
 /* ---- checks ---- */
 
-static const char *
-host_of_node_check(const struct draft *draft, const char *id)
-{
-	const cJSON *consul = cJSON_GetObjectItem(draft->json, "consul");
-
-	return text_or(cJSON_GetObjectItem(consul, "check_hosts"), id, "");
-}
-
 static void
-read_agent_check(const struct draft *draft, struct catalog_check *check)
+read_agent_check(const struct consul_check_fields *fields, struct catalog_check *check)
 {
 	static const char *const kinds[] = {"http", "tcp", "grpc", "script"};
-	const cJSON *json = field(field(draft->consul, "agent_checks"), check->id);
 
-	if (json == NULL || strcmp(check->kind, "external") != 0)
+	if (!fields->is_run_by_agent || strcmp(check->kind, "external") != 0)
 		return;
 	check->is_run_by_agent = true;
-	check->sequence = agent_sequence_of(cJSON_GetNumberValue(field(json, "sequence")));
+	check->sequence = agent_sequence_of(fields->sequence);
 	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
-		if (strcmp(text_or(json, "kind", ""), kinds[i]) == 0)
+		if (strcmp(nonempty_or(fields->kind, ""), kinds[i]) == 0)
 			check->kind = kinds[i];
 }
 
@@ -207,7 +152,7 @@ read_agent_check(const struct draft *draft, struct catalog_check *check)
 static void
 add_check(struct draft *draft, struct catalog_check check)
 {
-	const cJSON *definition = field(field(draft->consul, "definitions"), check.id);
+	const struct consul_check_fields fields = consul_fields_of_check(draft->consul, check.id);
 	size_t count = draft->entry.check_count, at = 0;
 
 	while (at < count && strcmp(draft->checks[at].id, check.id) < 0)
@@ -215,12 +160,14 @@ add_check(struct draft *draft, struct catalog_check check)
 	if (at < count && strcmp(draft->checks[at].id, check.id) == 0)
 		return;
 	memmove(&draft->checks[at + 1], &draft->checks[at], (count - at) * sizeof check);
-	check.definition = definition != NULL
-	                           ? print_object(draft, consul_typed_definition(definition, NULL))
-	                           : "";
-	check.host = draft->entry.is_node ? host_of_node_check(draft, check.id) : "";
+	check.definition =
+		fields.definition != NULL
+			? print_object(draft, consul_typed_definition(fields.definition, NULL))
+			: "";
+	check.host = draft->entry.is_node ? nonempty_or(fields.host, "") : "";
+	check.former_node = draft->entry.is_node ? nonempty_or(fields.former_node, "") : "";
 	check.is_protected &= !draft->entry.is_node || !catalog_is_heartbeat(&check);
-	read_agent_check(draft, &check);
+	read_agent_check(&fields, &check);
 	draft->checks[at] = check;
 	draft->entry.check_count++;
 }
@@ -254,17 +201,17 @@ add_stored_checks(struct draft *draft)
 static void
 add_legacy_check(struct draft *draft)
 {
-	const cJSON *consul = draft->consul;
-	const char *status = text_or(consul, "status", NULL);
+	const struct consul_fields *consul = draft->consul;
+	const char *status = nonempty_or(consul->status, NULL);
 
 	if (status == NULL || !draft->entry.is_legacy)
 		return;
 	add_check(draft, (struct catalog_check){
-				 .id = text_or(consul, "check_id", ""),
-				 .name = text_or(consul, "check_name", ""),
-				 .notes = text_or(consul, "notes", ""),
-				 .output = text_or(consul, "output", ""),
-				 .kind = field(consul, "ttl_ms") != NULL ? "ttl" : "external",
+				 .id = nonempty_or(consul->check_id, ""),
+				 .name = nonempty_or(consul->check_name, ""),
+				 .notes = nonempty_or(consul->notes, ""),
+				 .output = nonempty_or(consul->output, ""),
+				 .kind = consul->ttl_ms.is_set ? "ttl" : "external",
 				 .status = status_of(record_health_of(status)),
 				 .is_derived = true,
 			 });
@@ -285,7 +232,7 @@ state_output(const struct draft *draft)
 		    check->output[0] != '\0' && (worst == NULL || check->status > worst->status))
 			worst = check;
 	}
-	return worst != NULL ? worst->output : text_or(draft->json, "state", "");
+	return worst != NULL ? worst->output : nonempty_or(draft->decoded->stored.state, "");
 }
 
 static void
@@ -318,8 +265,8 @@ add_maintenance_check(struct draft *draft)
 {
 	const struct catalog_instance *entry = &draft->entry;
 	const char *reason =
-		text_or(draft->consul, "maintenance",
-	                entry->is_node ? DEFAULT_REASON("node") : DEFAULT_REASON("service"));
+		nonempty_or(draft->consul->maintenance,
+	                    entry->is_node ? DEFAULT_REASON("node") : DEFAULT_REASON("service"));
 
 	if (entry->instance.health != SYNOD_DRAINING)
 		reason = entry->host_check->output;
@@ -329,7 +276,7 @@ add_maintenance_check(struct draft *draft)
 				 .id = entry->is_node ? "_node_maintenance" : draft->maintenance_id,
 				 .name = entry->is_node ? "Node Maintenance Mode"
 	                                                : "Service Maintenance Mode",
-				 .notes = text_or(draft->json, "maintenance", reason),
+				 .notes = nonempty_or(draft->decoded->stored.maintenance, reason),
 				 .output = "",
 				 .kind = "maintenance",
 				 .status = SYNOD_CRITICAL,
@@ -411,17 +358,23 @@ keep_strings(struct draft *draft)
 		&entry->node_address,   &entry->node_id,
 		&entry->consul_service, &entry->consul_id,
 		&entry->host,           &entry->tagged_addresses,
+		&entry->machine,
 	};
 
 	for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++)
 		keep(draft, strings[i]);
 	for (size_t i = 0; i < entry->check_count; i++) {
-		keep(draft, &draft->checks[i].id);
-		keep(draft, &draft->checks[i].name);
-		keep(draft, &draft->checks[i].notes);
-		keep(draft, &draft->checks[i].output);
-		keep(draft, &draft->checks[i].definition);
-		keep(draft, &draft->checks[i].host);
+		struct catalog_check *check = &draft->checks[i];
+
+		keep(draft, &check->definition);
+		keep(draft, &check->host);
+		keep(draft, &check->former_node);
+		if (!check->is_derived) /* the record has its other strings */
+			continue;
+		keep(draft, &check->id);
+		keep(draft, &check->name);
+		keep(draft, &check->notes);
+		keep(draft, &check->output);
 	}
 }
 
@@ -437,6 +390,34 @@ append(char **end, const void *bytes, size_t size)
 	return copy;
 }
 
+/* Return the size of the strings in ARRAY, which may be any value, and add their number to *COUNT.
+ */
+static size_t
+measure_list(const cJSON *array, unsigned *count)
+{
+	size_t size = 0;
+
+	for (const cJSON *item = cJSON_IsArray(array) ? array->child : NULL; item != NULL;
+	     item = item->next) {
+		if (cJSON_IsString(item)) {
+			size += strlen(item->valuestring) + 1;
+			++*count;
+		}
+	}
+	return size;
+}
+
+/* Copy those strings to *END and their pointers to LIST, and return what follows these. */
+static const char **
+append_list(char **end, const cJSON *array, const char **list)
+{
+	for (const cJSON *item = cJSON_IsArray(array) ? array->child : NULL; item != NULL;
+	     item = item->next)
+		if (cJSON_IsString(item))
+			*list++ = append(end, item->valuestring, strlen(item->valuestring) + 1);
+	return list;
+}
+
 static void
 instance_free(struct catalog_item *item)
 {
@@ -448,40 +429,45 @@ instance_free(struct catalog_item *item)
 static struct catalog_instance *
 pack(struct draft *draft, struct slice text)
 {
-	struct catalog_instance *entry = &draft->entry;
-	struct synod_instance *instance = &entry->instance;
+	struct catalog_instance *entry = &draft->entry, *block;
+	const struct consul_fields *consul = draft->consul;
+	const cJSON *tags = consul->tags == NULL && consul->more_tags != NULL
+	                            ? draft->decoded->stored.tags
+	                            : consul->tags;
+	unsigned address_count = cJSON_IsArray(consul->addresses); /* for the final NULL */
+	size_t size = text.size + 1 + measure_list(tags, &entry->consul_tag_count) +
+	              measure_list(consul->more_tags, &entry->consul_tag_count) +
+	              measure_list(consul->addresses, &address_count);
 	size_t checks_size = entry->check_count * sizeof *draft->checks;
-	size_t consul_tags_size = entry->consul_tag_count * sizeof(char *);
-	size_t head_size = sizeof *entry + checks_size + consul_tags_size;
-	size_t size = head_size + text.size + 1;
-	struct catalog_instance *block;
+	size_t head_size = sizeof *entry + checks_size +
+	                   ((size_t)entry->consul_tag_count + address_count) * sizeof(char *);
+	const char **list;
 	char *end;
 
 	keep_strings(draft);
 	for (size_t i = 0; i < draft->string_count; i++)
 		size += strlen(*draft->strings[i]) + 1;
-	for (size_t i = 0; i < entry->consul_tag_count; i++)
-		size += strlen(draft->consul_tags[i]) + 1;
-	block = check_malloc(size);
+	block = check_malloc(head_size + size);
 	end = (char *)block + head_size;
 	entry->text = append(&end, text.bytes, text.size);
-	entry->size = text.size;
+	entry->size = (unsigned)text.size;
 	*end++ = '\0';
 	for (size_t i = 0; i < draft->string_count; i++)
 		*draft->strings[i] =
 			append(&end, *draft->strings[i], strlen(*draft->strings[i]) + 1);
-	for (size_t i = 0; i < entry->consul_tag_count; i++)
-		draft->consul_tags[i] =
-			append(&end, draft->consul_tags[i], strlen(draft->consul_tags[i]) + 1);
+	entry->consul_tags = list = (const char **)((char *)(block + 1) + checks_size);
+	list = append_list(&end, consul->more_tags, append_list(&end, tags, list));
+	if (address_count > 0) {
+		entry->addresses = list;
+		*append_list(&end, consul->addresses, list) = NULL;
+	}
+	if (entry->consul_tag_count == 0) {
+		entry->consul_tags = entry->instance.tags;
+		entry->consul_tag_count = (unsigned)entry->instance.tag_count;
+	}
 	for (size_t i = 0; i < entry->check_count; i++)
 		draft->checks[i].owner = block;
-	end = (char *)(block + 1);
-	entry->checks = append(&end, draft->checks, checks_size);
-	entry->consul_tags = append(&end, draft->consul_tags, consul_tags_size);
-	if (entry->consul_tag_count == 0) {
-		entry->consul_tags = instance->tags;
-		entry->consul_tag_count = instance->tag_count;
-	}
+	entry->checks = memcpy(block + 1, draft->checks, checks_size);
 	return memcpy(block, entry, sizeof *entry);
 }
 
@@ -528,25 +514,20 @@ can_be_listed(const struct catalog_instance *entry)
 }
 
 static void
-take_record(struct draft *draft, const struct decoded_record *decoded,
-            const struct synod_node *node)
+take_record(struct draft *draft, const struct decoded_record *decoded)
 {
 	struct catalog_instance *entry = &draft->entry;
 
-	draft->json = decoded->json;
-	draft->consul = field(decoded->json, "consul");
-	entry->stored_check_count = decoded->stored_check_count;
+	draft->decoded = decoded;
+	draft->consul = &decoded->consul;
+	entry->stored_check_count = (unsigned)decoded->stored_check_count;
 	record_retain(decoded->record);
 	entry->record = decoded->record;
 	entry->is_valid = decoded->is_valid;
 	entry->is_well_formed = decoded->is_well_formed;
 	entry->instance = decoded->record->instance;
-	entry->instance.is_suspect = node->stat.kind == SYNOD_SUSPECT;
 	entry->liveness = instance_liveness(&entry->instance);
 	entry->host_check = host_check_of(&entry->instance);
-	entry->instance.owner = node->stat.owner;
-	entry->instance.created = node->stat.created;
-	entry->instance.modified = node->stat.modified;
 	entry->has_ip = !address_is_wildcard(entry->instance.address) &&
 	                catalog_address_parse(entry->instance.address, &entry->ip);
 }
@@ -559,15 +540,15 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 	struct draft space, *draft = &space;
 	struct catalog_instance *entry = &draft->entry;
 	struct decoded_record decoded;
-	bool has_memory = record_decode(name, text, &decoded);
+	bool has_memory = record_decode_node(name, node, &decoded);
 
 	CHECK(has_memory);
 	*entry = (struct catalog_instance){.item = {1, instance_free}, .service = service};
 	draft->string_count = draft->printed_count = 0;
-	take_record(draft, &decoded, node);
+	take_record(draft, &decoded);
 	entry->is_node = strcmp(service, CONSUL_NODES_DIRECTORY) == 0;
 	entry->is_dormant = !entry->is_node && instance_is_dormant(&entry->instance);
-	entry->is_consul = cJSON_IsObject(draft->consul);
+	entry->is_consul = decoded.consul.object != NULL;
 	entry->is_restricted = (node->stat.acl_summary & SYNOD_ACL_READ) != 0;
 	read_consul_fields(draft);
 	entry->is_listed = entry->is_node ? is_record_of_its_node(entry) : can_be_listed(entry);
@@ -578,7 +559,6 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 		entry->liveness = liveness_without_heartbeat(entry);
 	while (draft->printed_count > 0)
 		cJSON_free(draft->printed[--draft->printed_count]);
-	free((void *)draft->consul_tags);
 	decoded_record_fini(&decoded);
 	return entry;
 }

@@ -27,6 +27,7 @@ struct catalog_check {
 	const char *id, *name, *notes, *output;
 	const char *definition;   /* of a catalog registration: a JSON object, or "" */
 	const char *host;         /* the client that registered the check of a node */
+	const char *former_node;  /* where a moved check of a node was registered */
 	const char *kind;         /* as in the record, or "maintenance" */
 	enum synod_health status; /* passing, warning or critical, as stored */
 	bool is_protected;        /* critical by silence, and its owner is kept */
@@ -41,9 +42,9 @@ struct catalog_instance {
 	const char *service;
 	/* `id` is NAME.  `is_suspect`, `owner`, `created` and `modified` are always set. */
 	struct synod_instance instance;
-	size_t stored_check_count; /* of `instance.checks`; 0 if the instance runs them itself */
-	const char *text;          /* the node's data, followed by a zero byte */
-	size_t size;
+	const char *text; /* the node's data, followed by a zero byte */
+	unsigned size;
+	unsigned stored_check_count; /* of `instance.checks`; 0 if the instance runs them itself */
 	/* libsynod accepts the record.  If not, `instance` has the fields that could be read. */
 	bool is_valid;
 	bool is_well_formed; /* see struct decoded_record */
@@ -69,10 +70,11 @@ struct catalog_instance {
 	const char *node, *node_address, *node_id;
 	const char *consul_service, *consul_id;
 	const char *host;
+	const char *machine;          /* of a node (consul_format/machine.h) */
+	const char *const *addresses; /* of an agent's node, followed by NULL; or NULL */
 	const char *const *consul_tags;
-	size_t consul_tag_count;
 	const struct catalog_check *checks; /* by ID */
-	size_t check_count;
+	unsigned consul_tag_count, check_count;
 	const char *tagged_addresses; /* a JSON object, or "" */
 	unsigned passing_weight, warning_weight;
 	bool is_legacy; /* release 0.2.0 wrote the "consul" object */

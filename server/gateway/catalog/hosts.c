@@ -7,7 +7,6 @@
 
 #include "server/gateway/catalog/tables.h"
 #include "server/gateway/consul_format/record_format.h"
-#include "shared/base/json_span.h"
 #include "shared/protocol/level.h"
 
 /* ---- the addresses of agents ---- */
@@ -54,13 +53,10 @@ const struct catalog_instance *
 catalog_alias_holder(const struct catalog_view *view, const struct catalog_instance *alias)
 {
 	const struct catalog_instance *node = catalog_get_node_record(view, alias->node);
-	struct slice consul = json_span_member(slice_of(node != NULL ? node->text : ""), "consul");
-	struct json_items items = json_items_of(json_span_member(consul, "addresses"), '[');
 
-	while (json_items_next(&items))
-		if (items.value.size >= 2 &&
-		    slice_equal((struct slice){items.value.bytes + 1, items.value.size - 2},
-		                slice_of(alias->instance.address)))
+	for (size_t i = 0; node != NULL && node->addresses != NULL && node->addresses[i] != NULL;
+	     i++)
+		if (strcmp(node->addresses[i], alias->instance.address) == 0)
 			return node;
 	return is_drained_without_agent(node) ? node : NULL;
 }

@@ -115,9 +115,8 @@ consul_respond(struct exchange *exchange, uint64_t revision, struct json_writer 
 void
 consul_respond_json(struct exchange *exchange, uint64_t revision, cJSON *json)
 {
-	char *text = cJSON_PrintUnformatted(json);
+	char *text = json_print(json);
 
-	CHECK(text != NULL);
 	cJSON_Delete(json);
 	consul_set_index(exchange, revision);
 	exchange_answer(exchange, 200, "application/json", slice_of(text));

@@ -3,8 +3,10 @@
 
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "server/gateway/consul_format/values.h"
+#include "shared/base/json_span.h"
 #include "shared/net/wildcard.h"
 
 #define NS_PER_S  INT64_C(1000000000)
@@ -188,4 +190,19 @@ consul_typed_addresses(const cJSON *addresses, bool is_node)
 			cJSON_AddItemToObject(typed, item->string, copy);
 	}
 	return typed;
+}
+
+const char *
+consul_lan_address(const char *addresses, bool is_ipv6, char ip[HOST_IP_SIZE])
+{
+	const char *tag = is_ipv6 ? "lan_ipv6" : "lan_ipv4";
+	struct slice all = slice_of(addresses);
+	struct slice text = json_span_string(json_span_member(all, tag), "Address");
+
+	if (text.bytes == NULL) /* a node's entry is only the address */
+		text = json_span_string(all, tag);
+	ip[0] = '\0';
+	if (text.size > 0 && text.size < HOST_IP_SIZE)
+		snprintf(ip, HOST_IP_SIZE, "%.*s", (int)text.size, (const char *)text.bytes);
+	return ip;
 }

@@ -2,11 +2,11 @@
 #include "server/gateway/dns/target.h"
 
 #include <arpa/inet.h>
-#include <cjson/cJSON.h>
 #include <string.h>
 #include <strings.h>
 
 #include "client/record/record.h"
+#include "server/gateway/consul_format/typed_objects.h"
 #include "shared/net/wildcard.h"
 
 bool
@@ -213,19 +213,12 @@ dns_query_of(const struct catalog_view *view, const struct catalog_service *serv
 struct dns_ip
 dns_ip_of(const struct catalog_instance *entry, const char *host, size_t size)
 {
-	const char *tag = size == 4 ? "lan_ipv4" : "lan_ipv6";
 	struct dns_ip ip = dns_ip_parse(host);
+	char lan[HOST_IP_SIZE];
 
-	if (ip.size != size && strstr(entry->tagged_addresses, tag) != NULL) {
-		cJSON *tagged = cJSON_Parse(entry->tagged_addresses);
-		const cJSON *item = cJSON_GetObjectItemCaseSensitive(tagged, tag);
-		const char *text = cJSON_GetStringValue(
-			entry->is_node ? item : cJSON_GetObjectItem(item, "Address"));
-
-		if (text != NULL && !address_is_wildcard(text))
-			ip = dns_ip_parse(text);
-		cJSON_Delete(tagged);
-	}
+	if (ip.size != size &&
+	    strstr(entry->tagged_addresses, size == 4 ? "lan_ipv4" : "lan_ipv6") != NULL)
+		ip = dns_ip_parse(consul_lan_address(entry->tagged_addresses, size != 4, lan));
 	return ip.size == size ? ip : (struct dns_ip){0};
 }
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "shared/base/check.h"
 #include "shared/base/utf8.h"
 
 /* cJSON's texts end at a zero byte: a path would be another one.  Where TEXT escapes one, or its
@@ -108,4 +109,13 @@ json_indent(struct buffer *text)
 	out.failed |= text->failed;
 	buffer_fini(text);
 	*text = out;
+}
+
+char *
+json_print(const cJSON *json)
+{
+	char *text = cJSON_PrintUnformatted(json);
+
+	CHECK(text != NULL);
+	return text;
 }

@@ -1,5 +1,6 @@
 /* /v1/acl: reads and replaces the ACL of a node. */
 #include "client/json/acl.h"
+#include "client/record/json_access.h"
 #include "server/gateway/http/json.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/protocol/acl.h"
@@ -36,21 +37,15 @@ acl_get(struct exchange *exchange)
 		request_fail(exchange, error, NULL);
 }
 
-static const char *
-string_field(const cJSON *object, const char *name)
-{
-	return cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
-}
-
 /* Return NULL, or what is wrong.  The strings of ENTRY point into JSON. */
 static const char *
 read_entry(const cJSON *json, struct synod_acl_entry *entry)
 {
-	const char *letters = string_field(json, "permissions");
+	const char *letters = json_get_string(json, "permissions");
 	uint32_t permissions;
 
-	entry->scheme = string_field(json, "scheme");
-	entry->id = string_field(json, "id");
+	entry->scheme = json_get_string(json, "scheme");
+	entry->id = json_get_string(json, "id");
 	if (letters == NULL || entry->scheme == NULL || entry->id == NULL ||
 	    cJSON_GetArraySize(json) != 3)
 		return "an entry must have exactly the strings scheme, id and permissions";
@@ -64,7 +59,7 @@ read_entry(const cJSON *json, struct synod_acl_entry *entry)
 static const char *
 read_entries(const cJSON *body, struct synod_acl_entry entries[ACL_ENTRIES_MAX], size_t *count)
 {
-	const cJSON *list = cJSON_GetObjectItemCaseSensitive(body, "acl");
+	const cJSON *list = json_get(body, "acl");
 	const char *problem = NULL;
 
 	if (!cJSON_IsArray(list))

@@ -11,6 +11,7 @@
 
 #include "client/discovery/instance/instance_update.h"
 #include "client/record/host_record.h"
+#include "client/record/json_access.h"
 #include "server/gateway/catalog/hosts.h"
 #include "server/gateway/catalog/request.h"
 #include "server/gateway/consul_format/record_format.h"
@@ -51,7 +52,7 @@ fail(struct host_drain *drain, int error, const char *why)
 static const char *
 reason_of(const struct host_drain *drain)
 {
-	return cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(drain->body, "reason"));
+	return json_get_string(drain->body, "reason");
 }
 
 /* ---- waiting for the instances ---- */
@@ -325,7 +326,7 @@ start(struct exchange *exchange, bool is_drain)
 	drain->exchange = exchange;
 	drain->is_drain = is_drain;
 	drain->body = request_body_parse(exchange, is_drain ? "reason" : "", why, sizeof why);
-	reason = cJSON_GetObjectItemCaseSensitive(drain->body, "reason");
+	reason = json_get(drain->body, "reason");
 	if (drain->body == NULL)
 		fail(drain, SYNOD_BAD_ARGUMENT, why);
 	else if (reason != NULL && !cJSON_IsString(reason))

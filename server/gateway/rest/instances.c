@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "client/discovery/instance/instance_update.h"
+#include "client/record/json_access.h"
 #include "client/record/record.h"
+#include "server/gateway/http/json.h"
 #include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"
 #include "server/health/admission.h"
@@ -66,7 +68,7 @@ read_path(struct instance_request *request, bool is_new)
 static int
 read_string(struct instance_request *request, const char *field, const char **text)
 {
-	const cJSON *value = cJSON_GetObjectItemCaseSensitive(request->body, field);
+	const cJSON *value = json_get(request->body, field);
 
 	if (value == NULL)
 		return SYNOD_OK;
@@ -151,8 +153,7 @@ host_of_client(const struct exchange *exchange, const char *origin, struct addre
 static void
 replace_wildcard(struct instance_request *request, const char *origin)
 {
-	const char *given =
-		cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(request->body, "address"));
+	const char *given = json_get_string(request->body, "address");
 	struct address parts;
 	const char *host;
 
@@ -171,11 +172,10 @@ read_record(struct instance_request *request, const char *origin, struct record 
 	char *text;
 	int error;
 
-	if (cJSON_GetObjectItemCaseSensitive(request->body, "address") == NULL)
+	if (json_get(request->body, "address") == NULL)
 		cJSON_AddStringToObject(request->body, "address", origin);
 	replace_wildcard(request, origin);
-	text = cJSON_PrintUnformatted(request->body);
-	CHECK(text != NULL);
+	text = json_print(request->body);
 	error = record_read(request->id, text, strlen(text), record, request->why);
 	cJSON_free(text);
 	return error == SYNOD_BAD_MESSAGE ? SYNOD_BAD_ARGUMENT : error;

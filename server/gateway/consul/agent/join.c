@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/record/json_access.h"
 #include "client/record/record.h"
 #include "server/gateway/catalog/hosts.h"
 #include "server/gateway/consul/agent/lookup.h"
@@ -102,20 +103,40 @@ list_addresses(const struct agent_request *request)
 }
 
 static bool
+has_addresses(const struct catalog_instance *node, const cJSON *aliases)
+{
+	const char *const *address = node->addresses;
+	const cJSON *alias = aliases->child;
+
+	if (address == NULL)
+		return false;
+	for (; alias != NULL && *address != NULL; alias = alias->next, address++)
+		if (strcmp(*address, alias->valuestring) != 0)
+			return false;
+	return alias == NULL && *address == NULL;
+}
+
+static bool
+has_meta(const struct catalog_instance *node, const cJSON *meta)
+{
+	const struct synod_instance *instance = &node->instance;
+
+	for (size_t i = 0; i < instance->metadata_count; i++) {
+		const char *value = json_get_string(meta, instance->metadata[i].name);
+
+		if (value == NULL || strcmp(value, instance->metadata[i].value) != 0)
+			return false;
+	}
+	return node->has_metadata == (meta != NULL) &&
+	       instance->metadata_count == (size_t)cJSON_GetArraySize(meta);
+}
+
+static bool
 is_current(const struct agent_request *request, const struct catalog_instance *node)
 {
-	cJSON *json = cJSON_Parse(node->text), *addresses = list_addresses(request);
-	const cJSON *meta = cJSON_GetObjectItem(json, "metadata");
-	bool is_same =
-		strcmp(node->node_address, request->client.address) == 0 &&
-		node->node_id[0] != '\0' &&
-		cJSON_Compare(cJSON_GetObjectItem(cJSON_GetObjectItem(json, "consul"), "addresses"),
-	                      addresses, true) &&
-		(meta == request->node.meta || cJSON_Compare(meta, request->node.meta, true));
-
-	cJSON_Delete(json);
-	cJSON_Delete(addresses);
-	return is_same;
+	return strcmp(node->node_address, request->client.address) == 0 &&
+	       node->node_id[0] != '\0' && has_addresses(node, request->aliases) &&
+	       has_meta(node, request->node.meta);
 }
 
 /* Return the reason for the drain of NODE, or NULL if there is no such node or drain. */
@@ -131,10 +152,8 @@ drain_reason(const struct catalog_instance *node)
 static bool
 is_of_other_machine(const struct agent_request *request, const struct catalog_instance *node)
 {
-	cJSON *json = cJSON_Parse(node->text);
-	const struct machine machine = machine_of_node(cJSON_GetObjectItem(json, "consul"));
+	const struct machine machine = machine_parse(slice_of(node->machine));
 
-	cJSON_Delete(json);
 	return machine_differs(&machine, &request->client.machine);
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "client/record/record.h"
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/consul/definition/fields.h"
@@ -15,71 +16,12 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-/* A suspect with at least this much time left is held by mass-expiry protection. */
-#define PROTECTED_SUSPECT_MS 3600000
-
-/* ---- JSON ---- */
-
-static cJSON *
-get(const cJSON *json, const char *name)
-{
-	return cJSON_GetObjectItemCaseSensitive(json, name);
-}
-
-/* Set NAME to VALUE, which JSON takes, in its present position.  A NULL VALUE removes it. */
-static void
-set(cJSON *json, const char *name, cJSON *value)
-{
-	if (value == NULL)
-		cJSON_DeleteItemFromObjectCaseSensitive(json, name);
-	else if (get(json, name) != NULL)
-		cJSON_ReplaceItemInObjectCaseSensitive(json, name, value);
-	else
-		cJSON_AddItemToObject(json, name, value);
-}
-
-/* A NULL VALUE removes the field. */
-static void
-write_field(struct instance_record *record, const char *name, const cJSON *value)
-{
-	char *text = value != NULL ? cJSON_PrintUnformatted(value) : NULL;
-
-	CHECK(text != NULL || value == NULL);
-	instance_record_set_field(record, name,
-	                          text != NULL ? slice_of(text) : (struct slice){NULL, 0});
-	cJSON_free(text);
-}
-
-/* Register the JSON object FIELDS, and free it. */
-static int
-register_fields(struct instance_record *record, cJSON *fields,
-                struct instance_registration *registration, char *why)
-{
-	char *text;
-	int error;
-
-	cJSON_AddStringToObject(fields, "state", "passing");
-	text = cJSON_PrintUnformatted(fields);
-	CHECK(text != NULL);
-	registration->fields = slice_of(text);
-	error = instance_record_register(record, registration, why);
-	cJSON_free(text);
-	cJSON_Delete(fields);
-	return error;
-}
-
 /* ---- checks that an agent runs ---- */
 
-/* Return the entry of "agent_checks" for ID, or NULL.  The caller deletes it. */
-static cJSON *
-copy_agent_check(const struct instance_record *record, const char *id)
+static bool
+has_agent_check(const struct instance_record *record, const char *id)
 {
-	cJSON *consul = instance_record_parse_field(record, "consul");
-	const cJSON *entry = get(get(consul, "agent_checks"), id);
-	cJSON *copy = cJSON_IsObject(entry) ? cJSON_Duplicate(entry, true) : NULL;
-
-	cJSON_Delete(consul);
-	return copy;
+	return consul_fields_of_check(&record->consul, id).is_run_by_agent;
 }
 
 static bool
@@ -94,14 +36,10 @@ put_agent_check(struct instance_record *record, const struct consul_check *check
 {
 	struct synod_check_definition stored = consul_check_as_external(check);
 	enum synod_check_kind kind = check->definition.kind;
-	cJSON *entry = copy_agent_check(record, stored.id);
 
-	if (entry == NULL)
-		entry = cJSON_CreateObject();
-	set(entry, "kind",
-	    cJSON_CreateString(kind == SYNOD_CHECK_COMMAND ? "script"
-	                                                   : synod_check_kind_name(kind)));
-	host_record_set_check_entry(record, "agent_checks", stored.id, entry);
+	consul_record_set_agent_check(
+		record, stored.id,
+		kind == SYNOD_CHECK_COMMAND ? "script" : synod_check_kind_name(kind), 0);
 	stored.has_status &= instance_record_check(record, stored.id) == NULL;
 	return instance_record_put_check(record, &stored, why);
 }
@@ -110,44 +48,38 @@ int
 agent_record_report(struct instance_record *record, const char *id, enum synod_health status,
                     const char *output, uint64_t sequence, char *why)
 {
-	cJSON *entry = copy_agent_check(record, id);
+	const struct consul_check_fields check = consul_fields_of_check(&record->consul, id);
 
-	if (entry == NULL)
+	if (!check.is_run_by_agent)
 		return SYNOD_NOT_FOUND;
-	if (sequence < agent_sequence_of(cJSON_GetNumberValue(get(entry, "sequence")))) {
-		cJSON_Delete(entry);
+	if (sequence < agent_sequence_of(check.sequence))
 		return SYNOD_OK;
-	}
-	set(entry, "sequence", cJSON_CreateNumber((double)sequence));
-	host_record_set_check_entry(record, "agent_checks", id, entry);
+	consul_record_set_agent_check(record, id, NULL, sequence);
 	return instance_record_report(record, id, status, output, why);
+}
+
+static const char *
+host_of(const struct instance_record *record)
+{
+	return nonempty_or(record->consul.host, "");
 }
 
 bool
 agent_record_has_host(const struct instance_record *record, const char *host)
 {
-	cJSON *consul = instance_record_parse_field(record, "consul");
-	bool has_host = record->exists && strcmp(consul_json_string(consul, "host"), host) == 0;
-
-	cJSON_Delete(consul);
-	return has_host;
+	return record->exists && strcmp(host_of(record), host) == 0;
 }
 
-/* RECORD, whose "consul" object was OLD, passes to HOST.  No other host runs the checks of an
- * agent, and another agent is another machine. */
+/* RECORD passes from the host FORMER to HOST.  No other host runs the checks of an agent, and
+ * another agent is another machine. */
 static void
-leave_agent(struct instance_record *record, const cJSON *old, const char *host)
+leave_agent(struct instance_record *record, const char *former, const char *host)
 {
-	const char *former = consul_json_string(old, "host");
-	const cJSON *checks = get(old, "agent_checks"), *entry;
-
 	if (!host_is_agent(former) || host_is_same_agent(former, host))
 		return;
-	cJSON_ArrayForEach(entry, checks)
-	{
-		if (entry->string != NULL)
-			agent_record_remove_check(record, entry->string, NULL);
-	}
+	for (size_t i = record->check_count; i > 0; i--)
+		if (has_agent_check(record, record->checks[i - 1].id))
+			agent_record_remove_check(record, record->checks[i - 1].id, NULL);
 	if (host_is_agent(host))
 		machine_record_clear(record);
 }
@@ -158,29 +90,24 @@ void
 agent_record_describe_check(struct instance_record *record, const char *id, const cJSON *definition,
                             const char *host)
 {
-	host_record_set_check_entry(record, "definitions", id, cJSON_Duplicate(definition, true));
-	host_record_set_check_entry(record, "check_hosts", id,
-	                            host != NULL ? cJSON_CreateString(host) : NULL);
+	consul_record_set_entry(record, CONSUL_FIELD_definitions, id,
+	                        cJSON_Duplicate(definition, true));
+	consul_record_set_entry(record, CONSUL_FIELD_check_hosts, id,
+	                        host != NULL ? cJSON_CreateString(host) : NULL);
 }
 
 void
 agent_record_set_former_node(struct instance_record *record, const char *id, const char *node)
 {
-	host_record_set_check_entry(record, "former_nodes", id,
-	                            node != NULL ? cJSON_CreateString(node) : NULL);
+	consul_record_set_entry(record, CONSUL_FIELD_former_nodes, id,
+	                        node != NULL ? cJSON_CreateString(node) : NULL);
 }
 
 bool
 agent_former_node(const struct catalog_check *check, char name[CONSUL_NAME_SIZE])
 {
-	cJSON *json = check->owner->is_node ? cJSON_Parse(check->owner->text) : NULL;
-	const cJSON *node = get(get(get(json, "consul"), "former_nodes"), check->id);
-	bool has_moved = cJSON_IsString(node);
-
-	if (has_moved)
-		consul_node_record_name(node->valuestring, name);
-	cJSON_Delete(json);
-	return has_moved;
+	consul_node_record_name(check->former_node, name);
+	return check->former_node[0] != '\0';
 }
 
 static bool
@@ -233,8 +160,8 @@ agent_record_put_checks(struct instance_record *record, const struct consul_chec
 			error = put_agent_check(record, check, why);
 		} else {
 			error = instance_record_put_check(record, &check->definition, why);
-			host_record_set_check_entry(record, "agent_checks", check->definition.id,
-			                            NULL);
+			consul_record_set_entry(record, CONSUL_FIELD_agent_checks,
+			                        check->definition.id, NULL);
 		}
 		instance_record_extend_ttl(record, check->definition.id, check->extra_ttl_ms);
 		agent_record_describe_check(record, check->definition.id, check->catalog_definition,
@@ -259,7 +186,7 @@ agent_record_remove_check(struct instance_record *record, const char *id, char *
 		return SYNOD_OK;
 	agent_record_describe_check(record, id, NULL, NULL);
 	agent_record_set_former_node(record, id, NULL);
-	host_record_set_check_entry(record, "agent_checks", id, NULL);
+	consul_record_set_entry(record, CONSUL_FIELD_agent_checks, id, NULL);
 	return is_stored ? instance_record_remove_check(record, id, why)
 	                 : instance_record_undrain(record, why);
 }
@@ -381,22 +308,19 @@ copy_map(const cJSON *map)
 	return copy;
 }
 
-/* Set NAME to LIST, which JSON takes, unless it is empty. */
-static void
-set_unless_empty(cJSON *json, const char *name, cJSON *list)
+static const cJSON *
+unless_empty(const cJSON *list)
 {
-	if (list->child != NULL)
-		set(json, name, list);
-	else
-		cJSON_Delete(list);
+	return list->child != NULL ? list : NULL;
 }
 
-/* Resolvers reject a record with too many tags, or with an empty or unprintable one. */
-static void
-add_tags(cJSON *fields, cJSON *consul, const cJSON *tags)
+/* Resolvers reject a record with too many tags, or with an empty or unprintable one.  Divide TAGS
+ * between the arrays FIRST and MORE, add the valid ones of FIRST to FIELDS, and return true if that
+ * is all of them. */
+static bool
+split_tags(const cJSON *tags, cJSON *fields, cJSON *first, cJSON *more)
 {
-	cJSON *first = cJSON_CreateArray(), *valid = cJSON_CreateArray(),
-	      *more = cJSON_CreateArray();
+	cJSON *valid = NULL;
 	size_t count = 0;
 	const cJSON *tag;
 
@@ -406,25 +330,22 @@ add_tags(cJSON *fields, cJSON *consul, const cJSON *tags)
 		bool fits = count++ < RECORD_LIST_MAX;
 
 		cJSON_AddItemToArray(fits ? first : more, cJSON_CreateString(text));
-		if (fits && record_tag_is_valid(text))
-			cJSON_AddItemToArray(valid, cJSON_CreateString(text));
+		if (!fits || !record_tag_is_valid(text))
+			continue;
+		if (valid == NULL)
+			valid = cJSON_AddArrayToObject(fields, "tags");
+		cJSON_AddItemToArray(valid, cJSON_CreateString(text));
 	}
-	if (cJSON_GetArraySize(valid) != cJSON_GetArraySize(first))
-		set(consul, "tags", first);
-	else
-		cJSON_Delete(first);
-	set_unless_empty(fields, "tags", valid);
-	set_unless_empty(consul, "more_tags", more);
+	return cJSON_GetArraySize(valid) == cJSON_GetArraySize(first);
 }
 
-/* Resolvers skip a record without "address", which therefore has only what they can connect to. */
-static void
-set_address(cJSON *fields, cJSON *consul, const char *address)
+/* Resolvers skip a record without "address", which therefore has only what they can connect to.
+ * Return ADDRESS if that field can hold it, and otherwise put it into CONSUL and return NULL. */
+static const char *
+place_address(struct consul_fields *consul, const char *address)
 {
-	bool is_host = record_address_is_valid(address);
-
-	set(fields, "address", is_host ? cJSON_CreateString(address) : NULL);
-	set(consul, "address", is_host ? NULL : cJSON_CreateString(address));
+	consul->address = record_address_is_valid(address) ? NULL : address;
+	return consul->address == NULL ? address : NULL;
 }
 
 static cJSON *
@@ -448,15 +369,15 @@ add_default_addresses(cJSON *addresses, const struct consul_service *service)
 	if (!is_ipv6 && inet_pton(AF_INET, service->address, &ip) != 1)
 		return;
 	for (size_t i = 0; i < 2; i++)
-		if (get(addresses, names[is_ipv6][i]) == NULL)
-			set(addresses, names[is_ipv6][i],
-			    tagged_address(service->address, service->port));
+		if (json_get(addresses, names[is_ipv6][i]) == NULL)
+			json_set(addresses, names[is_ipv6][i],
+			         tagged_address(service->address, service->port));
 }
 
-static void
-add_tagged_addresses(cJSON *consul, const struct consul_service *service, bool with_defaults)
+static cJSON *
+tagged_addresses_of(const struct consul_service *service, bool with_defaults)
 {
-	cJSON *addresses = cJSON_CreateObject();
+	cJSON *addresses = cJSON_CreateObject(), *sorted;
 	struct definition_error unused = {0};
 	const cJSON *item;
 
@@ -469,64 +390,72 @@ add_tagged_addresses(cJSON *consul, const struct consul_service *service, bool w
 	}
 	if (with_defaults)
 		add_default_addresses(addresses, service);
-	set_unless_empty(consul, "tagged_addresses", copy_map(addresses));
+	sorted = copy_map(addresses);
 	cJSON_Delete(addresses);
+	return sorted;
 }
 
-/* A catalog registration leaves an instance with the client that registered it. */
-static void
-add_owner(cJSON *consul, const cJSON *old, const char *host)
-{
-	if (host != NULL)
-		cJSON_AddStringToObject(consul, "host", host);
-	else if (old != NULL && !cJSON_IsTrue(get(old, "catalog")))
-		set(consul, "host", cJSON_Duplicate(get(old, "host"), true));
-	else
-		cJSON_AddTrueToObject(consul, "catalog");
-}
-
-/* OLD is the stored "consul" object, or NULL. */
-static cJSON *
+/* Return the fields of SERVICE that need no memory of their own.  OLD are the stored ones. */
+static struct consul_fields
 service_fields(const struct consul_service *service, const struct service_placement *placement,
-               const cJSON *old)
+               const struct consul_fields *old)
 {
-	cJSON *fields = cJSON_CreateObject(), *consul = cJSON_CreateObject();
-	bool has_address = service->address[0] != '\0';
+	/* A catalog registration leaves an instance with the client that registered it. */
+	bool keeps_host = placement->host == NULL && old->object != NULL && !old->catalog;
 
-	set_address(fields, consul, has_address ? service->address : placement->default_address);
+	return (struct consul_fields){
+		.node = placement->node,
+		.node_address = placement->node_address,
+		.id = service->id,
+		.service = service->name,
+		.instance = placement->instance,
+		.format = {true, CONSUL_RECORD_FORMAT},
+		.host = keeps_host ? old->host : placement->host,
+		.catalog = placement->host == NULL && !keeps_host,
+		.address_omitted = service->address[0] == '\0',
+		.weight_warning = {service->passing_weight > 0 && service->warning_weight != 1,
+	                           service->warning_weight},
+		.enable_tag_override = service->enables_tag_override,
+		.definitions = old->definitions,
+		.agent_checks = old->agent_checks,
+	};
+}
+
+static int
+set_service(struct instance_record *record, const struct consul_service *service,
+            const struct service_placement *placement, const struct consul_fields *old, char *why)
+{
+	struct consul_fields consul = service_fields(service, placement, old);
+	const char *address =
+		place_address(&consul, nonempty_or(service->address, placement->default_address));
+	cJSON *fields = cJSON_CreateObject(), *tags = cJSON_CreateArray(),
+	      *more_tags = cJSON_CreateArray();
+	cJSON *tagged = tagged_addresses_of(service, placement->host != NULL);
+	int error;
+
+	if (address != NULL)
+		cJSON_AddStringToObject(fields, "address", address);
 	if (service->port > 0)
 		cJSON_AddNumberToObject(fields, "port", service->port);
 	if (service->passing_weight > 0)
 		cJSON_AddNumberToObject(fields, "weight", service->passing_weight);
-	cJSON_AddStringToObject(consul, "node", placement->node);
-	cJSON_AddStringToObject(consul, "node_address", placement->node_address);
-	cJSON_AddStringToObject(consul, "id", service->id);
-	cJSON_AddStringToObject(consul, "service", service->name);
-	cJSON_AddStringToObject(consul, "instance", placement->instance);
-	cJSON_AddNumberToObject(consul, "format", CONSUL_RECORD_FORMAT);
-	add_owner(consul, old, placement->host);
-	if (!has_address)
-		cJSON_AddTrueToObject(consul, "address_omitted");
-	add_tags(fields, consul, service->tags);
-	add_tagged_addresses(consul, service, placement->host != NULL);
-	if (service->passing_weight > 0 && service->warning_weight != 1)
-		cJSON_AddNumberToObject(consul, "weight_warning", service->warning_weight);
-	if (service->enables_tag_override)
-		cJSON_AddTrueToObject(consul, "enable_tag_override");
-	set(consul, "definitions", cJSON_Duplicate(get(old, "definitions"), true));
-	set(consul, "agent_checks", cJSON_Duplicate(get(old, "agent_checks"), true));
-	set(fields, "metadata", copy_map(service->meta));
-	set(fields, "consul", consul);
-	return fields;
+	consul.tags = split_tags(service->tags, fields, tags, more_tags) ? NULL : tags;
+	consul.more_tags = unless_empty(more_tags);
+	consul.tagged_addresses = unless_empty(tagged);
+	json_set(fields, "metadata", copy_map(service->meta));
+	error = consul_record_register(record, fields, consul_fields_encode(&consul), why);
+	cJSON_Delete(tags);
+	cJSON_Delete(more_tags);
+	cJSON_Delete(tagged);
+	return error;
 }
 
 static void
-drop_inherited(struct instance_record *record, const cJSON *old,
+drop_inherited(struct instance_record *record, const char *former,
                const struct service_placement *placement)
 {
-	leave_agent(record, old, placement->host);
-	if (placement->machine != NULL &&
-	    !host_is_same_agent(consul_json_string(old, "host"), placement->host))
+	leave_agent(record, former, placement->host);
+	if (placement->machine != NULL && !host_is_same_agent(former, placement->host))
 		machine_record_drop_inherited(record, placement->machine);
 }
 
@@ -547,14 +476,11 @@ bind_to_machine(struct instance_record *record, const char *host, const struct m
 {
 	int error;
 
-	for (size_t i = 0; i < record->check_count && has_expired_heartbeat(record); i++) {
-		cJSON *entry = copy_agent_check(record, record->checks[i].id);
-
-		if (entry != NULL && record->checks[i].status != SYNOD_CRITICAL)
+	for (size_t i = 0; i < record->check_count && has_expired_heartbeat(record); i++)
+		if (has_agent_check(record, record->checks[i].id) &&
+		    record->checks[i].status != SYNOD_CRITICAL)
 			instance_record_report(record, record->checks[i].id, SYNOD_CRITICAL,
 			                       NO_RESULT_OUTPUT, why);
-		cJSON_Delete(entry);
-	}
 	error = machine_record_bind_instance(record, machine, why);
 	if (error != SYNOD_OK || host == NULL || !host_is_agent(host) ||
 	    instance_record_check(record, HEARTBEAT_CHECK_ID) != NULL)
@@ -569,11 +495,10 @@ agent_record_register(struct instance_record *record, const struct consul_servic
                       const struct consul_checks *checks, const struct service_placement *placement,
                       char *why)
 {
-	struct instance_registration registration = {.keep_other_checks = true};
 	bool moves = !record->exists && placement->previous != NULL;
-	cJSON *old = instance_record_parse_field(moves ? placement->previous : record, "consul");
-	int error = register_fields(record, service_fields(service, placement, old), &registration,
-	                            why);
+	const struct instance_record *old = moves ? placement->previous : record;
+	const char *former = host_of(old);
+	int error = set_service(record, service, placement, &old->consul, why);
 
 	if (error == SYNOD_OK && moves)
 		error = move_previous(record, checks, placement, why);
@@ -582,8 +507,7 @@ agent_record_register(struct instance_record *record, const struct consul_servic
 	if (error == SYNOD_OK && placement->replaces_checks)
 		error = remove_other_checks(record, checks, why);
 	if (error == SYNOD_OK && placement->host != NULL)
-		drop_inherited(record, old, placement);
-	cJSON_Delete(old);
+		drop_inherited(record, former, placement);
 	if (error == SYNOD_OK)
 		error = agent_record_put_checks(record, checks, service->id, NULL, why);
 	if (error == SYNOD_OK && placement->machine != NULL)
@@ -597,32 +521,22 @@ static int
 set_node(struct instance_record *record, const struct node_definition *node, bool is_host,
          char *why)
 {
-	struct instance_registration registration = {.keep_other_checks = true};
-	cJSON *fields = cJSON_CreateObject(), *consul = cJSON_CreateObject();
-	cJSON *old = instance_record_parse_field(record, "consul");
+	cJSON *fields = cJSON_CreateObject(), *tagged = copy_map(node->tagged_addresses);
+	cJSON *consul = consul_fields_encode(&(struct consul_fields){
+		.node = node->name,
+		.format = {true, CONSUL_RECORD_FORMAT},
+		.host = is_host ? node->address : NULL,
+		.node_id = nonempty_or(node->id, NULL),
+		.tagged_addresses = tagged,
+	});
+	bool has_memory =
+		consul_fields_inherit(consul, &record->consul, host_is_agent(host_of(record)));
 
+	CHECK(has_memory);
+	cJSON_Delete(tagged);
 	cJSON_AddStringToObject(fields, "address", node->address);
-	set(fields, "metadata", copy_map(node->meta));
-	cJSON_AddStringToObject(consul, "node", node->name);
-	cJSON_AddNumberToObject(consul, "format", CONSUL_RECORD_FORMAT);
-	if (is_host)
-		cJSON_AddStringToObject(consul, "host", node->address);
-	if (node->id[0] != '\0')
-		cJSON_AddStringToObject(consul, "node_id", node->id);
-	set(consul, "tagged_addresses", copy_map(node->tagged_addresses));
-	for (cJSON *item = cJSON_IsObject(old) ? old->child : NULL; item != NULL; item = item->next)
-		if (strcmp(item->string, "definitions") == 0 ||
-		    strcmp(item->string, "check_hosts") == 0 ||
-		    strcmp(item->string, "machine") == 0 ||
-		    strcmp(item->string, "agent_checks") == 0 ||
-		    strcmp(item->string, "addresses") == 0 ||
-		    (strcmp(item->string, "host") == 0 &&
-		     host_is_agent(consul_json_string(old, "host"))) ||
-		    strcmp(item->string, "former_nodes") == 0)
-			set(consul, item->string, cJSON_Duplicate(item, true));
-	set(fields, "consul", consul);
-	cJSON_Delete(old);
-	return register_fields(record, fields, &registration, why);
+	json_set(fields, "metadata", copy_map(node->meta));
+	return consul_record_register(record, fields, consul, why);
 }
 
 int
@@ -647,19 +561,18 @@ describe_agent(struct instance_record *record, const struct agent_client *client
 	char id[AGENT_ID_SIZE];
 	const struct node_definition node = {
 		.name = client->node.name, .id = id, .address = client->node.address, .meta = meta};
-	cJSON *consul;
+	struct consul_fields consul;
 	int error;
 
 	snprintf(id, sizeof id, "%.*s", AGENT_ID_SIZE - 1, client->host);
 	error = set_node(record, &node, true, why);
 	if (error != SYNOD_OK)
 		return error;
-	consul = instance_record_parse_field(record, "consul");
-	set(consul, "host", cJSON_CreateString(client->host));
-	set(consul, "addresses", cJSON_Duplicate(addresses, true));
-	set(consul, "machine", NULL);
-	write_field(record, "consul", consul);
-	cJSON_Delete(consul);
+	consul = record->consul;
+	consul.host = client->host;
+	consul.addresses = addresses;
+	consul.machine = NULL;
+	consul_record_update(record, &consul);
 	return SYNOD_OK;
 }
 
@@ -667,20 +580,18 @@ int
 agent_record_join(struct instance_record *record, const struct agent_client *client,
                   const cJSON *meta, const cJSON *addresses, char *why)
 {
-	cJSON *old = instance_record_parse_field(record, "consul");
-	const char *holder = consul_json_string(old, "host");
+	const char *holder = host_of(record);
 	const struct synod_check_result *heartbeat =
 		instance_record_check(record, HEARTBEAT_CHECK_ID);
-	int error = SYNOD_EXISTS;
+	int error;
 
 	if (heartbeat != NULL && heartbeat->status == SYNOD_PASSING && host_is_agent(holder) &&
 	    strcmp(holder, client->host) != 0) {
 		snprintf(why, INSTANCE_WHY_SIZE, "the node name is in use by another agent");
-	} else {
-		leave_agent(record, old, client->host);
-		error = describe_agent(record, client, meta, addresses, why);
+		return SYNOD_EXISTS;
 	}
-	cJSON_Delete(old);
+	leave_agent(record, holder, client->host);
+	error = describe_agent(record, client, meta, addresses, why);
 	return error == SYNOD_OK ? bind_to_machine(record, client->host, &client->machine, why)
 	                         : error;
 }
@@ -711,160 +622,58 @@ agent_record_drain_node(struct instance_record *record, const char *reason, cons
 void
 agent_record_move_home(struct instance_record *record, const struct catalog_instance *instance)
 {
-	cJSON *consul = instance_record_parse_field(record, "consul");
+	struct consul_fields consul = record->consul;
 	struct host_node home;
 
+	if (strcmp(nonempty_or(consul.node, ""), instance->node) != 0 ||
+	    strcmp(host_of(record), instance->host) != 0)
+		return;
 	inference_instance_home(instance, &home);
-	if (cJSON_IsObject(consul) &&
-	    strcmp(consul_json_string(consul, "node"), instance->node) == 0 &&
-	    strcmp(consul_json_string(consul, "host"), instance->host) == 0) {
-		set(consul, "node", cJSON_CreateString(home.name));
-		set(consul, "node_address", cJSON_CreateString(home.address));
-		if (instance->host[0] != '\0')
-			set(consul, "host", cJSON_CreateString(home.address));
-		write_field(record, "consul", consul);
-	}
-	cJSON_Delete(consul);
+	consul.node = home.name;
+	consul.node_address = home.address;
+	if (instance->host[0] != '\0')
+		consul.host = home.address;
+	consul_record_update(record, &consul);
 }
 
-static void
-replace_text(cJSON *item, const char *from, const char *to)
+static const char *
+replaced(const char *text, const char *from, const char *to)
 {
-	if (cJSON_IsString(item) && strcmp(item->valuestring, from) == 0)
-		CHECK(cJSON_SetValuestring(item, to) != NULL);
+	return text != NULL && strcmp(text, from) == 0 ? to : text;
 }
 
 void
 agent_record_readdress(struct instance_record *record, const char *from, const char *to)
 {
-	cJSON *consul = instance_record_parse_field(record, "consul");
-	cJSON *address = instance_record_parse_field(record, "address"), *host;
+	struct consul_fields consul = record->consul;
+	cJSON *hosts, *host;
 
-	if (cJSON_IsObject(consul) && address != NULL) {
-		/* A node has no "id". */
-		if (get(consul, "id") == NULL || cJSON_IsTrue(get(consul, "address_omitted")))
-			replace_text(address, from, to);
-		replace_text(get(consul, "node_address"), from, to);
-		replace_text(get(consul, "host"), from, to);
-		cJSON_ArrayForEach(host, get(consul, "check_hosts"))
-		{
-			replace_text(host, from, to);
-		}
-		write_field(record, "address", address);
-		write_field(record, "consul", consul);
+	if (consul.object == NULL || record->address == NULL)
+		return;
+	if (consul.id == NULL || consul.address_omitted) /* a node has no id */
+		instance_record_set_address(record, replaced(record->address, from, to));
+	consul.node_address = replaced(consul.node_address, from, to);
+	consul.host = replaced(consul.host, from, to);
+	consul.check_hosts = hosts = cJSON_Duplicate(consul.check_hosts, true);
+	cJSON_ArrayForEach(host, hosts)
+	{
+		if (replaced(cJSON_GetStringValue(host), from, to) == to)
+			CHECK(cJSON_SetValuestring(host, to) != NULL);
 	}
-	cJSON_Delete(address);
-	cJSON_Delete(consul);
+	consul_record_update(record, &consul);
+	cJSON_Delete(hosts);
 }
 
 int
 agent_record_follow_node(struct instance_record *record, const char *address, char *why)
 {
-	cJSON *consul = instance_record_parse_field(record, "consul"),
-	      *fields = cJSON_CreateObject();
+	struct consul_fields consul = record->consul;
 
 	(void)why;
-	if (cJSON_IsTrue(get(consul, "catalog")) && cJSON_IsTrue(get(consul, "address_omitted"))) {
-		set(consul, "node_address", cJSON_CreateString(address));
-		set_address(fields, consul, address);
-		write_field(record, "address", get(fields, "address"));
-		write_field(record, "consul", consul);
+	if (consul.catalog && consul.address_omitted) {
+		consul.node_address = address;
+		instance_record_set_address(record, place_address(&consul, address));
+		consul_record_update(record, &consul);
 	}
-	cJSON_Delete(fields);
-	cJSON_Delete(consul);
 	return SYNOD_OK;
-}
-
-/* ---- records of release 0.2.0 ---- */
-
-static uint64_t
-number_of(const cJSON *json, const char *name)
-{
-	double number = cJSON_GetNumberValue(get(json, name));
-
-	return number > 0 && number < 1e15 ? (uint64_t)number : 0;
-}
-
-/* Copy TEXT to COPY, cut after a whole character if it does not fit. */
-static const char *
-shortened(const char *text, char *copy, size_t size)
-{
-	size_t length = strnlen(text, size - 1);
-
-	while (length > 0 && ((uint8_t)text[length] & 0xc0) == 0x80)
-		length--;
-	snprintf(copy, size, "%.*s", (int)length, text);
-	return copy;
-}
-
-static int
-upgrade_check(struct instance_record *record, const cJSON *old, char *why)
-{
-	char id[CHECK_ID_MAX + 1], name[CHECK_ID_MAX + 1], notes[CHECK_NOTES_MAX + 1];
-	struct synod_check_definition check = {
-		.kind = number_of(old, "ttl_ms") > 0 ? SYNOD_CHECK_TTL : SYNOD_CHECK_EXTERNAL,
-		.id = shortened(consul_json_string(old, "check_id"), id, sizeof id),
-		.name = shortened(consul_json_string(old, "check_name"), name, sizeof name),
-		.notes = shortened(consul_json_string(old, "notes"), notes, sizeof notes),
-		.ttl_ms = number_of(old, "ttl_ms"),
-		.deregister_after_ms = number_of(old, "forget_ms"),
-		.has_status = true,
-		.output = consul_json_string(old, "output"),
-	};
-
-	if (!consul_parse_status(consul_json_string(old, "status"), &check.status))
-		return SYNOD_OK;
-	if (record->stat.kind == SYNOD_SUSPECT && record->stat.ttl_ms < PROTECTED_SUSPECT_MS) {
-		check.status = SYNOD_CRITICAL;
-		check.output = "TTL expired";
-	}
-	return instance_record_put_check(record, &check, why);
-}
-
-static cJSON *
-upgraded_fields(const struct instance_record *record, const cJSON *old)
-{
-	static const char *const kept[] = {"address", "port", "weight",  "zone",
-	                                   "version", "tags", "metadata"};
-	static const char *const kept_in_consul[] = {"node", "node_address", "id", "service",
-	                                             "instance"};
-	cJSON *fields = cJSON_CreateObject(), *consul = cJSON_CreateObject();
-
-	for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++)
-		set(fields, kept[i], instance_record_parse_field(record, kept[i]));
-	for (size_t i = 0; i < sizeof kept_in_consul / sizeof kept_in_consul[0]; i++)
-		set(consul, kept_in_consul[i], cJSON_Duplicate(get(old, kept_in_consul[i]), true));
-	cJSON_AddNumberToObject(consul, "format", CONSUL_RECORD_FORMAT);
-	if (number_of(fields, "weight") > 1)
-		set(consul, "weight_warning", cJSON_Duplicate(get(fields, "weight"), true));
-	set(fields, "consul", consul);
-	return fields;
-}
-
-static bool
-is_legacy(const cJSON *consul)
-{
-	return cJSON_IsString(get(consul, "id")) && get(consul, "format") == NULL;
-}
-
-int
-agent_record_upgrade(struct instance_record *record, bool is_from_catalog, char *why)
-{
-	struct instance_registration registration = {.keep_other_checks = true};
-	cJSON *old = instance_record_parse_field(record, "consul"), *fields;
-	int error = SYNOD_OK;
-
-	if (is_legacy(old)) {
-		fields = upgraded_fields(record, old);
-		if (is_from_catalog && number_of(old, "ttl_ms") == 0)
-			cJSON_AddTrueToObject(get(fields, "consul"), "catalog");
-		error = register_fields(record, fields, &registration, why);
-		if (error == SYNOD_OK)
-			error = upgrade_check(record, old, why);
-		if (error == SYNOD_OK && cJSON_IsString(get(old, "maintenance")))
-			error = instance_record_drain(record, get(old, "maintenance")->valuestring,
-			                              why);
-	}
-	cJSON_Delete(old);
-	return error;
 }

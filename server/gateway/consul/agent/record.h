@@ -90,7 +90,7 @@ bool agent_former_node(const struct catalog_check *check, char name[CONSUL_NAME_
 int agent_record_remove_check(struct instance_record *record, const char *id, char *why);
 
 /* Convert a record of release 0.2.0, and leave any other unchanged.  IS_FROM_CATALOG says that its
- * node is not a member. */
+ * node is not a member.  It is in legacy/upgrade.c. */
 int agent_record_upgrade(struct instance_record *record, bool is_from_catalog, char *why);
 
 #endif

@@ -1,7 +1,7 @@
 /* Evaluates a compiled filter.  A field that an entry omits has the zero value of its type. */
-#include <cjson/cJSON.h>
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "server/gateway/consul/filter/expression.h"
 #include "server/gateway/consul/filter/pattern.h"
 
@@ -49,10 +49,7 @@ static bool match_from(const struct filter_expression *match, unsigned step, con
 static bool
 match_member(const struct filter_expression *match, unsigned step, const cJSON *object)
 {
-	const cJSON *value =
-		cJSON_IsObject(object)
-			? cJSON_GetObjectItemCaseSensitive(object, match->steps[step].name)
-			: NULL;
+	const cJSON *value = json_get(object, match->steps[step].name);
 
 	if (value == NULL && match->steps[step].is_key)
 		return (match->kind == FILTER_EMPTY) != match->is_inverse;

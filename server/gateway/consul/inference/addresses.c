@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "server/gateway/consul_format/typed_objects.h"
 #include "server/health/address_rules.h"
 
 static bool
@@ -18,18 +19,12 @@ is_same_ip(const char *left, const char *right)
 static bool
 has_lan_address(const struct catalog_instance *instance, const char *ip)
 {
-	bool is_ipv6 = strchr(ip, ':') != NULL, is_found;
-	const cJSON *entry;
-	cJSON *json;
+	bool is_ipv6 = strchr(ip, ':') != NULL;
+	char lan[HOST_IP_SIZE];
 
-	/* A search through a fleet must not parse every record. */
-	if (strstr(instance->tagged_addresses, is_ipv6 ? "\"lan_ipv6\"" : ip) == NULL)
-		return false;
-	json = cJSON_Parse(instance->tagged_addresses);
-	entry = cJSON_GetObjectItemCaseSensitive(json, is_ipv6 ? "lan_ipv6" : "lan_ipv4");
-	is_found = is_same_ip(consul_json_string(entry, "Address"), ip);
-	cJSON_Delete(json);
-	return is_found;
+	/* A search through a fleet must not scan every object. */
+	return strstr(instance->tagged_addresses, is_ipv6 ? "\"lan_ipv6\"" : ip) != NULL &&
+	       is_same_ip(consul_lan_address(instance->tagged_addresses, is_ipv6, lan), ip);
 }
 
 /* Return true if INSTANCE was registered through /v1/agent, by any host, with an address of CLIENT

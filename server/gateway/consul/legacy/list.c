@@ -7,6 +7,7 @@
 #include "server/gateway/consul/catalog/json.h"
 #include "server/gateway/consul/catalog/listing.h"
 #include "server/gateway/consul/legacy/record.h"
+#include "server/gateway/http/json.h"
 #include "shared/base/check.h"
 
 struct listing {
@@ -52,8 +53,7 @@ add_expired(struct listing *listing, const char *service, const char *name, cJSO
 	char *text;
 
 	legacy_set_expired(record);
-	text = cJSON_PrintUnformatted(record);
-	CHECK(text != NULL);
+	text = json_print(record);
 	instance = catalog_instance_new(service, name,
 	                                &(struct synod_node){.data = text, .size = strlen(text)});
 	add_instance(listing, instance);

@@ -18,6 +18,7 @@
 #include "server/gateway/consul/agent/record.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "server/gateway/consul/legacy/record.h"
+#include "server/gateway/http/json.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/transport_local.h"
@@ -90,8 +91,7 @@ print_expired(const cJSON *entry)
 	cJSON_AddItemToObject(record, "consul",
 	                      copy_fields(legacy_consul_fields(entry), consul_fields));
 	legacy_set_expired(record);
-	text = cJSON_PrintUnformatted(record);
-	CHECK(text != NULL);
+	text = json_print(record);
 	cJSON_Delete(record);
 	return text;
 }

@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "client/record/record.h"
 #include "server/gateway/consul_format/values.h"
+#include "server/gateway/http/json.h"
 #include "server/gateway/http/lease_grant.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -54,9 +56,7 @@ fail(struct service_update *update, int error, const char *reason)
 static uint64_t
 number_of(const cJSON *record, const char *field)
 {
-	const cJSON *number = cJSON_GetObjectItemCaseSensitive(legacy_consul_fields(record), field);
-
-	return consul_stored_number(number);
+	return consul_stored_number(json_get(legacy_consul_fields(record), field));
 }
 
 static uint64_t
@@ -453,8 +453,7 @@ write_record(struct service_update *update)
 
 	snprintf(lease, sizeof lease, "%" PRIu64, update->lease);
 	legacy_set_field(update->record, "lease", ttl_ms > 0 ? lease : NULL);
-	text = cJSON_PrintUnformatted(update->record);
-	CHECK(text != NULL);
+	text = json_print(update->record);
 	if (strlen(text) > RECORD_SIZE_MAX) {
 		cJSON_free(text);
 		fail(update, SYNOD_TOO_LARGE,

@@ -16,6 +16,7 @@
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/session/bindings.h"
 #include "server/gateway/consul/session/session.h"
+#include "server/gateway/http/json.h"
 #include "server/gateway/http/lease_grant.h"
 #include "shared/base/check.h"
 
@@ -95,15 +96,6 @@ on_stored(void *context, const struct synod_result *result)
 	creation_free(creation);
 }
 
-static char *
-print_session(const struct creation *creation)
-{
-	char *text = cJSON_PrintUnformatted(creation->session);
-
-	CHECK(text != NULL);
-	return text;
-}
-
 static void
 write_node(struct creation *creation, uint64_t lease, const char *text, synod_done *done)
 {
@@ -128,7 +120,7 @@ write_session(struct creation *creation)
 
 	consul_session_id(creation->lease, id);
 	cJSON_AddStringToObject(creation->session, "ID", id);
-	text = print_session(creation);
+	text = json_print(creation->session);
 	write_node(creation, creation->lease, text, on_stored);
 	cJSON_free(text);
 }
@@ -204,7 +196,7 @@ store(struct creation *creation, const char *user)
 	char *text;
 
 	cJSON_AddStringToObject(creation->session, SESSION_USER, user);
-	text = print_session(creation);
+	text = json_print(creation->session);
 	size = strlen(text) + IDS_SIZE;
 	cJSON_free(text);
 	if (size > SESSION_SIZE_MAX)

@@ -21,8 +21,8 @@
  * Every write of a standby requires the revision that it read, so one standby wins, and a drain is
  * never overwritten.  Each write makes its own rule false, so the writes end.
  */
-#ifndef CLIENT_DISCOVERY_REGISTER_SHARING_H
-#define CLIENT_DISCOVERY_REGISTER_SHARING_H
+#ifndef CLIENT_RECORD_SHARING_H
+#define CLIENT_RECORD_SHARING_H
 
 #include <stdbool.h>
 

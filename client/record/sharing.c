@@ -1,34 +1,27 @@
 /* Reads and writes the "sharing" field of a record. */
-#include "client/discovery/register/sharing.h"
+#include "client/record/sharing.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include <cjson/cJSON.h>
-
 #include "client/record/instance_record.h"
+#include "client/record/json_access.h"
 #include "client/record/record.h"
 
 #define FIELD      "sharing"
 #define VALUE_SIZE 80
-
-static bool
-is_set(const cJSON *field, const char *name)
-{
-	return cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(field, name));
-}
 
 struct sharing
 sharing_read(struct slice text)
 {
 	const char *problem;
 	cJSON *record = record_parse(text, &problem);
-	const cJSON *field = cJSON_GetObjectItemCaseSensitive(record, FIELD);
+	const cJSON *field = json_get(record, FIELD);
 	const struct sharing sharing = {
-		.is_expected = is_set(field, "expected"),
-		.has_standby = is_set(field, "standby"),
-		.is_leaving = is_set(field, "leaving"),
-		.is_own_drain = is_set(field, "own_drain"),
+		.is_expected = json_get_flag(field, "expected"),
+		.has_standby = json_get_flag(field, "standby"),
+		.is_leaving = json_get_flag(field, "leaving"),
+		.is_own_drain = json_get_flag(field, "own_drain"),
 	};
 
 	cJSON_Delete(record);
