@@ -375,7 +375,7 @@ static bool
 is_silent(const struct instance *instance)
 {
 	return instance->is_suspect ||
-	       (instance->record != NULL && instance_is_silent(&instance->record->instance));
+	       (instance->record != NULL && instance_is_fallback(&instance->record->instance));
 }
 
 static enum liveness

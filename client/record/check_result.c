@@ -200,16 +200,6 @@ check_result_write(struct json_writer *json, const struct synod_check_result *re
 /* ---- health ---- */
 
 bool
-instance_has_silent_check(const struct synod_instance *instance)
-{
-	for (size_t i = 0; i < instance->check_count; i++)
-		if (instance->checks[i].is_protected ||
-		    check_result_silence(&instance->checks[i]) != CHECK_NOT_SILENT)
-			return true;
-	return false;
-}
-
-bool
 instance_is_dormant(const struct synod_instance *instance)
 {
 	for (size_t i = 0; i < instance->check_count; i++)
@@ -226,17 +216,6 @@ check_result_health(const struct synod_check_result *result)
 	if (result->is_protected)
 		return SYNOD_WARNING;
 	return result->source == SYNOD_SOURCE_INITIAL ? SYNOD_STARTING : SYNOD_CRITICAL;
-}
-
-enum synod_health
-instance_true_health(const struct synod_instance *instance)
-{
-	if (host_check_is_drain(host_check_of(instance)))
-		return SYNOD_DRAINING;
-	for (size_t i = 0; i < instance->check_count && instance->health <= SYNOD_WARNING; i++)
-		if (instance->checks[i].is_protected)
-			return SYNOD_CRITICAL;
-	return instance->health;
 }
 
 enum synod_health

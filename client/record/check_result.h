@@ -83,9 +83,6 @@ check_result_set_extra_ttl(struct synod_check_result *result, uint64_t extra_ms)
  * but its record stays so that it can return. */
 bool instance_is_dormant(const struct synod_instance *instance);
 
-/* Return whether a check of INSTANCE is critical because it gets no response or report. */
-bool instance_has_silent_check(const struct synod_instance *instance);
-
 /* Read ARRAY, which may be NULL, and return the number of checks.  The strings belong to ARRAY.
  * Returns 0 for any other value, such as an older program's own "checks" field. */
 size_t check_results_read(const struct cJSON *array,
@@ -101,11 +98,6 @@ void check_result_write(struct json_writer *json, const struct synod_check_resul
 /* Return what RESULT counts as: warning if it is protected, starting if it is critical and has no
  * result yet, and otherwise its status. */
 enum synod_health check_result_health(const struct synod_check_result *result);
-
-/* Return the health that monitoring shows.  The record of a kept instance says warning, so that
- * every release can use it, but the instance is critical.  That of an instance on a drained host
- * says critical, but it is draining. */
-enum synod_health instance_true_health(const struct synod_instance *instance);
 
 /* Return the worst health of the results, or passing if there is none. */
 enum synod_health check_results_health(const struct synod_check_result *results, size_t count);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/record/instance_status.h"
 #include "shared/base/array.h"
 
 /* ---- hosts ---- */
@@ -115,24 +116,19 @@ find_node(const void *list, const char *name)
 	return host != NULL && host->node != NULL ? &host->node->instance : NULL;
 }
 
-/* Note whether INSTANCE is heard or silent; without a session or a check it is neither.  Heartbeats
+/* Note whether INSTANCE is heard or not; without a session or a check it is neither.  Heartbeats
  * come from the machine that registered it, so they count only if HOST IS_ITS_NODE. */
 static void
 note_signs_of_life(struct host *host, const struct synod_instance *instance, bool is_its_node)
 {
-	bool is_silent = instance->is_suspect, is_watched = instance->owner != 0;
+	struct instance_status status = instance_status_of(instance);
+	unsigned signs =
+		status.signs & (SIGN_SESSION | SIGN_CHECK | (is_its_node ? SIGN_HEARTBEAT : 0));
+	bool is_unheard = (status.silent_signs & signs) != 0;
 
-	for (size_t i = 0; i < instance->check_count; i++) {
-		const struct synod_check_result *check = &instance->checks[i];
-
-		if (check->kind == SYNOD_CHECK_EXTERNAL ||
-		    (!is_its_node && strcmp(check->id, HEARTBEAT_CHECK_ID) == 0))
-			continue;
-		is_watched = true;
-		is_silent |= check_result_silence(check) != CHECK_NOT_SILENT;
-	}
-	host->silent += is_silent;
-	host->heard += is_watched && !is_silent;
+	host->heard += signs != 0 && !is_unheard;
+	host->unheard += is_unheard;
+	host->silent += is_unheard && status_is_silent(status);
 }
 
 static void
@@ -218,8 +214,9 @@ health_of(const struct host *host)
 {
 	if (host->node == NULL)
 		return SYNOD_PASSING;
-	return host_has_silent_agent(host) ? instance_true_health(&host->node->instance)
-	                                   : host->node->instance.health;
+	return host_has_silent_agent(host)
+	               ? status_health(instance_status_of(&host->node->instance))
+	               : host->node->instance.health;
 }
 
 bool
@@ -254,7 +251,7 @@ host_has_silent_agent(const struct host *host)
 bool
 host_is_dead(const struct host *host)
 {
-	return (host_has_agent(host) ? host_has_silent_agent(host) : host->silent > 0) &&
+	return (host_has_agent(host) ? host_has_silent_agent(host) : host->unheard > 0) &&
 	       host->heard == 0;
 }
 
@@ -275,7 +272,8 @@ host_reason(const struct host *host)
 	if (host_has_silent_agent(host))
 		return "its agent is silent";
 	if (host_is_dead(host))
-		return "its instances are silent";
+		return host->silent == host->unheard ? "its instances are silent"
+		                                     : "its instances do not respond";
 	for (size_t i = 0; node != NULL && node->health != SYNOD_PASSING && i < node->check_count;
 	     i++)
 		if (check_result_health(&node->checks[i]) == node->health)

@@ -33,7 +33,8 @@ struct host {
 	/* Private. */
 	struct hash_entry by_name;
 	size_t instance_capacity;
-	size_t silent, heard; /* of its instances */
+	size_t heard, unheard; /* of its instances */
+	size_t silent;         /* of the unheard ones: the others are shown as draining */
 };
 
 /* All zero is empty. */

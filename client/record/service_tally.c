@@ -3,45 +3,8 @@
 
 #include <stdio.h>
 
-#include "client/record/check_result.h"
 #include "shared/protocol/outage.h"
 #include "shared/protocol/protocol.h"
-
-static const enum instance_state health_states[] = {
-	[SYNOD_PASSING] = INSTANCE_PASSING,   [SYNOD_WARNING] = INSTANCE_WARNING,
-	[SYNOD_STARTING] = INSTANCE_STARTING, [SYNOD_CRITICAL] = INSTANCE_CRITICAL,
-	[SYNOD_DRAINING] = INSTANCE_DRAINING,
-};
-
-enum instance_state
-instance_classify(const struct synod_instance *instance)
-{
-	if (instance == NULL)
-		return INSTANCE_MALFORMED;
-	return instance->is_suspect ? INSTANCE_SUSPECT
-	                            : health_states[instance_true_health(instance)];
-}
-
-bool
-instance_shows_silent(const struct synod_instance *instance)
-{
-	/* A drained instance is expected to stop responding. */
-	return instance->is_suspect || (instance_has_silent_check(instance) &&
-	                                instance_true_health(instance) != SYNOD_DRAINING);
-}
-
-const char *
-instance_state_name(enum instance_state state)
-{
-	static const char *const names[INSTANCE_STATES] = {
-		[INSTANCE_CRITICAL] = "critical", [INSTANCE_MALFORMED] = "malformed",
-		[INSTANCE_SUSPECT] = "suspect",   [INSTANCE_WARNING] = "warning",
-		[INSTANCE_STARTING] = "starting", [INSTANCE_DRAINING] = "draining",
-		[INSTANCE_PASSING] = "passing",
-	};
-
-	return names[state];
-}
 
 bool
 service_child_read(const struct synod_node *node, struct service_child *child)
@@ -68,23 +31,23 @@ service_child_read(const struct synod_node *node, struct service_child *child)
 bool
 service_tally_add(struct service_tally *tally, const struct service_child *child)
 {
+	const struct synod_stat *stat = &child->node->stat;
+	bool is_suspect = stat->kind == SYNOD_SUSPECT;
+	const struct synod_instance unread = {.health = SYNOD_CRITICAL, .is_suspect = is_suspect};
 	const struct synod_instance *instance =
-		child->record != NULL ? &child->record->instance : NULL;
-	bool is_suspect = child->node->stat.kind == SYNOD_SUSPECT;
-	bool is_silent = instance != NULL ? instance_shows_silent(instance) : is_suspect;
-	enum instance_state state = is_suspect ? INSTANCE_SUSPECT : instance_classify(instance);
+		child->record != NULL ? &child->record->instance : &unread;
+	struct instance_status status = instance_status_of(instance);
 
-	if (instance != NULL && instance_is_dormant(instance))
+	if (status.is_dormant)
 		return false;
+	status.is_malformed = child->record == NULL && !is_suspect;
 	service_counts_add(&tally->counts,
-	                   instance != NULL && child->is_resolvable ? instance_liveness(instance)
-	                                                            : LIVENESS_FAILED,
+	                   child->is_resolvable ? instance_liveness(instance) : LIVENESS_FAILED,
 	                   is_suspect, 1);
-	tally->states[state] += is_suspect || !child->is_withheld;
-	tally->silent_states[state] += is_silent;
-	tally->silent += is_silent;
-	tally->protected += !is_suspect && instance != NULL && instance_is_silent(instance);
-	tally->has_kept_suspect |= is_suspect && child->node->stat.ttl_ms == BRAKE_MS;
+	if (is_suspect || !child->is_withheld)
+		instance_counts_add(&tally->states, status);
+	tally->drained += status.is_drained && !status_is_silent(status);
+	tally->has_kept |= is_suspect ? stat->ttl_ms == BRAKE_MS : status.is_kept;
 	tally->has_consul_instance |= child->consul_id[0] != '\0';
 	return true;
 }
@@ -94,7 +57,7 @@ service_tally_keeps(const struct service_tally *tally, struct brake_setting brak
 {
 	const struct service_counts *counts = &tally->counts;
 
-	if (tally->has_kept_suspect || tally->protected > 0)
+	if (tally->has_kept)
 		return true;
 	if (brake.is_explicit)
 		return brake_holds(counts->suspects, counts->instances, brake.percent);
@@ -107,12 +70,12 @@ service_tally_summarize(const struct service_tally *tally, const struct synod_st
                         struct synod_service_summary *summary)
 {
 	summary->instances = tally->counts.instances;
-	for (size_t health = 0; health <= SYNOD_DRAINING; health++) {
-		summary->health[health] = tally->states[health_states[health]];
-		summary->reserved[2 + health] = tally->silent_states[health_states[health]];
+	for (unsigned health = 0; health <= SYNOD_DRAINING; health++) {
+		summary->health[health] = tally->states.all[instance_state_for(health)];
+		summary->reserved[2 + health] = tally->states.silent[instance_state_for(health)];
 	}
-	summary->suspects = tally->states[INSTANCE_SUSPECT];
-	summary->malformed = tally->states[INSTANCE_MALFORMED];
+	summary->suspects = tally->states.all[INSTANCE_SUSPECT];
+	summary->malformed = tally->states.all[INSTANCE_MALFORMED];
 	summary->brake_percent = brake_setting_of(stat).percent;
 	summary->brake_holds = brake_holds(tally->counts.suspects, tally->counts.instances,
 	                                   summary->brake_percent);

@@ -1,29 +1,10 @@
-/* The state that an operator sees for an instance, and the counts of a service by state. */
+/* The counts of a service, and whether it keeps its silent instances. */
 #ifndef CLIENT_RECORD_SERVICE_TALLY_H
 #define CLIENT_RECORD_SERVICE_TALLY_H
 
+#include "client/record/instance_status.h"
 #include "client/record/record.h"
 #include "client/record/usable.h"
-
-/* Every record has exactly one state.  The most urgent comes first. */
-enum instance_state {
-	INSTANCE_CRITICAL,
-	INSTANCE_MALFORMED,
-	INSTANCE_SUSPECT,
-	INSTANCE_WARNING,
-	INSTANCE_STARTING,
-	INSTANCE_DRAINING,
-	INSTANCE_PASSING,
-	INSTANCE_STATES,
-};
-
-/* INSTANCE is NULL if the record is malformed. */
-enum instance_state instance_classify(const struct synod_instance *instance);
-
-/* Return true if commands and the console show INSTANCE as silent. */
-bool instance_shows_silent(const struct synod_instance *instance);
-
-const char *instance_state_name(enum instance_state state);
 
 /* A child of a service's node. */
 struct service_child {
@@ -41,13 +22,10 @@ bool service_child_read(const struct synod_node *node, struct service_child *chi
 
 /* All zero is empty. */
 struct service_tally {
-	struct service_counts counts; /* as native lookups see them */
-	/* Every suspect counts as such, and other withheld records not at all. */
-	size_t states[INSTANCE_STATES];
-	size_t silent_states[INSTANCE_STATES]; /* how many of those are silent */
-	size_t silent;                         /* their sum */
-	size_t protected;                      /* instances with a protected check */
-	bool has_kept_suspect, has_consul_instance;
+	struct service_counts counts;  /* as native lookups see them */
+	struct instance_counts states; /* without the withheld records, except for suspects */
+	size_t drained;                /* shown as draining, and not only because of the host */
+	bool has_kept, has_consul_instance;
 };
 
 /* Count CHILD, or return false if it is dormant. */

@@ -5,7 +5,7 @@
 #include "shared/protocol/protocol.h"
 
 bool
-instance_is_silent(const struct synod_instance *instance)
+instance_is_fallback(const struct synod_instance *instance)
 {
 	for (size_t i = 0; i < instance->check_count; i++)
 		if (instance->checks[i].is_protected)
@@ -18,7 +18,7 @@ instance_liveness(const struct synod_instance *instance)
 {
 	if (instance->health != SYNOD_PASSING && instance->health != SYNOD_WARNING)
 		return LIVENESS_FAILED;
-	return instance_is_silent(instance) ? LIVENESS_KEPT : LIVENESS_HEALTHY;
+	return instance_is_fallback(instance) ? LIVENESS_KEPT : LIVENESS_HEALTHY;
 }
 
 struct brake_setting
@@ -58,6 +58,6 @@ query_returns(const struct instance_query *query, const struct synod_instance *i
 	if (!query_matches(query, instance))
 		return false;
 	if (instance->health > SYNOD_WARNING) /* the filter has asked for this state */
-		return query->uses_kept || !instance_is_silent(instance);
+		return query->uses_kept || !instance_is_fallback(instance);
 	return liveness == LIVENESS_HEALTHY || (liveness == LIVENESS_KEPT && query->uses_kept);
 }

@@ -35,8 +35,9 @@ struct instance_query {
 	bool uses_kept;
 };
 
-/* Return true if INSTANCE is a suspect or has a protected check. */
-bool instance_is_silent(const struct synod_instance *instance);
+/* Return true if lookups use INSTANCE only together with the kept ones: it is a suspect or has a
+ * protected check.  Resolvers ask this for every instance, so it derives no whole status. */
+bool instance_is_fallback(const struct synod_instance *instance);
 
 enum liveness instance_liveness(const struct synod_instance *instance);
 

@@ -2,11 +2,9 @@
 #include "client/cli/cluster/service_check.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "client/cli/service/host_reader.h"
 #include "client/cli/util/memory.h"
-#include "client/record/usable.h"
 
 /* Free FOUND. */
 static void
@@ -37,47 +35,28 @@ check_host(const struct host *host, struct diagnosis *diagnosis)
 		                     reason));
 }
 
-static bool
-uses_kept(struct cli *cli, const char *service, struct service_counts counts)
-{
-	char *path = must_format(SERVICES_PATH "/%s", service);
-	struct synod_result *found = NULL;
-	bool exists = synod_stat(cli->synod, path, NULL, &found) == SYNOD_OK;
-	struct brake_setting brake = brake_setting_of(exists ? &found->node.stat : NULL);
-
-	synod_result_free(found);
-	free(path);
-	return service_uses_kept(counts, brake);
-}
-
-/* Check the service of the instance at *AT, and advance past its instances. */
 static void
-check_service(struct cli *cli, const struct host_list *list, size_t *at,
-              struct diagnosis *diagnosis)
+check_service(const struct host_service *service, struct diagnosis *diagnosis)
 {
-	const char *service = list->instances[*at]->service;
-	struct service_counts counts = {0};
-	size_t draining = 0;
+	const struct service_tally *tally = &service->tally;
+	size_t draining = instance_counts_column(&tally->states, INSTANCE_DRAINING);
 
-	for (; *at < list->instance_count && strcmp(list->instances[*at]->service, service) == 0;
-	     ++*at) {
-		const struct synod_instance *instance = &list->instances[*at]->instance;
-
-		service_counts_add(&counts, instance_liveness(instance), instance->is_suspect, 1);
-		draining += instance->health == SYNOD_DRAINING;
-	}
-	if (draining > 0)
+	/* A host's drain has a note of its own. */
+	if (tally->drained > 0)
 		add_note(
-			diagnosis, service, "drain",
+			diagnosis, service->name, "drain",
 			"`synod service show` lists them, and `synod service undrain` ends a drain",
-			must_format("instances are draining: %zu of %zu", draining,
-		                    counts.instances));
-	if (counts.kept > 0 && uses_kept(cli, service, counts))
-		add_note(diagnosis, service, "kept",
+			must_format("instances are draining: %zu of %zu%s", draining,
+		                    tally->counts.instances,
+		                    draining > tally->drained ? ", including those on drained hosts"
+		                                              : ""));
+	if (tally->counts.kept > 0 && service_uses_kept(tally->counts, service->brake))
+		add_note(diagnosis, service->name,
+		         service_tally_keeps(tally, service->brake) ? "kept" : "silent",
 		         "they may be dead: check them, and the network between them and the "
 		         "members",
 		         must_format("lookups return silent instances: %zu silent, %zu healthy",
-		                     counts.kept, counts.healthy));
+		                     tally->counts.kept, tally->counts.healthy));
 }
 
 void
@@ -88,8 +67,8 @@ service_check_run(struct cli *cli, struct diagnosis *diagnosis)
 	if (host_reader_read_records(cli, &reader) == 0) {
 		for (size_t i = 0; i < reader.list.count; i++)
 			check_host(reader.list.hosts[i], diagnosis);
-		for (size_t at = 0; at < reader.list.instance_count;)
-			check_service(cli, &reader.list, &at, diagnosis);
+		for (size_t i = 0; i < reader.service_count; i++)
+			check_service(&reader.services[i], diagnosis);
 	} else {
 		diagnosis_advise(diagnosis, "ensemble", "drain", "try again",
 		                 "the services could not be read");

@@ -6,7 +6,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/units.h"
-#include "client/record/host_check.h"
+#include "client/record/instance_status.h"
 
 static const struct table_column columns[] = {
 	{"INSTANCE", false}, {"CHECK", false}, {"KIND", false},
@@ -32,15 +32,12 @@ static void
 add_check(struct table *table, const char *instance, const struct synod_check_result *check)
 {
 	bool is_pending = check->source == SYNOD_SOURCE_INITIAL && check->output[0] == '\0';
-	char time[UNIT_TEXT_SIZE];
+	char time[UNIT_TEXT_SIZE], status[STATUS_TEXT_SIZE];
 
 	add_escaped(table, instance);
 	add_escaped(table, check->id);
 	table_add(table, "%s", synod_check_kind_name(check->kind));
-	table_add(table, "%s%s",
-	          host_check_is_drain(check) ? "draining" : synod_health_name(check->status),
-	          check->is_protected || check_result_silence(check) != CHECK_NOT_SILENT ? ",silent"
-	                                                                                 : "");
+	table_add(table, "%s", status_check_text(status, check));
 	table_add(table, "%s", check->since_ms != 0 ? format_time(time, check->since_ms) : "-");
 	add_escaped(table, is_pending ? "no result yet" : check->output);
 }

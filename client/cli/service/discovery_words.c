@@ -7,8 +7,6 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/suggest.h"
 #include "client/cli/util/units.h"
-#include "client/record/check_result.h"
-#include "client/record/service_tally.h"
 
 #define WORD_SHOWN_MAX 80
 
@@ -65,14 +63,6 @@ parse_health(const char *text, unsigned *health, char *why)
 			return true;
 		text += size + 1;
 	}
-}
-
-const char *
-health_text(char *text, const struct synod_instance *instance)
-{
-	snprintf(text, HEALTH_TEXT_SIZE, "%s%s", synod_health_name(instance_true_health(instance)),
-	         instance_shows_silent(instance) ? ",silent" : "");
-	return text;
 }
 
 /* ---- rules ---- */

@@ -11,7 +11,6 @@
 
 #define WORDS_WHY_SIZE    256
 #define ADDRESS_TEXT_SIZE 320 /* a host name of 253 bytes, brackets, a port */
-#define HEALTH_TEXT_SIZE  32
 
 /* "passing,warning": the sum of 1 << health.  "any" is all of them. */
 bool parse_health(const char *text, unsigned *health, char *why);
@@ -34,8 +33,5 @@ bool parse_percent(const char *text, unsigned *percent);
 
 /* "10.0.0.7:8080", "[::1]:8080". */
 const char *address_text(char *text, const char *address, unsigned port);
-
-/* "passing", "passing,silent". */
-const char *health_text(char *text, const struct synod_instance *instance);
 
 #endif

@@ -11,7 +11,6 @@
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/table.h"
 #include "client/discovery/instance/instance_update.h"
-#include "client/record/service_tally.h"
 #include "shared/consul/names.h"
 #include "shared/protocol/level.h"
 
@@ -289,24 +288,21 @@ has_service(const struct host *host, const char *service)
 	return false;
 }
 
-/* The instances of a service are adjacent in LIST. */
 static void
-warn_of_empty_services(const struct host_list *list, const struct host *named, const char *subject)
+warn_of_empty_services(const struct host_reader *reader, const struct host *named,
+                       const char *subject)
 {
-	for (size_t at = 0; at < list->instance_count;) {
-		const char *service = list->instances[at]->service;
-		bool is_empty = true, is_affected = false;
+	for (size_t at = 0; at < reader->service_count; at++) {
+		const struct host_service *service = &reader->services[at];
+		bool is_empty = service->tally.counts.healthy + service->tally.counts.kept == 0;
+		bool is_affected = false;
 
-		for (; at < list->instance_count &&
-		       strcmp(list->instances[at]->service, service) == 0;
-		     at++)
-			is_empty &= instance_liveness(&list->instances[at]->instance) ==
-			            LIVENESS_FAILED;
-		for (size_t i = 0; is_empty && i < list->count; i++)
-			is_affected |= is_meant(list->hosts[i], named, subject) &&
-			               has_service(list->hosts[i], service);
+		for (size_t i = 0; is_empty && i < reader->list.count; i++)
+			is_affected |= is_meant(reader->list.hosts[i], named, subject) &&
+			               has_service(reader->list.hosts[i], service->name);
 		if (is_affected)
-			cli_warn(service, "the service is now empty: lookups return no instance");
+			cli_warn(service->name,
+			         "the service is now empty: lookups return no instance");
 	}
 }
 
@@ -339,7 +335,7 @@ report(const struct cli *cli, struct host_reader *reader, const struct change *c
 		cli_warn(change->subject, "the host has no instances; the drain applies to those "
 		                          "that register later");
 	else if (change->is_drain)
-		warn_of_empty_services(&reader->list, named, change->subject);
+		warn_of_empty_services(reader, named, change->subject);
 }
 
 static int

@@ -1,19 +1,27 @@
 /* Follows the check "_host" in the record of a registration. */
 #include "client/cli/service/host_notice.h"
 
+#include <stdlib.h>
+
+#include "client/cli/util/escape.h"
 #include "client/cli/util/signals.h"
-#include "client/record/host_check.h"
+#include "client/record/instance_status.h"
 #include "client/record/record.h"
+
+#define ADVICE                                                                                     \
+	"\n  `synod host list` shows the reason, and `synod host undrain HOST` ends the drain"
 
 static void
 see_record(struct host_notice *notice, const void *data, size_t size)
 {
+	struct instance_status status;
 	struct record *record;
 
 	if (data == NULL || record_read("id", data, size, &record, NULL) != SYNOD_OK)
 		return;
-	if (record->instance.health != SYNOD_DRAINING) /* such a record may lack the check */
-		notice->is_drained = host_check_is_drain(host_check_of(&record->instance));
+	status = instance_status_of(&record->instance);
+	if (!status.is_drained) /* such a record may lack the check */
+		notice->is_drained = status.host_drain != NULL;
 	record_release(record);
 }
 
@@ -64,11 +72,31 @@ host_notice_report(struct host_notice *notice, const char *subject)
 		return;
 	notice->is_reported = !notice->is_reported;
 	if (notice->is_reported)
-		cli_warn(subject, "its host is drained, so it receives no requests\n"
-		                  "  `synod host list` shows the reason, and `synod host undrain "
-		                  "HOST` ends the drain");
+		cli_warn(subject, "its host is drained, so it receives no requests" ADVICE);
 	else
 		cli_warn(subject, "the drain of its host has ended");
+}
+
+void
+host_notice_once(struct cli *cli, const char *service, const char *id)
+{
+	struct synod_result *result = NULL;
+	struct decoded_record decoded = {0};
+	const struct synod_check_result *drain = NULL;
+	char path[SERVICE_PATH_SIZE];
+
+	record_path(path, service, id);
+	if (synod_get(cli->synod, path, NULL, &result) == SYNOD_OK &&
+	    record_decode(id, (struct slice){result->node.data, result->node.size}, &decoded))
+		drain = instance_status_of(&decoded.record->instance).host_drain;
+	if (drain != NULL) {
+		char *text = escape_line(drain->output);
+
+		cli_warn(id, "%s, so lookups still omit the instance" ADVICE, text);
+		free(text);
+	}
+	decoded_record_fini(&decoded);
+	synod_result_free(result);
 }
 
 void

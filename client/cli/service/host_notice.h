@@ -1,4 +1,4 @@
-/* Tells the user of `synod run` and `synod register` when the instance's host is drained. */
+/* Tells the user when an instance's host is drained. */
 #ifndef CLIENT_CLI_HOST_NOTICE_H
 #define CLIENT_CLI_HOST_NOTICE_H
 
@@ -21,5 +21,8 @@ void host_notice_watch(struct host_notice *notice, struct synod *synod, const ch
 void host_notice_report(struct host_notice *notice, const char *subject);
 
 void host_notice_stop(struct host_notice *notice);
+
+/* Read the record of SERVICE/ID, and print a warning if its host is drained. */
+void host_notice_once(struct cli *cli, const char *service, const char *id);
 
 #endif

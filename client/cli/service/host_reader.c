@@ -315,7 +315,9 @@ visit_instance(struct cli *cli, struct host_reader *reader, const char *service,
 {
 	struct decoded_record decoded = decode(child);
 	const struct consul_fields *consul = &decoded.consul;
-	const char *address = decoded.record->instance.address;
+	struct synod_instance *instance = &decoded.record->instance;
+	struct service_child counted = {.node = child, .is_resolvable = true};
+	const char *address = instance->address;
 	const struct host *member = find_alias(reader, address);
 	const struct slice text = {child->data, child->size};
 	struct host_placement placement = {
@@ -329,10 +331,14 @@ visit_instance(struct cli *cli, struct host_reader *reader, const char *service,
 	int code =
 		host_record_is_of_agent(text) ? exclude_other_agents(cli, reader, &placement) : 0;
 
-	if (consul->object != NULL || decoded.is_well_formed)
-		host_list_add_instance(&reader->list, service, decoded.record,
-		                       &decoded.record->instance, &placement,
+	instance->is_suspect = child->stat.kind == SYNOD_SUSPECT;
+	instance->owner = child->stat.owner;
+	if (consul->object != NULL || decoded.is_well_formed) {
+		counted.record = decoded.record;
+		host_list_add_instance(&reader->list, service, decoded.record, instance, &placement,
 		                       nonempty_or(consul->node_address, address), text);
+	}
+	service_tally_add(&reader->services[reader->service_count - 1].tally, &counted);
 	decoded_record_fini(&decoded);
 	return code;
 }
@@ -342,9 +348,12 @@ visit_service(struct cli *cli, struct host_reader *reader, const char *service,
               const struct synod_node *child)
 {
 	(void)service;
-	return strcmp(child->path, CONSUL_NODES_DIRECTORY) != 0
-	               ? each_child(cli, reader, child->path, visit_instance)
-	               : 0;
+	if (strcmp(child->path, CONSUL_NODES_DIRECTORY) == 0)
+		return 0;
+	MUST_RESERVE(reader->services, reader->service_capacity, reader->service_count + 1);
+	reader->services[reader->service_count++] = (struct host_service){
+		.name = must_copy(child->path), .brake = brake_setting_of(&child->stat)};
+	return each_child(cli, reader, child->path, visit_instance);
 }
 
 int
@@ -394,6 +403,9 @@ host_reader_fini(struct host_reader *reader)
 	for (size_t i = 0; i < reader->alias_count; i++)
 		free(reader->aliases[i].text);
 	free(reader->aliases);
+	for (size_t i = 0; i < reader->service_count; i++)
+		free(reader->services[i].name);
+	free(reader->services);
 	free_names(&reader->agents);
 	free_names(&reader->earlier_agents);
 	free_names(&reader->moved_drains);

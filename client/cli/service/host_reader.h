@@ -4,6 +4,7 @@
 
 #include "client/cli/cli.h"
 #include "client/record/host_list.h"
+#include "client/record/service_tally.h"
 
 /* A name or an address that means a member's host. */
 struct host_alias {
@@ -11,8 +12,17 @@ struct host_alias {
 	struct host *host;
 };
 
+/* Its tally has the instances of all protocols, also those that native lookups skip. */
+struct host_service {
+	char *name;
+	struct brake_setting brake;
+	struct service_tally tally;
+};
+
 struct host_reader {
 	struct host_list list;
+	struct host_service *services; /* by name */
+	size_t service_count, service_capacity;
 	struct host_alias *aliases;
 	size_t alias_count, alias_capacity;
 	/* By the names of records below @nodes: the nodes of agents, also by their aliases

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/cli/service/check_options.h"
+#include "client/cli/service/host_notice.h"
 #include "client/cli/service/instance_lookup.h"
 #include "client/cli/service/offer.h"
 #include "client/cli/service/services.h"
@@ -166,5 +167,9 @@ command_service_undrain(struct cli *cli)
 	if (code != 0)
 		return code;
 	error = synod_instance_undrain(cli->synod, service, call.id, &call.options);
-	return end_call(cli, &call, error, "undrained");
+	code = end_call(cli, &call, error, "undrained");
+	fflush(stdout);
+	if (code == 0)
+		host_notice_once(cli, service, call.id);
+	return code;
 }

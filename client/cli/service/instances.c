@@ -8,7 +8,7 @@
 #include "client/cli/service/discovery_words.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/memory.h"
-#include "client/record/check_result.h"
+#include "client/record/instance_status.h"
 #include "client/record/record.h"
 #include "client/record/usable.h"
 
@@ -112,14 +112,14 @@ void
 instance_row(struct table *table, const struct synod_instance *instance)
 {
 	char *id = escape_line(instance->id), *address = endpoint_text(instance);
-	char health[HEALTH_TEXT_SIZE];
+	char health[STATUS_TEXT_SIZE];
 	char *zone = join(instance, instance->zone[0] != '\0', print_zone);
 	char *version = join(instance, instance->version[0] != '\0', print_version);
 	char *tags = tags_text(instance);
 
 	table_add(table, "%s", id);
 	table_add(table, "%s", address);
-	table_add(table, "%s", health_text(health, instance));
+	table_add(table, "%s", status_text(health, instance_status_of(instance)));
 	table_add(table, "%u", instance->weight);
 	table_add(table, "%s", zone);
 	table_add(table, "%s", version);
@@ -134,17 +134,13 @@ instance_row(struct table *table, const struct synod_instance *instance)
 void
 instance_print(const struct synod_instance *instance)
 {
+	char health[STATUS_TEXT_SIZE];
 	struct table table;
 
 	table_init(&table, instance_columns, INSTANCE_COLUMN_COUNT);
 	instance_row(&table, instance);
-	/* Scripts that follow `resolve --watch` rely on these words, also during a drain. */
-	if (!instance->is_suspect && instance_has_silent_check(instance)) {
-		free(table.cells[2]);
-		table.cells[2] =
-			must_format("%s,%s", synod_health_name(instance_true_health(instance)),
-		                    instance_is_silent(instance) ? "kept" : "silent");
-	}
+	free(table.cells[2]);
+	table.cells[2] = must_copy(status_event_text(health, instance_status_of(instance)));
 	for (size_t i = 0; i < table.cell_count; i++) {
 		if (i > 0)
 			putchar(' ');
@@ -184,7 +180,8 @@ static bool
 same(const struct synod_instance *a, const struct synod_instance *b)
 {
 	return a->port == b->port && a->health == b->health && a->weight == b->weight &&
-	       a->is_suspect == b->is_suspect && instance_is_silent(a) == instance_is_silent(b) &&
+	       a->is_suspect == b->is_suspect &&
+	       instance_is_fallback(a) == instance_is_fallback(b) &&
 	       strcmp(a->address, b->address) == 0 && strcmp(a->zone, b->zone) == 0 &&
 	       strcmp(a->version, b->version) == 0 && same_tags(a, b) && same_metadata(a, b);
 }

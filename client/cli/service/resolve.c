@@ -1,6 +1,7 @@
 /* The command resolve: the instances of a service, one of them, or how they change. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "client/cli/service/discovery_words.h"
 #include "client/cli/service/instances.h"
@@ -13,8 +14,8 @@
 #include "client/cli/util/signals.h"
 #include "client/cli/util/units.h"
 #include "client/json/instance.h"
-#include "client/record/check_result.h"
-#include "client/record/service_tally.h"
+#include "client/record/instance_status.h"
+#include "client/record/record.h"
 
 #define HEAR_MS       30000
 #define LOOK_MS       1000
@@ -30,7 +31,9 @@ struct lookup {
 	struct synod_resolver_options options;
 	const char *tags[RECORD_LIST_MAX];
 	struct synod_pair metadata[RECORD_LIST_MAX];
-	const char *key; /* of a pick */
+	const char *key;  /* of a pick */
+	unsigned healths; /* a listing has the instances whose stored or shown health is among them
+	                   */
 	struct synod_resolver *resolver;
 };
 
@@ -90,6 +93,11 @@ read_words(struct lookup *lookup)
 	if (options->given[OPTION_PICK] &&
 	    !parse_rule(options->text[OPTION_PICK], &wanted->balance, &lookup->key, why))
 		return cli_usage(lookup->cli, "--pick: %s", why);
+	lookup->healths = any_health();
+	if (options->given[OPTION_HEALTH] && !options->given[OPTION_PICK]) {
+		lookup->healths = wanted->filter.health;
+		wanted->filter.health = any_health(); /* the library knows only the stored one */
+	}
 	wanted->filter.usable_only = !options->given[OPTION_ALL];
 	wanted->filter.zone = options->text[OPTION_ZONE];
 	wanted->filter.version = options->text[OPTION_SERVICE_VERSION];
@@ -116,13 +124,32 @@ read_lookup(struct lookup *lookup)
 
 /* ---- what there is ---- */
 
-static struct synod_instances *
+struct listing {
+	struct synod_instances *all; /* owns the instances */
+	struct synod_instances matches;
+};
+
+static struct listing
 list_instances(const struct lookup *lookup)
 {
-	struct synod_instances *list;
+	const struct synod_instance **matches;
+	struct synod_instances *all;
+	size_t count = 0;
 
-	synod_resolver_list(lookup->resolver, &lookup->options.filter, &list);
-	return must(list);
+	synod_resolver_list(lookup->resolver, &lookup->options.filter, &all);
+	must(all);
+	matches = (const struct synod_instance **)must_calloc(all->count + 1, sizeof *matches);
+	for (size_t i = 0; i < all->count; i++)
+		if (status_matches(instance_status_of(all->instances[i]), lookup->healths))
+			matches[count++] = all->instances[i];
+	return (struct listing){all, {matches, count}};
+}
+
+static void
+listing_fini(struct listing *listing)
+{
+	free((void *)listing->matches.instances);
+	synod_instances_free(listing->all);
 }
 
 /* ---- nothing can be used ---- */
@@ -143,11 +170,11 @@ census(const struct lookup *lookup, const struct synod_resolver_status *status)
 
 	if (synod_resolver_list(lookup->resolver, NULL, &all) != SYNOD_OK)
 		must(NULL);
-	for (size_t i = 0; i < all->count; i++)
-		if (instance_shows_silent(all->instances[i]))
-			health[SILENT]++;
-		else
-			health[instance_true_health(all->instances[i])]++;
+	for (size_t i = 0; i < all->count; i++) {
+		struct instance_status shown = instance_status_of(all->instances[i]);
+
+		health[status_is_silent(shown) ? SILENT : status_health(shown)]++;
+	}
 	synod_instances_free(all);
 	out = must(open_memstream(&text, &size));
 	for (size_t i = 0; i <= SILENT; i++) {
@@ -199,6 +226,23 @@ fail_none(const struct lookup *lookup)
 
 /* ---- once ---- */
 
+/* The resolver may have an instance that --health excludes. */
+static void
+await_match(const struct lookup *lookup, uint64_t deadline_ns)
+{
+	for (;;) {
+		struct listing listing = list_instances(lookup);
+		uint64_t now_ns = monotonic_ns();
+		bool is_over = listing.matches.count > 0 || now_ns >= deadline_ns;
+
+		listing_fini(&listing);
+		if (is_over)
+			return;
+		signals_wait(
+			(unsigned)MIN((deadline_ns - now_ns) / NANOSECONDS_PER_MS + 1, LOOK_MS));
+	}
+}
+
 /* Until the state has been heard, and with --wait an instance can be used. */
 static int
 await(const struct lookup *lookup)
@@ -210,8 +254,11 @@ await(const struct lookup *lookup)
 	uint64_t wait_ms = waits                            ? options->number[OPTION_WAIT]
 	                   : options->given[OPTION_TIMEOUT] ? options->number[OPTION_TIMEOUT]
 	                                                    : HEAR_MS;
+	uint64_t deadline_ns = monotonic_ns() + wait_ms * NANOSECONDS_PER_MS;
 
-	synod_resolver_wait(lookup->resolver, waits ? 1 : 0, (unsigned)wait_ms);
+	if (synod_resolver_wait(lookup->resolver, waits ? 1 : 0, (unsigned)wait_ms) == SYNOD_OK &&
+	    waits && lookup->healths != any_health())
+		await_match(lookup, deadline_ns);
 	synod_resolver_status(lookup->resolver, &status);
 	if (status.revision != 0 && status.error != SYNOD_DENIED)
 		return 0;
@@ -266,10 +313,10 @@ print_table(const struct cli *cli, const struct synod_instances *list)
 static int
 print_list(const struct lookup *lookup)
 {
-	struct synod_instances *view;
+	struct listing listing = list_instances(lookup);
+	const struct synod_instances *view = &listing.matches;
 	int code = 0;
 
-	view = list_instances(lookup);
 	if (lookup->cli->json) {
 		struct json_writer json = json_begin('[');
 
@@ -281,7 +328,7 @@ print_list(const struct lookup *lookup)
 	}
 	if (view->count == 0)
 		code = fail_none(lookup);
-	synod_instances_free(view);
+	listing_fini(&listing);
 	return code;
 }
 
@@ -289,7 +336,7 @@ print_list(const struct lookup *lookup)
 
 struct follow {
 	const struct lookup *lookup;
-	struct synod_instances *view; /* what was shown */
+	struct listing view; /* what was shown */
 	struct synod_resolver_status status;
 	uint64_t since_ns;
 	bool was_warned;
@@ -411,7 +458,7 @@ static void
 look(struct follow *follow)
 {
 	struct synod_resolver_status now;
-	struct synod_instances *view;
+	struct listing view;
 
 	synod_resolver_status(follow->lookup->resolver, &now);
 	if (now.revision == 0) {
@@ -423,8 +470,8 @@ look(struct follow *follow)
 	}
 	print_status(follow, &now);
 	view = list_instances(follow->lookup);
-	instances_compare(follow->view, view, print_change, follow);
-	synod_instances_free(follow->view);
+	instances_compare(&follow->view.matches, &view.matches, print_change, follow);
+	listing_fini(&follow->view);
 	follow->view = view;
 	fflush(stdout);
 }
@@ -447,7 +494,7 @@ follow_changes(const struct lookup *lookup)
 		look(&follow);
 		signals_wait(LOOK_MS);
 	}
-	synod_instances_free(follow.view);
+	listing_fini(&follow.view);
 	return 0;
 }
 
@@ -457,7 +504,7 @@ resolve(struct lookup *lookup)
 	const bool *given = lookup->cli->options.given;
 	int code, error;
 
-	if (given[OPTION_FOLLOW_CHANGES]) {
+	if (given[OPTION_FOLLOW_CHANGES] || given[OPTION_WAIT]) {
 		signals_prepare_wake();
 		lookup->options.on_change = on_change;
 	}

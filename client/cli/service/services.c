@@ -18,7 +18,6 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/suggest.h"
 #include "client/json/instance.h"
-#include "client/record/check_result.h"
 #include "client/record/service_tally.h"
 #include "shared/protocol/protocol.h"
 
@@ -206,9 +205,7 @@ struct view {
 	const struct synod_result *list;
 	struct service_child *sights;
 	struct service_tally tally;
-	struct service_counts counts;
 	struct brake_setting brake;
-	bool brake_holds;
 };
 
 /* The sights of dormant records follow those of the instances. */
@@ -232,9 +229,6 @@ view_init(struct view *view, const char *service, const struct synod_result *lis
 			view->sights[--end] = child;
 	}
 	view->tally = tally;
-	view->counts = tally.counts;
-	view->brake_holds =
-		brake_holds(view->counts.suspects, view->counts.instances, view->brake.percent);
 }
 
 static void
@@ -305,7 +299,7 @@ print_checks(const struct cli *cli, const struct view *view)
 	struct table table;
 
 	check_table_init(&table);
-	for (size_t i = 0; i < view->counts.instances; i++)
+	for (size_t i = 0; i < view->tally.counts.instances; i++)
 		if (view->sights[i].record)
 			check_table_add(&table, &view->sights[i].record->instance);
 	if (table.cell_count > 0) {
@@ -316,29 +310,22 @@ print_checks(const struct cli *cli, const struct view *view)
 	table_fini(&table);
 }
 
-static void
-warn_of_own_checks(const struct view *view)
-{
-	for (size_t i = 0; i < view->counts.instances; i++)
-		if (view->sights[i].record)
-			check_table_warn(&view->sights[i].record->instance);
-}
-
 /* Say which of the silent instances lookups return. */
 static void
 print_silent(const struct view *view)
 {
-	if (view->counts.kept == 0 || !service_uses_kept(view->counts, view->brake)) {
+	if (view->tally.counts.kept == 0 || !service_uses_kept(view->tally.counts, view->brake)) {
 		printf("lookups omit the silent instances%s\n",
-		       view->counts.kept > 0 ? ", because a healthy one exists" : "");
+		       view->tally.counts.kept > 0 ? ", because a healthy one exists" : "");
 		return;
 	}
 	printf("lookups return the silent instances, because %s\n",
-	       view->counts.healthy == 0 ? "none is healthy" : "the brake was set explicitly");
-	for (size_t i = 0; i < view->counts.instances; i++) {
+	       view->tally.counts.healthy == 0 ? "none is healthy"
+	                                       : "the brake was set explicitly");
+	for (size_t i = 0; i < view->tally.counts.instances; i++) {
 		const struct record *record = view->sights[i].record;
 
-		if (record == NULL || !instance_shows_silent(&record->instance) ||
+		if (record == NULL || !status_is_silent(instance_status_of(&record->instance)) ||
 		    instance_liveness(&record->instance) == LIVENESS_KEPT)
 			continue;
 		fputs("  except ", stdout);
@@ -350,9 +337,7 @@ print_silent(const struct view *view)
 static void
 print_notes(const struct view *view)
 {
-	if (view->tally.silent > 0)
-		print_silent(view);
-	for (size_t i = 0; i < view->counts.instances; i++) {
+	for (size_t i = 0; i < view->tally.counts.instances; i++) {
 		if (view->sights[i].record == NULL || view->sights[i].is_resolvable)
 			continue;
 		printf("native lookups skip ");
@@ -361,7 +346,7 @@ print_notes(const struct view *view)
 		cli_print_name(view->sights[i].why);
 		putchar('\n');
 	}
-	for (size_t i = view->list->child_count; i > view->counts.instances; i--)
+	for (size_t i = view->list->child_count; i > view->tally.counts.instances; i--)
 		printf("%s is deregistered, and returns if its check passes again\n",
 		       view->sights[i - 1].record->instance.id);
 }
@@ -369,7 +354,8 @@ print_notes(const struct view *view)
 static void
 print_view(const struct cli *cli, const struct view *view)
 {
-	size_t count = view->counts.instances;
+	size_t count = view->tally.counts.instances;
+	size_t silent = instance_counts_column(&view->tally.states, INSTANCE_SUSPECT);
 	char text[BRAKE_TEXT_SIZE];
 	struct table table;
 
@@ -381,15 +367,19 @@ print_view(const struct cli *cli, const struct view *view)
 	table_fini(&table);
 	print_checks(cli, view);
 	printf("%zu %s, %zu silent; brake: %s\n", count, count == 1 ? "instance" : "instances",
-	       view->tally.silent, brake_text(text, view->brake));
+	       silent, brake_text(text, view->brake));
 	if (service_tally_keeps(&view->tally, view->brake))
 		printf("%ssilent instances are kept%s for an hour, unless %s\n", cli_red(cli),
 		       cli_plain(cli),
 		       view->brake.is_explicit ? "they are heard again or removed"
 		                               : "any instance becomes healthy, or their address "
 		                                 "and port are registered again");
+	if (silent > 0)
+		print_silent(view);
 	print_notes(view);
-	warn_of_own_checks(view);
+	for (size_t i = 0; i < count; i++)
+		if (view->sights[i].record)
+			check_table_warn(&view->sights[i].record->instance);
 }
 
 static void
@@ -414,14 +404,16 @@ print_view_json(const struct view *view)
 	json_number(&json, "revision", view->list->revision);
 	json_number(&json, "brake_percent", view->brake.percent);
 	json_bool(&json, "brake_explicit", view->brake.is_explicit);
-	json_bool(&json, "brake_holds", view->brake_holds);
+	json_bool(&json, "brake_holds",
+	          brake_holds(view->tally.counts.suspects, view->tally.counts.instances,
+	                      view->brake.percent));
 	json_open(&json, "instances", '[');
-	for (size_t i = 0; i < view->counts.instances; i++)
+	for (size_t i = 0; i < view->tally.counts.instances; i++)
 		if (view->sights[i].record)
 			json_instance(&json, NULL, &view->sights[i].record->instance);
 	json_close(&json, ']');
 	json_open(&json, "malformed", '[');
-	for (size_t i = 0; i < view->counts.instances; i++)
+	for (size_t i = 0; i < view->tally.counts.instances; i++)
 		if (!view->sights[i].record)
 			write_malformed_json(&json, &view->sights[i]);
 	json_close(&json, ']');

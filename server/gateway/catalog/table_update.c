@@ -50,7 +50,7 @@ table_touch_checks(struct catalog_view *view, uint64_t revision)
 static void
 touch_checks_of(struct catalog_view *view, const struct catalog_instance *entry, uint64_t revision)
 {
-	bool is_silent = instance_is_silent(&entry->instance);
+	bool is_silent = instance_is_fallback(&entry->instance);
 
 	if (is_silent)
 		table_touch_checks(view, revision);

@@ -146,7 +146,7 @@ write_summary(const struct host_page *page, const char *key, const struct host *
 	char name[CONSUL_NAME_SIZE], path[SERVICE_PATH_SIZE];
 
 	for (size_t i = 0; i < host->instance_count; i++)
-		instance_counts_add(&counts, entry_of(page, host->instances[i]));
+		instance_counts_add(&counts, entry_status(entry_of(page, host->instances[i])));
 	consul_node_record_name(host->identity.name, name);
 	record_path(path, CONSUL_NODES_DIRECTORY, name);
 	json_open(json, key, '{');
@@ -229,7 +229,8 @@ urgency_of(const struct host_page *page, const struct host *host)
 	const char *state = host_state_name(host);
 
 	for (size_t i = 0; i < host->instance_count && strcmp(state, "passing") == 0; i++)
-		if (instance_urgency_of(entry_of(page, host->instances[i])) <= INSTANCE_WARNING)
+		if (status_column(entry_status(entry_of(page, host->instances[i]))) <=
+		    INSTANCE_WARNING)
 			return "failing";
 	return state;
 }
@@ -298,7 +299,7 @@ collect_instances(struct catalog_document *document)
 		for (size_t i = 0; i < host->instance_count; i++) {
 			const struct catalog_instance *entry = entry_of(page, host->instances[i]);
 
-			if (instance_urgency_of(entry) == state &&
+			if (status_column(entry_status(entry)) == state &&
 			    inventory_query_matches(&page->query, entry->service, entry))
 				add_match(page, entry);
 		}

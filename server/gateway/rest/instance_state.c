@@ -11,20 +11,14 @@
 #include "server/gateway/rest/rest.h"
 
 /* No resolver can ask for a service whose name is invalid, so only Consul's API may have one. */
-enum instance_state
-instance_state_of(const struct catalog_instance *entry)
+struct instance_status
+entry_status(const struct catalog_instance *entry)
 {
-	bool is_instance =
-		entry->is_well_formed && (entry->is_consul || record_name_is_valid(entry->service));
+	struct instance_status status = instance_status_of(&entry->instance);
 
-	return instance_classify(is_instance ? &entry->instance : NULL);
-}
-
-enum instance_state
-instance_urgency_of(const struct catalog_instance *entry)
-{
-	return instance_shows_silent(&entry->instance) ? INSTANCE_SUSPECT
-	                                               : instance_state_of(entry);
+	status.is_malformed = !entry->is_well_formed ||
+	                      !(entry->is_consul || record_name_is_valid(entry->service));
+	return status;
 }
 
 bool
@@ -44,15 +38,6 @@ instance_states_parse(const char *text, unsigned *states)
 		text += word.size;
 	} while (*text++ == ',');
 	return true;
-}
-
-void
-instance_counts_add(struct instance_counts *counts, const struct catalog_instance *entry)
-{
-	enum instance_state state = instance_state_of(entry);
-
-	counts->all[state]++;
-	counts->silent[state] += instance_shows_silent(&entry->instance);
 }
 
 static void
@@ -118,14 +103,14 @@ void
 instance_state_write(struct json_writer *json, const char *key, const struct catalog_view *view,
                      const struct catalog_grant *grant, const struct catalog_instance *entry)
 {
-	enum instance_state state = instance_state_of(entry);
+	struct instance_status status = entry_status(entry);
 
 	json_open(json, key, '{');
 	json_string(json, "id", entry->instance.id);
-	json_string(json, "state", instance_state_name(state));
-	if (instance_shows_silent(&entry->instance))
+	json_string(json, "state", instance_state_name(status_state(status)));
+	if (status_is_silent(status))
 		json_bool(json, "silent", true);
-	if (state == INSTANCE_MALFORMED) {
+	if (status.is_malformed) {
 		write_problem(json, "error", entry);
 		json_bool(json, "in_consul", entry->is_listed);
 	} else {

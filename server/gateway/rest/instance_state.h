@@ -2,24 +2,14 @@
 #ifndef SERVER_GATEWAY_REST_INSTANCE_STATE_H
 #define SERVER_GATEWAY_REST_INSTANCE_STATE_H
 
-#include "client/record/service_tally.h"
+#include "client/record/instance_status.h"
 #include "server/gateway/catalog/grant.h"
 #include "shared/base/json_writer.h"
 
-enum instance_state instance_state_of(const struct catalog_instance *entry);
-
-/* Return the state by which ENTRY is sorted: every silent record ranks as a suspect. */
-enum instance_state instance_urgency_of(const struct catalog_instance *entry);
+struct instance_status entry_status(const struct catalog_instance *entry);
 
 /* Parse comma-separated names of states into a set of bits.  Return false for another word. */
 bool instance_states_parse(const char *text, unsigned *states);
-
-/* Records by state, and how many of each are silent. */
-struct instance_counts {
-	size_t all[INSTANCE_STATES], silent[INSTANCE_STATES];
-};
-
-void instance_counts_add(struct instance_counts *counts, const struct catalog_instance *entry);
 
 /* Write "counts" and "silent_counts", each {STATE: COUNT, ...}. */
 void instance_counts_write(struct json_writer *json, const struct instance_counts *counts);

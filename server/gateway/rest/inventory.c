@@ -78,13 +78,13 @@ names_write(struct json_writer *json, const char *key, const struct names *names
 }
 
 static void
-add_details(struct summary *summary, const struct synod_instance *instance)
+add_details(struct summary *summary, const struct synod_instance *instance,
+            struct instance_status status)
 {
 	for (size_t i = 0; i < instance->tag_count; i++)
 		names_add(summary->tags, instance->tags[i]);
 	names_add(summary->zones, instance->zone);
-	for (size_t i = 0; i < instance->check_count; i++)
-		summary->is_protected |= instance->checks[i].is_protected;
+	summary->is_protected |= status.is_kept;
 }
 
 static bool
@@ -92,11 +92,12 @@ add_to_summary(void *context, const struct catalog_instance *entry)
 {
 	struct summary *summary = context;
 	const struct inventory *inventory = summary->inventory;
-	enum instance_state state = instance_urgency_of(entry);
+	struct instance_status status = entry_status(entry);
+	enum instance_state state = status_column(status);
 
 	if (!catalog_permits_instance(inventory->grant, ACCESS_READ, entry))
 		return true;
-	instance_counts_add(&summary->counts, entry);
+	instance_counts_add(&summary->counts, status);
 	if (summary->worst == NULL || state < summary->state) {
 		summary->worst = entry;
 		summary->state = state;
@@ -106,7 +107,7 @@ add_to_summary(void *context, const struct catalog_instance *entry)
 			summary->has_match ||
 			inventory_query_matches(&inventory->query, entry->service, entry);
 	else if (entry->is_well_formed)
-		add_details(summary, &entry->instance);
+		add_details(summary, &entry->instance, status);
 	return true;
 }
 
@@ -261,7 +262,7 @@ collect_record(void *context, const struct catalog_instance *entry)
 
 	if (catalog_permits_instance(inventory->grant, ACCESS_READ, entry) &&
 	    inventory_query_matches(&inventory->query, "", entry))
-		add_match(inventory, entry, instance_urgency_of(entry));
+		add_match(inventory, entry, status_column(entry_status(entry)));
 	return true;
 }
 

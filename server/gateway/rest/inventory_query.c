@@ -99,9 +99,11 @@ bool
 inventory_query_matches(const struct inventory_query *query, const char *service,
                         const struct catalog_instance *entry)
 {
-	if ((query->states & 1U << instance_state_of(entry)) == 0)
+	struct instance_status status = entry_status(entry);
+
+	if ((query->states & 1U << status_state(status)) == 0)
 		return false;
-	if (query->has_silent && query->is_silent != instance_shows_silent(&entry->instance))
+	if (query->has_silent && query->is_silent != status_is_silent(status))
 		return false;
 	if (query->id != NULL && strcmp(query->id, entry->instance.id) != 0)
 		return false;

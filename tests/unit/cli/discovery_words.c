@@ -164,18 +164,13 @@ reads_percentages(void **state)
 }
 
 static void
-writes_addresses_and_health(void **state)
+writes_addresses(void **state)
 {
-	struct synod_instance instance = {.health = SYNOD_WARNING};
 	char address[ADDRESS_TEXT_SIZE];
-	char health[HEALTH_TEXT_SIZE];
 
 	(void)state;
 	assert_string_equal(address_text(address, "10.0.0.7", 80), "10.0.0.7:80");
 	assert_string_equal(address_text(address, "::1", 80), "[::1]:80");
-	assert_string_equal(health_text(health, &instance), "warning");
-	instance.is_suspect = true;
-	assert_string_equal(health_text(health, &instance), "warning,silent");
 }
 
 int
@@ -189,7 +184,7 @@ main(void)
 		cmocka_unit_test(reads_pairs),
 		cmocka_unit_test(reads_checks),
 		cmocka_unit_test(reads_percentages),
-		cmocka_unit_test(writes_addresses_and_health),
+		cmocka_unit_test(writes_addresses),
 	};
 
 	alarm(120);

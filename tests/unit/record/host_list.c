@@ -88,6 +88,21 @@ a_host_is_dead_if_nothing_on_it_is_heard(void **state)
 	assert_true(host_is_dead(host_list_find(&list, "drained")));
 }
 
+static void
+a_dead_host_calls_its_instances_silent_only_if_they_are_shown_so(void **state)
+{
+	(void)state;
+	add_instance(NULL, "gone", SILENT("ttl"));
+	assert_string_equal(host_reason(host_list_find(&list, "gone")), "its instances are silent");
+	add_instance(
+		NULL, "gone",
+		"{\"state\":\"draining\",\"checks\":[{\"id\":\"ttl\",\"kind\":\"ttl\",\"status\":"
+		"\"critical\",\"source\":\"expiry\",\"since_ms\":5,\"silent_since_ms\":5}]}");
+	assert_string_equal(state_of("gone"), "dead");
+	assert_string_equal(host_reason(host_list_find(&list, "gone")),
+	                    "its instances do not respond");
+}
+
 int
 main(void)
 {
@@ -95,6 +110,9 @@ main(void)
 		cmocka_unit_test_teardown(only_a_drain_reaches_a_registration_from_another_node,
 	                                  tear_down),
 		cmocka_unit_test_teardown(a_host_is_dead_if_nothing_on_it_is_heard, tear_down),
+		cmocka_unit_test_teardown(
+			a_dead_host_calls_its_instances_silent_only_if_they_are_shown_so,
+			tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -27,8 +27,7 @@ export const hostBadges = (host) => [
 /** @param {Host} host */
 export function hostReason({ state, reason }) {
   if (state === "draining") return reason ? ["Drained: ", excerpt(reason, 240)] : "Drained without a reason.";
-  if (reason === "its agent is silent") return "Its agent is silent.";
-  if (state === "dead") return "Its instances are silent.";
+  if (state === "dead" || reason === "its agent is silent") return `I${reason.slice(1)}.`;
   return reason && ["Check ", excerpt(reason, 60), ` is ${state}.`];
 }
 
