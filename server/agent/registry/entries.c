@@ -265,7 +265,7 @@ add_service(struct entries *table, const cJSON *body, const char *id)
 	remove_field(entry->body, "Checks");
 	entry->id = set_field(entry->body, "ID", id);
 	entry->name = cJSON_GetStringValue(definition_field(entry->body, "Name"));
-	entry->text = json_print(entry->body);
+	entry->text = json_to_text(entry->body);
 	return insert(table, entry);
 }
 
@@ -279,7 +279,7 @@ add_check(struct entries *table, const struct consul_check *check, struct defini
 		set_field(entry->body, "Name", check->definition.name);
 	entry->id = set_field(entry->body, "CheckID", check->definition.id);
 	entry->service_id = set_field(entry->body, "ServiceID", check->service_id);
-	entry->text = json_print(entry->body);
+	entry->text = json_to_text(entry->body);
 	if (consul_parse_check(entry->body, &entry->parsed, error))
 		return insert(table, entry);
 	free_entry(entry);
@@ -370,7 +370,7 @@ entries_encode(const struct entry *entry, const struct entries *accepted, uint64
 	ENTRIES_EACH (check, entry->table)
 		if (entry_belongs_to(check, entry))
 			cJSON_AddItemToArray(checks, copy_body(check, accepted, now_ms));
-	text = json_print(body);
+	text = json_to_text(body);
 	cJSON_Delete(body);
 	return text;
 }

@@ -268,7 +268,7 @@ encode(const struct registry *registry)
 	pending = cJSON_AddArrayToObject(json, "pending");
 	PENDING_EACH (table, registry)
 		encode_table(registry, table, pending);
-	text = json_print(json);
+	text = json_to_text(json);
 	cJSON_Delete(json);
 	return text;
 }

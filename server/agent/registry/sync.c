@@ -373,7 +373,7 @@ sync_start(struct registry *registry)
 	add_statuses(registry, cJSON_AddObjectToObject(json, "Checks"));
 	add_removals(registry, ENTRY_SERVICE, cJSON_AddArrayToObject(json, "RemoveServices"));
 	add_removals(registry, ENTRY_CHECK, cJSON_AddArrayToObject(json, "RemoveChecks"));
-	body = json_print(json);
+	body = json_to_text(json);
 	registry_call(registry, "/v1/agent/sync", is_minimal ? NULL : registry->agent->credentials,
 	              true, slice_of(body), on_synced);
 	free(body);

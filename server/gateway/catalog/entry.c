@@ -68,7 +68,7 @@ print_object(struct draft *draft, cJSON *object)
 		cJSON_Delete(object);
 		return "";
 	}
-	text = json_print(object);
+	text = json_to_text(object);
 	cJSON_Delete(object);
 	draft->printed[draft->printed_count++] = text;
 	return utf8_is_valid(slice_of(text)) ? text : "";

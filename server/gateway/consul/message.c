@@ -115,7 +115,7 @@ consul_respond(struct exchange *exchange, uint64_t revision, struct json_writer 
 void
 consul_respond_json(struct exchange *exchange, uint64_t revision, cJSON *json)
 {
-	char *text = json_print(json);
+	char *text = json_to_text(json);
 
 	cJSON_Delete(json);
 	consul_set_index(exchange, revision);

@@ -112,7 +112,7 @@ json_indent(struct buffer *text)
 }
 
 char *
-json_print(const cJSON *json)
+json_to_text(const cJSON *json)
 {
 	char *text = cJSON_PrintUnformatted(json);
 

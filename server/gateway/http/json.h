@@ -12,7 +12,7 @@
 cJSON *json_read(struct slice text, char why[JSON_WHY_SIZE]);
 
 /* Return the text of JSON in one line, to be freed with cJSON_free().  Aborts if memory ran out. */
-char *json_print(const cJSON *json);
+char *json_to_text(const cJSON *json);
 
 /* Rewrite the valid JSON in TEXT with one value per line.  Numbers and strings keep their bytes. */
 void json_indent(struct buffer *text);

@@ -175,7 +175,7 @@ read_record(struct instance_request *request, const char *origin, struct record 
 	if (json_get(request->body, "address") == NULL)
 		cJSON_AddStringToObject(request->body, "address", origin);
 	replace_wildcard(request, origin);
-	text = json_print(request->body);
+	text = json_to_text(request->body);
 	error = record_read(request->id, text, strlen(text), record, request->why);
 	cJSON_free(text);
 	return error == SYNOD_BAD_MESSAGE ? SYNOD_BAD_ARGUMENT : error;

@@ -53,7 +53,7 @@ add_expired(struct listing *listing, const char *service, const char *name, cJSO
 	char *text;
 
 	legacy_set_expired(record);
-	text = json_print(record);
+	text = json_to_text(record);
 	instance = catalog_instance_new(service, name,
 	                                &(struct synod_node){.data = text, .size = strlen(text)});
 	add_instance(listing, instance);

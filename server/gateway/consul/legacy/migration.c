@@ -91,7 +91,7 @@ print_expired(const cJSON *entry)
 	cJSON_AddItemToObject(record, "consul",
 	                      copy_fields(legacy_consul_fields(entry), consul_fields));
 	legacy_set_expired(record);
-	text = json_print(record);
+	text = json_to_text(record);
 	cJSON_Delete(record);
 	return text;
 }

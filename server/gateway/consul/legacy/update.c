@@ -453,7 +453,7 @@ write_record(struct service_update *update)
 
 	snprintf(lease, sizeof lease, "%" PRIu64, update->lease);
 	legacy_set_field(update->record, "lease", ttl_ms > 0 ? lease : NULL);
-	text = json_print(update->record);
+	text = json_to_text(update->record);
 	if (strlen(text) > RECORD_SIZE_MAX) {
 		cJSON_free(text);
 		fail(update, SYNOD_TOO_LARGE,

@@ -120,7 +120,7 @@ write_session(struct creation *creation)
 
 	consul_session_id(creation->lease, id);
 	cJSON_AddStringToObject(creation->session, "ID", id);
-	text = json_print(creation->session);
+	text = json_to_text(creation->session);
 	write_node(creation, creation->lease, text, on_stored);
 	cJSON_free(text);
 }
@@ -196,7 +196,7 @@ store(struct creation *creation, const char *user)
 	char *text;
 
 	cJSON_AddStringToObject(creation->session, SESSION_USER, user);
-	text = json_print(creation->session);
+	text = json_to_text(creation->session);
 	size = strlen(text) + IDS_SIZE;
 	cJSON_free(text);
 	if (size > SESSION_SIZE_MAX)
