@@ -2,15 +2,12 @@
 #include <stddef.h>
 #include <string.h>
 
-#include <cjson/cJSON.h>
-
 #include "client/record/check_definition.h"
 #include "client/record/instance_error.h"
+#include "client/record/json_access.h"
 #include "client/record/json_text.h"
 #include "client/record/record.h"
 #include "shared/base/json_writer.h"
-
-#define EXACT_INTEGER_MAX 9007199254740992.0 /* 2^53 */
 
 enum field_type {
 	FIELD_TEXT,
@@ -176,7 +173,7 @@ read_headers(struct decoder *decoder, const cJSON *object)
 static const char *
 read_integer(const cJSON *item, enum field_type type, void *value)
 {
-	double max = type == FIELD_COUNT ? UINT32_MAX : EXACT_INTEGER_MAX;
+	double max = type == FIELD_COUNT ? UINT32_MAX : JSON_INTEGER_MAX;
 
 	if (!cJSON_IsNumber(item) || !(item->valuedouble >= 0))
 		return "must be a non-negative integer";
@@ -194,7 +191,7 @@ read_integer(const cJSON *item, enum field_type type, void *value)
 static const char *
 read_status(struct synod_check_definition *check, const cJSON *item)
 {
-	int health = cJSON_IsString(item) ? record_health_of(item->valuestring) : -1;
+	int health = record_health_of(json_as_text(item));
 
 	if (health < 0)
 		return "must be passing, warning or critical";
@@ -216,7 +213,7 @@ read_field(struct decoder *decoder, const struct field *field, const cJSON *item
 		*(bool *)value = cJSON_IsTrue(item);
 		return cJSON_IsBool(item) ? NULL : "must be true or false";
 	case FIELD_KIND:
-		decoder->check.kind = cJSON_IsString(item) ? check_kind_of(item->valuestring) : 0;
+		decoder->check.kind = check_kind_of(json_as_text(item));
 		return decoder->check.kind != 0 ? NULL : "must be http, tcp, grpc, ttl or external";
 	case FIELD_HEADERS: return read_headers(decoder, item);
 	case FIELD_STATUS: return read_status(&decoder->check, item);

@@ -14,8 +14,6 @@
 #include "shared/base/json_writer.h"
 #include "shared/protocol/protocol.h"
 
-#define EXACT_INTEGER_MAX 9007199254740992.0 /* 2^53 */
-
 static const char *const source_names[] = {"initial", "report", "probe", "expiry", "self"};
 
 #define SOURCE_COUNT (sizeof source_names / sizeof source_names[0])
@@ -54,14 +52,6 @@ check_result_has_field(const char *name)
 	return false;
 }
 
-static uint64_t
-number_of(const cJSON *object, const char *name)
-{
-	double number = json_get_number(object, name);
-
-	return number >= 0 && number <= EXACT_INTEGER_MAX ? (uint64_t)number : 0;
-}
-
 /* A lease id is a string, because it can exceed 2^53. */
 static uint64_t
 lease_of(const cJSON *object)
@@ -84,7 +74,8 @@ silence_of(const cJSON *object, const struct synod_check_result *result)
 		return CHECK_NOT_SILENT;
 	if (result->is_protected)
 		return CHECK_SILENT;
-	if (result->since_ms == 0 || number_of(object, "silent_since_ms") != result->since_ms)
+	if (result->since_ms == 0 ||
+	    json_get_unsigned(object, "silent_since_ms") != result->since_ms)
 		return CHECK_NOT_SILENT;
 	/* Only a check with a period may lead to a deletion: adding one needs that permission. */
 	return result->deregister_after_ms > 0 && json_get_flag(object, "dormant") ? CHECK_DORMANT
@@ -112,19 +103,19 @@ read_result(const cJSON *object, struct synod_check_result *result)
 		.status = (enum synod_health)status,
 		.source = (enum synod_check_source)source,
 		.is_protected = status == SYNOD_CRITICAL && json_get_flag(object, "protected"),
-		.since_ms = number_of(object, "since_ms"),
-		.ttl_ms = number_of(object, "ttl_ms"),
-		.deregister_after_ms = number_of(object, "deregister_after_ms"),
+		.since_ms = json_get_unsigned(object, "since_ms"),
+		.ttl_ms = json_get_unsigned(object, "ttl_ms"),
+		.deregister_after_ms = json_get_unsigned(object, "deregister_after_ms"),
 		.lease = lease_of(object),
 	};
 	check_result_set_silence(result, silence_of(object, result));
 	if (result->ttl_ms == LEASE_TTL_MAX_MS)
-		check_result_set_extra_ttl(result, number_of(object, "extra_ttl_ms"));
+		check_result_set_extra_ttl(result, json_get_unsigned(object, "extra_ttl_ms"));
 	if (check_is_host(result->id) && result->kind == SYNOD_CHECK_TCP)
 		result->kind = SYNOD_CHECK_EXTERNAL;
-	check_result_set_unproven(result,
-	                          result->since_ms != 0 && number_of(object, "unproven_since_ms") ==
-	                                                           result->since_ms);
+	check_result_set_unproven(result, result->since_ms != 0 &&
+	                                          json_get_unsigned(object, "unproven_since_ms") ==
+	                                                  result->since_ms);
 	return result->id[0] != '\0' && result->kind != 0;
 }
 

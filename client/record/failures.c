@@ -10,8 +10,7 @@
 
 #define FIELD          "failed_checks"
 #define OUTPUT_MAX     256
-#define UNIX_MS_MAX    9007199254740992.0 /* 2^53 */
-#define SHARING_MARGIN 256                /* bytes left for sharing_append() */
+#define SHARING_MARGIN 256 /* bytes left for sharing_append() */
 
 static enum synod_check_kind
 kind_of(const char *name)
@@ -25,7 +24,6 @@ kind_of(const char *name)
 static bool
 read_failure(const cJSON *object, struct synod_check_result *failure)
 {
-	double since = json_get_number(object, "since_ms");
 	int status = record_health_of(json_get_text(object, "status"));
 
 	if (status != SYNOD_WARNING && status != SYNOD_CRITICAL)
@@ -38,7 +36,7 @@ read_failure(const cJSON *object, struct synod_check_result *failure)
 		.kind = kind_of(json_get_text(object, "kind")),
 		.status = (enum synod_health)status,
 		.source = SYNOD_SOURCE_SELF,
-		.since_ms = since >= 0 && since <= UNIX_MS_MAX ? (uint64_t)since : 0,
+		.since_ms = json_get_unsigned(object, "since_ms"),
 	};
 	return failure->id[0] != '\0' && failure->kind != 0;
 }

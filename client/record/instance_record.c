@@ -201,7 +201,7 @@ instance_record_take(struct instance_record *record, cJSON *object)
 static void
 decode_own_state(struct instance_record *record, const cJSON *state)
 {
-	int health = cJSON_IsString(state) ? record_health_of(state->valuestring) : -1;
+	int health = record_health_of(json_as_text(state));
 
 	if (has_only_host_check(record) && health >= 0 && health != SYNOD_DRAINING)
 		record->health = (enum synod_health)health;
@@ -243,7 +243,7 @@ decode_checks(struct instance_record *record, const cJSON *array, struct slice t
 static void
 decode_undrained_state(struct instance_record *record, const cJSON *item)
 {
-	int health = cJSON_IsString(item) ? record_health_of(item->valuestring) : -1;
+	int health = record_health_of(json_as_text(item));
 
 	record->is_reversible = record->is_draining && health >= 0 && health != SYNOD_DRAINING;
 	if (record->is_reversible)

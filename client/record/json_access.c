@@ -23,9 +23,7 @@ json_get_string(const cJSON *object, const char *name)
 const char *
 json_get_text(const cJSON *object, const char *name)
 {
-	const char *text = json_get_string(object, name);
-
-	return text != NULL ? text : "";
+	return json_as_text(json_get(object, name));
 }
 
 double
@@ -38,6 +36,14 @@ bool
 json_get_flag(const cJSON *object, const char *name)
 {
 	return cJSON_IsTrue(json_get(object, name));
+}
+
+uint64_t
+json_get_unsigned(const cJSON *object, const char *name)
+{
+	double number = json_get_number(object, name);
+
+	return number >= 0 && number <= JSON_INTEGER_MAX ? (uint64_t)number : 0;
 }
 
 bool

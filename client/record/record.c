@@ -370,9 +370,7 @@ record_state_of(const cJSON *object)
 {
 	const cJSON *state = json_get(object, "state");
 
-	if (state == NULL || cJSON_IsNull(state))
-		return SYNOD_PASSING;
-	return cJSON_IsString(state) ? record_health_of(state->valuestring) : -1;
+	return json_is_absent(state) ? SYNOD_PASSING : record_health_of(json_as_text(state));
 }
 
 void

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/record/json_access.h"
 #include "server/agent/config/address_template.h"
 #include "server/agent/forward/upstreams.h"
 #include "server/base/interfaces.h"
@@ -102,12 +103,6 @@ read_flag(const struct reading *reading, const char *name)
 	return cJSON_IsTrue(value);
 }
 
-static const char *
-text_of(const cJSON *value)
-{
-	return cJSON_IsString(value) ? value->valuestring : "";
-}
-
 /* ---- addresses ---- */
 
 /* In the order of their precedence. */
@@ -141,7 +136,7 @@ read_address(const struct reading *reading, size_t setting, char ip[HOST_IP_SIZE
 	if (value == NULL)
 		return false;
 	ip[0] = '\0';
-	const char *problem = evaluate_address(setting, text_of(value), ip);
+	const char *problem = evaluate_address(setting, json_as_text(value), ip);
 
 	if (problem == NULL)
 		return true;
@@ -149,7 +144,7 @@ read_address(const struct reading *reading, size_t setting, char ip[HOST_IP_SIZE
 		return false;
 	warn(reading, name, problem);
 	if (!reading->is_reload)
-		reading->settings->awaited[setting] = check_strdup(text_of(value));
+		reading->settings->awaited[setting] = check_strdup(json_as_text(value));
 	return false;
 }
 
@@ -249,7 +244,7 @@ read_recursors(const struct reading *reading)
 	reading->settings->relay.recursor_count = 0;
 	for (const cJSON *item = cJSON_IsArray(value) ? value->child : value; item != NULL;
 	     item = item != value ? item->next : NULL) {
-		const char *own = add_recursor(reading->settings, text_of(item));
+		const char *own = add_recursor(reading->settings, json_as_text(item));
 
 		problem = own != NULL ? own : problem;
 	}
@@ -264,7 +259,7 @@ read_all(struct agent_settings *settings)
 {
 	const struct agent_options *options = settings->options;
 	const struct reading reading = {settings, settings->others, settings->http.address != NULL};
-	const char *domain = text_of(value_of(&reading, "domain"));
+	const char *domain = json_as_text(value_of(&reading, "domain"));
 
 	buffer_clear(&settings->warnings);
 	if (!reading.is_reload) {
@@ -287,7 +282,7 @@ read_all(struct agent_settings *settings)
 	snprintf(settings->relay.domain, sizeof settings->relay.domain, "%s",
 	         settings->has_domain ? domain : "consul");
 	snprintf(settings->datacenter, sizeof settings->datacenter, "%s",
-	         text_of(value_of(&reading, "datacenter")));
+	         json_as_text(value_of(&reading, "datacenter")));
 	for (size_t i = 0; i < sizeof unsupported / sizeof unsupported[0]; i++)
 		if (is_set(&reading, unsupported[i].name, unsupported[i].usual))
 			warn(&reading, unsupported[i].name, unsupported[i].advice);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "client/record/json_access.h"
 #include "server/agent/forward/upstreams.h"
 #include "server/agent/registry/state.h"
 #include "server/gateway/consul/definition/fields.h"
@@ -174,8 +175,7 @@ add_maintenance(struct view *view, const struct entry *service)
 	const cJSON *reason =
 		holder != NULL && holder->maintenance != NULL
 			? holder->maintenance
-			: cJSON_GetObjectItemCaseSensitive(registry->drains,
-	                                                   service != NULL ? service->id : "");
+			: json_get(registry->drains, service != NULL ? service->id : "");
 	char id[sizeof SERVICE_MAINTENANCE_PREFIX + CONSUL_SERVICE_ID_MAX] = NODE_MAINTENANCE_ID;
 	const struct synod_check_definition check = {
 		.id = id,

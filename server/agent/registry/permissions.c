@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "server/agent/registry/entries.h"
 #include "shared/base/check.h"
 
@@ -162,7 +163,7 @@ permissions_decode(struct permissions *table, const cJSON *array)
 
 	cJSON_ArrayForEach(item, array)
 	{
-		const char *text = cJSON_IsString(item) ? item->valuestring : "";
+		const char *text = json_as_text(item);
 		struct key key;
 		size_t size;
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "client/record/json_access.h"
 #include "server/agent/registry/reconcile.h"
 #include "server/agent/registry/state.h"
 #include "server/base/interfaces.h"
@@ -110,7 +111,7 @@ take_step(struct registry *registry, const struct reconcile_step *step, cJSON *c
 	case RECONCILE_DEREGISTER: sync_withdraw(registry, entry); break;
 	case RECONCILE_REMOVE:
 		add_unwanted(registry, step->kind, step->id);
-		if (cJSON_GetObjectItemCaseSensitive(sent[step->kind], step->id) == NULL)
+		if (json_get(sent[step->kind], step->id) == NULL)
 			registry->sync.due_ms = 0;
 		break;
 	}

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "server/gateway/consul/consul.h"
 #include "shared/base/check.h"
 
@@ -44,7 +45,5 @@ consul_base64_encode(const void *data, size_t size)
 const char *
 consul_json_string(const cJSON *json, const char *field)
 {
-	const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(json, field));
-
-	return text != NULL ? text : "";
+	return json_as_text(cJSON_GetObjectItem(json, field));
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "client/json/quota.h"
+#include "client/record/json_access.h"
 #include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
@@ -51,7 +52,7 @@ quotas_get(struct exchange *exchange)
 static bool
 read_number(const cJSON *body, const char *field, uint64_t *number, char why[BODY_WHY_SIZE])
 {
-	const cJSON *item = cJSON_GetObjectItemCaseSensitive(body, field);
+	const cJSON *item = json_get(body, field);
 
 	if (item == NULL)
 		return true;

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "client/record/json_access.h"
 #include "server/gateway/http/parameters.h"
 
 /* Return what is wrong with BODY and set *NAME to where it is, or return NULL. */
@@ -15,7 +16,7 @@ find_problem(const cJSON *body, const char *fields, const char **name)
 		*name = field->string;
 		if (!is_listed(fields, field->string))
 			return "unknown field";
-		if (cJSON_GetObjectItemCaseSensitive(body, field->string) != field)
+		if (json_get(body, field->string) != field)
 			return "repeated field";
 	}
 	return NULL;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "server/gateway/rest/access_reader.h"
 #include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"
@@ -131,8 +132,7 @@ read_rights(struct exchange *exchange, unsigned *rights)
 	char why[BODY_WHY_SIZE] =
 		"rights: must be an array of read, write, create, delete, lock, watch or admin";
 	cJSON *body = request_body_parse(exchange, "rights", why, sizeof why);
-	bool is_valid = body != NULL &&
-	                parse_rights(cJSON_GetObjectItemCaseSensitive(body, "rights"), rights);
+	bool is_valid = body != NULL && parse_rights(json_get(body, "rights"), rights);
 
 	cJSON_Delete(body);
 	if (!is_valid)

@@ -21,15 +21,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "server/gateway/http/json.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/op.h"
 #include "shared/protocol/protocol.h"
-
-/* Most JSON parsers cannot represent larger integers exactly. */
-#define EXACT_MAX 9007199254740992.0
 
 /* No valid object has this many keys. */
 #define MEMBERS_MAX 16
@@ -79,7 +77,8 @@ static const struct {
 static bool
 read_integer(const cJSON *value, uint64_t *number)
 {
-	if (!cJSON_IsNumber(value) || value->valuedouble < 0 || value->valuedouble > EXACT_MAX)
+	if (!cJSON_IsNumber(value) || value->valuedouble < 0 ||
+	    value->valuedouble > JSON_INTEGER_MAX)
 		return false;
 	*number = (uint64_t)value->valuedouble;
 	return (double)*number == value->valuedouble;

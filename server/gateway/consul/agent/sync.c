@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "client/record/json_access.h"
 #include "server/gateway/consul/agent/join.h"
 #include "server/gateway/consul/agent/steps.h"
 #include "server/gateway/consul/definition/fields.h"
@@ -84,8 +85,7 @@ static const char *
 find_worse_status(const struct agent_request *request, const struct catalog_check *check,
                   enum synod_health *status)
 {
-	const cJSON *given = cJSON_GetObjectItemCaseSensitive(
-		definition_field(request->body, "Checks"), check->id);
+	const cJSON *given = json_get(definition_field(request->body, "Checks"), check->id);
 	bool has_result = cJSON_IsString(given) && consul_parse_status(given->valuestring, status);
 
 	if (!has_result)

@@ -6,7 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#define INTEGER_MAX     9007199254740992.0 /* 2^53: larger JSON numbers are not exact */
+#include "client/record/json_access.h"
+
 #define DURATION_MAX_NS 1e19
 
 bool
@@ -44,9 +45,7 @@ typed_field(const cJSON *json, const char *name, cJSON_bool (*has_type)(const cJ
 const char *
 definition_string(const cJSON *json, const char *name, struct definition_error *error)
 {
-	const cJSON *value = typed_field(json, name, cJSON_IsString, "a string", error);
-
-	return value != NULL ? value->valuestring : "";
+	return json_as_text(typed_field(json, name, cJSON_IsString, "a string", error));
 }
 
 const char *
@@ -67,7 +66,8 @@ definition_integer(const cJSON *json, const char *name, struct definition_error 
 	const cJSON *value = typed_field(json, name, cJSON_IsNumber, "an integer", error);
 	double number = value != NULL ? value->valuedouble : 0;
 
-	if (number > -INTEGER_MAX && number < INTEGER_MAX && (double)(int64_t)number == number)
+	if (number > -JSON_INTEGER_MAX && number < JSON_INTEGER_MAX &&
+	    (double)(int64_t)number == number)
 		return (int64_t)number;
 	fail_type(error, name, "an integer");
 	return 0;

@@ -5,17 +5,11 @@
 #include "server/gateway/consul/filter/expression.h"
 #include "server/gateway/consul/filter/pattern.h"
 
-static const char *
-text_of(const cJSON *value)
-{
-	return cJSON_IsString(value) ? value->valuestring : "";
-}
-
 static bool
 equals(const struct filter_expression *match, const cJSON *value)
 {
 	if (match->type == FILTER_STRING)
-		return strcmp(text_of(value), match->value) == 0;
+		return strcmp(json_as_text(value), match->value) == 0;
 	return match->number == (cJSON_IsNumber(value) ? value->valuedouble : cJSON_IsTrue(value));
 }
 
@@ -24,10 +18,11 @@ static bool
 contains(const struct filter_expression *match, const cJSON *value)
 {
 	if (match->type == FILTER_STRING)
-		return strstr(text_of(value), match->value) != NULL;
+		return strstr(json_as_text(value), match->value) != NULL;
 	for (const cJSON *item = value != NULL ? value->child : NULL; item != NULL;
 	     item = item->next)
-		if (strcmp(cJSON_IsObject(value) ? item->string : text_of(item), match->value) == 0)
+		if (strcmp(cJSON_IsObject(value) ? item->string : json_as_text(item),
+		           match->value) == 0)
 			return true;
 	return false;
 }
@@ -38,8 +33,8 @@ test(const struct filter_expression *match, const cJSON *value)
 	switch (match->kind) {
 	case FILTER_EQUAL: return equals(match, value);
 	case FILTER_IN: return contains(match, value);
-	case FILTER_MATCHES: return pattern_matches(match->pattern, text_of(value));
-	default: return text_of(value)[0] == '\0' && (value == NULL || value->child == NULL);
+	case FILTER_MATCHES: return pattern_matches(match->pattern, json_as_text(value));
+	default: return json_as_text(value)[0] == '\0' && (value == NULL || value->child == NULL);
 	}
 }
 

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "server/gateway/consul/kv/txn_request.h"
 #include "shared/base/check.h"
 #include "shared/protocol/protocol.h"
@@ -10,9 +11,7 @@
 bool
 txn_is_of_key(const cJSON *item)
 {
-	const cJSON *operation = cJSON_GetObjectItem(item, "KV");
-
-	return !cJSON_IsObject(item) || (operation != NULL && !cJSON_IsNull(operation));
+	return !cJSON_IsObject(item) || !json_is_absent(cJSON_GetObjectItem(item, "KV"));
 }
 
 /* Return the position in the body of the KV operation with this INDEX. */

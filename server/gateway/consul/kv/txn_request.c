@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "shared/base/check.h"
 
 static const struct {
@@ -94,17 +95,11 @@ txn_string(const cJSON *item, const char *field)
 }
 
 static bool
-is_absent(const cJSON *value)
-{
-	return value == NULL || cJSON_IsNull(value);
-}
-
-static bool
 parse_number(const cJSON *json, const char *name, uint64_t *number)
 {
 	const cJSON *value = cJSON_GetObjectItem(json, name);
 
-	if (is_absent(value))
+	if (json_is_absent(value))
 		return true;
 	if (!cJSON_IsRaw(value) ||
 	    strspn(value->valuestring, "0123456789") != strlen(value->valuestring))
@@ -134,7 +129,7 @@ parse_fields(const cJSON *json, struct kv_operation *operation, uint8_t **values
 	for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++) {
 		const cJSON *value = cJSON_GetObjectItem(json, strings[i]);
 
-		if (!is_absent(value) && !cJSON_IsString(value))
+		if (!json_is_absent(value) && !cJSON_IsString(value))
 			return strings[i];
 	}
 	operation->key = slice_of(consul_json_string(json, "Key"));
@@ -162,7 +157,7 @@ txn_parse_operation(const cJSON *item, struct kv_operation *operation, uint8_t *
 
 	*operation = (struct kv_operation){.verb = KV_GET};
 	*field = "KV";
-	if (is_absent(json))
+	if (json_is_absent(json))
 		return cJSON_IsObject(item) ? TXN_NOT_KV : TXN_MALFORMED;
 	if (cJSON_IsObject(json))
 		*field = parse_fields(json, operation, values);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/record/json_access.h"
 #include "server/gateway/consul/session/session.h"
 #include "shared/protocol/protocol.h"
 
@@ -33,12 +34,6 @@ refuse(struct session_refusal *refusal, unsigned status, const char *format, ...
 	return false;
 }
 
-static bool
-is_absent(const cJSON *value)
-{
-	return value == NULL || cJSON_IsNull(value);
-}
-
 /* ---- requests ---- */
 
 static bool
@@ -60,7 +55,7 @@ check_lists(const cJSON *request, struct session_refusal *refusal)
 	for (size_t i = 0; i < LIST_COUNT; i++) {
 		const cJSON *list = cJSON_GetObjectItem(request, list_names[i]), *item;
 		bool has_objects = strcmp(list_names[i], "ServiceChecks") == 0;
-		bool is_valid = is_absent(list) || cJSON_IsArray(list);
+		bool is_valid = json_is_absent(list) || cJSON_IsArray(list);
 
 		cJSON_ArrayForEach(item, list)
 		{
@@ -86,7 +81,7 @@ check_strings(const cJSON *request, struct session_refusal *refusal)
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
 		const cJSON *value = cJSON_GetObjectItem(request, names[i]);
 
-		if (!is_absent(value) && !cJSON_IsString(value))
+		if (!json_is_absent(value) && !cJSON_IsString(value))
 			return refuse(refusal, 400, "Request decode failed: %s must be a string",
 			              names[i]);
 	}
@@ -134,7 +129,7 @@ parse_lock_delay(const cJSON *value, double *delay_ns, struct session_refusal *r
 	const char *text = cJSON_GetStringValue(value);
 	uint64_t parsed = 0;
 
-	if (is_absent(value) || (text != NULL && text[0] == '\0'))
+	if (json_is_absent(value) || (text != NULL && text[0] == '\0'))
 		*delay_ns = (double)LOCK_DELAY_DEFAULT_NS;
 	else if (cJSON_IsNumber(value))
 		*delay_ns = value->valuedouble > 0 ? value->valuedouble : 0;
@@ -177,7 +172,7 @@ add_checks(cJSON *session, const cJSON *request)
 	cJSON_AddItemToObject(session, "NodeChecks", list);
 	if (old != NULL && !is_only_serf(old) && cJSON_GetArraySize(list) > 0)
 		cJSON_AddItemToObject(session, "Checks", cJSON_Duplicate(old, true));
-	list = is_absent(service) ? cJSON_CreateNull() : cJSON_CreateArray();
+	list = json_is_absent(service) ? cJSON_CreateNull() : cJSON_CreateArray();
 	cJSON_AddItemToObject(session, "ServiceChecks", list);
 	cJSON_ArrayForEach(item, service)
 	{
