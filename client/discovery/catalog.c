@@ -26,10 +26,8 @@ instance_clear(struct instance *instance)
 {
 	target_release(instance->target);
 	record_release(instance->record);
-	free(instance->why);
 	instance->target = NULL;
 	instance->record = NULL;
-	instance->why = NULL;
 	instance->is_match = false;
 }
 
@@ -252,7 +250,6 @@ set_data(struct catalog *catalog, struct instance *instance, const void *data, s
 	} else if (error == SYNOD_OK) {
 		instance_clear(instance);
 		instance->is_foreign = decoded.is_well_formed;
-		instance->why = strdup(decoded.why);
 	}
 	decoded_record_fini(&decoded);
 	if (error == SYNOD_OK)

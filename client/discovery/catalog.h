@@ -30,7 +30,6 @@ struct instance {
 	struct record *listed; /* the record as of the last catalog_choose(), which lists return */
 	struct target *target; /* of the record */
 	struct health *health;
-	char *why;        /* malformed: the reason; may be NULL */
 	uint64_t state;   /* the last one that had it */
 	uint64_t gone_ms; /* when it went */
 	uint64_t created; /* revision */

@@ -87,11 +87,6 @@ int resolver_open(struct synod *synod, const char *service,
 /* Has the first state arrived? */
 bool resolver_is_loaded(struct synod_resolver *resolver);
 
-/* Each record that could not be read, by id, with the reason.  EACH must not call the resolver. */
-void resolver_malformed(struct synod_resolver *resolver,
-                        void (*each)(void *context, const char *id, const char *why),
-                        void *context);
-
 /* ---- between its parts ---- */
 
 void resolver_refer(struct synod_resolver *resolver);

@@ -182,31 +182,6 @@ synod_instances_free(struct synod_instances *instances)
 	free(instances);
 }
 
-struct malformed_report {
-	void (*each)(void *context, const char *id, const char *why);
-	void *context;
-};
-
-static void
-report_if_malformed(void *context, struct instance *instance)
-{
-	const struct malformed_report *report = context;
-
-	if (instance_is_malformed(instance))
-		report->each(report->context, instance->id,
-		             instance->why != NULL ? instance->why : "");
-}
-
-void
-resolver_malformed(struct synod_resolver *resolver,
-                   void (*each)(void *context, const char *id, const char *why), void *context)
-{
-	monitor_lock(&resolver->monitor);
-	catalog_each(&resolver->catalog, report_if_malformed,
-	             &(struct malformed_report){each, context});
-	monitor_unlock(&resolver->monitor);
-}
-
 /* ---- picks ---- */
 
 int

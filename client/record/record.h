@@ -85,10 +85,6 @@ void decoded_record_fini(struct decoded_record *decoded);
  * NULL, and NULL otherwise. */
 struct cJSON *record_parse(struct slice text, const char **problem);
 
-/* The same record with other things said of it by the ensemble; NULL when memory ran out. */
-struct record *record_with(const struct record *record, bool is_suspect, uint64_t owner,
-                           uint64_t created, uint64_t modified);
-
 /* A copy of INSTANCE, checked as synod_service_register() says: SYNOD_OK, BAD_ARGUMENT, BAD_PATH,
  * TOO_LARGE, NO_MEMORY; WHY names what is wrong. */
 int record_make(const struct synod_instance *instance, struct record **record, char *why);

@@ -418,21 +418,6 @@ record_make(const struct synod_instance *instance, struct record **record, char 
 	return error;
 }
 
-struct record *
-record_with(const struct record *record, bool is_suspect, uint64_t owner, uint64_t created,
-            uint64_t modified)
-{
-	struct record *other = record_copy(&record->instance);
-
-	if (other == NULL)
-		return NULL;
-	other->instance.is_suspect = is_suspect;
-	other->instance.owner = owner;
-	other->instance.created = created;
-	other->instance.modified = modified;
-	return other;
-}
-
 void
 record_retain(struct record *record)
 {

@@ -202,11 +202,11 @@ a_malformed_record_is_counted_and_never_chosen(void **state)
 	assert_string_equal(chosen(), "a c ");
 	assert_int_equal(catalog.counts.instances, 5);
 	assert_int_equal(catalog.malformed, 3);
-	assert_non_null(strstr(catalog_find(&catalog, "b")->why, "address"));
+	assert_true(instance_is_malformed(catalog_find(&catalog, "b")));
 	apply("/services/web/b", SYNOD_MODIFIED, 7, RECORD);
 	assert_string_equal(chosen(), "a b c ");
 	assert_int_equal(catalog.malformed, 2);
-	assert_null(catalog_find(&catalog, "b")->why);
+	assert_false(instance_is_malformed(catalog_find(&catalog, "b")));
 }
 
 static void

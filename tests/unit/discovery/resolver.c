@@ -476,19 +476,9 @@ malformed_records_are_counted_and_their_reason_is_kept(void **state)
 }
 
 static void
-note_malformed(void *context, const char *id, const char *why)
+malformed_records_are_counted(void **state)
 {
-	unsigned *count = context;
-
-	assert_string_equal(id, "b");
-	assert_true(strlen(why) > 0);
-	++*count;
-}
-
-static void
-malformed_records_can_be_shown(void **state)
-{
-	unsigned count = 0;
+	struct synod_resolver_status status;
 	struct synod_node nodes[] = {
 		node(WEB "/a", SYNOD_EPHEMERAL),
 		node(WEB "/b", SYNOD_EPHEMERAL),
@@ -499,8 +489,8 @@ malformed_records_can_be_shown(void **state)
 	nodes[1].size = 2;
 	open_with((struct synod_resolver_options){.balance = SYNOD_RANDOM});
 	send_state(20, nodes, 2, false);
-	resolver_malformed(resolver, note_malformed, &count);
-	assert_int_equal(count, 1);
+	synod_resolver_status(resolver, &status);
+	assert_int_equal(status.malformed, 1);
 }
 
 static void
@@ -1085,7 +1075,7 @@ main(void)
 		TEST(a_share_older_than_a_state_that_came_meanwhile_is_ignored),
 		TEST(a_share_that_could_not_be_asked_for_is_asked_for_again),
 		TEST(malformed_records_are_counted_and_their_reason_is_kept),
-		TEST(malformed_records_can_be_shown),
+		TEST(malformed_records_are_counted),
 		TEST(the_filter_of_the_resolver_and_of_a_list_are_two),
 		TEST(a_list_stays_as_it_was),
 		TEST(is_stale_while_the_ensemble_is_away_and_goes_on),

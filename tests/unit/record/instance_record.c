@@ -369,7 +369,7 @@ resolvers_see_results_but_registrations_do_not_copy_them(void **state)
 	assert_ok(instance_record_drain(record, "upgrade", why));
 	pass_both();
 	assert_ok(record_read("a", text, strlen(text), &read, why));
-	resolved = record_with(read, false, 0, 1, 2);
+	resolved = record_copy(&read->instance);
 	record_release(read);
 	assert_int_equal(resolved->instance.check_count, 2);
 	assert_string_equal(resolved->instance.checks[1].output, "200");

@@ -77,16 +77,12 @@ what_the_ensemble_says_makes_another_record(void **state)
 	instance.metadata_count = 1;
 	assert_int_equal(record_make(&instance, &record, why), SYNOD_OK);
 	record_retain(record);
-	other = record_with(record, true, 9, 10, 11);
+	other = record_copy(&record->instance);
 	record_release(record);
 	assert_string_equal(record->instance.tags[0], "blue");
 	record_release(record);
 	assert_string_equal(other->instance.tags[0], "blue");
 	assert_string_equal(other->instance.metadata[0].value, "x");
-	assert_true(other->instance.is_suspect);
-	assert_int_equal(other->instance.owner, 9);
-	assert_int_equal(other->instance.created, 10);
-	assert_int_equal(other->instance.modified, 11);
 	record_release(other);
 }
 

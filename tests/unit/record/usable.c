@@ -50,8 +50,10 @@ add_instance(struct service *service, const cJSON *records, const char *name, bo
 	assert_true(service->count < INSTANCES_MAX);
 	snprintf(text, sizeof text, "{\"address\":\"a\",%s", fields + 1);
 	assert_true(record_decode("id", slice_of(text), &decoded));
-	if (decoded.is_valid || (is_dns && field(decoded.json, "consul") != NULL))
-		record = record_with(decoded.record, is_suspect, 0, 0, 0);
+	if (decoded.is_valid || (is_dns && decoded.consul.object != NULL)) {
+		decoded.record->instance.is_suspect = is_suspect;
+		record = record_copy(&decoded.record->instance);
+	}
 	if (!instance_is_dormant(&decoded.record->instance))
 		service_counts_add(&service->counts,
 		                   record != NULL ? instance_liveness(&record->instance)
