@@ -21,12 +21,15 @@ summarise(struct synod_service_summary *summary, const struct synod_stat *servic
           const struct synod_result *instances, struct service_tally *tally)
 {
 	for (size_t i = 0; i < instances->child_count; i++) {
-		struct service_child child;
+		const struct synod_node *node = &instances->children[i];
+		struct decoded_record decoded;
+		bool has_memory = record_decode_node(node->path, node, &decoded);
 
-		if (!service_child_read(&instances->children[i], &child))
+		if (has_memory)
+			service_tally_add(tally, node, &decoded);
+		decoded_record_fini(&decoded);
+		if (!has_memory)
 			return SYNOD_NO_MEMORY;
-		service_tally_add(tally, &child);
-		record_release(child.record);
 	}
 	service_tally_summarize(tally, service, summary);
 	return SYNOD_OK;

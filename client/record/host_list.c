@@ -143,7 +143,7 @@ put_on_host(struct host_list *list, struct host *host, const struct host_instanc
 		return;
 	}
 	host->instances[host->instance_count++] = item;
-	note_signs_of_life(host, &item->instance, is_its_node);
+	note_signs_of_life(host, &item->record->instance, is_its_node);
 }
 
 static const struct host *
@@ -175,10 +175,10 @@ place(struct host_list *list, const struct host_instance *item,
 
 void
 host_list_add_instance(struct host_list *list, const char *service, struct record *record,
-                       const struct synod_instance *instance,
                        const struct host_placement *placement, const char *node_address,
                        struct slice text)
 {
+	const struct synod_instance *instance = &record->instance;
 	const struct host_check wanted = host_check_for(placement, find_node, list);
 	const char *node = placement->node;
 	struct host_instance *item;
@@ -197,7 +197,6 @@ host_list_add_instance(struct host_list *list, const char *service, struct recor
 	record_retain(record);
 	*item = (struct host_instance){
 		.service = service,
-		.instance = *instance,
 		.node = node,
 		.is_pending = !host_check_is_current(instance, &wanted),
 		.record = record,

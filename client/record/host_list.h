@@ -16,11 +16,10 @@
 /* A Consul registration that publishes another address than its node's is on both hosts. */
 struct host_instance {
 	const char *service;
-	struct synod_instance instance;
-	const char *node;      /* of a Consul registration; otherwise NULL */
-	bool is_pending;       /* the leader has yet to copy the state of its hosts into it */
-	bool is_full;          /* it cannot, because the record has no room for the check */
-	struct record *record; /* private */
+	struct record *record;
+	const char *node; /* of a Consul registration; otherwise NULL */
+	bool is_pending;  /* the leader has yet to copy the state of its hosts into it */
+	bool is_full;     /* it cannot, because the record has no room for the check */
 };
 
 /* A node of Consul's catalog: it has a member, a node record or an instance. */
@@ -66,11 +65,10 @@ struct host *host_list_add_address(struct host_list *list, const char *address);
  */
 void host_list_add_node(struct host_list *list, const char *name, struct record *record);
 
-/* Add an INSTANCE of SERVICE, unless it is dormant.  It has `is_suspect` and `owner`, and points
- * into RECORD, which the list retains.  NODE_ADDRESS is that of placement->node.  TEXT is the
- * record's data, or absent if `is_full` is not needed. */
+/* Add and retain the RECORD of an instance of SERVICE, unless it is dormant.  It is from
+ * record_decode_node().  NODE_ADDRESS is that of placement->node.  TEXT is the record's data, or
+ * absent if `is_full` is not needed. */
 void host_list_add_instance(struct host_list *list, const char *service, struct record *record,
-                            const struct synod_instance *instance,
                             const struct host_placement *placement, const char *node_address,
                             struct slice text);
 

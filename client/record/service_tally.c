@@ -1,54 +1,32 @@
-/* Classifies the children of a service, and counts them. */
+/* Counts the children of a service. */
 #include "client/record/service_tally.h"
-
-#include <stdio.h>
 
 #include "shared/protocol/outage.h"
 #include "shared/protocol/protocol.h"
 
 bool
-service_child_read(const struct synod_node *node, struct service_child *child)
+service_tally_add(struct service_tally *tally, const struct synod_node *node,
+                  const struct decoded_record *decoded)
 {
-	const struct synod_stat *stat = &node->stat;
-	struct decoded_record decoded;
-	bool has_memory = record_decode_node(node->path, node, &decoded);
-
-	*child = (struct service_child){.node = node,
-	                                .is_resolvable = decoded.is_valid,
-	                                .is_withheld = stat->has_data && node->data == NULL};
-	snprintf(child->why, sizeof child->why, "%s",
-	         child->is_withheld ? "its ACL does not permit reading" : decoded.why);
-	if (has_memory && decoded.is_well_formed) {
-		snprintf(child->consul_id, sizeof child->consul_id, "%s",
-		         nonempty_or(decoded.consul.id, ""));
-		child->record = decoded.record;
-		record_retain(child->record);
-	}
-	decoded_record_fini(&decoded);
-	return has_memory;
-}
-
-bool
-service_tally_add(struct service_tally *tally, const struct service_child *child)
-{
-	const struct synod_stat *stat = &child->node->stat;
-	bool is_suspect = stat->kind == SYNOD_SUSPECT;
+	bool is_suspect = node->stat.kind == SYNOD_SUSPECT;
+	bool is_instance = decoded->is_well_formed ||
+	                   (tally->has_all_protocols && decoded->consul.object != NULL);
+	bool is_resolvable = decoded->is_valid || tally->has_all_protocols;
 	const struct synod_instance unread = {.health = SYNOD_CRITICAL, .is_suspect = is_suspect};
-	const struct synod_instance *instance =
-		child->record != NULL ? &child->record->instance : &unread;
+	const struct synod_instance *instance = is_instance ? &decoded->record->instance : &unread;
 	struct instance_status status = instance_status_of(instance);
 
 	if (status.is_dormant)
 		return false;
-	status.is_malformed = child->record == NULL && !is_suspect;
+	status.is_malformed = !is_instance && !is_suspect;
 	service_counts_add(&tally->counts,
-	                   child->is_resolvable ? instance_liveness(instance) : LIVENESS_FAILED,
+	                   is_resolvable ? instance_liveness(instance) : LIVENESS_FAILED,
 	                   is_suspect, 1);
-	if (is_suspect || !child->is_withheld)
+	if (is_suspect || !record_is_withheld(node))
 		instance_counts_add(&tally->states, status);
 	tally->drained += status.is_drained && !status_is_silent(status);
-	tally->has_kept |= is_suspect ? stat->ttl_ms == BRAKE_MS : status.is_kept;
-	tally->has_consul_instance |= child->consul_id[0] != '\0';
+	tally->has_kept |= is_suspect ? node->stat.ttl_ms == BRAKE_MS : status.is_kept;
+	tally->has_consul_instance |= is_instance && nonempty_or(decoded->consul.id, NULL) != NULL;
 	return true;
 }
 

@@ -6,30 +6,25 @@
 #include "client/record/record.h"
 #include "client/record/usable.h"
 
-/* A child of a service's node. */
-struct service_child {
-	const struct synod_node *node; /* its path is the id */
-	struct record *record;         /* NULL: see `why` */
-	bool is_resolvable;            /* if not, `why` says why */
-	bool is_withheld;              /* by its ACL */
-	char why[RECORD_WHY_SIZE];
-	char consul_id[512]; /* "" unless it was registered through Consul's API */
-};
-
-/* Parse NODE, which was listed with its data and its stat.  Returns false if memory ran out.  The
- * caller releases the record. */
-bool service_child_read(const struct synod_node *node, struct service_child *child);
-
 /* All zero is empty. */
 struct service_tally {
-	struct service_counts counts;  /* as native lookups see them */
+	bool has_all_protocols; /* set it to count the records that native lookups skip as usable */
+	struct service_counts counts;
 	struct instance_counts states; /* without the withheld records, except for suspects */
 	size_t drained;                /* shown as draining, and not only because of the host */
 	bool has_kept, has_consul_instance;
 };
 
-/* Count CHILD, or return false if it is dormant. */
-bool service_tally_add(struct service_tally *tally, const struct service_child *child);
+/* Return true if the ACL of NODE, which was listed with its data and its stat, hides the data. */
+static inline bool
+record_is_withheld(const struct synod_node *node)
+{
+	return node->stat.has_data && node->data == NULL;
+}
+
+/* Count the child NODE, whose record is DECODED, or return false if it is dormant. */
+bool service_tally_add(struct service_tally *tally, const struct synod_node *node,
+                       const struct decoded_record *decoded);
 
 /* Return true if silent instances are kept, or will be at the end of their grace period. */
 bool service_tally_keeps(const struct service_tally *tally, struct brake_setting brake);

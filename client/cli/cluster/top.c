@@ -118,15 +118,6 @@ static const struct table_column columns[] = {
 };
 
 static void
-add_text(struct table *table, const char *text)
-{
-	char *line = escape_line(table_or_dash(text));
-
-	table_add(table, "%s", line);
-	free(line);
-}
-
-static void
 add_member(struct table *table, const struct sample *before, const struct sample *now,
            const struct synod_member_status *member)
 {
@@ -134,13 +125,14 @@ add_member(struct table *table, const struct sample *before, const struct sample
 	char text[UNIT_TEXT_SIZE];
 
 	if (member->error) {
-		add_text(table, member->name && member->name[0] ? member->name : member->endpoint);
-		add_text(table, "unreachable");
+		table_add_text(table,
+		               member->name && member->name[0] ? member->name : member->endpoint);
+		table_add_text(table, "unreachable");
 		table_end_row(table, "");
 		return;
 	}
-	add_text(table, member->name);
-	add_text(table, member->role);
+	table_add_text(table, member->name);
+	table_add_text(table, member->role);
 	table_add(table, "%" PRIu64, verdict_lag(&now->verdict, member));
 	if (isnan(writes))
 		table_add(table, "-");

@@ -20,38 +20,29 @@ check_table_init(struct table *table)
 }
 
 static void
-add_escaped(struct table *table, const char *text)
-{
-	char *line = escape_line(text);
-
-	table_add(table, "%s", line[0] != '\0' ? line : "-");
-	free(line);
-}
-
-static void
 add_check(struct table *table, const char *instance, const struct synod_check_result *check)
 {
 	bool is_pending = check->source == SYNOD_SOURCE_INITIAL && check->output[0] == '\0';
 	char time[UNIT_TEXT_SIZE], status[STATUS_TEXT_SIZE];
 
-	add_escaped(table, instance);
-	add_escaped(table, check->id);
+	table_add_text(table, instance);
+	table_add_text(table, check->id);
 	table_add(table, "%s", synod_check_kind_name(check->kind));
 	table_add(table, "%s", status_check_text(status, check));
 	table_add(table, "%s", check->since_ms != 0 ? format_time(time, check->since_ms) : "-");
-	add_escaped(table, is_pending ? "no result yet" : check->output);
+	table_add_text(table, is_pending ? "no result yet" : check->output);
 }
 
 void
 check_table_add(struct table *table, const struct synod_instance *instance)
 {
 	if (instance->maintenance != NULL) {
-		add_escaped(table, instance->id);
+		table_add_text(table, instance->id);
 		table_add(table, "-");
 		table_add(table, "-");
 		table_add(table, "draining");
 		table_add(table, "-");
-		add_escaped(table, instance->maintenance);
+		table_add_text(table, instance->maintenance);
 	}
 	for (size_t i = 0; i < instance->check_count; i++)
 		if (instance->checks[i].source != SYNOD_SOURCE_SELF)

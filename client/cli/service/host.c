@@ -32,15 +32,6 @@ write_host_fields(struct json_writer *json, const struct host *host)
 }
 
 static void
-add_text(struct table *table, const char *text)
-{
-	char *line = escape_line(text);
-
-	table_add(table, "%s", table_or_dash(line));
-	free(line);
-}
-
-static void
 print_table(const struct cli *cli, const struct host_list *list)
 {
 	static const struct table_column columns[] = {
@@ -53,12 +44,12 @@ print_table(const struct cli *cli, const struct host_list *list)
 	for (size_t i = 0; i < list->count; i++) {
 		const struct host *host = list->hosts[i];
 
-		add_text(&table, host->identity.name);
-		add_text(&table, host->identity.address);
+		table_add_text(&table, host->identity.name);
+		table_add_text(&table, host->identity.address);
 		table_add(&table, "%s%s", host_state_name(host),
 		          host_is_drained(host) && host_is_dead(host) ? ",dead" : "");
 		table_add(&table, "%zu", host->instance_count);
-		add_text(&table, host_reason(host));
+		table_add_text(&table, host_reason(host));
 	}
 	table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 	table_fini(&table);
@@ -200,7 +191,7 @@ is_pending(const struct host *host, const struct host_instance **full)
 static int
 refuse_full(const char *subject, const struct host_instance *full)
 {
-	char *why = must_format(HOST_CHECK_NO_ROOM, full->service, full->instance.id);
+	char *why = must_format(HOST_CHECK_NO_ROOM, full->service, full->record->instance.id);
 	char *line = escape_line(why);
 	int code = cli_refuse(subject, SYNOD_LIMIT, line,
 	                      "use `synod service drain` for that instance, or register it with "
@@ -254,7 +245,7 @@ write_change(struct json_writer *json, const struct host *host)
 	for (size_t i = 0; i < host->instance_count; i++) {
 		json_open(json, NULL, '{');
 		json_string(json, "service", host->instances[i]->service);
-		json_string(json, "id", host->instances[i]->instance.id);
+		json_string(json, "id", host->instances[i]->record->instance.id);
 		json_close(json, '}');
 	}
 	json_close(json, ']');
@@ -274,7 +265,7 @@ print_change(const struct host *host, const char *verb, bool is_counted)
 		printf("  ");
 		cli_print_name(host->instances[i]->service);
 		putchar('/');
-		cli_print_name(host->instances[i]->instance.id);
+		cli_print_name(host->instances[i]->record->instance.id);
 		putchar('\n');
 	}
 }
@@ -399,7 +390,7 @@ remove_records(struct cli *cli, struct change *change, const struct host *host)
 
 	for (size_t i = 0; i < host->instance_count && code == 0; i++)
 		code = update_record(cli, change, host->instances[i]->service,
-		                     host->instances[i]->instance.id, remove_record);
+		                     host->instances[i]->record->instance.id, remove_record);
 	if (code == 0 && host->node != NULL)
 		code = write_node(cli, change, host, remove_record);
 	if (code != 0)

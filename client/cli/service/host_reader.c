@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/cli/service/instance_lookup.h"
 #include "client/cli/util/memory.h"
 #include "shared/consul/names.h"
 #include "shared/net/address.h"
@@ -220,17 +221,7 @@ read_members(struct cli *cli, struct host_reader *reader)
 
 /* ---- records ---- */
 
-static struct decoded_record
-decode(const struct synod_node *node)
-{
-	struct decoded_record decoded;
-
-	if (!record_decode_node(node->path, node, &decoded))
-		must(NULL);
-	return decoded;
-}
-
-typedef int child_visitor(struct cli *cli, struct host_reader *reader, const char *service,
+typedef int child_visitor(struct cli *cli, struct host_reader *reader,
                           const struct synod_node *child);
 
 /* Visit the children of SERVICE, or the services if it is NULL. */
@@ -257,7 +248,7 @@ each_child(struct cli *cli, struct host_reader *reader, const char *service, chi
 		if (error != SYNOD_OK || page->child_count == 0)
 			break;
 		for (size_t i = 0; i < page->child_count && code == 0; i++)
-			code = visit(cli, reader, service, &page->children[i]);
+			code = visit(cli, reader, &page->children[i]);
 		options.after = page->children[page->child_count - 1].path;
 	} while (page->more && code == 0);
 	synod_result_free(page);
@@ -266,17 +257,15 @@ each_child(struct cli *cli, struct host_reader *reader, const char *service, chi
 }
 
 static int
-visit_node(struct cli *cli, struct host_reader *reader, const char *service,
-           const struct synod_node *child)
+visit_node(struct cli *cli, struct host_reader *reader, const struct synod_node *child)
 {
-	struct decoded_record decoded = decode(child);
+	struct decoded_record decoded = must_decode(child);
 	const char *node = nonempty_or(decoded.consul.node, decoded.record->instance.address);
 	const char *former =
 		consul_fields_of_check(&decoded.consul, NODE_MAINTENANCE_ID).former_node;
 	char name[CONSUL_NAME_SIZE];
 
 	(void)cli;
-	(void)service;
 	consul_node_record_name(node, name);
 	if (decoded.consul.object != NULL && strcmp(name, child->path) == 0)
 		host_list_add_node(&reader->list, node, decoded.record);
@@ -310,14 +299,12 @@ exclude_other_agents(struct cli *cli, struct host_reader *reader, struct host_pl
 }
 
 static int
-visit_instance(struct cli *cli, struct host_reader *reader, const char *service,
-               const struct synod_node *child)
+visit_instance(struct cli *cli, struct host_reader *reader, const struct synod_node *child)
 {
-	struct decoded_record decoded = decode(child);
+	struct decoded_record decoded = must_decode(child);
 	const struct consul_fields *consul = &decoded.consul;
-	struct synod_instance *instance = &decoded.record->instance;
-	struct service_child counted = {.node = child, .is_resolvable = true};
-	const char *address = instance->address;
+	struct host_service *service = &reader->services[reader->service_count - 1];
+	const char *address = decoded.record->instance.address;
 	const struct host *member = find_alias(reader, address);
 	const struct slice text = {child->data, child->size};
 	struct host_placement placement = {
@@ -331,28 +318,25 @@ visit_instance(struct cli *cli, struct host_reader *reader, const char *service,
 	int code =
 		host_record_is_of_agent(text) ? exclude_other_agents(cli, reader, &placement) : 0;
 
-	instance->is_suspect = child->stat.kind == SYNOD_SUSPECT;
-	instance->owner = child->stat.owner;
-	if (consul->object != NULL || decoded.is_well_formed) {
-		counted.record = decoded.record;
-		host_list_add_instance(&reader->list, service, decoded.record, instance, &placement,
+	if (consul->object != NULL || decoded.is_well_formed)
+		host_list_add_instance(&reader->list, service->name, decoded.record, &placement,
 		                       nonempty_or(consul->node_address, address), text);
-	}
-	service_tally_add(&reader->services[reader->service_count - 1].tally, &counted);
+	service_tally_add(&service->tally, child, &decoded);
 	decoded_record_fini(&decoded);
 	return code;
 }
 
 static int
-visit_service(struct cli *cli, struct host_reader *reader, const char *service,
-              const struct synod_node *child)
+visit_service(struct cli *cli, struct host_reader *reader, const struct synod_node *child)
 {
-	(void)service;
 	if (strcmp(child->path, CONSUL_NODES_DIRECTORY) == 0)
 		return 0;
 	MUST_RESERVE(reader->services, reader->service_capacity, reader->service_count + 1);
 	reader->services[reader->service_count++] = (struct host_service){
-		.name = must_copy(child->path), .brake = brake_setting_of(&child->stat)};
+		.name = must_copy(child->path),
+		.brake = brake_setting_of(&child->stat),
+		.tally.has_all_protocols = true,
+	};
 	return each_child(cli, reader, child->path, visit_instance);
 }
 

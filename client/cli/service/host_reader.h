@@ -12,7 +12,6 @@ struct host_alias {
 	struct host *host;
 };
 
-/* Its tally has the instances of all protocols, also those that native lookups skip. */
 struct host_service {
 	char *name;
 	struct brake_setting brake;

@@ -7,21 +7,27 @@
 #include "client/cli/service/offer.h"
 #include "client/cli/util/memory.h"
 #include "client/record/check_result.h"
-#include "client/record/service_tally.h"
+
+struct decoded_record
+must_decode(const struct synod_node *node)
+{
+	struct decoded_record decoded;
+
+	if (!record_decode_node(node->path, node, &decoded))
+		must(NULL);
+	return decoded;
+}
 
 static bool
 has_consul_id(const struct synod_node *node, const char *word)
 {
-	struct service_child child;
-	bool is_match;
+	struct decoded_record decoded = must_decode(node);
+	const char *id = nonempty_or(decoded.consul.id, NULL);
+	bool is_match = decoded.is_well_formed && id != NULL && strcmp(id, word) == 0 &&
+	                !instance_is_dormant(&decoded.record->instance) &&
+	                record_name_can_exist(node->path);
 
-	if (!service_child_read(node, &child))
-		must(NULL);
-	is_match = child.record != NULL && child.consul_id[0] != '\0' &&
-	           strcmp(child.consul_id, word) == 0 &&
-	           !instance_is_dormant(&child.record->instance) &&
-	           record_name_can_exist(node->path);
-	record_release(child.record);
+	decoded_record_fini(&decoded);
 	return is_match;
 }
 

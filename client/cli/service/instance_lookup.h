@@ -1,9 +1,12 @@
-/* Finds the instance that the ID on a command line means. */
+/* Finds and reads the instance that the ID on a command line means. */
 #ifndef CLIENT_CLI_INSTANCE_LOOKUP_H
 #define CLIENT_CLI_INSTANCE_LOOKUP_H
 
 #include "client/cli/cli.h"
 #include "client/record/record.h"
+
+/* Decode the record of NODE, whose path is its ID.  Free the result with decoded_record_fini(). */
+struct decoded_record must_decode(const struct synod_node *node);
 
 /* Connect, and store the ID of the instance of SERVICE that is called WORD, or else of the only one
  * that has WORD as its ID in Consul's API.  If there is neither, the ID is WORD.  Returns 0 or an

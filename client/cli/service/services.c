@@ -14,7 +14,6 @@
 #include "client/cli/service/offer.h"
 #include "client/cli/util/confirm.h"
 #include "client/cli/util/denied.h"
-#include "client/cli/util/escape.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/suggest.h"
 #include "client/json/instance.h"
@@ -203,12 +202,11 @@ command_services(struct cli *cli)
 struct view {
 	const char *service;
 	const struct synod_result *list;
-	struct service_child *sights;
+	struct decoded_record *records; /* those of the instances, and then the dormant ones */
 	struct service_tally tally;
 	struct brake_setting brake;
 };
 
-/* The sights of dormant records follow those of the instances. */
 static void
 view_init(struct view *view, const char *service, const struct synod_result *list)
 {
@@ -217,16 +215,18 @@ view_init(struct view *view, const char *service, const struct synod_result *lis
 	size_t end = list->child_count;
 
 	*view = (struct view){.service = service, .list = list, .brake = brake_setting_of(stat)};
-	view->sights = must_calloc(end + 1, sizeof *view->sights);
+	view->records = must_calloc(end + 1, sizeof *view->records);
 	for (size_t i = 0; i < list->child_count; i++) {
-		struct service_child child;
+		const struct synod_node *node = &list->children[i];
+		struct decoded_record decoded = must_decode(node);
 
-		if (!service_child_read(&list->children[i], &child))
-			must(NULL);
-		if (service_tally_add(&tally, &child))
-			view->sights[tally.counts.instances - 1] = child;
+		if (record_is_withheld(node))
+			snprintf(decoded.why, sizeof decoded.why,
+			         "its ACL does not permit reading");
+		if (service_tally_add(&tally, node, &decoded))
+			view->records[tally.counts.instances - 1] = decoded;
 		else
-			view->sights[--end] = child;
+			view->records[--end] = decoded;
 	}
 	view->tally = tally;
 }
@@ -235,62 +235,56 @@ static void
 view_fini(struct view *view)
 {
 	for (size_t i = 0; i < view->list->child_count; i++)
-		record_release(view->sights[i].record);
-	free(view->sights);
+		decoded_record_fini(&view->records[i]);
+	free(view->records);
 }
 
-static const struct table_column sight_columns[] = {
+static const struct table_column record_columns[] = {
 	{"ID", false},      {"ADDRESS", false},  {"HEALTH", false},    {"OWNER", true},
 	{"REVISION", true}, {"WEIGHT", true},    {"ZONE", false},      {"VERSION", false},
 	{"TAGS", false},    {"METADATA", false}, {"CONSUL_ID", false},
 };
 
-#define SIGHT_COLUMN_COUNT (sizeof sight_columns / sizeof sight_columns[0])
+#define RECORD_COLUMN_COUNT (sizeof record_columns / sizeof record_columns[0])
 
 static void
-add_owner(struct table *table, const struct synod_stat *stat)
+add_owner(struct table *table, const struct synod_instance *instance)
 {
-	if (stat->owner)
-		table_add(table, "%" PRIu64, stat->owner);
+	if (instance->owner)
+		table_add(table, "%" PRIu64, instance->owner);
 	else
 		table_add(table, "-");
-	table_add(table, "%" PRIu64, stat->modified);
+	table_add(table, "%" PRIu64, instance->modified);
 }
 
 static void
-add_sight(struct table *table, const struct service_child *sight)
+add_record(struct table *table, const struct decoded_record *decoded)
 {
-	const struct synod_stat *stat = &sight->node->stat;
-	const struct synod_instance *instance;
+	const struct synod_instance *instance = &decoded->record->instance;
 	struct table cells;
 	char *metadata;
 
-	if (sight->record == NULL) {
-		table_add(table, "%s", sight->node->path);
+	if (!decoded->is_well_formed) {
+		table_add(table, "%s", instance->id);
 		table_add(table, "-");
-		table_add(table, "malformed%s", stat->kind == SYNOD_SUSPECT ? ",silent" : "");
-		add_owner(table, stat);
-		table_end_row(table, sight->why);
+		table_add(table, "malformed%s", instance->is_suspect ? ",silent" : "");
+		add_owner(table, instance);
+		table_end_row(table, decoded->why);
 		return;
 	}
-	instance = &sight->record->instance;
 	table_init(&cells, instance_columns, INSTANCE_COLUMN_COUNT);
 	instance_row(&cells, instance);
 	for (size_t i = 0; i < INSTANCE_COLUMN_COUNT; i++) {
 		if (i == 3) /* after the health */
-			add_owner(table, stat);
+			add_owner(table, instance);
 		table_add(table, "%s", cells.cells[i]);
 	}
 	table_fini(&cells);
 	metadata = metadata_text(instance);
 	table_add(table, "%s", metadata);
 	free(metadata);
-	if (table->column_count == SIGHT_COLUMN_COUNT) {
-		char *id = escape_line(sight->consul_id);
-
-		table_add(table, "%s", table_or_dash(id));
-		free(id);
-	}
+	if (table->column_count == RECORD_COLUMN_COUNT)
+		table_add_text(table, decoded->consul.id);
 }
 
 static void
@@ -300,8 +294,8 @@ print_checks(const struct cli *cli, const struct view *view)
 
 	check_table_init(&table);
 	for (size_t i = 0; i < view->tally.counts.instances; i++)
-		if (view->sights[i].record)
-			check_table_add(&table, &view->sights[i].record->instance);
+		if (view->records[i].is_well_formed)
+			check_table_add(&table, &view->records[i].record->instance);
 	if (table.cell_count > 0) {
 		putchar('\n');
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
@@ -323,13 +317,14 @@ print_silent(const struct view *view)
 	       view->tally.counts.healthy == 0 ? "none is healthy"
 	                                       : "the brake was set explicitly");
 	for (size_t i = 0; i < view->tally.counts.instances; i++) {
-		const struct record *record = view->sights[i].record;
+		const struct synod_instance *instance = &view->records[i].record->instance;
 
-		if (record == NULL || !status_is_silent(instance_status_of(&record->instance)) ||
-		    instance_liveness(&record->instance) == LIVENESS_KEPT)
+		if (!view->records[i].is_well_formed ||
+		    !status_is_silent(instance_status_of(instance)) ||
+		    instance_liveness(instance) == LIVENESS_KEPT)
 			continue;
 		fputs("  except ", stdout);
-		cli_print_name(record->instance.id);
+		cli_print_name(instance->id);
 		putchar('\n');
 	}
 }
@@ -338,17 +333,17 @@ static void
 print_notes(const struct view *view)
 {
 	for (size_t i = 0; i < view->tally.counts.instances; i++) {
-		if (view->sights[i].record == NULL || view->sights[i].is_resolvable)
+		if (!view->records[i].is_well_formed || view->records[i].is_valid)
 			continue;
 		printf("native lookups skip ");
-		cli_print_name(view->sights[i].node->path);
+		cli_print_name(view->records[i].record->instance.id);
 		fputs(", because ", stdout);
-		cli_print_name(view->sights[i].why);
+		cli_print_name(view->records[i].why);
 		putchar('\n');
 	}
 	for (size_t i = view->list->child_count; i > view->tally.counts.instances; i--)
 		printf("%s is deregistered, and returns if its check passes again\n",
-		       view->sights[i - 1].record->instance.id);
+		       view->records[i - 1].record->instance.id);
 }
 
 static void
@@ -359,9 +354,9 @@ print_view(const struct cli *cli, const struct view *view)
 	char text[BRAKE_TEXT_SIZE];
 	struct table table;
 
-	table_init(&table, sight_columns, SIGHT_COLUMN_COUNT - !view->tally.has_consul_instance);
+	table_init(&table, record_columns, RECORD_COLUMN_COUNT - !view->tally.has_consul_instance);
 	for (size_t i = 0; i < count; i++)
-		add_sight(&table, &view->sights[i]);
+		add_record(&table, &view->records[i]);
 	if (count > 0)
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 	table_fini(&table);
@@ -378,20 +373,22 @@ print_view(const struct cli *cli, const struct view *view)
 		print_silent(view);
 	print_notes(view);
 	for (size_t i = 0; i < count; i++)
-		if (view->sights[i].record)
-			check_table_warn(&view->sights[i].record->instance);
+		if (view->records[i].is_well_formed)
+			check_table_warn(&view->records[i].record->instance);
 }
 
 static void
-write_malformed_json(struct json_writer *json, const struct service_child *sight)
+write_malformed_json(struct json_writer *json, const struct decoded_record *decoded)
 {
+	const struct synod_instance *instance = &decoded->record->instance;
+
 	json_open(json, NULL, '{');
-	json_string(json, "id", sight->node->path);
-	json_bool(json, "suspect", sight->node->stat.kind == SYNOD_SUSPECT);
-	json_number(json, "owner", sight->node->stat.owner);
-	json_number(json, "created", sight->node->stat.created);
-	json_number(json, "modified", sight->node->stat.modified);
-	json_string(json, "reason", sight->why);
+	json_string(json, "id", instance->id);
+	json_bool(json, "suspect", instance->is_suspect);
+	json_number(json, "owner", instance->owner);
+	json_number(json, "created", instance->created);
+	json_number(json, "modified", instance->modified);
+	json_string(json, "reason", decoded->why);
 	json_close(json, '}');
 }
 
@@ -409,13 +406,13 @@ print_view_json(const struct view *view)
 	                      view->brake.percent));
 	json_open(&json, "instances", '[');
 	for (size_t i = 0; i < view->tally.counts.instances; i++)
-		if (view->sights[i].record)
-			json_instance(&json, NULL, &view->sights[i].record->instance);
+		if (view->records[i].is_well_formed)
+			json_instance(&json, NULL, &view->records[i].record->instance);
 	json_close(&json, ']');
 	json_open(&json, "malformed", '[');
 	for (size_t i = 0; i < view->tally.counts.instances; i++)
-		if (!view->sights[i].record)
-			write_malformed_json(&json, &view->sights[i]);
+		if (!view->records[i].is_well_formed)
+			write_malformed_json(&json, &view->records[i]);
 	json_close(&json, ']');
 	json_end(&json, '}');
 }

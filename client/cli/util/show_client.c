@@ -15,15 +15,6 @@ age_of(const struct synod_owner *owner, char text[UNIT_TEXT_SIZE])
 	return owner->opened_ms != 0 ? format_uptime(text, age_ms_since(owner->opened_ms)) : NULL;
 }
 
-static void
-add_cell(struct table *table, const char *text)
-{
-	char *line = escape_line(text != NULL ? text : "");
-
-	table_add(table, "%s", table_or_dash(line));
-	free(line);
-}
-
 void
 client_cells(struct table *table, const struct synod_owner *owner)
 {
@@ -31,10 +22,10 @@ client_cells(struct table *table, const struct synod_owner *owner)
 
 	if (owner == NULL)
 		owner = &unknown;
-	add_cell(table, owner->user);
-	add_cell(table, owner->address);
-	add_cell(table, age_of(owner, age));
-	add_cell(table, owner->client_name);
+	table_add_text(table, owner->user);
+	table_add_text(table, owner->address);
+	table_add_text(table, age_of(owner, age));
+	table_add_text(table, owner->client_name);
 }
 
 static void

@@ -49,6 +49,12 @@ table_add(struct table *table, const char *format, ...)
 }
 
 void
+table_add_text(struct table *table, const char *text)
+{
+	table_add_owned(table, escape_line(table_or_dash(text)));
+}
+
+void
 table_end_row(struct table *table, const char *text)
 {
 	while (table->cell_count % table->column_count != 0) {

@@ -27,6 +27,9 @@ void table_fini(struct table *table);
 /* Append the next cell of the current row: a formatted text, not empty. */
 void table_add(struct table *table, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* Append TEXT as one escaped line, or a dash if it is NULL or empty. */
+void table_add_text(struct table *table, const char *text);
+
 /* Fill the rest of the current row: TEXT in its next cell, then nothing. */
 void table_end_row(struct table *table, const char *text);
 

@@ -63,8 +63,8 @@ add_instance(void *context, const struct catalog_instance *entry)
 		const struct host_placement placement =
 			catalog_placement_of(page->document.view, entry, &home);
 
-		host_list_add_instance(&page->list, entry->service, entry->record, &entry->instance,
-		                       &placement, entry->node_address, (struct slice){NULL, 0});
+		host_list_add_instance(&page->list, entry->service, entry->record, &placement,
+		                       entry->node_address, (struct slice){NULL, 0});
 	}
 	return catalog_document_afford(&page->document, 1);
 }
@@ -118,7 +118,7 @@ is_visible(const struct host_page *page, const struct host *host)
 static const struct catalog_instance *
 entry_of(const struct host_page *page, const struct host_instance *item)
 {
-	return catalog_get_instance(page->document.view, item->service, item->instance.id);
+	return catalog_get_instance(page->document.view, item->service, item->record->instance.id);
 }
 
 /* ---- writing ---- */

@@ -41,7 +41,7 @@ add_instance(const char *node, const char *address, const char *text)
 	struct decoded_record decoded;
 
 	assert_true(record_decode("i", slice_of(text), &decoded));
-	host_list_add_instance(&list, "web", decoded.record, &decoded.record->instance,
+	host_list_add_instance(&list, "web", decoded.record,
 	                       &(struct host_placement){.address = address, .node = node},
 	                       node != NULL ? node : address, slice_of(text));
 	decoded_record_fini(&decoded);
