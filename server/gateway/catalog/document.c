@@ -449,6 +449,14 @@ start_job(struct exchange *exchange)
 }
 
 void
+catalog_document_end_list(const struct catalog_document *document, struct json_writer *json)
+{
+	(void)document;
+	json_close(json, ']');
+	json_close(json, '}');
+}
+
+void
 catalog_document_send(struct exchange *exchange, struct catalog_document *document)
 {
 	exchange->work = job_new(exchange, document);

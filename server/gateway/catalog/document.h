@@ -54,6 +54,9 @@ bool catalog_document_add(struct catalog_document *document, const void *row);
 /* Return true if COUNT more entries may be examined. */
 bool catalog_document_afford(struct catalog_document *document, size_t count);
 
+/* The `end` of a document that is an object, with the array of rows as its last member. */
+void catalog_document_end_list(const struct catalog_document *document, struct json_writer *json);
+
 /* Respond to EXCHANGE and its followers with the status 200.  This retains the view, and frees
  * DOCUMENT in the end. */
 void catalog_document_send(struct exchange *exchange, struct catalog_document *document);

@@ -10,10 +10,8 @@
 
 #include "client/json/instance.h"
 #include "client/record/host_list.h"
-#include "server/gateway/catalog/document.h"
 #include "server/gateway/catalog/hosts.h"
 #include "server/gateway/catalog/members.h"
-#include "server/gateway/catalog/request.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/rest/inventory_query.h"
 #include "server/gateway/rest/rest.h"
@@ -28,13 +26,7 @@ static const char *const states[] = {"dead",     "critical", "warning", "startin
 #define STATE_COUNT (sizeof states / sizeof states[0])
 
 struct host_page {
-	struct catalog_document document;
-	const struct catalog_grant *grant;
-	struct inventory_query query;
-	char *name; /* of the requested host; NULL: all hosts */
-	uint64_t revision;
-	bool is_stale;
-
+	struct inventory_page base;
 	struct host_list list;
 	const struct host *host; /* the requested one, or NULL */
 	size_t total, matching;
@@ -47,9 +39,9 @@ add_node(void *context, const struct catalog_node *node)
 {
 	struct host_page *page = context;
 
-	if (node->record != NULL && !catalog_acl_hides(page->grant, node->record))
+	if (node->record != NULL && !catalog_acl_hides(page->base.grant, node->record))
 		host_list_add_node(&page->list, node->record->node, node->record->record);
-	return catalog_document_afford(&page->document, 1);
+	return catalog_document_afford(&page->base.document, 1);
 }
 
 static bool
@@ -58,21 +50,21 @@ add_instance(void *context, const struct catalog_instance *entry)
 	struct host_page *page = context;
 
 	if (!entry->is_node && entry->is_listed &&
-	    catalog_permits_instance(page->grant, ACCESS_READ, entry)) {
+	    catalog_permits_instance(page->base.grant, ACCESS_READ, entry)) {
 		struct host_node home;
 		const struct host_placement placement =
-			catalog_placement_of(page->document.view, entry, &home);
+			catalog_placement_of(page->base.document.view, entry, &home);
 
 		host_list_add_instance(&page->list, entry->service, entry->record, &placement,
 		                       entry->node_address, (struct slice){NULL, 0});
 	}
-	return catalog_document_afford(&page->document, 1);
+	return catalog_document_afford(&page->base.document, 1);
 }
 
 static void
 add_members(struct host_page *page)
 {
-	const struct catalog_members *members = catalog_view_members(page->document.view);
+	const struct catalog_members *members = catalog_view_members(page->base.document.view);
 
 	for (size_t i = 0; i < members->count; i++) {
 		struct host_node node;
@@ -91,10 +83,10 @@ build_list(struct host_page *page)
 	page->host = NULL;
 	page->total = page->matching = 0;
 	add_members(page);
-	catalog_each_node(page->document.view, add_node, page);
-	catalog_each_instance(page->document.view, NULL, add_instance, page);
+	catalog_each_node(page->base.document.view, add_node, page);
+	catalog_each_instance(page->base.document.view, NULL, add_instance, page);
 	CHECK(!page->list.has_failed);
-	if (page->document.is_over_budget)
+	if (page->base.document.is_over_budget)
 		return false;
 	host_list_sort(&page->list);
 	return true;
@@ -106,7 +98,7 @@ may_read_node(const struct host_page *page, const struct host *host)
 	char name[CONSUL_NAME_SIZE];
 
 	consul_node_record_name(host->identity.name, name);
-	return catalog_permits(page->grant, ACCESS_READ, CONSUL_NODES_DIRECTORY, name);
+	return catalog_permits(page->base.grant, ACCESS_READ, CONSUL_NODES_DIRECTORY, name);
 }
 
 static bool
@@ -118,7 +110,8 @@ is_visible(const struct host_page *page, const struct host *host)
 static const struct catalog_instance *
 entry_of(const struct host_page *page, const struct host_instance *item)
 {
-	return catalog_get_instance(page->document.view, item->service, item->record->instance.id);
+	return catalog_get_instance(page->base.document.view, item->service,
+	                            item->record->instance.id);
 }
 
 /* ---- writing ---- */
@@ -164,38 +157,19 @@ write_summary(const struct host_page *page, const char *key, const struct host *
 }
 
 static void
-begin_page(const struct host_page *page, struct json_writer *json)
-{
-	json_open(json, NULL, '{');
-	json_number(json, "revision", page->revision);
-	json_bool(json, "stale", page->is_stale);
-	json_number(json, "matching", page->matching);
-}
-
-static void
-end_page(const struct catalog_document *document, struct json_writer *json)
-{
-	(void)document;
-	json_close(json, ']');
-	json_close(json, '}');
-}
-
-static void
 free_page(struct catalog_document *document)
 {
 	struct host_page *page = (struct host_page *)document;
 
-	inventory_query_fini(&page->query);
 	host_list_fini(&page->list);
-	free(page->name);
-	free(page);
+	inventory_page_free(&page->base);
 }
 
 static void
 add_match(struct host_page *page, const void *row)
 {
-	if (inventory_query_includes(&page->query, page->matching++))
-		catalog_document_add(&page->document, row);
+	if (inventory_query_includes(&page->base.query, page->matching++))
+		catalog_document_add(&page->base.document, row);
 }
 
 /* ---- all hosts ---- */
@@ -216,8 +190,8 @@ host_contains(const struct host *host, const char *word)
 static bool
 host_matches(const struct host_page *page, const struct host *host)
 {
-	for (unsigned i = 0; i < page->query.word_count; i++)
-		if (!host_contains(host, page->query.words[i]))
+	for (unsigned i = 0; i < page->base.query.word_count; i++)
+		if (!host_contains(host, page->base.query.words[i]))
 			return false;
 	return true;
 }
@@ -265,7 +239,7 @@ begin_hosts(const struct catalog_document *document, struct json_writer *json)
 {
 	const struct host_page *page = (const struct host_page *)document;
 
-	begin_page(page, json);
+	inventory_page_begin(&page->base, page->matching, json);
 	json_number(json, "total", page->total);
 	json_open(json, "hosts", '[');
 }
@@ -280,7 +254,7 @@ static const struct catalog_document_type hosts_type = {
 	.collect = collect_hosts,
 	.begin = begin_hosts,
 	.write = write_host,
-	.end = end_page,
+	.end = catalog_document_end_list,
 	.free = free_page,
 };
 
@@ -290,7 +264,8 @@ static void
 collect_instances(struct catalog_document *document)
 {
 	struct host_page *page = (struct host_page *)document;
-	const struct host *host = build_list(page) ? host_list_find(&page->list, page->name) : NULL;
+	const struct host *host =
+		build_list(page) ? host_list_find(&page->list, page->base.name) : NULL;
 
 	if (host == NULL || !is_visible(page, host))
 		return;
@@ -300,7 +275,7 @@ collect_instances(struct catalog_document *document)
 			const struct catalog_instance *entry = entry_of(page, host->instances[i]);
 
 			if (status_column(entry_status(entry)) == state &&
-			    inventory_query_matches(&page->query, entry->service, entry))
+			    inventory_query_matches(&page->base.query, entry->service, entry))
 				add_match(page, entry);
 		}
 	}
@@ -311,7 +286,7 @@ begin_instances(const struct catalog_document *document, struct json_writer *jso
 {
 	const struct host_page *page = (const struct host_page *)document;
 
-	begin_page(page, json);
+	inventory_page_begin(&page->base, page->matching, json);
 	if (page->host != NULL)
 		write_summary(page, "host", page->host, json);
 	if (page->host != NULL && page->host->node != NULL && may_read_node(page, page->host))
@@ -323,63 +298,47 @@ static void
 write_instance(const struct catalog_document *document, const void *row, struct json_writer *json)
 {
 	instance_state_write(json, NULL, document->view,
-	                     ((const struct host_page *)document)->grant, row);
+	                     ((const struct inventory_page *)document)->grant, row);
 }
 
 static const struct catalog_document_type instances_type = {
 	.collect = collect_instances,
 	.begin = begin_instances,
 	.write = write_instance,
-	.end = end_page,
+	.end = catalog_document_end_list,
 	.free = free_page,
 };
 
 /* ---- requests ---- */
 
-static void
-on_access(struct exchange *exchange, const struct catalog_access *access, void *context)
+static bool
+admit(struct exchange *exchange, struct inventory_page *page)
 {
-	struct host_page *page = context;
 	char why[FAILURE_SIZE];
 
-	if (access == NULL) {
-		free_page(&page->document);
-		return;
-	}
-	if (!catalog_permits_some(access->grant, ACCESS_READ) &&
-	    !catalog_permits(access->grant, ACCESS_READ, CONSUL_NODES_DIRECTORY, NULL)) {
-		catalog_explain_denial(access->grant, ACCESS_READ, NULL, why, sizeof why);
+	if (!catalog_permits_some(page->grant, ACCESS_READ) &&
+	    !catalog_permits(page->grant, ACCESS_READ, CONSUL_NODES_DIRECTORY, NULL)) {
+		catalog_explain_denial(page->grant, ACCESS_READ, NULL, why, sizeof why);
 		exchange_fail(exchange, SYNOD_DENIED, why);
-		free_page(&page->document);
-		return;
+		return false;
 	}
 	if (page->name != NULL) {
-		char *name = check_strdup(host_meant_by(access->view, page->name));
+		char *name = check_strdup(host_meant_by(page->document.view, page->name));
 
 		free(page->name);
 		page->name = name;
 	}
-	page->document.type = page->name != NULL ? &instances_type : &hosts_type;
-	page->document.view = access->view;
-	page->document.is_slow = page->query.word_count > 0;
-	page->grant = access->grant;
-	page->revision = access->revision;
-	page->is_stale = catalog_index_is_stale(exchange->user->client.options.catalog);
-	catalog_document_send(exchange, &page->document);
+	return true;
 }
 
 static void
 start(struct exchange *exchange, const char *name)
 {
 	struct host_page *page = check_calloc(1, sizeof *page);
-	struct synod_read_options options = {0};
 
-	page->name = name != NULL ? check_strdup(name) : NULL;
-	if (request_read_options(exchange, &options) &&
-	    inventory_query_read(exchange, &page->query))
-		catalog_request_start(exchange, options.consistency, on_access, page);
-	else
-		free_page(&page->document);
+	page->base.document.type = name != NULL ? &instances_type : &hosts_type;
+	page->base.admit = admit;
+	inventory_page_send(exchange, &page->base, name);
 }
 
 void

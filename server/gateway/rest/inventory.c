@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/catalog/document.h"
-#include "server/gateway/catalog/request.h"
 #include "server/gateway/rest/inventory_query.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/array.h"
@@ -22,13 +20,7 @@ struct match {
 };
 
 struct inventory {
-	struct catalog_document document;
-	const struct catalog_grant *grant;
-	struct inventory_query query;
-	char *name; /* of the requested service; NULL: all services */
-	uint64_t revision;
-	bool is_stale;
-
+	struct inventory_page base;
 	struct match *matches; /* by name */
 	size_t match_count, match_capacity;
 	struct instance_counts counts; /* of all services, whatever the filters say */
@@ -95,7 +87,7 @@ add_to_summary(void *context, const struct catalog_instance *entry)
 	struct instance_status status = entry_status(entry);
 	enum instance_state state = status_column(status);
 
-	if (!catalog_permits_instance(inventory->grant, ACCESS_READ, entry))
+	if (!catalog_permits_instance(inventory->base.grant, ACCESS_READ, entry))
 		return true;
 	instance_counts_add(&summary->counts, status);
 	if (summary->worst == NULL || state < summary->state) {
@@ -105,7 +97,7 @@ add_to_summary(void *context, const struct catalog_instance *entry)
 	if (summary->tags == NULL)
 		summary->has_match =
 			summary->has_match ||
-			inventory_query_matches(&inventory->query, entry->service, entry);
+			inventory_query_matches(&inventory->base.query, entry->service, entry);
 	else if (entry->is_well_formed)
 		add_details(summary, &entry->instance, status);
 	return true;
@@ -115,12 +107,14 @@ add_to_summary(void *context, const struct catalog_instance *entry)
 static void
 write_summary(const struct inventory *inventory, const char *name, struct json_writer *json)
 {
-	const struct catalog_service *service = catalog_get_service(inventory->document.view, name);
+	const struct catalog_service *service =
+		catalog_get_service(inventory->base.document.view, name);
 	struct names tags = {0}, zones = {0};
 	struct summary summary = {.inventory = inventory, .tags = &tags, .zones = &zones};
 
 	if (service != NULL) {
-		catalog_each_instance(inventory->document.view, name, add_to_summary, &summary);
+		catalog_each_instance(inventory->base.document.view, name, add_to_summary,
+		                      &summary);
 		summary.is_protected |=
 			service->is_brake_set
 				? catalog_brake_holds(service)
@@ -135,8 +129,8 @@ write_summary(const struct inventory *inventory, const char *name, struct json_w
 	names_write(json, "tags", &tags);
 	names_write(json, "zones", &zones);
 	if (summary.worst != NULL && summary.state != INSTANCE_PASSING)
-		instance_state_write(json, "worst", inventory->document.view, inventory->grant,
-		                     summary.worst);
+		instance_state_write(json, "worst", inventory->base.document.view,
+		                     inventory->base.grant, summary.worst);
 }
 
 /* ---- pages ---- */
@@ -157,26 +151,9 @@ add_page(struct inventory *inventory)
 	for (unsigned state = 0; state < INSTANCE_STATES; state++)
 		for (size_t i = 0; i < inventory->match_count; i++)
 			if (inventory->matches[i].state == state &&
-			    inventory_query_includes(&inventory->query, index++))
-				catalog_document_add(&inventory->document,
+			    inventory_query_includes(&inventory->base.query, index++))
+				catalog_document_add(&inventory->base.document,
 				                     inventory->matches[i].row);
-}
-
-static void
-begin_page(const struct inventory *inventory, struct json_writer *json)
-{
-	json_open(json, NULL, '{');
-	json_number(json, "revision", inventory->revision);
-	json_bool(json, "stale", inventory->is_stale);
-	json_number(json, "matching", inventory->match_count);
-}
-
-static void
-end_page(const struct catalog_document *document, struct json_writer *json)
-{
-	(void)document;
-	json_close(json, ']');
-	json_close(json, '}');
 }
 
 static void
@@ -184,10 +161,8 @@ free_inventory(struct catalog_document *document)
 {
 	struct inventory *inventory = (struct inventory *)document;
 
-	inventory_query_fini(&inventory->query);
 	free(inventory->matches);
-	free(inventory->name);
-	free(inventory);
+	inventory_page_free(&inventory->base);
 }
 
 /* ---- all services ---- */
@@ -198,16 +173,18 @@ collect_service(void *context, const struct catalog_service *service)
 	struct inventory *inventory = context;
 	struct summary summary = {.inventory = inventory, .state = INSTANCE_PASSING};
 
-	if (!catalog_document_afford(&inventory->document, service->counts.instances + 1))
+	if (!catalog_document_afford(&inventory->base.document, service->counts.instances + 1))
 		return false;
-	catalog_each_instance(inventory->document.view, service->name, add_to_summary, &summary);
+	catalog_each_instance(inventory->base.document.view, service->name, add_to_summary,
+	                      &summary);
 	inventory->service_count++;
 	for (unsigned state = 0; state < INSTANCE_STATES; state++) {
 		inventory->counts.all[state] += summary.counts.all[state];
 		inventory->counts.silent[state] += summary.counts.silent[state];
 	}
-	if (summary.worst != NULL ? summary.has_match
-	                          : inventory_query_matches_empty(&inventory->query, service->name))
+	if (summary.worst != NULL
+	            ? summary.has_match
+	            : inventory_query_matches_empty(&inventory->base.query, service->name))
 		add_match(inventory, service, summary.state);
 	return true;
 }
@@ -219,7 +196,7 @@ collect_services(struct catalog_document *document)
 
 	inventory->match_count = inventory->service_count = 0;
 	memset(&inventory->counts, 0, sizeof inventory->counts);
-	catalog_each_permitted_service(document->view, inventory->grant, ACCESS_READ,
+	catalog_each_permitted_service(document->view, inventory->base.grant, ACCESS_READ,
 	                               collect_service, inventory);
 	add_page(inventory);
 }
@@ -229,7 +206,7 @@ begin_services(const struct catalog_document *document, struct json_writer *json
 {
 	const struct inventory *inventory = (const struct inventory *)document;
 
-	begin_page(inventory, json);
+	inventory_page_begin(&inventory->base, inventory->match_count, json);
 	json_number(json, "total", inventory->service_count);
 	instance_counts_write(json, &inventory->counts);
 	json_open(json, "services", '[');
@@ -249,7 +226,7 @@ static const struct catalog_document_type services_type = {
 	.collect = collect_services,
 	.begin = begin_services,
 	.write = write_service,
-	.end = end_page,
+	.end = catalog_document_end_list,
 	.free = free_inventory,
 };
 
@@ -260,8 +237,8 @@ collect_record(void *context, const struct catalog_instance *entry)
 {
 	struct inventory *inventory = context;
 
-	if (catalog_permits_instance(inventory->grant, ACCESS_READ, entry) &&
-	    inventory_query_matches(&inventory->query, "", entry))
+	if (catalog_permits_instance(inventory->base.grant, ACCESS_READ, entry) &&
+	    inventory_query_matches(&inventory->base.query, "", entry))
 		add_match(inventory, entry, status_column(entry_status(entry)));
 	return true;
 }
@@ -271,7 +248,7 @@ collect_records(struct catalog_document *document)
 {
 	struct inventory *inventory = (struct inventory *)document;
 	const struct catalog_service *service =
-		catalog_get_service(document->view, inventory->name);
+		catalog_get_service(document->view, inventory->base.name);
 
 	inventory->match_count = 0;
 	if (service == NULL || !catalog_document_afford(document, service->counts.instances))
@@ -285,9 +262,9 @@ begin_records(const struct catalog_document *document, struct json_writer *json)
 {
 	const struct inventory *inventory = (const struct inventory *)document;
 
-	begin_page(inventory, json);
+	inventory_page_begin(&inventory->base, inventory->match_count, json);
 	json_open(json, "service", '{');
-	write_summary(inventory, inventory->name, json);
+	write_summary(inventory, inventory->base.name, json);
 	json_close(json, '}');
 	json_open(json, "records", '[');
 }
@@ -296,62 +273,40 @@ static void
 write_record(const struct catalog_document *document, const void *row, struct json_writer *json)
 {
 	instance_state_write(json, NULL, document->view,
-	                     ((const struct inventory *)document)->grant, row);
+	                     ((const struct inventory_page *)document)->grant, row);
 }
 
 static const struct catalog_document_type records_type = {
 	.collect = collect_records,
 	.begin = begin_records,
 	.write = write_record,
-	.end = end_page,
+	.end = catalog_document_end_list,
 	.free = free_inventory,
 };
 
 /* ---- requests ---- */
 
 static bool
-check_access(struct exchange *exchange, const struct catalog_grant *grant, const char *name)
+admit(struct exchange *exchange, struct inventory_page *page)
 {
 	char why[FAILURE_SIZE];
 
-	if (name != NULL ? catalog_permits(grant, ACCESS_READ, name, NULL)
-	                 : catalog_permits_some(grant, ACCESS_READ))
+	if (page->name != NULL ? catalog_permits(page->grant, ACCESS_READ, page->name, NULL)
+	                       : catalog_permits_some(page->grant, ACCESS_READ))
 		return true;
-	catalog_explain_denial(grant, ACCESS_READ, name, why, sizeof why);
+	catalog_explain_denial(page->grant, ACCESS_READ, page->name, why, sizeof why);
 	exchange_fail(exchange, SYNOD_DENIED, why);
 	return false;
-}
-
-static void
-on_access(struct exchange *exchange, const struct catalog_access *access, void *context)
-{
-	struct inventory *inventory = context;
-
-	if (access == NULL || !check_access(exchange, access->grant, inventory->name)) {
-		free_inventory(&inventory->document);
-		return;
-	}
-	inventory->document.type = inventory->name != NULL ? &records_type : &services_type;
-	inventory->document.view = access->view;
-	inventory->document.is_slow = inventory->query.word_count > 0;
-	inventory->grant = access->grant;
-	inventory->revision = access->revision;
-	inventory->is_stale = catalog_index_is_stale(exchange->user->client.options.catalog);
-	catalog_document_send(exchange, &inventory->document);
 }
 
 static void
 start(struct exchange *exchange, const char *name)
 {
 	struct inventory *inventory = check_calloc(1, sizeof *inventory);
-	struct synod_read_options options = {0};
 
-	inventory->name = name != NULL ? check_strdup(name) : NULL;
-	if (request_read_options(exchange, &options) &&
-	    inventory_query_read(exchange, &inventory->query))
-		catalog_request_start(exchange, options.consistency, on_access, inventory);
-	else
-		free_inventory(&inventory->document);
+	inventory->base.document.type = name != NULL ? &records_type : &services_type;
+	inventory->base.admit = admit;
+	inventory_page_send(exchange, &inventory->base, name);
 }
 
 void

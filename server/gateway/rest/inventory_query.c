@@ -1,10 +1,11 @@
-/* Parses and applies the parameters of /v1/inventory. */
+/* Parses and applies the parameters of /v1/inventory and /v1/hosts. */
 #include "server/gateway/rest/inventory_query.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/record/record.h"
+#include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 
 #define LIMIT_DEFAULT 100
@@ -77,8 +78,8 @@ read_filter(const struct exchange *exchange, struct inventory_query *query)
 	CHECK(query->filter != NULL);
 }
 
-bool
-inventory_query_read(struct exchange *exchange, struct inventory_query *query)
+static bool
+read_query(struct exchange *exchange, struct inventory_query *query)
 {
 	read_filter(exchange, query);
 	return read_search(exchange, query) && read_states(exchange, query) &&
@@ -87,12 +88,54 @@ inventory_query_read(struct exchange *exchange, struct inventory_query *query)
 	       exchange_number(exchange, "limit", LIMIT_DEFAULT, &query->limit);
 }
 
-void
-inventory_query_fini(struct inventory_query *query)
+static void
+on_access(struct exchange *exchange, const struct catalog_access *access, void *context)
 {
-	free(query->search);
-	free(query->filter);
-	free(query->id);
+	struct inventory_page *page = context;
+
+	if (access != NULL) {
+		page->document.view = access->view;
+		page->grant = access->grant;
+		page->revision = access->revision;
+	}
+	if (access == NULL || !page->admit(exchange, page)) {
+		page->document.type->free(&page->document);
+		return;
+	}
+	page->document.is_slow = page->query.word_count > 0;
+	page->is_stale = catalog_index_is_stale(exchange->user->client.options.catalog);
+	catalog_document_send(exchange, &page->document);
+}
+
+void
+inventory_page_send(struct exchange *exchange, struct inventory_page *page, const char *name)
+{
+	struct synod_read_options options = {0};
+
+	page->name = name != NULL ? check_strdup(name) : NULL;
+	if (request_read_options(exchange, &options) && read_query(exchange, &page->query))
+		catalog_request_start(exchange, options.consistency, on_access, page);
+	else
+		page->document.type->free(&page->document);
+}
+
+void
+inventory_page_begin(const struct inventory_page *page, size_t matching, struct json_writer *json)
+{
+	json_open(json, NULL, '{');
+	json_number(json, "revision", page->revision);
+	json_bool(json, "stale", page->is_stale);
+	json_number(json, "matching", matching);
+}
+
+void
+inventory_page_free(struct inventory_page *page)
+{
+	free(page->query.search);
+	free(page->query.filter);
+	free(page->query.id);
+	free(page->name);
+	free(page);
 }
 
 bool

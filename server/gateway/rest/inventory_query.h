@@ -1,8 +1,9 @@
-/* The filters and the page that a request to /v1/inventory asks for. */
+/* A request to /v1/inventory or /v1/hosts: its filters, and the page that it asks for. */
 #ifndef SERVER_GATEWAY_REST_INVENTORY_QUERY_H
 #define SERVER_GATEWAY_REST_INVENTORY_QUERY_H
 
-#include "server/gateway/http/exchange.h"
+#include "server/gateway/catalog/document.h"
+#include "server/gateway/catalog/request.h"
 #include "server/gateway/rest/instance_state.h"
 
 #define SEARCH_WORDS_MAX 8
@@ -19,9 +20,27 @@ struct inventory_query {
 	uint64_t offset, limit;
 };
 
-/* Fill the zeroed QUERY.  Return false after responding with an error. */
-bool inventory_query_read(struct exchange *exchange, struct inventory_query *query);
-void inventory_query_fini(struct inventory_query *query);
+/* The first member of a route's own structure, which is zeroed and on the heap. */
+struct inventory_page {
+	struct catalog_document document;
+	/* Return false after responding that the user may not read the page. */
+	bool (*admit)(struct exchange *exchange, struct inventory_page *page);
+	const struct catalog_grant *grant;
+	struct inventory_query query;
+	char *name; /* of the requested service or host; NULL: all of them */
+	uint64_t revision;
+	bool is_stale;
+};
+
+/* Respond with PAGE, whose `document.type` and `admit` are set, and free it. */
+void inventory_page_send(struct exchange *exchange, struct inventory_page *page, const char *name);
+
+/* Open the response, and write the fields that every page has. */
+void inventory_page_begin(const struct inventory_page *page, size_t matching,
+                          struct json_writer *json);
+
+/* Free PAGE, and with it the route's structure. */
+void inventory_page_free(struct inventory_page *page);
 
 /* Return true if ENTRY passes all filters.  A word may also occur in SERVICE, unless it is "". */
 bool inventory_query_matches(const struct inventory_query *query, const char *service,

@@ -84,14 +84,6 @@ write_instance(const struct catalog_document *document, const void *row, struct 
 	json_instance(json, NULL, row);
 }
 
-static void
-end_instances(const struct catalog_document *document, struct json_writer *json)
-{
-	(void)document;
-	json_close(json, ']');
-	json_close(json, '}');
-}
-
 /* ---- /v1/sd/NAME ---- */
 
 static void
@@ -235,7 +227,7 @@ service_get(struct exchange *exchange)
 		.collect = collect_instances,
 		.begin = begin_instances,
 		.write = write_instance,
-		.end = end_instances,
+		.end = catalog_document_end_list,
 		.free = free_listing,
 	};
 
@@ -318,7 +310,7 @@ list_names(struct exchange *exchange, const struct catalog_access *access, void 
 		.compare = compare_names,
 		.begin = begin_names,
 		.write = write_name,
-		.end = end_instances,
+		.end = catalog_document_end_list,
 		.free = free_names,
 	};
 	struct name_listing *listing;
