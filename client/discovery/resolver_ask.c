@@ -119,10 +119,9 @@ struct listing {
 static bool
 asks_for_unused(const struct synod_filter *filter, const struct synod_instance *instance)
 {
-	const unsigned any = (1u << (SYNOD_DRAINING + 1)) - 1;
-
 	return filter == NULL ||
-	       (!filter->usable_only && (instance->is_suspect || (filter->health & any) == any));
+	       (!filter->usable_only &&
+	        (instance->is_suspect || (filter->health & ANY_HEALTH) == ANY_HEALTH));
 }
 
 static void

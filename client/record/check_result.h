@@ -79,6 +79,16 @@ check_result_set_extra_ttl(struct synod_check_result *result, uint64_t extra_ms)
 	result->reserved[1] = extra_ms;
 }
 
+/* Return the first of the COUNT RESULTS that has this ID, or NULL. */
+static inline const struct synod_check_result *
+check_results_find(const struct synod_check_result *results, size_t count, const char *id)
+{
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(results[i].id, id) == 0)
+			return &results[i];
+	return NULL;
+}
+
 /* Return whether INSTANCE has a dormant check.  It then counts as deregistered and is not listed,
  * but its record stays so that it can return. */
 bool instance_is_dormant(const struct synod_instance *instance);

@@ -114,10 +114,7 @@ host_check_is_drain(const struct synod_check_result *check)
 const struct synod_check_result *
 host_check_of(const struct synod_instance *instance)
 {
-	for (size_t i = 0; i < instance->check_count; i++)
-		if (check_is_host(instance->checks[i].id))
-			return &instance->checks[i];
-	return NULL;
+	return check_results_find(instance->checks, instance->check_count, HOST_CHECK_ID);
 }
 
 static bool

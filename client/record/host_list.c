@@ -1,7 +1,6 @@
 /* Builds the list of hosts. */
 #include "client/record/host_list.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -11,20 +10,10 @@
 
 /* ---- hosts ---- */
 
-static uint64_t
-hash_name(const char *name)
-{
-	uint64_t hash = 0;
-
-	for (; *name != '\0'; name++)
-		hash = hash_integer(hash + (unsigned)tolower((unsigned char)*name));
-	return hash;
-}
-
 struct host *
 host_list_find(const struct host_list *list, const char *name)
 {
-	HASH_MAP_EACH_MATCH (entry, &list->by_name, hash_name(name)) {
+	HASH_MAP_EACH_MATCH (entry, &list->by_name, hash_without_case(name)) {
 		struct host *host = HASH_ITEM(entry, struct host, by_name);
 
 		if (strcasecmp(host->identity.name, name) == 0)
@@ -49,7 +38,7 @@ host_list_add(struct host_list *list, struct host_identity identity)
 		return NULL;
 	}
 	host->identity = identity;
-	hash_map_insert(&list->by_name, &host->by_name, hash_name(identity.name));
+	hash_map_insert(&list->by_name, &host->by_name, hash_without_case(identity.name));
 	list->hosts[list->count++] = host;
 	return host;
 }

@@ -69,10 +69,7 @@ instance_record_health(const struct instance_record *record)
 const struct synod_check_result *
 instance_record_check(const struct instance_record *record, const char *id)
 {
-	for (size_t i = 0; i < record->check_count; i++)
-		if (strcmp(record->checks[i].id, id) == 0)
-			return &record->checks[i];
-	return NULL;
+	return check_results_find(record->checks, record->check_count, id);
 }
 
 /* ---- uninterpreted fields ---- */

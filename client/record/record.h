@@ -127,6 +127,10 @@ bool record_tag_is_valid(const char *text);
 /* PATH (SERVICE_PATH_SIZE bytes) of a service (ID NULL) or an instance.  The names are valid. */
 void record_path(char *path, const char *service, const char *id);
 
+/* Write "10.0.0.7:8080" or "[::1]:8080" to TEXT, and return it. */
+#define ADDRESS_TEXT_SIZE 320 /* a host name of 253 bytes, brackets, a port */
+const char *address_text(char text[ADDRESS_TEXT_SIZE], const char *address, unsigned port);
+
 /* Write the id of an instance that was registered without one to ID. */
 #define INSTANCE_ID_SIZE 64
 void instance_default_id(const char *address, unsigned port, char id[INSTANCE_ID_SIZE]);

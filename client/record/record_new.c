@@ -75,6 +75,14 @@ record_path(char *path, const char *service, const char *id)
 	         id != NULL ? "/" : "", RECORD_NAME_MAX, id != NULL ? id : "");
 }
 
+const char *
+address_text(char text[ADDRESS_TEXT_SIZE], const char *address, unsigned port)
+{
+	snprintf(text, ADDRESS_TEXT_SIZE, strchr(address, ':') ? "[%s]:%u" : "%s:%u", address,
+	         port);
+	return text;
+}
+
 void
 instance_default_id(const char *address, unsigned port, char id[INSTANCE_ID_SIZE])
 {

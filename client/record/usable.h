@@ -11,6 +11,8 @@
 
 #include "client/discovery.h"
 
+#define ANY_HEALTH ((1u << (SYNOD_DRAINING + 1)) - 1) /* in a filter */
+
 /* From best to worst. */
 enum liveness {
 	LIVENESS_HEALTHY, /* passing or warning */

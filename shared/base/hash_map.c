@@ -1,6 +1,7 @@
 /* The hash map: at most one entry per bucket on average, doubled when it is full. */
 #include "shared/base/hash_map.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -88,4 +89,14 @@ hash_map_next(const struct hash_map *map, const struct hash_entry *entry)
 		if (map->buckets[i] != NULL)
 			return map->buckets[i];
 	return NULL;
+}
+
+uint64_t
+hash_without_case(const char *name)
+{
+	uint64_t hash = 0;
+
+	for (; *name != '\0'; name++)
+		hash = hash * 31 + (unsigned)tolower((unsigned char)*name);
+	return hash_integer(hash);
 }

@@ -64,6 +64,9 @@ struct hash_entry *hash_map_next(const struct hash_map *map, const struct hash_e
 
 uint64_t hash_bytes(struct slice bytes);
 
+/* Names that strcasecmp() finds equal have the same hash. */
+uint64_t hash_without_case(const char *name);
+
 /* Mix the bits of KEY.  Each step is invertible, so different keys give different hashes. */
 static inline uint64_t
 hash_integer(uint64_t key)

@@ -13,6 +13,7 @@
 #include "client/cli/cluster/upgrade.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
+#include "shared/base/clock.h"
 #include "shared/base/error.h"
 #include "shared/net/lookup.h"
 #include "shared/tls/tls_issue.h"
@@ -77,15 +78,6 @@ look_at_lookups(const struct synod_status *status, struct diagnosis *diagnosis)
 	}
 }
 
-static int64_t
-clock_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_REALTIME, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 /* Ask until all members are known, and then once more, to compare the clocks. */
 static int
 ask(struct cli *cli, struct synod_status **status, struct verdict *verdict, struct moment *asked)
@@ -96,9 +88,9 @@ ask(struct cli *cli, struct synod_status **status, struct verdict *verdict, stru
 		return code;
 	synod_status_free(*status);
 	*status = NULL;
-	asked->begin_ms = clock_ms();
+	asked->begin_ms = (int64_t)clock_wall_ms(clock_real());
 	error = synod_status(cli->synod, (unsigned)cli->options.number[OPTION_TIMEOUT], status);
-	asked->end_ms = clock_ms();
+	asked->end_ms = (int64_t)clock_wall_ms(clock_real());
 	if (error)
 		return cli_fail(cli, "doctor", error, NULL);
 	verdict_of(*status, verdict);

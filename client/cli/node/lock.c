@@ -4,7 +4,6 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/time.h>
 #include <unistd.h>
 
 #include "client/cli/cli.h"
@@ -14,6 +13,7 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/signals.h"
+#include "shared/base/clock.h"
 #include "shared/base/error.h"
 #include "shared/protocol/protocol.h"
 
@@ -237,15 +237,6 @@ acquire(struct hold *hold)
 
 /* ---- holding ---- */
 
-static uint64_t
-unix_ms(void)
-{
-	struct timeval now;
-
-	gettimeofday(&now, NULL);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_usec / 1000;
-}
-
 static int
 start(struct hold *hold)
 {
@@ -253,7 +244,7 @@ start(struct hold *hold)
 		must_format("SYNOD_LOCK=%s", hold->path),
 		must_format("SYNOD_LOCK_TOKEN=%" PRIu64, synod_lock_token(hold->lock)),
 		must_format("SYNOD_LOCK_DEADLINE_MS=%" PRIu64,
-	                    unix_ms() + synod_lock_remaining_ms(hold->lock)),
+	                    clock_wall_ms(clock_real()) + synod_lock_remaining_ms(hold->lock)),
 		NULL,
 	};
 	int error =

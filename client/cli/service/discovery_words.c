@@ -7,6 +7,7 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/suggest.h"
 #include "client/cli/util/units.h"
+#include "client/record/usable.h"
 
 #define WORD_SHOWN_MAX 80
 
@@ -14,16 +15,6 @@
 
 static const char *const health_words[] = {"passing",  "warning",  "starting",
                                            "critical", "draining", NULL};
-
-unsigned
-any_health(void)
-{
-	unsigned any = 0;
-
-	for (unsigned i = 0; health_words[i] != NULL; i++)
-		any |= 1u << i;
-	return any;
-}
 
 static bool
 refuse_word(const char *word, const char *const *words, const char *all, char *why)
@@ -43,7 +34,7 @@ parse_health(const char *text, unsigned *health, char *why)
 {
 	*health = 0;
 	if (strcmp(text, "any") == 0) {
-		*health = any_health();
+		*health = ANY_HEALTH;
 		return true;
 	}
 	for (;;) {
@@ -177,12 +168,4 @@ parse_percent(const char *text, unsigned *percent)
 		return false;
 	*percent = (unsigned)number;
 	return true;
-}
-
-const char *
-address_text(char *text, const char *address, unsigned port)
-{
-	snprintf(text, ADDRESS_TEXT_SIZE, strchr(address, ':') ? "[%s]:%u" : "%s:%u", address,
-	         port);
-	return text;
 }

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "client/cli/cli.h"
-#include "client/cli/service/discovery_words.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/memory.h"
 #include "client/record/instance_status.h"

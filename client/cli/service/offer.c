@@ -154,20 +154,16 @@ offer_replace_wildcard(const struct cli *cli, struct offer *offer)
 	                         : 0;
 }
 
-static int
-read_metadata(const struct cli *cli, struct offer *offer)
+int
+read_meta_options(const struct cli *cli, bool may_be_names, struct synod_pair *pairs, size_t *count)
 {
-	struct synod_instance *instance = &offer->options.instance;
 	const char *texts[OPTION_REPEAT_MAX];
-	size_t count = options_list(&cli->options, OPTION_META, texts);
+	size_t given = options_list(&cli->options, OPTION_META, texts);
 	char why[WORDS_WHY_SIZE];
 
-	instance->metadata = offer->metadata;
-	for (size_t i = 0; i < count; i++) {
-		if (!parse_pair(texts[i], false, &offer->metadata[i], why))
+	for (*count = 0; *count < given; ++*count)
+		if (!parse_pair(texts[*count], may_be_names, &pairs[*count], why))
 			return cli_usage(cli, "--meta: %s", why);
-		instance->metadata_count++;
-	}
 	return 0;
 }
 
@@ -201,6 +197,7 @@ read_instance(const struct cli *cli, struct offer *offer)
 	instance->weight = (unsigned)options->number[OPTION_WEIGHT];
 	instance->zone = options->text[OPTION_ZONE];
 	instance->version = options->text[OPTION_SERVICE_VERSION];
+	instance->metadata = offer->metadata;
 	instance->tags = offer->tags;
 	instance->tag_count = options_list(options, OPTION_TAG, offer->tags);
 	if (instance->id) {
@@ -210,7 +207,7 @@ read_instance(const struct cli *cli, struct offer *offer)
 	}
 	code = read_address(cli, offer);
 	if (code == 0)
-		code = read_metadata(cli, offer);
+		code = read_meta_options(cli, false, offer->metadata, &instance->metadata_count);
 	return code ? code : check_record(cli, instance);
 }
 

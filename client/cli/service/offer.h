@@ -30,6 +30,10 @@ int offer_read(const struct cli *cli, const char *service, struct offer *offer);
 int offer_read_instance(const struct cli *cli, const char *service, struct offer *offer);
 void offer_fini(struct offer *offer);
 
+/* Read the options --meta into PAIRS, as parse_pair() does.  Returns 0 or EXIT_USAGE. */
+int read_meta_options(const struct cli *cli, bool may_be_names, struct synod_pair *pairs,
+                      size_t *count);
+
 /* Report that NAME is not the name of a service or an instance (WHAT), or return 0. */
 int check_discovery_name(const struct cli *cli, const char *what, const char *name);
 

@@ -16,6 +16,8 @@
 #include "client/json/instance.h"
 #include "client/record/instance_status.h"
 #include "client/record/record.h"
+#include "client/record/usable.h"
+#include "shared/base/clock.h"
 
 #define HEAR_MS       30000
 #define LOOK_MS       1000
@@ -62,23 +64,6 @@ check_options(const struct cli *cli)
 }
 
 static int
-read_metadata(struct lookup *lookup)
-{
-	struct synod_filter *filter = &lookup->options.filter;
-	const char *texts[OPTION_REPEAT_MAX];
-	size_t count = options_list(&lookup->cli->options, OPTION_META, texts);
-	char why[WORDS_WHY_SIZE];
-
-	filter->metadata = lookup->metadata;
-	for (size_t i = 0; i < count; i++) {
-		if (!parse_pair(texts[i], true, &lookup->metadata[i], why))
-			return cli_usage(lookup->cli, "--meta: %s", why);
-		filter->metadata_count++;
-	}
-	return 0;
-}
-
-static int
 read_words(struct lookup *lookup)
 {
 	const struct options *options = &lookup->cli->options;
@@ -86,17 +71,17 @@ read_words(struct lookup *lookup)
 	char why[WORDS_WHY_SIZE];
 
 	if (options->given[OPTION_ALL])
-		wanted->filter.health = any_health();
+		wanted->filter.health = ANY_HEALTH;
 	if (options->given[OPTION_HEALTH] &&
 	    !parse_health(options->text[OPTION_HEALTH], &wanted->filter.health, why))
 		return cli_usage(lookup->cli, "--health: %s", why);
 	if (options->given[OPTION_PICK] &&
 	    !parse_rule(options->text[OPTION_PICK], &wanted->balance, &lookup->key, why))
 		return cli_usage(lookup->cli, "--pick: %s", why);
-	lookup->healths = any_health();
+	lookup->healths = ANY_HEALTH;
 	if (options->given[OPTION_HEALTH] && !options->given[OPTION_PICK]) {
 		lookup->healths = wanted->filter.health;
-		wanted->filter.health = any_health(); /* the library knows only the stored one */
+		wanted->filter.health = ANY_HEALTH; /* the library knows only the stored one */
 	}
 	wanted->filter.usable_only = !options->given[OPTION_ALL];
 	wanted->filter.zone = options->text[OPTION_ZONE];
@@ -104,7 +89,9 @@ read_words(struct lookup *lookup)
 	wanted->filter.tags = lookup->tags;
 	wanted->filter.tag_count = options_list(options, OPTION_TAG, lookup->tags);
 	wanted->zone = options->text[OPTION_PREFER_ZONE];
-	return read_metadata(lookup);
+	wanted->filter.metadata = lookup->metadata;
+	return read_meta_options(lookup->cli, true, lookup->metadata,
+	                         &wanted->filter.metadata_count);
 }
 
 static int
@@ -257,7 +244,7 @@ await(const struct lookup *lookup)
 	uint64_t deadline_ns = monotonic_ns() + wait_ms * NANOSECONDS_PER_MS;
 
 	if (synod_resolver_wait(lookup->resolver, waits ? 1 : 0, (unsigned)wait_ms) == SYNOD_OK &&
-	    waits && lookup->healths != any_health())
+	    waits && lookup->healths != ANY_HEALTH)
 		await_match(lookup, deadline_ns);
 	synod_resolver_status(lookup->resolver, &status);
 	if (status.revision != 0 && status.error != SYNOD_DENIED)
@@ -367,15 +354,6 @@ print_change(void *context, const char *kind, const struct synod_instance *insta
 	}
 }
 
-static uint64_t
-unix_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_REALTIME, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 static void
 tell_stale(struct follow *follow, const struct synod_resolver_status *now)
 {
@@ -383,7 +361,7 @@ tell_stale(struct follow *follow, const struct synod_resolver_status *now)
 	char since[UNIT_TEXT_SIZE];
 
 	follow->is_stale = true;
-	follow->old_ms = unix_ms() - now->age_ms;
+	follow->old_ms = clock_wall_ms(clock_real()) - now->age_ms;
 	print_change(follow, "stale", NULL);
 	synod_problem(follow->lookup->cli->synod, problem, sizeof problem);
 	if (now->error != SYNOD_OK)
@@ -399,7 +377,7 @@ tell_fresh(struct follow *follow)
 	follow->is_stale = false;
 	print_change(follow, "fresh", NULL);
 	cli_warn(follow->lookup->service, "results are up to date again after %.1f s",
-	         (double)(unix_ms() - follow->old_ms) / 1000);
+	         (double)(clock_wall_ms(clock_real()) - follow->old_ms) / 1000);
 }
 
 static void

@@ -10,6 +10,7 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/signals.h"
+#include "client/record/record.h"
 #include "shared/base/error.h"
 
 /* How long leaving may take while the ensemble is away, unless --timeout says otherwise. */

@@ -1,7 +1,6 @@
 /* Counts the heartbeats of watched hosts. */
 #include "server/gateway/catalog/heartbeats.h"
 
-#include <ctype.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,16 +22,6 @@ struct heartbeat_watch {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct hash_map hosts;
 
-static uint64_t
-hash_name(const char *name)
-{
-	uint64_t hash = 0;
-
-	for (; *name != '\0'; name++)
-		hash = hash_integer(hash + (uint64_t)tolower((unsigned char)*name));
-	return hash;
-}
-
 static struct heartbeat_watch *
 if_on_host(struct hash_entry *entry, const char *host)
 {
@@ -45,7 +34,7 @@ if_on_host(struct hash_entry *entry, const char *host)
 static struct heartbeat_watch *
 find(const char *host, const struct machine *machine)
 {
-	HASH_MAP_EACH_MATCH (entry, &hosts, hash_name(host)) {
+	HASH_MAP_EACH_MATCH (entry, &hosts, hash_without_case(host)) {
 		struct heartbeat_watch *watch = if_on_host(entry, host);
 
 		if (watch != NULL &&
@@ -71,7 +60,7 @@ heartbeats_watch(const char *host, const struct machine *machine)
 			watch->last_machine = other->last_machine;
 		watch->host = check_strdup(host);
 		watch->machine = *machine;
-		hash_map_insert(&hosts, &watch->by_host, hash_name(host));
+		hash_map_insert(&hosts, &watch->by_host, hash_without_case(host));
 	}
 	watch->references++;
 	pthread_mutex_unlock(&mutex);
@@ -107,7 +96,7 @@ static void
 count_heartbeat(const char *host, const struct machine *machine)
 {
 	pthread_mutex_lock(&mutex);
-	HASH_MAP_EACH_MATCH (entry, &hosts, hash_name(host)) {
+	HASH_MAP_EACH_MATCH (entry, &hosts, hash_without_case(host)) {
 		struct heartbeat_watch *watch = if_on_host(entry, host);
 
 		if (watch != NULL && !machine_differs(&watch->machine, machine))

@@ -40,7 +40,7 @@ catalog_select(const struct catalog_view *view, const struct catalog_service *se
 		.rights = rights,
 		.view = view,
 		.query = catalog_valid_query(service, filter),
-		.wants_all = filter->health == CATALOG_ANY_HEALTH,
+		.wants_all = filter->health == ANY_HEALTH,
 		.selection = selection,
 		.service = service,
 	};

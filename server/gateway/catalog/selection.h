@@ -4,8 +4,6 @@
 
 #include "server/gateway/catalog/grant.h"
 
-#define CATALOG_ANY_HEALTH ((1u << (SYNOD_DRAINING + 1)) - 1) /* in a filter */
-
 /* Valid as long as the view.  A zeroed selection is empty; the caller frees `rows`. */
 struct catalog_selection {
 	const struct synod_instance **rows; /* by name */
@@ -13,7 +11,7 @@ struct catalog_selection {
 };
 
 /* Select the valid instances of SERVICE at which GRANT gives RIGHTS, and that a lookup with FILTER
- * returns.  CATALOG_ANY_HEALTH selects all that match, whether they are in use or not. */
+ * returns.  ANY_HEALTH selects all that match, whether they are in use or not. */
 void catalog_select(const struct catalog_view *view, const struct catalog_service *service,
                     const struct catalog_grant *grant, unsigned rights,
                     const struct synod_filter *filter, struct catalog_selection *selection);

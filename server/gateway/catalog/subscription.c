@@ -1,7 +1,6 @@
 /* Queues the transitions for each subscription, and delivers them on its event loop. */
 #include "server/gateway/catalog/subscription.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -30,16 +29,6 @@ struct catalog_subscription {
 	struct hash_map *map; /* that it is in; NULL: it is unfiltered */
 	char name[];          /* of its service or node */
 };
-
-static uint64_t
-hash_without_case(const char *name)
-{
-	uint64_t hash = 0;
-
-	for (; *name != '\0'; name++)
-		hash = hash * 31 + (unsigned)tolower((unsigned char)*name);
-	return hash_integer(hash);
-}
 
 static void
 clear_transitions(struct backlog *backlog)

@@ -1,7 +1,6 @@
 /* Classifies, searches and encodes the records of the catalog, malformed ones included. */
 #include "server/gateway/rest/instance_state.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -141,20 +140,11 @@ pair_contains(const struct synod_pair *pair, const char *word)
 	        contains(pair->value, word + size + 1));
 }
 
-static bool
-endpoint_contains(const struct synod_instance *instance, const char *word)
-{
-	char endpoint[300];
-
-	snprintf(endpoint, sizeof endpoint, strchr(instance->address, ':') ? "[%s]:%u" : "%s:%u",
-	         instance->address, instance->port);
-	return contains(endpoint, word);
-}
-
 bool
 instance_contains(const struct catalog_instance *entry, const char *word)
 {
 	const struct synod_instance *instance = &entry->instance;
+	char endpoint[ADDRESS_TEXT_SIZE];
 	bool is_found = contains(instance->id, word) || contains(entry->consul_id, word) ||
 	                contains(instance->zone, word) || contains(instance->version, word) ||
 	                contains(instance->maintenance, word);
@@ -166,5 +156,6 @@ instance_contains(const struct catalog_instance *entry, const char *word)
 	for (size_t i = 0; i < instance->check_count && !is_found; i++)
 		is_found = contains(instance->checks[i].name, word) ||
 		           contains(instance->checks[i].output, word);
-	return is_found || endpoint_contains(instance, word);
+	return is_found ||
+	       contains(address_text(endpoint, instance->address, instance->port), word);
 }

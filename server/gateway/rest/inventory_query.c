@@ -65,7 +65,7 @@ read_filter(const struct exchange *exchange, struct inventory_query *query)
 {
 	const char *tags[PARAMETERS_MAX], *id = exchange_parameter(exchange, "id");
 	const struct synod_filter filter = {
-		.health = (1U << (SYNOD_DRAINING + 1)) - 1,
+		.health = ANY_HEALTH,
 		.tags = tags,
 		.tag_count = exchange_tags(exchange, tags),
 		.zone = exchange_parameter(exchange, "zone"),

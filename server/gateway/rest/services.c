@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/json/instance.h"
+#include "client/record/record.h"
 #include "server/gateway/catalog/document.h"
 #include "server/gateway/catalog/request.h"
 #include "server/gateway/catalog/selection.h"
@@ -32,7 +33,7 @@ collect_instances(struct catalog_document *document)
 {
 	const struct service_listing *listing = (struct service_listing *)document;
 	const struct synod_filter filter = {
-		.health = listing->wants_all ? CATALOG_ANY_HEALTH : 0,
+		.health = listing->wants_all ? ANY_HEALTH : 0,
 		.tags = (const char *const *)listing->tags,
 		.tag_count = listing->tag_count,
 		.zone = listing->zone,
@@ -120,13 +121,11 @@ static void
 write_target(const struct catalog_document *document, const void *row, struct json_writer *json)
 {
 	const struct synod_instance *instance = row;
-	char address[400];
+	char address[ADDRESS_TEXT_SIZE];
 
-	snprintf(address, sizeof address, strchr(instance->address, ':') ? "[%s]:%u" : "%s:%u",
-	         instance->address, instance->port);
 	json_open(json, NULL, '{');
 	json_open(json, "targets", '[');
-	json_string(json, NULL, address);
+	json_string(json, NULL, address_text(address, instance->address, instance->port));
 	json_close(json, ']');
 	json_open(json, "labels", '{');
 	add_label(json, "service", ((const struct service_listing *)document)->name);

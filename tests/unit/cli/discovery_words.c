@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "client/cli/service/discovery_words.h"
+#include "client/record/record.h"
+#include "client/record/usable.h"
 
 static char why[WORDS_WHY_SIZE];
 
@@ -25,7 +27,7 @@ reads_lists_of_health(void **state)
 	assert_int_equal(health, 1 << SYNOD_CRITICAL | 1 << SYNOD_STARTING);
 	assert_true(parse_health("any", &health, why));
 	assert_int_equal(health, 31);
-	assert_int_equal(any_health(), 31);
+	assert_int_equal(ANY_HEALTH, 31);
 }
 
 static void

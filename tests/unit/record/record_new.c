@@ -63,7 +63,7 @@ what_is_not_given_gets_its_default(void **state)
 }
 
 static void
-what_the_ensemble_says_makes_another_record(void **state)
+a_copy_outlives_its_record(void **state)
 {
 	const char *tags[] = {"blue"};
 	const struct synod_pair metadata[] = {{"team", "x"}};
@@ -229,7 +229,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_is_not_given_gets_its_default),
-		cmocka_unit_test(what_the_ensemble_says_makes_another_record),
+		cmocka_unit_test(a_copy_outlives_its_record),
 		cmocka_unit_test(names_follow_the_grammar),
 		cmocka_unit_test(paths_are_made_of_names),
 		cmocka_unit_test(addresses_have_neither_port_nor_brackets),

@@ -7,18 +7,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/record/record.h"
 #include "server/gateway/consul/inference/addresses.h"
 #include "server/health/admission.h"
 #include "shared/base/error.h"
 
-#define TARGET_SIZE (ADDRESS_HOST_MAX + 16)
-
 /* The result points to TARGET. */
 static struct synod_check_definition
-define_check(const struct synod_instance *instance, char target[TARGET_SIZE])
+define_check(const struct synod_instance *instance, char target[ADDRESS_TEXT_SIZE])
 {
-	snprintf(target, TARGET_SIZE, strchr(instance->address, ':') != NULL ? "[%s]:%u" : "%s:%u",
-	         instance->address, (unsigned)instance->port);
+	address_text(target, instance->address, instance->port);
 	return (struct synod_check_definition){
 		.kind = SYNOD_CHECK_TCP,
 		.id = SUPERSEDED_CHECK_ID,
@@ -39,7 +37,7 @@ static bool
 supersedes(const struct agent_request *request, const struct catalog_instance *instance)
 {
 	const struct agent_client *client = &request->client;
-	char target[TARGET_SIZE], why[INSTANCE_WHY_SIZE];
+	char target[ADDRESS_TEXT_SIZE], why[INSTANCE_WHY_SIZE];
 	struct synod_check_definition check;
 
 	if (!client->is_uncertain || instance->host[0] == '\0' || !instance->is_valid ||
@@ -68,7 +66,7 @@ static int
 add_check(struct agent_request *request, const struct agent_step *step,
           struct instance_record *record, char *why)
 {
-	char target[TARGET_SIZE];
+	char target[ADDRESS_TEXT_SIZE];
 	const struct synod_check_definition check = define_check(
 		&catalog_get_instance(request->view, step->directory, step->name)->instance,
 		target);
