@@ -162,6 +162,16 @@ consul_fields_encode(const struct consul_fields *fields)
 }
 
 bool
+consul_fields_copy(cJSON *object, const struct consul_fields *old, enum consul_field field)
+{
+	const char *name = rows[field].name;
+	const cJSON *item = json_get(old->object, name);
+
+	return item != NULL ? add(object, name, cJSON_Duplicate(item, true))
+	                    : json_set(object, name, NULL);
+}
+
+bool
 consul_fields_inherit(cJSON *object, const struct consul_fields *old, bool keeps_host)
 {
 	const cJSON *item;

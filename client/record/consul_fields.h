@@ -56,6 +56,10 @@ struct cJSON *consul_fields_encode(const struct consul_fields *fields);
 
 /* The next functions return false if memory ran out. */
 
+/* Give FIELD in OBJECT the stored value of OLD, of any type, or remove it if OLD has none. */
+bool consul_fields_copy(struct cJSON *object, const struct consul_fields *old,
+                        enum consul_field field);
+
 /* Copy the fields of the node OLD that are KEPT to OBJECT in their stored order, and also its host
  * if KEEPS_HOST. */
 bool consul_fields_inherit(struct cJSON *object, const struct consul_fields *old, bool keeps_host);

@@ -410,7 +410,7 @@ service_fields(const struct consul_service *service, const struct service_placem
 		.service = service->name,
 		.instance = placement->instance,
 		.format = {true, CONSUL_RECORD_FORMAT},
-		.host = keeps_host ? old->host : placement->host,
+		.host = keeps_host ? "" : placement->host, /* set_service() copies it here */
 		.catalog = placement->host == NULL && !keeps_host,
 		.address_omitted = service->address[0] == '\0',
 		.weight_warning = {service->passing_weight > 0 && service->warning_weight != 1,
@@ -430,7 +430,7 @@ set_service(struct instance_record *record, const struct consul_service *service
 		place_address(&consul, nonempty_or(service->address, placement->default_address));
 	cJSON *fields = cJSON_CreateObject(), *tags = cJSON_CreateArray(),
 	      *more_tags = cJSON_CreateArray();
-	cJSON *tagged = tagged_addresses_of(service, placement->host != NULL);
+	cJSON *tagged = tagged_addresses_of(service, placement->host != NULL), *object;
 	int error;
 
 	if (address != NULL)
@@ -443,7 +443,10 @@ set_service(struct instance_record *record, const struct consul_service *service
 	consul.more_tags = unless_empty(more_tags);
 	consul.tagged_addresses = unless_empty(tagged);
 	json_set(fields, "metadata", copy_map(service->meta));
-	error = consul_record_register(record, fields, consul_fields_encode(&consul), why);
+	object = consul_fields_encode(&consul);
+	if (consul.host != placement->host)
+		CHECK(consul_fields_copy(object, old, CONSUL_FIELD_host));
+	error = consul_record_register(record, fields, object, why);
 	cJSON_Delete(tags);
 	cJSON_Delete(more_tags);
 	cJSON_Delete(tagged);

@@ -4,6 +4,7 @@
 #include "client/record/json_access.h"
 #include "client/record/json_text.h"
 #include "server/gateway/consul/agent/record.h"
+#include "shared/base/check.h"
 
 /* A suspect with at least this much time left is held by mass-expiry protection. */
 #define PROTECTED_SUSPECT_MS 3600000
@@ -53,21 +54,22 @@ upgrade_fields(struct instance_record *record, const struct consul_fields *old,
 {
 	static const char *const kept[] = {"address", "port", "weight",  "zone",
 	                                   "version", "tags", "metadata"};
-	cJSON *fields = cJSON_CreateObject(), *consul;
+	cJSON *fields = cJSON_CreateObject(), *consul = cJSON_CreateObject();
+	bool has_memory = true;
 	double weight;
 
 	for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++)
 		json_set(fields, kept[i], instance_record_parse_field(record, kept[i]));
 	weight = json_get_number(fields, "weight");
-	consul = consul_fields_encode(&(struct consul_fields){
-		.node = old->node,
-		.node_address = old->node_address,
-		.id = old->id,
-		.service = old->service,
-		.instance = old->instance,
-		.format = {true, CONSUL_RECORD_FORMAT},
-		.weight_warning = {integer_of(weight) > 1, weight},
-	});
+	for (enum consul_field name = CONSUL_FIELD_node; name <= CONSUL_FIELD_instance; name++)
+		has_memory &= consul_fields_copy(consul, old, name);
+	has_memory &=
+		consul_fields_write(consul, &(struct consul_fields){0},
+	                            &(struct consul_fields){
+					    .format = {true, CONSUL_RECORD_FORMAT},
+					    .weight_warning = {integer_of(weight) > 1, weight},
+				    });
+	CHECK(has_memory);
 	/* Earlier releases put this field last here, and all must write the same text. */
 	if (is_from_catalog && integer_of(old->ttl_ms.value) == 0)
 		cJSON_AddTrueToObject(consul, consul_field_name(CONSUL_FIELD_catalog));
