@@ -99,8 +99,9 @@ status_check_text(char text[STATUS_TEXT_SIZE], const struct synod_check_result *
 {
 	const struct synod_instance alone = {
 		.health = check->status, .checks = check, .check_count = 1};
+	struct instance_status status = instance_status_of(&alone);
 
-	return status_text(text, instance_status_of(&alone));
+	return format(text, status_health(status), lacks_a_sign(status) ? ",silent" : "");
 }
 
 /* ---- states and counts ---- */

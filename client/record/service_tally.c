@@ -9,9 +9,9 @@ service_tally_add(struct service_tally *tally, const struct synod_node *node,
                   const struct decoded_record *decoded)
 {
 	bool is_suspect = node->stat.kind == SYNOD_SUSPECT;
-	bool is_instance = decoded->is_well_formed ||
-	                   (tally->has_all_protocols && decoded->consul.object != NULL);
-	bool is_resolvable = decoded->is_valid || tally->has_all_protocols;
+	bool is_instance = decoded->is_well_formed;
+	bool is_resolvable = decoded->is_valid || (tally->has_all_protocols &&
+	                                           (is_instance || decoded->consul.object != NULL));
 	const struct synod_instance unread = {.health = SYNOD_CRITICAL, .is_suspect = is_suspect};
 	const struct synod_instance *instance = is_instance ? &decoded->record->instance : &unread;
 	struct instance_status status = instance_status_of(instance);
@@ -20,7 +20,8 @@ service_tally_add(struct service_tally *tally, const struct synod_node *node,
 		return false;
 	status.is_malformed = !is_instance && !is_suspect;
 	service_counts_add(&tally->counts,
-	                   is_resolvable ? instance_liveness(instance) : LIVENESS_FAILED,
+	                   is_resolvable ? instance_liveness(&decoded->record->instance)
+	                                 : LIVENESS_FAILED,
 	                   is_suspect, 1);
 	if (is_suspect || !record_is_withheld(node))
 		instance_counts_add(&tally->states, status);

@@ -70,6 +70,11 @@ synod -q service drain hosted two
 [ "$(notes_of hosted)" = 'drain: instances are draining: 2 of 2, including those on drained hosts' ]
 [ "$(synod service undrain hosted two 2>&1)" = 'undrained hosted/two' ]
 
+echo "A malformed record is no draining instance, even if Consul's API lists it."
+synod -q put /services/hosted/odd '{"address": "127.0.0.9", "port": 80, "zone": 1, "state": "draining", "consul": {"format": 2}}'
+[ "$(columns_of hosted) | $(notes_of hosted)" = 'passing,draining,malformed | ' ]
+synod -q rm /services/hosted/odd
+
 echo "Ending the drain of the instance does not end that of its host, and the command says so."
 for round in "only the host is drained" "both are drained"; do
 	[ "$(synod service undrain hosted one 2>"$out/warning")" = 'undrained hosted/one' ]

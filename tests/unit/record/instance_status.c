@@ -143,7 +143,7 @@ only_a_dormant_check_makes_an_instance_dormant(void **state)
 }
 
 static void
-a_check_is_shown_by_the_rule_for_instances(void **state)
+a_check_shows_its_own_silence(void **state)
 {
 	char text[STATUS_TEXT_SIZE];
 
@@ -153,6 +153,9 @@ a_check_is_shown_by_the_rule_for_instances(void **state)
 	assert_string_equal(status_check_text(text, &record->instance.checks[1]),
 	                    "critical,silent");
 	assert_string_equal(status_check_text(text, &record->instance.checks[2]), "draining");
+	status_of("critical", HOST("\"silent_since_ms\":5,\"output\":\"host a is drained\""),
+	          false);
+	assert_string_equal(status_check_text(text, record->instance.checks), "draining,silent");
 }
 
 int
@@ -163,7 +166,7 @@ main(void)
 		cmocka_unit_test(counts_agree_with_the_columns_of_their_instances),
 		cmocka_unit_test(the_status_names_the_source_of_a_drain),
 		cmocka_unit_test(only_a_dormant_check_makes_an_instance_dormant),
-		cmocka_unit_test(a_check_is_shown_by_the_rule_for_instances),
+		cmocka_unit_test(a_check_shows_its_own_silence),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, tear_down);
