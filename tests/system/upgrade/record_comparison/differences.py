@@ -6,6 +6,8 @@ import json
 import re
 from typing import Any, Callable, NamedTuple
 
+DRAIN_ADVICE = "`synod service show` lists them, and `synod service undrain` ends a drain"
+
 
 class Difference(NamedTuple):
     request: str
@@ -14,7 +16,7 @@ class Difference(NamedTuple):
     earlier: dict[str, str]  # the release's latest response to each request
 
 
-def instances_in(output: str) -> list[dict[str, Any]]:
+def json_in(output: str) -> Any:
     return json.JSONDecoder().raw_decode(output)[0]
 
 
@@ -30,9 +32,9 @@ def health_filter_matches_shown_state(difference: Difference) -> bool:
     """`resolve --health` also lists the instances that its table shows in one of those states."""
     if not (words := re.fullmatch(r"synod resolve (\S+) --health (\S+) --json", difference.request)):
         return False
-    old, new, states = instances_in(difference.old), instances_in(difference.new), words[2].split(",")
-    permitted = [instance for instance in instances_in(difference.earlier[f"synod resolve {words[1]} --all --json"])
-                 if instance in old or (instance in new and {instance["state"], shown_state(instance)} & {*states})]
+    old, new, states = json_in(difference.old), json_in(difference.new), words[2].split(",")
+    permitted = [instance for instance in json_in(difference.earlier[f"synod resolve {words[1]} --all --json"])
+                 if instance in old or (instance in new and instance["state"] != shown_state(instance) in states)]
     return new == permitted != old and difference.new.endswith("]\nexit code 0")
 
 
@@ -43,8 +45,15 @@ def undrain_names_host_drain(difference: Difference) -> bool:
 
 
 def dead_host_does_not_call_draining_instances_silent(difference: Difference) -> bool:
-    return difference.request.startswith(("synod host ", "GET /v1/hosts")) and \
-        difference.new.replace("its instances do not respond", "its instances are silent") == difference.old
+    if not difference.request.startswith(("synod host list", "GET /v1/hosts")):
+        return False
+    hosts = json.loads(difference.earlier["GET /v1/hosts"].removeprefix("200 "))["hosts"]
+    names = [host["host"] for host in hosts if host["counts"]["draining"] + host["counts"]["malformed"] > 0]
+    olds, news = (re.split(r'\n|\{"host":"', text) for text in (difference.old, difference.new))
+    return len(olds) == len(news) and all(
+        new == old or (re.split('[" ]', old)[0] in names and
+                       new == old.replace("its instances are silent", "its instances do not respond"))
+        for old, new in zip(olds, news))
 
 
 def doctor_agrees_with_services(difference: Difference) -> bool:
@@ -52,18 +61,18 @@ def doctor_agrees_with_services(difference: Difference) -> bool:
     if difference.request != "synod doctor":
         return False
     table = [line.split() for line in difference.earlier["synod services"].splitlines()[:-1]]
-    services = {row[0]: dict(zip(table[0], row)) for row in table[1:]}
-
-    def agrees(note: dict[str, Any]) -> bool:
-        row = services[note["subject"]]
-        if note["check"] == "drain":
-            return re.findall(r"\d+", note["found"]) == [row["DRAINING"], row["INSTANCES"]]
-        return (note["check"] == "kept") == row["BRAKE"].endswith(",keeping")
-
+    services = {row[0]: dict(zip(table[0], row)) for row in table[1:] if row[1] != "0"}
     old, new = ([json.loads(line) for line in text.splitlines()] for text in (difference.old, difference.new))
-    return all(agrees(note) for note in new if note["subject"] in services) and \
-        [note for note in new if note["subject"] not in services] == \
-        [note for note in old if note["subject"] not in services]
+    expected = [note for note in old if note["subject"] not in services]
+    for name, row in services.items():
+        instances = json_in(difference.earlier[f"synod service show {name} --json"])["instances"]
+        if drained := sum(instance["state"] == "draining" and not instance["suspect"] for instance in instances):
+            hosts = ", including those on drained hosts" if int(row["DRAINING"]) > drained else ""
+            expected.append({"subject": name, "check": "drain", "fine": True, "next": None, "advice": DRAIN_ADVICE,
+                             "found": f"instances are draining: {row['DRAINING']} of {row['INSTANCES']}{hosts}"})
+        expected += [note | {"check": "kept" if row["BRAKE"].endswith(",keeping") else "silent"}
+                     for note in old if (note["subject"], note["check"]) == (name, "kept")]
+    return new == expected
 
 
 RULES: list[Callable[[Difference], bool]] = [

@@ -15,7 +15,8 @@ class Members(list):
 ODD_VALUES = [None, True, False, 0, 1, -1, 2, 65535, 65536, 1.5, Raw("1e2"), Raw("80.0"), Raw("-0"), Raw("1e400"),
               2**53, 2**53 + 2, Raw("12345678901234567890"), "", "x", "7", "passing", "draining", "A b", "\t", "é😀",
               Raw(r'"\u0041\/"'), [], [1], ["a", None], [[]], {}, {"a": 1}, {"a": "b"}, {"": {"x": [None]}}]
-UNKNOWN_NAMES = ["x", "future", "Port", "STATE", "Node", "é", "", "a\"b", "portal", "state_"]
+# Not "Node" or "Host": when release 0.7.0 edits a record, it takes these for "node" and "host".
+UNKNOWN_NAMES = ["x", "future", "Port", "STATE", "Node_address", "é", "", "a\"b", "portal", "state_"]
 
 
 class Dice(random.Random):

@@ -57,9 +57,10 @@ def dns_views(member: Member, dice: Dice, service: str, names: list[str]) -> Non
 
 
 def host_views(member: Member, dice: Dice) -> None:
+    member.http("GET", "/v1/hosts")
     member.command("host", "list")
     member.command("host", "list", "--json")
-    for target in ("hosts", "hosts?search=" + dice.pick("dead", "drain", "web"), "catalog/nodes",
+    for target in ("hosts?search=" + dice.pick("dead", "drain", "web"), "catalog/nodes",
                    "catalog/nodes?node-meta=team:x", "health/state/any",
                    "health/state/" + dice.choice(records.STATUSES)):
         member.http("GET", "/v1/" + target)
