@@ -73,7 +73,7 @@ synod -q service drain hosted two
 echo "A malformed record is no draining instance, even if Consul's API lists it."
 synod -q put /services/hosted/odd '{"address": "127.0.0.9", "port": 80, "zone": 1, "state": "draining", "consul": {"format": 2}}'
 [ "$(columns_of hosted) | $(notes_of hosted)" = 'passing,draining,malformed | ' ]
-synod -q rm /services/hosted/odd
+synod -q delete /services/hosted/odd
 
 echo "Ending the drain of the instance does not end that of its host, and the command says so."
 for round in "only the host is drained" "both are drained"; do
