@@ -187,6 +187,14 @@ asks_for_some(const struct options *options)
 	       options->given[OPTION_HEALTH];
 }
 
+static const char *
+unmet_condition(const struct options *options)
+{
+	if (options->given[OPTION_PICK] && options->given[OPTION_HEALTH])
+		return "matches the filters (--pick compares --health with the stored state)";
+	return asks_for_some(options) ? "matches the filters" : "is available";
+}
+
 static int
 fail_none(const struct lookup *lookup)
 {
@@ -198,9 +206,7 @@ fail_none(const struct lookup *lookup)
 	if (status.instances == 0)
 		return fail_missing(lookup->cli, lookup->service, NULL);
 	how = census(lookup, &status);
-	what = must_format("no instance %s; there %s %s",
-	                   asks_for_some(&lookup->cli->options) ? "matches the filters"
-	                                                        : "is available",
+	what = must_format("no instance %s; there %s %s", unmet_condition(&lookup->cli->options),
 	                   is_or_are(status.instances), how);
 	hint = must_format("`synod service show %s` lists them; --wait waits for one",
 	                   lookup->service);

@@ -63,7 +63,8 @@ ends 0 "$waiting"
 has "$out/waiting" '^one .* draining '
 until_true has "$out/watching" '^added  *one .* draining '
 exits 3 synod resolve hosted --health passing --wait 0.2
-exits 3 synod resolve hosted --health draining --pick random
+exits 3 synod resolve hosted --health draining --pick random 2>"$out/error"
+has "$out/error" 'stored state.*1 draining'
 
 add hosted two 9
 synod -q service drain hosted two
