@@ -321,6 +321,28 @@ record_with_the_most_checks_is_refused(void **state)
 	assert_int_equal(instance_record_set_host(record, &drained, why), SYNOD_LIMIT);
 }
 
+static const struct synod_instance *
+find_node(const void *nodes, const char *name)
+{
+	return (const struct synod_instance *)nodes + (strcmp(name, "first") != 0);
+}
+
+/* Members of all releases must choose the same one, or each new leader would rewrite the record. */
+static void
+the_first_of_equally_failing_hosts_is_named(void **state)
+{
+	const struct synod_check_result disk = {.id = "disk", .status = SYNOD_WARNING};
+	const struct synod_instance nodes[] = {
+		{.id = "first", .health = SYNOD_WARNING, .checks = &disk, .check_count = 1},
+		{.id = "second", .health = SYNOD_WARNING, .checks = &disk, .check_count = 1},
+	};
+	const struct host_placement placement = {.address = "first", .member = "second"};
+	const struct host_check check = host_check_for(&placement, find_node, nodes);
+
+	(void)state;
+	assert_string_equal(check.output, "host first has the warning check 'disk'");
+}
+
 static int
 free_record(void **state)
 {
@@ -334,6 +356,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(node_record_decides_the_check),
+		cmocka_unit_test(the_first_of_equally_failing_hosts_is_named),
 		cmocka_unit_test(removing_the_check_restores_the_record),
 		cmocka_unit_test(the_state_machine_writes_the_check_that_the_leader_removes),
 		cmocka_unit_test(zookeeper_callers_see_both_drains_in_their_own_fields),
