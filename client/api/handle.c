@@ -162,9 +162,6 @@ static void
 free_parts(struct synod *synod)
 {
 	hooks_fini(&synod->hooks);
-	waiter_fini(&synod->empty);
-	waiter_fini(&synod->stopped);
-	waiter_fini(&synod->work_ended);
 	cancel_free(synod->ending);
 	call_pool_fini(&synod->pool);
 	endpoints_fini(&synod->endpoints);

@@ -332,7 +332,6 @@ own_address_replace(struct synod *synod, unsigned timeout_ms, const char **addre
 		loop_wait(synod->loop, &blocked.waiter);
 		error = blocked.waiter.error;
 	}
-	waiter_fini(&blocked.waiter);
 	synod_leave(synod);
 	snprintf(why, why_size, "%s", blocked.why);
 	if (error == SYNOD_OK)

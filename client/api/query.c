@@ -238,7 +238,6 @@ post_and_wait(struct round *round, struct actor_item *item)
 	waiter_init(&round->waiter, false);
 	actor_post(round->actor, item);
 	loop_wait(round->synod->loop, &round->waiter);
-	waiter_fini(&round->waiter);
 }
 
 /* The same within the round's timeout, unless the call is cancelled. */

@@ -32,7 +32,6 @@ wait_for(struct synod *synod, struct call *call, struct synod_result **result)
 	error = waiter.error;
 	if (result != NULL)
 		*result = waiter.outcome != NULL ? &waiter.outcome->result : NULL;
-	waiter_fini(&waiter);
 	return error;
 }
 

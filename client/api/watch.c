@@ -328,6 +328,5 @@ synod_watch_close(struct synod_watch *watch)
 	watch->close_waiter = &waiter;
 	actor_post(session->actor, &watch->close_item);
 	loop_wait(session->options.loop, &waiter);
-	waiter_fini(&waiter);
 	synod_leave(synod);
 }

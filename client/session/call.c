@@ -5,55 +5,49 @@
 
 #include "client/session/pages.h"
 #include "shared/base/error.h"
+#include "shared/base/futex.h"
 
 /* What is kept for reuse, and the largest body kept with it. */
 #define UNUSED_MAX     4096
 #define BODY_SIZE_KEPT 4096
 
+enum waiter_state {
+	WAITER_PENDING,
+	WAITER_SLEEPING, /* pending, and a thread must be woken */
+	WAITER_DONE,
+};
+
 void
 waiter_init(struct waiter *waiter, bool wants_result)
 {
-	*waiter = (struct waiter){.wants_result = wants_result};
-	pthread_mutex_init(&waiter->lock, NULL);
-	pthread_cond_init(&waiter->changed, NULL);
-}
-
-void
-waiter_fini(struct waiter *waiter)
-{
-	pthread_cond_destroy(&waiter->changed);
-	pthread_mutex_destroy(&waiter->lock);
+	*waiter = (struct waiter){.state = WAITER_PENDING, .wants_result = wants_result};
 }
 
 void
 waiter_wait(struct waiter *waiter)
 {
-	pthread_mutex_lock(&waiter->lock);
-	while (!waiter->is_done)
-		pthread_cond_wait(&waiter->changed, &waiter->lock);
-	pthread_mutex_unlock(&waiter->lock);
+	unsigned pending = WAITER_PENDING;
+
+	atomic_compare_exchange_strong(&waiter->state, &pending, WAITER_SLEEPING);
+	while (!waiter_is_done(waiter))
+		futex_wait(&waiter->state, WAITER_SLEEPING);
 }
 
 bool
 waiter_is_done(struct waiter *waiter)
 {
-	bool is_done;
-
-	pthread_mutex_lock(&waiter->lock);
-	is_done = waiter->is_done;
-	pthread_mutex_unlock(&waiter->lock);
-	return is_done;
+	return atomic_load(&waiter->state) == WAITER_DONE;
 }
 
+/* A condition variable would have to be signalled under its mutex, because WAITER may be gone once
+ * that is unlocked.  The woken thread often runs at once, and would sleep again on the mutex. */
 void
 waiter_finish(struct waiter *waiter, int error, struct outcome *outcome)
 {
-	pthread_mutex_lock(&waiter->lock);
 	waiter->error = error;
 	waiter->outcome = outcome;
-	waiter->is_done = true;
-	pthread_cond_signal(&waiter->changed);
-	pthread_mutex_unlock(&waiter->lock);
+	if (atomic_exchange(&waiter->state, WAITER_DONE) == WAITER_SLEEPING)
+		futex_wake(&waiter->state);
 }
 
 int

@@ -21,16 +21,13 @@
 
 /* A thread that waits for one call. */
 struct waiter {
-	pthread_mutex_t lock;
-	pthread_cond_t changed;
-	bool is_done;
+	atomic_uint state;
 	bool wants_result;
 	int error;
 	struct outcome *outcome; /* NULL if not wanted, or no memory was left for it */
 };
 
 void waiter_init(struct waiter *waiter, bool wants_result);
-void waiter_fini(struct waiter *waiter);
 void waiter_wait(struct waiter *waiter);
 bool waiter_is_done(struct waiter *waiter);
 

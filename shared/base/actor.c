@@ -23,17 +23,15 @@
  */
 #include "shared/base/actor.h"
 
-#include <linux/futex.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <sys/syscall.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "shared/base/check.h"
+#include "shared/base/futex.h"
 
 #define THREAD_NAME_MAX 15 /* of pthread_setname_np() */
 #define STOP_POLL_NS    100000
@@ -69,19 +67,6 @@ struct actor {
 
 static _Thread_local struct actor_gathering *gathering;
 static _Thread_local struct actor_gathering *after_claimed; /* while a claimed actor runs */
-
-static void
-futex_wait(atomic_uint *word, unsigned value)
-{
-	syscall(SYS_futex, word, FUTEX_WAIT_PRIVATE, value, NULL, NULL, 0);
-}
-
-/* Only the address is used, never what it holds: the actor may be gone by now. */
-static void
-futex_wake(atomic_uint *word)
-{
-	syscall(SYS_futex, word, FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0);
-}
 
 static void
 wake_thread(struct actor *actor)
