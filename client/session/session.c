@@ -10,6 +10,8 @@
 #define CLOSE_MS     1000
 #define TIMER_MAX_MS 60000
 
+#define UNBATCHED_CALLS_MAX 2
+
 static _Thread_local struct {
 	unsigned depth;
 	/* The thread's, for calls outside of callbacks. */
@@ -471,8 +473,10 @@ session_submit(struct session *session, struct call *call)
 	call->item.kind = SESSION_ITEM_CALL;
 	if (call->timeout_ms == 0)
 		call->timeout_ms = session->options.call_timeout_ms;
-	/* A thread that waits may as well do the work. */
-	if (call->waiter != NULL)
+	/* A thread that waits may as well do the work.  But while many calls are outstanding, more
+	 * will follow, and the I/O thread can send them with one system call. */
+	if (call->waiter != NULL &&
+	    atomic_load(&session->options.pool->outstanding_count) <= UNBATCHED_CALLS_MAX)
 		actor_post(session->actor, &call->item);
 	else
 		session_post(session, &call->item);
