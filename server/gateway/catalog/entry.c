@@ -390,6 +390,12 @@ append(char **end, const void *bytes, size_t size)
 	return copy;
 }
 
+static const cJSON *
+first_of_list(const cJSON *array)
+{
+	return array != NULL && cJSON_IsArray(array) ? array->child : NULL;
+}
+
 /* Return the size of the strings in ARRAY, which may be any value, and add their number to *COUNT.
  */
 static size_t
@@ -397,8 +403,7 @@ measure_list(const cJSON *array, unsigned *count)
 {
 	size_t size = 0;
 
-	for (const cJSON *item = cJSON_IsArray(array) ? array->child : NULL; item != NULL;
-	     item = item->next) {
+	for (const cJSON *item = first_of_list(array); item != NULL; item = item->next) {
 		if (cJSON_IsString(item)) {
 			size += strlen(item->valuestring) + 1;
 			++*count;
