@@ -58,7 +58,7 @@ int handle_check(const struct synod *synod);
 void handle_on_work_ended(void *context, bool has_stopped);
 
 /* What synod_close() does once no work runs, and what it ends with.  For ACTOR_MANUAL: run the
- * actor in between until stopped.is_done. */
+ * actor in between until `stopped` is done. */
 void handle_close(struct synod *synod);
 void handle_free(struct synod *synod);
 

@@ -73,10 +73,16 @@ setting_open(struct setting *setting, unsigned count, unsigned timeout_ms)
 void
 setting_close(struct setting *setting)
 {
+	uint64_t end_ms;
+
 	if (setting->synod == NULL)
 		return;
+	end_ms = fake_world_now_ms(setting->world) + 5000;
 	handle_close(setting->synod);
-	CHECK(fake_world_run_until(setting->world, &setting->synod->stopped.is_done, 5000));
+	fake_world_run_for(setting->world, 0);
+	while (!waiter_is_done(&setting->synod->stopped))
+		CHECK(fake_world_step(setting->world) &&
+		      fake_world_now_ms(setting->world) <= end_ms);
 	fake_world_remove_actor(setting->world, setting->synod->session->actor);
 	handle_free(setting->synod);
 	setting->synod = NULL;

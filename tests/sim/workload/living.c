@@ -375,7 +375,7 @@ go_on_closing(struct living_client *client)
 		close_handle(host);
 		host_wake(host);
 	}
-	if (!host->handle->stopped.is_done)
+	if (!waiter_is_done(&host->handle->stopped))
 		return;
 	handle_free(host->handle);
 	host->handle = NULL;

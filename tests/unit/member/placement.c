@@ -109,7 +109,7 @@ open_user(unsigned named, struct synod_extra_options extra)
 static bool
 is_closed(void *context)
 {
-	return ((struct user *)context)->synod->stopped.is_done;
+	return waiter_is_done(&((struct user *)context)->synod->stopped);
 }
 
 static void
