@@ -37,6 +37,7 @@ static const char *const added[][2] = {
 	{"", ""},
 	{"", ""},
 	{"", ""},
+	{"", ""},
 };
 
 #define RELEASED_LEVELS (sizeof added / sizeof added[0])
