@@ -7,6 +7,8 @@
 #     TRANSCRIPTS=FOLDER    keep the transcripts there, and reuse the release's until the test's own files change
 # test: subject=discovery,consul needs=releases
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_tool ip iproute2
