@@ -7,8 +7,8 @@
 #include "shared/base/error.h"
 #include "shared/tls/transport_tls.h"
 
-#define CLOSE_MS     1000
-#define TIMER_MAX_MS 60000
+#define CLOSE_MS            1000
+#define TIMER_MAX_MS        60000
 
 #define UNBATCHED_CALLS_MAX 2
 
