@@ -13,8 +13,7 @@ SUFFIXES = (".md", ".c", ".h", ".def", ".sh", ".py", ".conf", ".json", ".yml", "
 PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(?:c|h|def|sql|sh|py|md|go|java|ts)\b")
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 MANUAL = ("docs/", "etc/man/", "etc/synod.conf")
-MAY_NAME_RELEASES = ("docs/reference/versions.md", "docs/operating/upgrades.md", "docs/internals/benchmarks.md",
-                     "docs/releases/")
+MAY_NAME_RELEASES = ("docs/reference/versions.md", "docs/operating/upgrades.md", "docs/releases/")
 
 
 def read(path):
