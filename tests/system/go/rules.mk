@@ -8,10 +8,13 @@ $(NEWEST_GO)/complete:
 	$(Q)touch $@
 
 # Tests that run in parallel have no network.  Without the modules, they report that they are skipped.
+# The manual's `go get` reads more go.mod files than a build does.  One that changes no version reads the same ones.
 .PHONY: go-modules
 go-modules: deps-all
-	-$(Q)for module in client/go/synodgrpc tests/system/go/outside; do \
-		(cd $$module && GOPATH=$(abspath $(B)/../go-cache/path) GOMODCACHE= go mod download -modcacherw); done
+	-$(Q)export GOPATH=$(abspath $(B)/../go-cache/path) GOMODCACHE= GOFLAGS=-modcacherw; \
+		(cd client/go/synodgrpc && go mod download); \
+		mkdir -p $(B)/go-outside && cp tests/system/go/outside/go.* $(B)/go-outside && cd $(B)/go-outside && \
+		go mod download && go get "$$(go list -m google.golang.org/grpc | tr ' ' @)"
 
 .PHONY: check-go-platforms check-go-newest fuzz-go
 check-go-platforms: deps-all ## cross-compile the Go module for macOS, Windows and 32-bit Linux
