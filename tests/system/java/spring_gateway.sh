@@ -45,7 +45,8 @@ failure_context() { tail -n 40 "$ENSEMBLE_DIR/gateway.log"; }
 ensemble_user watching read,watch /services
 # This one may not watch the list of services, so it polls.
 ensemble_user polling read,create /services read,watch,create,write,delete /services/gateway \
-	read,watch /services/early read,watch /services/late read,watch /services/later
+	read,watch /services/early read,watch /services/late read,watch /services/later \
+	read,watch /services/billing read,watch /services/batch-jobs-345b3c5e6d93bac567bfd7a5
 port=$(free_port) stock_port=$(free_port)
 mkdir "$ENSEMBLE_DIR/stock"
 printf apples >"$ENSEMBLE_DIR/stock/items"

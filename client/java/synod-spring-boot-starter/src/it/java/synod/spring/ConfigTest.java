@@ -116,8 +116,10 @@ class ConfigTest {
         }
     }
 
+    /** The tests of the next Spring version use the same ensemble. */
     @AfterAll
-    void disconnect() {
+    void cleanUp() {
+        admin.delete("/config/shop", WriteOption.recursive());
         admin.close();
     }
 
