@@ -120,8 +120,9 @@ class Cluster:
 
 def owners_keep_their_records_through_an_upgrade(cluster: Cluster) -> None:
     a, c = cluster.hosts["a"], cluster.hosts["c"]
+    # Release 0.4.0 does not report its addresses, so a mistakes OTHER for b until b is upgraded.
     owners = {"loopback": Client(c), "container": Client(a, a.address, CONTAINER),
-              "remote": Client(cluster.other, c.address)}
+              "remote": Client(cluster.spare, c.address)}
     for name, client in owners.items():
         client.register(name)
         client.put("check/register", {"Name": "memory", **TTL})
