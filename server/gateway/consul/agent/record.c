@@ -395,13 +395,19 @@ tagged_addresses_of(const struct consul_service *service, bool with_defaults)
 	return sorted;
 }
 
+/* A catalog registration leaves an instance with the client that registered it. */
+static bool
+keeps_stored_host(const struct service_placement *placement, const struct consul_fields *old)
+{
+	return placement->host == NULL && old->object != NULL && !old->catalog;
+}
+
 /* Return the fields of SERVICE that need no memory of their own.  OLD are the stored ones. */
 static struct consul_fields
 service_fields(const struct consul_service *service, const struct service_placement *placement,
                const struct consul_fields *old)
 {
-	/* A catalog registration leaves an instance with the client that registered it. */
-	bool keeps_host = placement->host == NULL && old->object != NULL && !old->catalog;
+	bool keeps_host = keeps_stored_host(placement, old);
 
 	return (struct consul_fields){
 		.node = placement->node,
@@ -444,7 +450,7 @@ set_service(struct instance_record *record, const struct consul_service *service
 	consul.tagged_addresses = unless_empty(tagged);
 	json_set(fields, "metadata", copy_map(service->meta));
 	object = consul_fields_encode(&consul);
-	if (consul.host != placement->host)
+	if (keeps_stored_host(placement, old))
 		CHECK(consul_fields_copy(object, old, CONSUL_FIELD_host));
 	error = consul_record_register(record, fields, object, why);
 	cJSON_Delete(tags);
