@@ -236,6 +236,12 @@ func (c *Client) pollPause(now time.Duration) time.Duration {
 	return pollInterval(c.idleInterval(), c.late, c.ownerExpiry(now)-now)
 }
 
+// alignPause shortens a pause so that it ends at a multiple of 100 ms on the wall clock. All libraries send their
+// keepalives at such times, so that a member handles many in one wake-up. A wrong clock does no harm.
+func alignPause(pause time.Duration, now time.Time) time.Duration {
+	return now.Add(pause).Truncate(100 * time.Millisecond).Sub(now)
+}
+
 func (c *Client) noteLateness(late time.Duration) { c.late = clamp(late, c.late*15/16, time.Second) }
 
 // runTimers does all work that is due at some time. It polls, because Go's timers stand still
@@ -251,7 +257,7 @@ func (c *Client) runTimers() {
 
 // poll returns the time until the next one.
 func (c *Client) poll(now time.Duration) (pause time.Duration) {
-	pause = c.expireHolds(now, c.pollPause(now))
+	pause = c.expireHolds(now, alignPause(c.pollPause(now), time.Now()))
 	pause = c.resumeCalls(now, pause)
 	if c.conn != nil {
 		c.renew(now)

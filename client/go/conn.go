@@ -13,6 +13,7 @@ import (
 
 const (
 	pingInterval  = 2 * time.Second
+	probeInterval = 3500 * time.Millisecond // longer than the time between renewals of a default session
 	responseLimit = 2 * time.Second
 )
 
@@ -49,6 +50,7 @@ type conn struct {
 	membership uint64
 	away       time.Duration // how long the member has had no leader
 	pinged     time.Duration
+	probed     time.Duration // when the latest PING or KEEPALIVE was sent
 
 	age, silent, unanswered, unrenewed stopwatch
 
@@ -94,7 +96,7 @@ func (c *Client) adopt(conn *conn) {
 	c.conn, c.refusal, c.route.cluster, c.route.level = conn, nil, conn.cluster, conn.level
 	c.announce(Connected, nil)
 	c.requestMembers()
-	if conn.pinged = c.uptime(); conn.away == 0 {
+	if conn.pinged, conn.probed = c.uptime(), c.uptime(); conn.away == 0 {
 		c.route.onLeader()
 	}
 	if c.profile.isWriter {
@@ -270,6 +272,7 @@ func (c *Client) ping(withProfile bool) {
 	conn := c.conn
 	conn.lastPing++
 	conn.pinged = c.uptime()
+	conn.probed = conn.pinged
 	conn.silent.start()
 	conn.send(wire.Ping, c.settings.encodePing(conn.lastPing, withProfile, c.profile.isWriter))
 }
@@ -326,10 +329,19 @@ func (c *Client) checkConnection(now time.Duration) {
 		c.stall(errors.New("the member does not renew the session or a lease"))
 	case conn.away >= awayLimit && conn.age.exceeds(c.route.scale(responseLimit)):
 		c.leave(errNoLeader)
-	case now-conn.pinged >= pingInterval:
+	case conn.isPingDue(now):
 		c.ping(false)
+	default:
 		c.route.speedUp()
 	}
+}
+
+// isPingDue lets a KEEPALIVE replace the PING if the member has a leader, and will report its loss unasked.
+func (conn *conn) isPingDue(now time.Duration) bool {
+	if conn.away > 0 || conn.level < 2 {
+		return now-conn.pinged >= pingInterval
+	}
+	return now-conn.probed >= probeInterval
 }
 
 // responseTimeout returns how long the member may be silent. A process whose timers are late also

@@ -127,6 +127,7 @@ func (conn *conn) sendRenewal(r renewal) {
 	for _, lease := range r.leases {
 		body = body.Uint(lease.id)
 	}
+	conn.probed = r.sent
 	conn.unrenewed.start()
 	conn.send(wire.Keepalive, body)
 }

@@ -42,6 +42,8 @@ export class Connection {
   /** How long the member has had no leader. */
   awayMs = 0;
   pingedAt = 0;
+  /** When the latest PING or KEEPALIVE was sent. */
+  probedAt = 0;
   /** The bytes since the last check, if only part of a frame. */
   receivedBytes = 0;
   /** Those that have arrived while an answer was overdue. */

@@ -360,7 +360,9 @@ export class Core {
         );
       }
       this.monitor.lateMs = clamp(time - due, (this.monitor.lateMs * 15) / 16, 1000);
-      due = Math.min(time + POLL_MS, this.keepalive.expireHolds(time), this.#resumeCalls(time));
+      // All libraries send keepalives at multiples of 100 ms on the wall clock, so that a member handles many at once.
+      const tick = time + POLL_MS - (Date.now() % POLL_MS);
+      due = Math.min(tick, this.keepalive.expireHolds(time), this.#resumeCalls(time));
       if (this.connection) this.keepalive.renew(this.connection, time);
       if (this.connection) this.monitor.check(this.connection, time);
       this.#flush();

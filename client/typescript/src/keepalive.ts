@@ -89,6 +89,7 @@ export class Keepalive {
       const [number, leases] = [++connection.lastRenewal, due.splice(0, MAX_LEASES_PER_FRAME)];
       connection.renewals.set(number, { sentAt, session, leases });
       connection.renewals.delete(number - MAX_RENEWALS);
+      connection.probedAt = sentAt;
       connection.unrenewed.start();
       connection.send(Frame.KEEPALIVE, [number, leases.map(({ id }) => id)]);
     }

@@ -10,6 +10,7 @@ import { AWAY_LIMIT_MS, decodeMembers, NO_LEADER } from './route';
 import { LATE_FACTOR } from './search';
 
 const PING_INTERVAL_MS = 2000;
+const PROBE_INTERVAL_MS = 3500; // longer than the time between renewals of a default session
 const RESPONSE_LIMIT_MS = 2000;
 const PROBE_DELAY_MS = 200; // how long an answer may be missing, while data arrives, before a PING tests why
 const PROBE_BYTES = 1024; // less data delays no answer, and a PING would only add to a busy member's load
@@ -26,13 +27,13 @@ export class Monitor {
 
   /** The handshake has made the first PING. */
   start(connection: Connection): void {
-    connection.pingedAt = now();
+    connection.pingedAt = connection.probedAt = now();
     if (connection.awayMs === 0) this.core.route.onLeader();
     this.#requestMembers(connection);
   }
 
   ping(connection: Connection): void {
-    connection.pingedAt = now();
+    connection.pingedAt = connection.probedAt = now();
     connection.silent.start();
     connection.send(Frame.PING, [++connection.lastPing, true]);
   }
@@ -104,10 +105,16 @@ export class Monitor {
       this.#stall(connection, new Error('the member does not renew the session or a lease'));
     } else if (connection.awayMs >= AWAY_LIMIT_MS && connection.age.exceeds(route.scale(RESPONSE_LIMIT_MS))) {
       this.core.leave(NO_LEADER);
-    } else if (time - connection.pingedAt >= PING_INTERVAL_MS) {
+    } else if (this.#isPingDue(connection, time)) {
       this.ping(connection);
+    } else {
       route.speedUp();
     }
+  }
+
+  /** A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. */
+  #isPingDue({ awayMs, level, pingedAt, probedAt }: Connection, time: number): boolean {
+    return awayMs > 0 || level < 2 ? time - pingedAt >= PING_INTERVAL_MS : time - probedAt >= PROBE_INTERVAL_MS;
   }
 
   /**

@@ -6,13 +6,14 @@ import pytest
 
 from cluster import RELEASED_MEMBERS, Cluster
 from harness import STEADY
-from program import Program
+from program import Program, until
 from protocol import Remote
 from round_trips import RoundTripRelay
 from steps import register
 
 ENSEMBLE = {"is_hidden": True, "settings": STEADY}
 SERVICE_KIND = 7
+DEFAULT_SESSION = 10
 ATTEMPTS = 40  # each leaves a client to close
 
 
@@ -75,3 +76,17 @@ def test_a_free_lock_takes_one_round_trip(program: Program, ensemble: Cluster) -
     relay = on_one_connection(program, ensemble, steps)
     assert relay.writes == ["SESSION_OPEN", "PUT"] + ["ACQUIRE"] * 3 + ["RELEASE"] * 3
     assert not relay.has_lock_watch or [name for name in relay.sent if "WATCH" in name] == ["WATCH /"]
+
+
+def test_an_idle_client_with_a_default_session_sends_only_keepalives(program: Program, ensemble: Cluster) -> None:
+    def steps(relay: RoundTripRelay, name: str) -> Optional[str]:
+        client = program.connect(DEFAULT_SESSION, endpoints=relay.address)
+        client.put(path=f"{program.path}/{name}", ephemeral=True)
+        client.watch(path=program.path)
+        until(lambda: relay.sent.count("KEEPALIVE") >= 2, "it has renewed its session twice")
+        before = len(relay.sent)
+        until(lambda: "KEEPALIVE" in relay.sent[before:], "it renews its session again")
+        client.close()
+        return "a PING" if relay.sent[before] == "PING" else None
+
+    on_one_connection(program, ensemble, steps)

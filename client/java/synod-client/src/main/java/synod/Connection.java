@@ -20,6 +20,9 @@ import java.util.stream.Stream;
 /** A connection to one member. After the handshake it has a reading and a writing thread. */
 final class Connection implements AutoCloseable {
     private static final long PING_INTERVAL = 2 * SECOND;
+    /** Longer than the time between renewals of a default session. */
+    private static final long PROBE_INTERVAL = 7 * SECOND / 2;
+
     private static final long RESPONSE_LIMIT = 2 * SECOND;
     /** How long an answer may be missing, while data arrives, before a PING tests why. */
     private static final long PROBE_DELAY = SECOND / 5;
@@ -46,6 +49,8 @@ final class Connection implements AutoCloseable {
     long lastPing;
     long lastRenewal;
     long lastWatch;
+    /** When the latest PING or KEEPALIVE was sent. */
+    long probedAt;
 
     final Clock.Stopwatch age = new Clock.Stopwatch();
     final Clock.Stopwatch unanswered = new Clock.Stopwatch();
@@ -193,6 +198,7 @@ final class Connection implements AutoCloseable {
     void start() {
         age.start();
         pingedAt = Clock.now();
+        probedAt = pingedAt;
         if (away == 0) {
             core.route.onLeader();
         }
@@ -201,6 +207,7 @@ final class Connection implements AutoCloseable {
 
     private void ping() {
         pingedAt = Clock.now();
+        probedAt = pingedAt;
         silent.start();
         send(Wire.PING, ++lastPing, true);
     }
@@ -257,10 +264,16 @@ final class Connection implements AutoCloseable {
         } else if (away >= Route.AWAY_LIMIT && age.exceeds(core.route.scale(RESPONSE_LIMIT))) {
             core.route.onLeaderless(endpoint);
             leave(Route.noLeader());
-        } else if (now - pingedAt >= PING_INTERVAL) {
+        } else if (isPingDue(now)) {
             ping();
+        } else {
             core.route.speedUp();
         }
+    }
+
+    /** A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. */
+    private boolean isPingDue(long now) {
+        return away > 0 || level < 2 ? now - pingedAt >= PING_INTERVAL : now - probedAt >= PROBE_INTERVAL;
     }
 
     /**

@@ -90,6 +90,7 @@ final class Keepalives {
         long number = ++connection.lastRenewal;
         connection.renewals.put(number, renewal);
         connection.renewals.remove(number - MAX_UNANSWERED);
+        connection.probedAt = renewal.sent;
         connection.unrenewed.start();
         connection.send(
                 Wire.KEEPALIVE,

@@ -109,7 +109,8 @@ final class Timers {
 
     private void tick() {
         long now = Clock.now();
-        nextTick = now + POLL;
+        // All libraries send keepalives at multiples of 100 ms on the wall clock, so that a member handles many at once.
+        nextTick = now + POLL - Math.floorMod(System.currentTimeMillis() * MILLISECOND, POLL);
         while (!timers.isEmpty() && timers.first().at <= now) {
             timers.pollFirst().action.run();
         }
