@@ -332,8 +332,13 @@ int namespace_each_node(struct namespace *namespace, struct slice path, uint8_t 
 /* The same, faster for large values: an item's data may be empty, and its stat has the size. */
 int namespace_each_stat(struct namespace *namespace, struct slice path, uint8_t scope,
                         bool (*each)(void *context, const struct state_item *item), void *context);
-/* The same for the nodes below PATH that have a lock delay: locks, contenders and KV_DELAY nodes.
- */
+/* Either of these for a whole subtree, but faster: a stat may have only `created`, `modified`,
+ * `children_modified`, `children`, `kind`, `has_data`, `data_size` and `acl`. */
+int namespace_each_summary(struct namespace *namespace, struct slice path, bool with_values,
+                           bool (*each)(void *context, const struct state_item *item),
+                           void *context);
+/* Like namespace_each_stat(), for the nodes below PATH that have a lock delay: locks, contenders
+ * and KV_DELAY nodes. */
 int namespace_each_delay(struct namespace *namespace, struct slice path,
                          bool (*each)(void *context, const struct state_item *item), void *context);
 /* Like namespace_each_node(), for what OWNER owns. */

@@ -57,6 +57,12 @@ append_escape(struct json_writer *json, uint32_t code)
 	append(json, escape);
 }
 
+static inline bool
+is_plain(uint8_t byte)
+{
+	return ((uint8_t)(byte - ' ') < 0x7f - ' ') & (byte != '"') & (byte != '\\');
+}
+
 #define BLOCK_SIZE 16
 
 /* Return true if a block needs no escape.  Compilers turn the loop into vector instructions. */
@@ -66,8 +72,7 @@ is_plain_block(const uint8_t *bytes)
 	uint8_t special = 0;
 
 	for (unsigned i = 0; i < BLOCK_SIZE; i++)
-		special |= ((uint8_t)(bytes[i] - ' ') >= 0x7f - ' ') | (bytes[i] == '"') |
-		           (bytes[i] == '\\');
+		special |= !is_plain(bytes[i]);
 	return special == 0;
 }
 
@@ -114,13 +119,34 @@ append_string(struct json_writer *json, struct slice text)
 	append_byte(json, '"');
 }
 
+#define SHORT_KEY_SIZE 32
+
+/* Append KEY and its colon in one pass.  Return false if it is long or may need an escape. */
+static bool
+append_short_key(struct json_writer *json, const char *key)
+{
+	uint8_t *out = buffer_reserve(&json->text, SHORT_KEY_SIZE + 3);
+	size_t size = 0;
+
+	if (out == NULL)
+		return false;
+	for (; size < SHORT_KEY_SIZE && is_plain((uint8_t)key[size]); size++)
+		out[1 + size] = (uint8_t)key[size];
+	if (key[size] != '\0')
+		return false;
+	out[0] = out[1 + size] = '"';
+	out[2 + size] = ':';
+	json->text.size += size + 3;
+	return true;
+}
+
 static void
 begin_value(struct json_writer *json, const char *key)
 {
 	if (json->needs_comma)
 		append_byte(json, ',');
 	json->needs_comma = true;
-	if (key == NULL)
+	if (key == NULL || append_short_key(json, key))
 		return;
 	append_string(json, slice_of(key));
 	append_byte(json, ':');

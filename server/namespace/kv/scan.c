@@ -197,8 +197,8 @@ visit_subtree(struct walk *walk, const struct state_item *top)
 	kv_spend(scan->budget, KV_COST_SUBTREE);
 	error = nodes_trim(walk->namespace);
 	if (error == SYNOD_OK)
-		error = (scan->with_values ? namespace_each_node : namespace_each_stat)(
-			walk->namespace, top->path, WATCH_SUBTREE, visit, walk);
+		error = namespace_each_summary(walk->namespace, top->path, scan->with_values, visit,
+		                               walk);
 	if (!walk->is_metadata && scan->other_nodes == other_nodes &&
 	    scan->visited + scan->extra_weight - weight > cuts_least(walk->namespace)) {
 		pack_string(&scan->subtrees, top->path);
@@ -375,6 +375,7 @@ compare_found(const void *a, const void *b)
 static void
 sort(struct kv_scan *scan)
 {
+	bool is_sorted = true; /* as the rows are, unless keys and folders have the same parent */
 	size_t kept = 0;
 
 	for (size_t i = 0; i < scan->count; i++) {
@@ -383,9 +384,11 @@ sort(struct kv_scan *scan)
 		found->name.bytes = scan->bytes.bytes + found->offset;
 		if (scan->with_values)
 			found->value.bytes = found->name.bytes + found->name.size;
+		is_sorted = is_sorted && (i == 0 || slice_compare(found[-1].name, found->name) < 0);
 	}
-	if (scan->count > 1)
-		qsort(scan->keys, scan->count, sizeof *scan->keys, compare_found);
+	if (is_sorted)
+		return;
+	qsort(scan->keys, scan->count, sizeof *scan->keys, compare_found);
 	for (size_t i = 0; i < scan->count; i++)
 		if (kept == 0 || !slice_equal(scan->keys[kept - 1].name, scan->keys[i].name) ||
 		    (scan->with_both_layouts &&

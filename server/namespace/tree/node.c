@@ -53,7 +53,7 @@ path_of_row(struct buffer *out, sqlite3_stmt *statement)
 }
 
 void
-node_of_row(sqlite3_stmt *statement, int first, struct node_stat *stat, struct slice *data)
+node_summary_of_row(sqlite3_stmt *statement, int first, struct node_stat *stat, struct slice *data)
 {
 	bool is_omitted = sqlite3_column_type(statement, first + NODE_DATA) == SQLITE_INTEGER;
 
@@ -62,23 +62,29 @@ node_of_row(sqlite3_stmt *statement, int first, struct node_stat *stat, struct s
 		.created = column_u64(statement, first),
 		.modified = column_u64(statement, first + 1),
 		.children_modified = column_u64(statement, first + 2),
-		.version = column_u64(statement, first + 3),
-		.children_version = column_u64(statement, first + 4),
-		.access_version = column_u64(statement, first + 5),
-		.created_ms = column_u64(statement, first + 6),
-		.modified_ms = column_u64(statement, first + 7),
-		.owner = column_u64(statement, first + 8),
 		.children = column_u64(statement, first + 9),
-		.sequence = column_u64(statement, first + 10),
 		.kind = (uint8_t)column_u64(statement, first + 11),
-		.ttl_ms = column_u64(statement, first + 12),
-		.token = column_u64(statement, first + 13),
-		.mode = column_u64(statement, first + 14),
-		.expires_ms = column_u64(statement, first + 15),
 		.has_data = data->bytes != NULL,
 		.data_size = is_omitted ? column_u64(statement, first + NODE_DATA) : data->size,
 		.acl = column_u64(statement, first + NODE_ACL),
 	};
+}
+
+void
+node_of_row(sqlite3_stmt *statement, int first, struct node_stat *stat, struct slice *data)
+{
+	node_summary_of_row(statement, first, stat, data);
+	stat->version = column_u64(statement, first + 3);
+	stat->children_version = column_u64(statement, first + 4);
+	stat->access_version = column_u64(statement, first + 5);
+	stat->created_ms = column_u64(statement, first + 6);
+	stat->modified_ms = column_u64(statement, first + 7);
+	stat->owner = column_u64(statement, first + 8);
+	stat->sequence = column_u64(statement, first + 10);
+	stat->ttl_ms = column_u64(statement, first + 12);
+	stat->token = column_u64(statement, first + 13);
+	stat->mode = column_u64(statement, first + 14);
+	stat->expires_ms = column_u64(statement, first + 15);
 	stat->acl_summary = acl_summary_of(stat->acl);
 	node_row_take_zxids(stat, column_bytes(statement, first + NODE_ZXIDS));
 }

@@ -56,6 +56,9 @@ enum {
 
 /* Decode a row that has NODE_COLUMNS from column FIRST on.  DATA is valid until the next step. */
 void node_of_row(sqlite3_stmt *statement, int first, struct node_stat *stat, struct slice *data);
+/* The same, but only with the fields of namespace_each_summary(). */
+void node_summary_of_row(sqlite3_stmt *statement, int first, struct node_stat *stat,
+                         struct slice *data);
 /* Append the path of a row whose first columns are the parent and the name. */
 void path_of_row(struct buffer *out, sqlite3_stmt *statement);
 struct state_hash node_hash_of(struct slice path, const struct node_stat *stat,

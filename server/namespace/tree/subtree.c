@@ -17,6 +17,7 @@ struct walk {
 	bool omits_values;
 	bool finds_delays;
 	bool go_on; /* until EACH returns false */
+	bool summarizes;
 };
 
 /* Visit the rows of the statement WHICH, which is bound. */
@@ -39,7 +40,10 @@ each_row(struct namespace *namespace, enum statement which, struct walk *walk)
 		path_of_row(path, statement);
 		CHECK(!path->failed);
 		item.path = buffer_slice(path);
-		node_of_row(statement, 2, &item.stat, &item.data);
+		if (walk->summarizes)
+			node_summary_of_row(statement, 2, &item.stat, &item.data);
+		else
+			node_of_row(statement, 2, &item.stat, &item.data);
 		error = meter_on_row(namespace, METER_COST_ROW, path->size,
 		                     walk->omits_values ? 0 : item.data.size);
 		if (error == SYNOD_OK && !cuts_hide(namespace, column_text(statement, 0),
@@ -144,6 +148,15 @@ namespace_each_stat(struct namespace *namespace, struct slice path, uint8_t scop
 	struct walk walk = {.each = each, .context = context, .omits_values = true};
 
 	return each_in_scope(namespace, path, scope, &walk);
+}
+
+int
+namespace_each_summary(struct namespace *namespace, struct slice path, bool with_values,
+                       item_function *each, void *context)
+{
+	struct walk walk = {each, context, .omits_values = !with_values, .summarizes = true};
+
+	return each_in_scope(namespace, path, WATCH_SUBTREE, &walk);
 }
 
 int

@@ -6,6 +6,8 @@
 
 #include <cmocka.h>
 #include <math.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "shared/base/json_writer.h"
 
@@ -79,6 +81,25 @@ invisible_characters_are_escaped_on_request(void **state)
 	expect(&terminal, "\"x\\u009b\\u2028y\\udb40\\udc01\"");
 }
 
+static void
+keys_of_any_length_are_escaped(void **state)
+{
+	char key[48], expected[128];
+
+	(void)state;
+	for (size_t size = 0; size < sizeof key - 1; size++) {
+		struct json_writer json = {0};
+
+		memset(key, 'k', size);
+		memcpy(key + size, "\"", 2);
+		json_number(&json, key, 1);
+		key[size] = '\0';
+		json_number(&json, key, 2);
+		snprintf(expected, sizeof expected, "\"%s\\\"\":1,\"%s\":2", key, key);
+		expect(&json, expected);
+	}
+}
+
 int
 main(void)
 {
@@ -87,6 +108,7 @@ main(void)
 		cmocka_unit_test(numbers_have_no_leading_zeros),
 		cmocka_unit_test(control_characters_and_invalid_utf8_are_escaped),
 		cmocka_unit_test(invisible_characters_are_escaped_on_request),
+		cmocka_unit_test(keys_of_any_length_are_escaped),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -119,6 +119,7 @@ on_page(void *context, const struct synod_result *result)
 	}
 	if (call->result.size == 0)
 		call->revision = result->revision;
+	buffer_reserve(&call->result, page.bytes.size + page.remaining);
 	buffer_append(&call->result, page.bytes.bytes, page.bytes.size);
 	if (call->result.failed ||
 	    !consul_reserve_memory(call->exchange->user, &call->reserved_bytes, page.bytes.size))

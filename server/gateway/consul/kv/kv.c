@@ -43,6 +43,8 @@ respond_entries(struct kv_call *call, struct kv_result *result, struct kv_entry 
 {
 	struct json_writer writer = {0};
 
+	/* This is enough unless the values are very short, and saves copying a growing text. */
+	buffer_reserve(&writer.text, 2 * (size_t)(result->entries.end - result->entries.at));
 	json_open(&writer, NULL, '[');
 	for (; has_entry; has_entry = kv_entry_next(&result->entries, entry)) {
 		if (call->request.keys_only)
