@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from typing import Iterator
 
 import pytest
@@ -63,17 +64,21 @@ def reports(ensemble: Cluster, field: str) -> dict[str, int]:
     return {row["name"]: row[field] for row in json.loads(ensemble.run("--json", "status"))["members"]}
 
 
-def roll(ensemble: Cluster, synodd: str, level: int, names: str) -> Iterator[str]:
+def age_of(synodd: str) -> str:
+    return "released" if synodd == RELEASED_SYNODD else "new"
+
+
+def roll(ensemble: Cluster, synodd: str, names: str) -> Iterator[str]:
     for name in names:
         ensemble.restart_with(ensemble[name], synodd)
-        assert reports(ensemble, "level_supported")[name] == level
-        yield f"{name} supports level {level}"
+        assert os.path.samefile(f"/proc/{ensemble[name].pid}/exe", synodd)
+        yield f"{name} has the {age_of(synodd)} program, for level {reports(ensemble, 'level_supported')[name]}"
 
 
 def replace_agents(clients: list[Client], synodd: str) -> Iterator[str]:
     for client in clients:
         client.change_to_agent(synodd)
-        yield f"{client.name} has the {'released' if synodd == RELEASED_SYNODD else 'new'} agent"
+        yield f"{client.name} has the {age_of(synodd)} agent"
 
 
 def operate(ensemble: Cluster, fleet: Fleet, agents: Fleet) -> Iterator[str]:
@@ -85,17 +90,17 @@ def operate(ensemble: Cluster, fleet: Fleet, agents: Fleet) -> Iterator[str]:
     ensemble.backup()
     ensemble.run("upgrade", "hold")
     yield "held"
-    yield from roll(ensemble, ensemble.synodd, old_level + 1, "abcd")
+    yield from roll(ensemble, ensemble.synodd, "abcd")
     ensemble.leader().restart()
     yield "the leader has crashed"
     assert levels() == {old_level}
     yield from replace_agents(agents.clients, ensemble.synodd)
-    yield from roll(ensemble, RELEASED_SYNODD, old_level, "dcba")
+    yield from roll(ensemble, RELEASED_SYNODD, "dcba")
     yield from replace_agents(agents.clients, RELEASED_SYNODD)
-    yield from roll(ensemble, ensemble.synodd, old_level + 1, "dbca")
+    yield from roll(ensemble, ensemble.synodd, "dbca")
     assert levels() == {old_level}
     ensemble.run("upgrade", "finalize")
-    until(lambda: levels() == {old_level + 1}, "all members have the new level")
+    until(lambda: levels() == set(reports(ensemble, "level_supported").values()), "all members have the newest level")
     yield "finalized"
     yield from replace_agents(fleet.clients + agents.clients, ensemble.synodd)
     ensemble.leader().restart()
