@@ -19,8 +19,8 @@ bench-discovery: ## compare DNS queries and the catalog's load with BASELINE=DIR
 bench-checks: ## measure the cost of 10,000 health checks (BENCH_CHECKS, BENCH_SECONDS, BENCH_RUNS)
 bench-security: ## measure the cost of TLS, access rules and quotas (BENCH_SECONDS, BENCH_RUNS)
 bench-peers: peer-etcd peer-zookeeper $(BENCH_TOOLS)/loads ## compare Synod with ZooKeeper and etcd (BENCH_PARTS, BENCH_ROWS, BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP, BENCH_NODES)
+bench-recovery: peer-etcd peer-zookeeper deps-all $(BENCH_TOOLS)/recovery ## compare pauses and lost locks after faults of the leader with ZooKeeper and etcd (BENCH_FAULTS, BENCH_RUNS)
 bench-zookeeper: peer-zookeeper ## compare the ZooKeeper port with ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
-bench-zookeeper-failover: peer-zookeeper ## count disconnections and lost latches over leader kills, beside ZooKeeper (BENCH_KILLS)
 bench-python: peer-zookeeper deps-all shared-library ## compare the Python package with kazoo (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 bench-java: peer-zookeeper java-client ## compare the Java client with Curator on ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 bench-go: peer-etcd $(BENCH_TOOLS)/clients ## compare the Go client with etcd's on etcd (BENCH_SECONDS, BENCH_RUNS)
@@ -53,7 +53,7 @@ $(BENCH_TOOLS)/etcd: tests/bench/go.mod $(GO_PREFIX)/complete | deps-build
 # Go's cache does not notice changes of the C headers, so their hash is a flag.
 BENCH_CGO = CGO_CFLAGS="-O2 -I$(CURDIR) -DHEADERS=$(firstword $(shell cat client/synod.h client/discovery.h | cksum))" \
             CGO_LDFLAGS="-L$(abspath $(B)) -Wl,-rpath,$(abspath $(B))"
-$(BENCH_TOOLS)/loads $(BENCH_TOOLS)/clients: shared-library $(BENCH_TOOLS)/etcd
+$(addprefix $(BENCH_TOOLS)/,loads clients recovery): shared-library $(BENCH_TOOLS)/etcd
 	$(Q)$(BENCH_GO) ./$(@F)
 
 # The benchmark of single commands, which needs no server.

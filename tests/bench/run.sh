@@ -2,14 +2,14 @@
 # Measure three members on loopback, load generator and all on this machine: `make bench`.
 #
 #   BENCH_SECONDS  of each run (5)     BENCH_RUNS  of which the median is printed (5)
-#   BENCH_PARTS    rates discovery failover
+#   BENCH_PARTS    rates discovery
 #   BENCH_MEMBERS  a b c, and any further voters     BENCH_TLS  yes or no (no)
 #   TMPDIR         where the members write: a real disk, if the figures are to mean anything
 #
 # Nothing here passes or fails by time; it fails only when something does not work.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-: "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_SECONDS:=5}" "${BENCH_RUNS:=5}" "${BENCH_PARTS:=rates discovery failover}"
+: "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_SECONDS:=5}" "${BENCH_RUNS:=5}" "${BENCH_PARTS:=rates discovery}"
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -47,33 +47,6 @@ memory_mib() {
 	awk '/^VmRSS/ { printf "%.1f", $2 / 1024 }' "/proc/${MEMBER_PID[$1]}/status"
 }
 
-# Timeouts that have grown under load are back to normal after ten seconds.
-rest() {
-	sleep 10
-}
-
-load() {
-	"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench write --outstanding 256 --connections 8 --seconds "$BENCH_SECONDS" >/dev/null
-}
-
-# measure_gap TITLE COMMAND: the longest time without a successful write when the leader is killed after COMMAND.
-measure_gap() {
-	local leader
-	for ((run = 0; run < 5; run++)); do
-		"$2" || exit 1
-		"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench gap --seconds 4 --json >"$ENSEMBLE_DIR/gap.$run" 2>&1 &
-		sleep 1
-		leader=$(ensemble_leader)
-		member_kill "$leader"
-		wait $! || { cat "$ENSEMBLE_DIR/gap.$run" >&2; exit 1; }
-		field longest_gap_ms "$ENSEMBLE_DIR/gap.$run"
-		member_start "$leader"
-		ensemble_agrees 30 || exit 1
-	done >"$ENSEMBLE_DIR/gaps"
-	printf 'leader killed %s: longest gap %s ms (median of 5: %s)\n' "$1" \
-		"$(median <"$ENSEMBLE_DIR/gaps")" "$(tr '\n' ' ' <"$ENSEMBLE_DIR/gaps")"
-}
-
 part_rates() {
 	printf '%-44s %24s %9s %9s %9s %9s\n' '' 'per s' 'p50 us' 'p99 us' 'p99.9 us' 'max us'
 	measure 'write, 1 outstanding' write --outstanding 1 --connections 1
@@ -88,11 +61,6 @@ part_rates() {
 
 part_discovery() {
 	"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench discovery || exit 1
-}
-
-part_failover() {
-	measure_gap 'when idle' rest
-	measure_gap 'after load' load
 }
 
 ensemble_start "${members[@]}" || exit 1

@@ -5,74 +5,31 @@ from __future__ import annotations
 import dataclasses
 import random
 import signal
-import threading
 import time
-from typing import Callable, Iterable
+from typing import Callable
 
 from machines import DistantHost, Member, Site, synod
+from network_faults import Network
 
 FAULT_S = 20
 LARGE_PACKET_BYTES = 1400
 
 
-class Network:
-    """Packets are dropped where they arrive: a sender would learn of the loss at once."""
-
+class SiteNetwork(Network):
     def __init__(self, site: Site) -> None:
-        self.site, self.hosts = site, [*site.members, *site.hosts]
-        self.is_repaired = threading.Event()
-        self.flappers: list[threading.Thread] = []
-
-    def others(self, host: DistantHost) -> list[DistantHost]:
-        return [other for other in self.hosts if other is not host]
-
-    def drop(self, senders: Iterable[DistantHost], receivers: Iterable[DistantHost], condition: str = "",
-             chain: str = "steady") -> None:
-        addresses = ", ".join(sender.address for sender in senders)
-        for receiver in receivers:
-            receiver.drop(f"ip saddr {{ {addresses} }} {condition}", chain)
-
-    def drop_between(self, host: DistantHost, others: list[DistantHost], condition: str = "",
-                     chain: str = "steady") -> None:
-        self.drop([host], others, condition, chain)
-        self.drop(others, [host], condition, chain)
-
-    def flap(self, host: DistantHost, down_s: float, up_s: float) -> None:
-        def run() -> None:
-            while not self.is_repaired.is_set():
-                self.drop_between(host, self.others(host), chain=f"flap_{host.name}")
-                self.is_repaired.wait(down_s)
-                for each in self.hosts:
-                    each.stop_dropping(f"flap_{host.name}")
-                self.is_repaired.wait(up_s)
-        self.flappers.append(threading.Thread(target=run))
-        self.flappers[-1].start()
-
-    def forget_connections(self, host: DistantHost) -> None:
-        addresses = {other.address: other for other in self.others(host)}
-        for line in host.run("ss", "-Htn", "state", "established").splitlines():
-            (_, port), (address, remote_port) = (end.rsplit(":", 1) for end in line.split()[2:4])
-            if address in addresses:
-                self.drop([host], [addresses[address]], f"tcp sport {port} tcp dport {remote_port}")
-                self.drop([addresses[address]], [host], f"tcp sport {remote_port} tcp dport {port}")
-
-    def repair(self) -> None:
-        self.is_repaired.set()
-        for flapper in self.flappers:
-            flapper.join()
-        for host in self.hosts:
-            host.stop_dropping("steady")
+        super().__init__([*site.members, *site.hosts])
+        self.site = site
 
 
 @dataclasses.dataclass
 class Fault:
     kind: str
     text: str  # follows the name of the machine
-    apply: Callable[[Network, DistantHost], None]
+    apply: Callable[[SiteNetwork, DistantHost], None]
     seconds: float = FAULT_S
 
 
-def _signal(number: int) -> Callable[[Network, DistantHost], None]:
+def _signal(number: int) -> Callable[[SiteNetwork, DistantHost], None]:
     def apply(_: Network, member: DistantHost) -> None:
         assert isinstance(member, Member)
         member.process.send_signal(number)
@@ -80,8 +37,7 @@ def _signal(number: int) -> Callable[[Network, DistantHost], None]:
 
 
 def _loss(kind: str, percent: int) -> Fault:
-    return Fault(kind, f"loses {percent} % of its packets", lambda network, host: network.drop_between(
-        host, network.others(host), f"numgen random mod 100 < {percent}"))
+    return Fault(kind, f"loses {percent} % of its packets", lambda network, host: network.lose_packets(host, percent))
 
 
 def _member_faults(draws: random.Random, member_count: int) -> list[Fault]:
@@ -89,7 +45,7 @@ def _member_faults(draws: random.Random, member_count: int) -> list[Fault]:
     distances = sorted(draws.sample(range(1, member_count), draws.randint(1, member_count - 1)))
     down_s, up_s = draws.choice([0.2, 0.5, 1, 2, 3]), draws.choice([0.2, 0.5, 1, 2, 3])
 
-    def cut_from_members(network: Network, host: DistantHost) -> None:
+    def cut_from_members(network: SiteNetwork, host: DistantHost) -> None:
         members: list[DistantHost] = [*network.site.members]
         network.drop_between(host, [members[(members.index(host) + step) % member_count] for step in distances])
     return [
@@ -113,8 +69,7 @@ def _member_faults(draws: random.Random, member_count: int) -> list[Fault]:
 def _client_faults(draws: random.Random) -> list[Fault]:
     seconds = draws.choice([1, 2, 3])
     return [
-        Fault("client outage", f"is cut off for {seconds} s",
-              lambda network, host: network.drop_between(host, network.others(host)), seconds),
+        Fault("client outage", f"is cut off for {seconds} s", Network.cut_off, seconds),
         _loss("client loss", draws.choice([2, 5, 10])),
         Fault("client firewall", "is behind a firewall that forgets its connections", Network.forget_connections),
     ]
@@ -138,7 +93,7 @@ class Round:
         return "; ".join(f"{role} {fault.text}" for role, fault in self.faults)
 
     def run(self, site: Site, log: Callable[[str], None]) -> None:
-        leader, network = site.leader(), Network(site)
+        leader, network = site.leader(), SiteNetwork(site)
         followers = [member for member in site.members if member is not leader]
         hosts: dict[str, DistantHost] = {"the leader": leader}
         hosts |= {f"follower {place}": member for place, member in enumerate(followers, 1)}

@@ -24,7 +24,6 @@ MEMBERS = {name: f"10.78.0.{number}" for number, name in enumerate("abcde"[:int(
 CLIENT_HOSTS = {"web1": "10.78.0.11", "web2": "10.78.0.12"}
 SPARE_HOST = "web3", "10.78.0.13"  # it runs only until it loses power
 FILE_SERVICE_PORT = 8080
-FILTER_HOOK = "type filter hook prerouting priority 0;"
 PATIENCE_S = 120  # only a failing run waits this long
 
 
@@ -69,17 +68,6 @@ class DistantHost(Host):
         self._processes = []
         self._namespace = os.open(f"/run/netns/{name}", os.O_RDONLY)
         DistantHost.all.append(self)
-
-    def run(self, *command: str) -> str:
-        with self.entered():
-            return subprocess.check_output(command, text=True)
-
-    def drop(self, condition: str, chain: str) -> None:
-        """Drop the arriving packets that meet an nftables condition."""
-        self.run("nft", f"table ip site {{ chain {chain} {{ {FILTER_HOOK} {condition} drop; }}; }}")
-
-    def stop_dropping(self, chain: str) -> None:
-        self.run("nft", f"table ip site {{ chain {chain} {{ {FILTER_HOOK} }}; }}; flush chain ip site {chain}")
 
     def close(self) -> None:
         for process in self._processes:

@@ -83,6 +83,16 @@ class Host:
         self._processes.append(process)
         return process
 
+    def check_output(self, *command: str) -> str:
+        with self.entered():
+            return subprocess.check_output(command, text=True)
+
+    def connections(self) -> list[tuple[str, str, str]]:
+        """Return the local port, the remote address and the remote port of each established TCP connection."""
+        rows = (line.split() for line in self.check_output("ss", "-Htn", "state", "established").splitlines())
+        ends = ((row[2].rpartition(":"), row[3].rpartition(":")) for row in rows)
+        return [(local[2], remote[0].removeprefix("[::ffff:").rstrip("]"), remote[2]) for local, remote in ends]
+
     def link(self, name: str, other: "Host", other_name: str) -> None:
         """Connect a new interface NAME directly to a new one of OTHER, which may be this host."""
         with self.entered():
