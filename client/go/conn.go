@@ -329,7 +329,7 @@ func (c *Client) checkConnection(now time.Duration) {
 		c.stall(errors.New("the member does not renew the session or a lease"))
 	case conn.away >= awayLimit && conn.age.exceeds(c.route.scale(responseLimit)):
 		c.leave(errNoLeader)
-	case conn.isPingDue(now):
+	case c.isPingDue(now):
 		c.ping(false)
 	default:
 		c.route.speedUp()
@@ -337,11 +337,13 @@ func (c *Client) checkConnection(now time.Duration) {
 }
 
 // isPingDue lets a KEEPALIVE replace the PING if the member has a leader, and will report its loss unasked.
-func (conn *conn) isPingDue(now time.Duration) bool {
-	if conn.away > 0 || conn.level < 2 {
-		return now-conn.pinged >= pingInterval
+// Caches and resolvers count as current until a silent member is noticed, so they keep the shorter interval.
+func (c *Client) isPingDue(now time.Duration) bool {
+	if c.conn.away > 0 || c.conn.level < 2 {
+		return now-c.conn.pinged >= pingInterval
 	}
-	return now-conn.probed >= probeInterval
+	quiet := now - c.conn.probed
+	return quiet >= probeInterval || quiet >= pingInterval && c.hasCopies()
 }
 
 // responseTimeout returns how long the member may be silent. A process whose timers are late also

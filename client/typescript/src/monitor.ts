@@ -112,9 +112,14 @@ export class Monitor {
     }
   }
 
-  /** A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. */
+  /**
+   * A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. Caches and resolvers
+   * count as current until a silent member is noticed, so they keep the shorter interval.
+   */
   #isPingDue({ awayMs, level, pingedAt, probedAt }: Connection, time: number): boolean {
-    return awayMs > 0 || level < 2 ? time - pingedAt >= PING_INTERVAL_MS : time - probedAt >= PROBE_INTERVAL_MS;
+    if (awayMs > 0 || level < 2) return time - pingedAt >= PING_INTERVAL_MS;
+    if (time - probedAt < PING_INTERVAL_MS) return false;
+    return time - probedAt >= PROBE_INTERVAL_MS || [...this.core.streams].some(({ options }) => options.isCopy);
   }
 
   /**

@@ -271,9 +271,16 @@ final class Connection implements AutoCloseable {
         }
     }
 
-    /** A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. */
+    /**
+     * A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. Caches and resolvers
+     * count as current until a silent member is noticed, so they keep the shorter interval.
+     */
     private boolean isPingDue(long now) {
-        return away > 0 || level < 2 ? now - pingedAt >= PING_INTERVAL : now - probedAt >= PROBE_INTERVAL;
+        if (away > 0 || level < 2) {
+            return now - pingedAt >= PING_INTERVAL;
+        }
+        long quiet = now - probedAt;
+        return quiet >= PROBE_INTERVAL || quiet >= PING_INTERVAL && Subscription.hasCopies(core);
     }
 
     /**
