@@ -226,7 +226,7 @@ func pollInterval(wanted, late, safe time.Duration) time.Duration {
 func (c *Client) idleInterval() time.Duration {
 	conn := c.conn
 	if c.isHolder || len(c.delayed) > 0 || conn != nil && (conn.stall != nil || conn.away > 0 ||
-		conn.silent.exceeds(probeDelay) || conn.unanswered.exceeds(probeDelay) || conn.unrenewed.exceeds(probeDelay)) {
+		conn.silent.exceeds(probeDelay) || conn.isOverdue()) {
 		return 0
 	}
 	return clamp(c.settings.SessionTimeout/20, 0, pingInterval/4)

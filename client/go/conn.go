@@ -74,6 +74,10 @@ func (conn *conn) sendCall(call *call) {
 	conn.unsent = call.appendFrame(conn.unsent)
 }
 
+func (conn *conn) isOverdue() bool {
+	return conn.unanswered.exceeds(probeDelay) || conn.unrenewed.exceeds(probeDelay)
+}
+
 // forget ignores the responses to these calls.
 func (conn *conn) forget(calls []*call) {
 	for _, call := range calls {
@@ -337,9 +341,10 @@ func (c *Client) checkConnection(now time.Duration) {
 }
 
 // isPingDue lets a KEEPALIVE replace the PING if the member has a leader, and will report its loss unasked.
+// Not while an answer is overdue: creditTransfer then needs a PING to recognize a slow upload.
 // Caches and resolvers count as current until a silent member is noticed, so they keep the shorter interval.
 func (c *Client) isPingDue(now time.Duration) bool {
-	if c.conn.away > 0 || c.conn.level < 2 {
+	if c.conn.away > 0 || c.conn.level < 2 || c.conn.isOverdue() {
 		return now-c.conn.pinged >= pingInterval
 	}
 	quiet := now - c.conn.probed

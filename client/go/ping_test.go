@@ -15,6 +15,7 @@ func TestKeepalivesReplacePingsUnlessTheMemberNeedsCloserChecks(t *testing.T) {
 		"a watch":             {&conn{level: 2}, false, renewed + 3500*time.Millisecond},
 		"a cache or resolver": {&conn{level: 2}, true, renewed + 2*time.Second},
 		"no leader":           {&conn{level: 2, away: 1}, false, 2 * time.Second},
+		"an overdue answer":   {&conn{level: 2, unanswered: stopwatch{time.Now().Add(-time.Second)}}, false, 2 * time.Second},
 		"an early member":     {&conn{level: 1}, false, 2 * time.Second},
 	} {
 		test.conn.probed = renewed

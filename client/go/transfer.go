@@ -33,7 +33,7 @@ func (c *Client) creditTransfer(now time.Duration) {
 	conn, m := c.conn, &c.conn.transfer
 	arrived := m.arrived.Swap(0)
 	hasArrived, awaitsPong := arrived > 0, conn.lastPong < conn.lastPing
-	if m.ahead += arrived; !conn.unanswered.exceeds(probeDelay) && !conn.unrenewed.exceeds(probeDelay) {
+	if m.ahead += arrived; !conn.isOverdue() {
 		m.ahead = 0
 	}
 	if hasArrived {

@@ -16,6 +16,10 @@ const PROBE_DELAY_MS = 200; // how long an answer may be missing, while data arr
 const PROBE_BYTES = 1024; // less data delays no answer, and a PING would only add to a busy member's load
 const NAME_REFRESH_MS = 300_000;
 
+function isOverdue({ unanswered, unrenewed }: Connection): boolean {
+  return unanswered.exceeds(PROBE_DELAY_MS) || unrenewed.exceeds(PROBE_DELAY_MS);
+}
+
 export class Monitor {
   /** The recent lateness of the timers. */
   lateMs = 0;
@@ -113,11 +117,13 @@ export class Monitor {
   }
 
   /**
-   * A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. Caches and resolvers
-   * count as current until a silent member is noticed, so they keep the shorter interval.
+   * A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. Not while an answer is
+   * overdue: `#creditTransfer` then needs a PING to recognize a slow upload. Caches and resolvers count as current
+   * until a silent member is noticed, so they keep the shorter interval.
    */
-  #isPingDue({ awayMs, level, pingedAt, probedAt }: Connection, time: number): boolean {
-    if (awayMs > 0 || level < 2) return time - pingedAt >= PING_INTERVAL_MS;
+  #isPingDue(connection: Connection, time: number): boolean {
+    const { awayMs, level, pingedAt, probedAt } = connection;
+    if (awayMs > 0 || level < 2 || isOverdue(connection)) return time - pingedAt >= PING_INTERVAL_MS;
     if (time - probedAt < PING_INTERVAL_MS) return false;
     return time - probedAt >= PROBE_INTERVAL_MS || [...this.core.streams].some(({ options }) => options.isCopy);
   }
@@ -129,8 +135,7 @@ export class Monitor {
   #creditTransfer(connection: Connection, time: number): void {
     const { receivedBytes, unanswered, unrenewed } = connection;
     const hasReceived = receivedBytes > 0;
-    const isOverdue = unanswered.exceeds(PROBE_DELAY_MS) || unrenewed.exceeds(PROBE_DELAY_MS);
-    connection.bytesAhead = isOverdue ? connection.bytesAhead + receivedBytes : 0;
+    connection.bytesAhead = isOverdue(connection) ? connection.bytesAhead + receivedBytes : 0;
     connection.receivedBytes = 0;
     if (hasReceived) connection.silent.stop();
     if (connection.lastPong < connection.lastPing) {

@@ -272,15 +272,20 @@ final class Connection implements AutoCloseable {
     }
 
     /**
-     * A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. Caches and resolvers
-     * count as current until a silent member is noticed, so they keep the shorter interval.
+     * A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. Not while an answer
+     * is overdue: creditTransfer then needs a PING to recognize a slow upload. Caches and resolvers count as current until
+     * a silent member is noticed, so they keep the shorter interval.
      */
     private boolean isPingDue(long now) {
-        if (away > 0 || level < 2) {
+        if (away > 0 || level < 2 || isOverdue()) {
             return now - pingedAt >= PING_INTERVAL;
         }
         long quiet = now - probedAt;
         return quiet >= PROBE_INTERVAL || quiet >= PING_INTERVAL && Subscription.hasCopies(core);
+    }
+
+    private boolean isOverdue() {
+        return unanswered.exceeds(PROBE_DELAY) || unrenewed.exceeds(PROBE_DELAY);
     }
 
     /**
@@ -290,7 +295,7 @@ final class Connection implements AutoCloseable {
     private void creditTransfer(long now) {
         long bytes = received.getAndSet(0);
         boolean hasArrived = bytes > 0;
-        bytesAhead = unanswered.exceeds(PROBE_DELAY) || unrenewed.exceeds(PROBE_DELAY) ? bytesAhead + bytes : 0;
+        bytesAhead = isOverdue() ? bytesAhead + bytes : 0;
         if (hasArrived) {
             silent.stop();
         }
