@@ -196,8 +196,12 @@ def history(sites: list[Site], fixed: Iterator[str], seed: str,
     chance = random.Random(seed)
     for number, actions in enumerate((CHANGES, FAULTS, CHANGES, REPAIRS) * cycles + (CHANGES,), 1):
         start = time.monotonic()
-        print(f"step {number}", *(site.act(actions) for site in sites), *itertools.islice(fixed, 1), sep="\n  ")
+        taken = [site.act(actions) for site in sites]
+        print(f"step {number}", *taken, *itertools.islice(fixed, 1), sep="\n  ")
         change = chance.choice(LEADER_CHANGES)
+        # A stated limit: if the new machine has refused a probe, a member that restarts forgets the earlier silence.
+        if any(Site.reuse_address.__name__ in action for action in taken):
+            change = ["transfer"]
         yield (start, *chance.choice(((change, []), ([], change), ([], []), ([], []))))
 
 
