@@ -230,7 +230,8 @@ help_examples() {
 
 is_understood() {
 	local code=0 errors=$out/example-$BASHPID
-	(cd "$out/place" && exec timeout 5 bash -c "$1") >/dev/null 2>"$errors" </dev/null || code=$?
+	# The SIGCONT that follows timeout's SIGTERM can make LeakSanitizer hang at the exit.
+	(cd "$out/place" && exec timeout --kill-after=5 5 bash -c "$1") >/dev/null 2>"$errors" </dev/null || code=$?
 	[ "$code" != 2 ]
 }
 
