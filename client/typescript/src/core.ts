@@ -360,7 +360,7 @@ export class Core {
         );
       }
       this.monitor.lateMs = clamp(time - due, (this.monitor.lateMs * 15) / 16, 1000);
-      // All libraries send keepalives at multiples of 100 ms on the wall clock, so that a member handles many at once.
+      // All libraries send keepalives at multiples of 100 ms on the wall clock, which saves members wake-ups.
       const tick = time + POLL_MS - (Date.now() % POLL_MS);
       due = Math.min(tick, this.keepalive.expireHolds(time), this.#resumeCalls(time));
       if (this.connection) this.keepalive.renew(this.connection, time);

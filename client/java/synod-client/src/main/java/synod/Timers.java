@@ -109,7 +109,7 @@ final class Timers {
 
     private void tick() {
         long now = Clock.now();
-        // All libraries send keepalives at multiples of 100 ms on the wall clock, so that a member handles many at once.
+        // All libraries send keepalives at multiples of 100 ms on the wall clock, which saves members wake-ups.
         nextTick = now + POLL - Math.floorMod(System.currentTimeMillis() * MILLISECOND, POLL);
         while (!timers.isEmpty() && timers.first().at <= now) {
             timers.pollFirst().action.run();
