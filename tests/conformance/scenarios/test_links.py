@@ -86,8 +86,10 @@ def test_a_slow_download_finishes_on_its_connection(program: Program, ensemble: 
 def trim_history(ensemble: Cluster) -> None:
     """Write until the first member has forgotten all earlier changes."""
     revision = ensemble.admin.put("/app/filler")
+    for _ in range(3):
+        ensemble.admin.transact([("put", f"/app/filler{n}", "") for n in range(HISTORY)])
     with ensemble.members[0].client(moves="off") as local:
-        until(lambda: ensemble.admin.transact([("put", f"/app/filler{n}", "") for n in range(HISTORY)])
+        until(lambda: ensemble.admin.put("/app/filler")  # each write trims only a few chunks
               and local.history("/app", "local").oldest_revision > revision, "the history is trimmed")
 
 
