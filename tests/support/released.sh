@@ -35,6 +35,7 @@ declare_release 0.5.0 4 ae90d739e46137b13b81c56f88e00d626555ddf3
 declare_release 0.6.0 5 a46f710f50c6dd9aae13922104b5c5112633a68f
 declare_release 0.7.0 6 aa12425578b3bedf207335108011718fbf5fa8fa
 declare_release 0.8.0 7 d6fc9f99cae82992590a66dcff9715e0fbfa79c9
+declare_release 0.9.0 7 f3765bdaadf576e71617a0dcf1eb7d2e3bf7e936
 
 tested_releases() {
 	if [ "${OLD_RELEASES:-}" = no ]; then echo "$LATEST_RELEASE"; else echo "$@"; fi
