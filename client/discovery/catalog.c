@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "client/record/check_result.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/protocol.h"
 
 void
@@ -221,7 +220,7 @@ set_presence(struct catalog *catalog, struct instance *instance, const struct sa
 static void
 remove_instance(struct catalog *catalog, struct instance *instance, uint64_t now_ms)
 {
-	if (!instance->is_present || PLANTED(RESOLVER_KEEPS_DELETED))
+	if (!instance->is_present)
 		return;
 	instance_clear(instance);
 	instance->is_suspect = false;
@@ -297,7 +296,7 @@ catalog_state_add(struct catalog *catalog, const char *id, const struct synod_no
                   uint64_t now_ms)
 {
 	const struct said said = {
-		.is_suspect = node->stat.kind == SYNOD_SUSPECT && !PLANTED(SUSPECT_UNMARKED),
+		.is_suspect = node->stat.kind == SYNOD_SUSPECT,
 		.owner = node->stat.owner,
 		.created = node->stat.created,
 		.modified = node->stat.modified,

@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "shared/base/planted.h"
-
 /* The marks of a watch come more often than this, but only while the revision advances. */
 #define SILENCE_MS 15000
 
@@ -24,7 +22,7 @@ resolver_is_stale(const struct synod_resolver *resolver)
 	if (resolver->is_stale) /* also once the handle is closed */
 		return true;
 	problem = synod_problem(resolver->synod, NULL, 0);
-	if (problem == SYNOD_OK && !PLANTED(IDLE_RESOLVER_STALE))
+	if (problem == SYNOD_OK)
 		return false;
 	return problem == SYNOD_NO_QUORUM ||
 	       picker_now_ms(resolver->picker) > resolver->heard_ms + SILENCE_MS;

@@ -8,7 +8,6 @@
 #include "client/recipes/cache_difference.h"
 #include "shared/base/clock.h"
 #include "shared/base/descriptor.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
 #define BYTES_MAX_DEFAULT (UINT64_C(256) << 20)
@@ -151,8 +150,6 @@ cache_publish(struct synod_cache *cache, uint64_t revision, bool is_reloaded)
 	bool wants_changes = cache->options.on_change != NULL;
 	bool is_open;
 
-	if (PLANTED(CACHE_RELOAD_UNREPORTED) && is_reloaded && cache->is_loaded)
-		wants_changes = false;
 	if (wants_changes && !cache_difference_find(&difference, &before, &cache->feed.draft,
 	                                            is_reloaded ? NULL : &cache->feed.touched)) {
 		free(difference.changes);

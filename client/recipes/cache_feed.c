@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "client/recipes/cache.h"
-#include "shared/base/planted.h"
 
 #define TICK_MS      1000
 #define RETRY_MS     1000
@@ -293,8 +292,7 @@ read_changes(struct synod_cache *cache, const struct synod_event *event)
 	for (size_t i = 0; i < event->change_count; i++) {
 		const struct synod_change *change = &event->changes[i];
 
-		if (feed->partial != 0 &&
-		    (feed->partial != change->revision || PLANTED(CACHE_TEARS_REVISION)) &&
+		if (feed->partial != 0 && feed->partial != change->revision &&
 		    !complete_revision(cache, feed->partial))
 			return;
 		feed->partial = change->revision;

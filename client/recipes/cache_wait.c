@@ -5,7 +5,6 @@
 #include "client/base/cancel.h"
 #include "client/recipes/cache.h"
 #include "shared/base/descriptor.h"
-#include "shared/base/planted.h"
 
 #define UNDECIDED (-1)
 
@@ -26,8 +25,6 @@ struct cache_waiter {
 static int
 outcome_of(const struct synod_cache *cache, uint64_t wanted)
 {
-	if (PLANTED(CACHE_WAIT_ENDS_EARLY) && wanted > 0)
-		wanted--;
 	if (cache->is_loaded && cache->published.revision >= wanted)
 		return SYNOD_OK;
 	return cache->error != SYNOD_OK ? cache->error : UNDECIDED;

@@ -7,7 +7,6 @@
 
 #include "client/base/lock_path.h"
 #include "shared/base/descriptor.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/protocol.h"
 
@@ -143,7 +142,7 @@ remaining_ms(struct synod_candidate *candidate)
 {
 	if (candidate->state != CANDIDATE_LEADING || candidate->is_yielded || is_closed(candidate))
 		return 0;
-	return PLANTED(TERM_OUTLASTS_SESSION) ? 1 : synod_lock_remaining_ms(candidate->lock);
+	return synod_lock_remaining_ms(candidate->lock);
 }
 
 int

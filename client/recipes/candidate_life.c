@@ -7,7 +7,6 @@
 #include "client/internal/local.h"
 #include "client/internal/recipe_support.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define BACKOFF_MIN_MS 100
 #define BACKOFF_MAX_MS 5000 /* before the jitter, which doubles it at most */
@@ -91,8 +90,6 @@ back_off(struct synod_candidate *candidate)
 		delay_ms = BACKOFF_MAX_MS;
 	release(candidate);
 	candidate->state = CANDIDATE_PAUSED;
-	if (PLANTED(CANDIDATE_GIVES_UP))
-		return;
 	schedule(candidate, delay_ms + (unsigned)(handle_random(candidate->synod) % delay_ms));
 }
 
@@ -258,8 +255,7 @@ on_lost(void *context, struct synod_lock *lock)
 		fail(candidate, reason, NULL);
 	if (is_in(candidate, CANDIDATE_LEADING))
 		end_term(candidate, reason);
-	if (is_in(candidate, CANDIDATE_DEPOSED) &&
-	    (!awaits_yield(candidate) || PLANTED(CANDIDATE_SKIPS_YIELD)))
+	if (is_in(candidate, CANDIDATE_DEPOSED) && !awaits_yield(candidate))
 		back_off(candidate);
 	monitor_unlock(&candidate->monitor);
 }

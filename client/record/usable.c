@@ -1,7 +1,6 @@
 /* Classifies and counts instances, and decides which of them a lookup returns. */
 #include "client/record/usable.h"
 
-#include "shared/base/planted.h"
 #include "shared/protocol/protocol.h"
 
 bool
@@ -44,11 +43,10 @@ service_counts_add(struct service_counts *counts, enum liveness liveness, bool i
 bool
 service_uses_kept(struct service_counts counts, struct brake_setting brake)
 {
-	if (counts.healthy == 0 || PLANTED(SUSPECTS_PICKED))
+	if (counts.healthy == 0)
 		return true;
-	return (brake.is_explicit || PLANTED(KEPT_LISTED_BY_DEFAULT)) &&
-	       (counts.protected > 0 ||
-	        brake_holds(counts.suspects, counts.instances, brake.percent));
+	return brake.is_explicit && (counts.protected > 0 ||
+	                             brake_holds(counts.suspects, counts.instances, brake.percent));
 }
 
 bool

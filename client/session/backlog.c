@@ -2,7 +2,6 @@
 #include "client/session/backlog.h"
 
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/protocol.h"
 
 #define PAUSE_MIN_US 5000
@@ -21,7 +20,7 @@ backlog_is_open(const struct backlog *backlog)
 {
 	return backlog->retry_us == 0 && backlog->sent_count < backlog->window &&
 	       (backlog->sent_bytes < BACKLOG_SENT_MAX ||
-	        backlog->sent_bytes < backlog->distant_bytes || PLANTED(CLIENT_SENDS_ALL)) &&
+	        backlog->sent_bytes < backlog->distant_bytes) &&
 	       !TAILQ_EMPTY(&backlog->queue);
 }
 

@@ -84,7 +84,7 @@ uint64_t leases_next_us(struct leases *leases);
 void leases_pack(struct leases *leases, uint64_t number, uint64_t now_us, struct buffer *out);
 
 /* The answer to NUMBER, sent at SENT_US; CURSOR is at the array of ttls. */
-void leases_on_alive(struct leases *leases, uint64_t number, uint64_t sent_us, uint64_t now_us,
+void leases_on_alive(struct leases *leases, uint64_t number, uint64_t sent_us,
                      struct cursor *cursor);
 
 /* A member has seen the end of LEASE. */

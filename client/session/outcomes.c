@@ -1,7 +1,6 @@
 /* Telling what came of calls: to callbacks and threads, the results of writes in their order. */
 #include "client/session/session.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 struct outcome *
 outcomes_scratch(struct session *session)
@@ -92,8 +91,7 @@ outcomes_keep(struct session *session, struct call *call)
 {
 	struct call *before = TAILQ_LAST(&session->early, call_list);
 
-	if (call->waiter != NULL || session->scratch == NULL || !is_early(session, call) ||
-	    PLANTED(RESULTS_OUT_OF_ORDER))
+	if (call->waiter != NULL || session->scratch == NULL || !is_early(session, call))
 		return false;
 	call->outcome = session->scratch;
 	session->scratch = NULL;

@@ -2,7 +2,6 @@
 #include "client/session/route.h"
 
 #include "shared/base/hash_map.h"
-#include "shared/base/planted.h"
 
 /* Longer than a round over all members takes while none has a quorum. */
 #define NEAR_AGAIN_US UINT64_C(600000000)
@@ -72,7 +71,7 @@ rank_of(const struct route *route, unsigned index, uint64_t now_us)
 	const struct route_entry *entry = &route->entries[index];
 	bool is_preferred = (route->near & route_bit(index)) != 0 &&
 	                    (entry->passed_us == 0 || now_us >= entry->passed_us + NEAR_AGAIN_US);
-	uint64_t lot = PLANTED(FAILOVER_IN_ONE_ORDER) ? index : hash_integer(route->seed + index);
+	uint64_t lot = hash_integer(route->seed + index);
 
 	return (uint64_t)!is_preferred << 63 | (uint64_t)entry->turn << 31 |
 	       (uint64_t)!is_allowed(route, index) << 30 | (lot & 0x3fffffff);

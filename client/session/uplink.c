@@ -6,7 +6,6 @@
 
 #include "client/session/uplink_internal.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/tls/tls.h"
 
 #define PAUSE_MIN_US       20000
@@ -82,7 +81,7 @@ abandon(struct uplink *uplink)
 static void
 double_timeouts(struct uplink *uplink)
 {
-	if (uplink->doublings < UPLINK_DOUBLINGS_MAX && !PLANTED(LEAVES_THE_SLOW))
+	if (uplink->doublings < UPLINK_DOUBLINGS_MAX)
 		uplink->doublings++;
 }
 

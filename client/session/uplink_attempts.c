@@ -4,7 +4,6 @@
 
 #include "client/session/uplink_internal.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define STAGGER_US        UINT64_C(1000000)
 #define URGENT_STAGGER_US UINT64_C(250000)
@@ -320,7 +319,7 @@ plan(const struct uplink *uplink, uint64_t now_us, uint64_t *due)
 static uint64_t
 timeout_us(const struct uplink *uplink, const struct uplink_attempt *attempt)
 {
-	if (attempt->is_overdue && !PLANTED(LEAVES_THE_SLOW))
+	if (attempt->is_overdue)
 		return attempt->dialled_us + (OVERDUE_US << UPLINK_DOUBLINGS_MAX);
 	return attempt->dialled_us + uplink_timeout_us(uplink, OVERDUE_US);
 }

@@ -5,7 +5,6 @@
 #include "client/session/uplink_internal.h"
 #include "client/synod.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/fields.h"
 #include "shared/protocol/login.h"
 
@@ -65,7 +64,7 @@ uplink_check_cluster(const struct uplink *uplink, const struct uplink_attempt *a
 		if (*why != NULL)
 			return SYNOD_RETRY;
 	}
-	if (!is_other || PLANTED(FOLLOWS_ANY_ENSEMBLE))
+	if (!is_other)
 		return SYNOD_OK;
 	if (attempt->has_cluster && !endpoints_is_given(uplink->endpoints, attempt->index))
 		return SYNOD_WRONG_CLUSTER;
@@ -173,7 +172,6 @@ should_switch(const struct uplink *uplink, uint64_t now_us)
 	return route_can_fail_over(&uplink->route) &&
 	       uplink->away_ms * 1000 >= uplink_bounded_us(uplink, UPLINK_AWAY_MS * 1000,
 	                                                   now_us - uplink->away_ms * 1000, 2) &&
-	       !PLANTED(STAYS_WITH_THE_DEAF) &&
 	       (uplink->away_count < count || now_us - uplink->up_since_us >= stay_ms * 1000);
 }
 

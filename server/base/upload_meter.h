@@ -11,8 +11,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "shared/base/planted.h"
-
 #define UPLOAD_INTERVAL_MS                                                                         \
 	200 /* libraries look for another member after 500 ms at the earliest                      \
 	     */
@@ -25,18 +23,6 @@ struct upload_meter {
 
 /* Count SIZE bytes.  If they follow an interval with progress, return its bytes, and otherwise 0.
  */
-static inline size_t
-upload_meter_add(struct upload_meter *meter, size_t size, uint64_t now_ms)
-{
-	uint64_t elapsed_ms = now_ms - meter->since_ms;
-	size_t bytes = meter->bytes;
-
-	if (elapsed_ms < UPLOAD_INTERVAL_MS) {
-		meter->bytes += size;
-		return 0;
-	}
-	*meter = (struct upload_meter){now_ms, size};
-	return bytes >= elapsed_ms * UPLOAD_BYTES_PER_MS || PLANTED(TRICKLE_RENEWS) ? bytes : 0;
-}
+size_t upload_meter_add(struct upload_meter *meter, size_t size, uint64_t now_ms);
 
 #endif

@@ -3,7 +3,6 @@
 
 #include "server/base/log.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define LOG_PAGES   16000 /* 64 MiB */
 #define HOLD_MAX_MS 300
@@ -97,7 +96,7 @@ finish(struct copying *copying, unsigned wait_ms)
 {
 	if (wait_ms > COPYING_WAIT_MAX_MS - copying->waited_ms)
 		wait_ms = COPYING_WAIT_MAX_MS - copying->waited_ms;
-	if (!checkpointer_finish(copying->checkpointer, wait_ms) && !PLANTED(LOG_BOUND_BLOCKS))
+	if (!checkpointer_finish(copying->checkpointer, wait_ms))
 		copying->waited_ms += wait_ms;
 	return copying_tick(copying);
 }

@@ -8,7 +8,6 @@
 #include "server/executor/internal.h"
 #include "server/namespace/session/resume.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define CRASHES_TO_PAUSE 2
 #define QUADRUPLINGS_MAX 7
@@ -117,8 +116,6 @@ crash_loop_pauses(struct executor *executor, uint64_t slot, const struct entry *
 		if ((crash->count < CRASHES_TO_PAUSE || crash->may_retry) &&
 		    !executor->options.crash_loop.never_retries)
 			return false;
-		if (PLANTED(CRASH_LOOP_SKIPS_SLOT))
-			return namespace_skip(executor->namespace, slot) == SYNOD_OK;
 		pause_at(executor, crash, entry);
 	}
 	executor->generation++;

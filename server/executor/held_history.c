@@ -4,7 +4,6 @@
 #include "server/executor/internal.h"
 #include "server/namespace/history/holding.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/net/budget.h"
 
 /* Holding stays paused for this long after a request for a copy was last seen waiting. */
@@ -87,7 +86,7 @@ held_history_on_item(struct executor *executor)
 bool
 held_history_blocks_copy(const struct executor *executor)
 {
-	return namespace_has_held(executor->namespace) && !PLANTED(SNAPSHOT_LACKS_HISTORY);
+	return namespace_has_held(executor->namespace);
 }
 
 bool

@@ -11,7 +11,6 @@
 #include "server/namespace/session/client_record.h"
 #include "server/namespace/session/session.h"
 #include "shared/base/check.h"
-#include "shared/base/planted.h"
 
 #define RULE_PATH_SIZE (sizeof LEASES_PATH + 1 + ACCESS_NAME_MAX)
 
@@ -262,7 +261,7 @@ lease_guard_permits(struct lease_guard *guard, struct slice user, uint64_t lease
 	const struct owned_lease *found;
 	bool is_permitted = true;
 
-	if (slice_equal(user, slice_of(ACCESS_ENSEMBLE)) || PLANTED(LEASE_RENEWAL_UNCHECKED))
+	if (slice_equal(user, slice_of(ACCESS_ENSEMBLE)))
 		return true;
 	pthread_mutex_lock(&guard->mutex);
 	found = find_owned(guard, lease);

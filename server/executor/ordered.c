@@ -8,7 +8,6 @@
 #include "server/namespace/session/resume.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/net/budget.h"
 
 /* How long a queue may wait for its client to receive earlier responses, or to resend a write. */
@@ -162,12 +161,11 @@ place(struct executor *executor, const struct pending *pending)
 		return applied < pending->session ? PLACE_NOT_YET : PLACE_SESSION_ENDED;
 	if (session_position_fences(position, pending->read.after_seq))
 		return PLACE_FENCED;
-	if (position.seq > pending->read.after_seq && !PLANTED(ORDERED_READ_LATE))
+	if (position.seq > pending->read.after_seq)
 		return PLACE_PASSED;
-	if (position.seq < pending->read.after_seq && !PLANTED(ORDERED_READ_EARLY))
+	if (position.seq < pending->read.after_seq)
 		return PLACE_NOT_YET;
-	if (namespace_applied_revision(executor->namespace) < pending->wait.revision &&
-	    !PLANTED(ORDERED_READ_STALE))
+	if (namespace_applied_revision(executor->namespace) < pending->wait.revision)
 		return PLACE_NOT_YET;
 	return PLACE_NOW;
 }
@@ -226,7 +224,7 @@ ordered_before_apply(struct executor *executor, const struct entry *entry)
 
 	if (ordered->by_session.count == 0 || entry->kind != ENTRY_COMMAND ||
 	    command_decode((struct slice){entry->bytes, entry->size}, &command) != SYNOD_OK ||
-	    command.type != COMMAND_CLIENT || PLANTED(ORDERED_READ_LATE))
+	    command.type != COMMAND_CLIENT)
 		return;
 	found = hash_map_find(&ordered->by_session, hash_integer(command.session));
 	while (found != NULL) {

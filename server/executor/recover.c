@@ -9,7 +9,6 @@
 #include "server/storage/database/damage.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 /* The minimum interval between two listings of corrupt nodes.  Each one reads all nodes. */
 #define CORRUPTION_LOG_INTERVAL_MS 3600000
@@ -118,7 +117,7 @@ on_corruption(struct executor *executor, const char *what)
 {
 	char text[DAMAGE_TEXT_SIZE];
 
-	if (repair_source(executor) == REPAIR_NONE || PLANTED(ROT_IGNORED)) {
+	if (repair_source(executor) == REPAIR_NONE) {
 		log_corrupt_nodes(executor);
 		return;
 	}

@@ -10,7 +10,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 _Static_assert(SETTING_NAME_MAX == MEMBER_NAME_MAX, "leader_site must be able to name any site");
 
@@ -131,8 +130,6 @@ scan_session(void *context, uint64_t session, uint64_t generation, uint64_t time
 	struct scan_item *scan = source->item;
 	bool is_lease = namespace_is_lease(source->namespace, session);
 
-	if (PLANTED(LEASE_NOT_SURVEYED) && is_lease)
-		return;
 	ARRAY_RESERVE(scan->sessions, scan->session_capacity, scan->session_count + 1);
 	scan->sessions[scan->session_count++] =
 		(struct scan_session){session, generation, timeout_ms, is_lease,
@@ -183,8 +180,7 @@ report_scan(struct executor *executor, struct scan_item *item)
 {
 	int error;
 
-	if (executor->is_down || (namespace_applied(executor->namespace) < item->asked_at &&
-	                          !PLANTED(SURVEY_TOO_EARLY))) {
+	if (executor->is_down || namespace_applied(executor->namespace) < item->asked_at) {
 		scan_free(item); /* the member asks again when the feed restarts */
 		return;
 	}

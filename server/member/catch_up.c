@@ -6,7 +6,6 @@
 #include "server/member/startup/startup.h"
 #include "server/member/state.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/revocation.h"
 
 /* A journal writer that is silent for this long is considered hung. */
@@ -80,8 +79,7 @@ must_catch_up(const struct member *member)
 static void
 note_chosen(struct member *member, uint64_t slot)
 {
-	if (slot <= member->applied || slot <= member->catch_up.slot || !must_catch_up(member) ||
-	    PLANTED(REPLAY_AUTHORIZES))
+	if (slot <= member->applied || slot <= member->catch_up.slot || !must_catch_up(member))
 		return;
 	member->catch_up.slot = slot;
 	if (member->options.readiness != NULL)
@@ -120,7 +118,7 @@ catch_up_after_step(struct member *member)
 bool
 catch_up_awaits_leader(const struct member *member)
 {
-	if (member->catch_up.is_confirmed || PLANTED(REPLAY_AUTHORIZES))
+	if (member->catch_up.is_confirmed)
 		return false;
 	return member->catch_up.began_obsolete ||
 	       member->now_ms < member->startup.time_ms + LEADER_WAIT_MS;

@@ -19,7 +19,6 @@
 #include "server/paxos/codec.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/fields.h"
 
 /* ---- the core's messages ---- */
@@ -131,8 +130,7 @@ on_hello(void *owner, const struct hello *hello, char *why)
 	if (levels_on_hello(member, hello, why))
 		return SYNOD_WRONG_PROTOCOL;
 	if (known->has_disk_id) {
-		if (memcmp(known->disk_id, hello->disk_id.bytes, DISK_ID_SIZE) == 0 ||
-		    PLANTED(DISK_ID_UNCHECKED)) {
+		if (memcmp(known->disk_id, hello->disk_id.bytes, DISK_ID_SIZE) == 0) {
 			pledges_on_hello(member, hello);
 			return SYNOD_OK;
 		}

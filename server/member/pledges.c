@@ -44,7 +44,6 @@
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define NEWS_MS 100
 #define KEEP_MS 1000
@@ -148,7 +147,7 @@ pledges_on_hello(struct member *member, const struct hello *hello)
 	unsigned index = member_index(member, hello->member_id);
 
 	/* A snapshot connection carries no high-water mark, whatever its member supports. */
-	if (hello->role == HELLO_COPIER && !PLANTED(SNAPSHOT_STOPS_MARKS))
+	if (hello->role == HELLO_COPIER)
 		return;
 	member->pledges->hears[index] = pledge->is_known;
 	if (pledge->is_known)
@@ -200,7 +199,7 @@ tell_news(struct member *member)
 	unsigned count;
 
 	if (member->pledges->changes == member->pledges->changes_told ||
-	    member->now_ms < member->pledges->told_ms + NEWS_MS || PLANTED(PLEDGES_NOT_SHARED))
+	    member->now_ms < member->pledges->told_ms + NEWS_MS)
 		return;
 	count = gather(member, pledges);
 	for (unsigned i = 0; i < member->identity.member_count; i++)
@@ -286,8 +285,7 @@ is_borne_out(struct member *member, const struct pledge *pledge)
 		if (!known->has_disk_id || memcmp(known->disk_id, pledge->disk_id, DISK_ID_SIZE))
 			continue;
 		if (known->id == identity->self)
-			return !is_more(&pledge->held, pledges_of(member, i)) ||
-			       PLANTED(OLDER_DISK_VOTES);
+			return !is_more(&pledge->held, pledges_of(member, i));
 		learn(member, i, &pledge->held);
 	}
 	return true; /* of a disk that this member has not met */
@@ -320,7 +318,7 @@ pledges_open(struct member *member, const struct durable_state *found, char *why
 	unsigned count = pledges_read(member->options.disk, member->options.data, pledges);
 
 	learn(member, member_index(member, member->identity.self), found);
-	for (unsigned i = 0; i < count && !PLANTED(PLEDGES_NOT_KEPT); i++) {
+	for (unsigned i = 0; i < count; i++) {
 		if (is_borne_out(member, &pledges[i]))
 			continue;
 		explain(member, &pledges[i].held, why);

@@ -23,25 +23,7 @@
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/acl.h"
-
-/* ---- for a planted bug ---- */
-
-/* The numbers of all sessions are taken for one sequence. */
-static struct session *
-session_oldest(const struct session_table *sessions)
-{
-	struct session *oldest = NULL;
-
-	HASH_MAP_EACH (entry, &sessions->by_secret) {
-		struct session *session = HASH_ITEM(entry, struct session, by_secret);
-
-		if (oldest == NULL || session->id < oldest->id)
-			oldest = session;
-	}
-	return oldest;
-}
 
 /* ---- writes ---- */
 
@@ -135,8 +117,7 @@ run_and_keep(struct namespace *namespace, struct session *session, const struct 
 	session_begin_change(namespace, session);
 	if (command->acknowledged > session->acknowledged)
 		answers_drop(session, command->acknowledged);
-	if (kept.error != SYNOD_OK && level_has(namespace->level, RULE_LOCAL_ERROR_TEXTS) &&
-	    !PLANTED(ERROR_TEXT_REPLICATED))
+	if (kept.error != SYNOD_OK && level_has(namespace->level, RULE_LOCAL_ERROR_TEXTS))
 		error_messages_append(session, command->op, &kept);
 	else
 		answers_append(session, &kept);
@@ -192,14 +173,10 @@ apply_write(struct namespace *namespace, const struct command *command, struct a
 		return answer_error(answer, refusal, why);
 	namespace->user = writer_of(namespace, session, command);
 	namespace->identities = command->identities;
-	if (PLANTED(DEDUPE_BY_SEQ_ALONE))
-		session = session_oldest(&namespace->sessions);
 	if (command->seq == 0 || command->acknowledged >= command->seq)
 		return answer_error(answer, SYNOD_BAD_ARGUMENT, "seq must be above acknowledged");
 	if (session_fences(session, command->seq))
 		return answer_error(answer, SYNOD_SESSION_MOVED, NULL);
-	if (PLANTED(REPEATED_WRITE_EXECUTED))
-		return execute_write(namespace, session, command, answer, applied);
 	if (command->seq <= session->seq) {
 		repeat_answer(session, command, answer, applied);
 		return SYNOD_OK;
@@ -301,14 +278,8 @@ static void
 set_clocks(struct namespace *namespace, const struct command *command)
 {
 	namespace->wall_ms = command->wall_ms;
-#ifdef SYNOD_PLANTED
-	if (PLANTED(LOCAL_STATE_IN_APPLY)) {
-		namespace->wall_ms += namespace_committed_slot(namespace) & 1;
-	}
-#endif
-	if (command->uptime_ms > namespace->uptime_ms) {
-		namespace->uptime_ms = command->uptime_ms;
-	}
+	if (command->uptime_ms > namespace->uptime_ms)
+	namespace->uptime_ms = command->uptime_ms;
 }
 
 int

@@ -27,7 +27,6 @@
 #include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/kv_key.h"
 #include "shared/protocol/path.h"
 
@@ -66,8 +65,7 @@ gather_due(struct namespace *namespace, struct buffer *paths, uint32_t *count)
 	bool has_row;
 	int error = SYNOD_OK;
 
-	bind_u64(statement, 1,
-	         due_after(namespace->uptime_ms, PLANTED(COLLECT_EARLY) ? CONTAINER_LINGER_MS : 0));
+	bind_u64(statement, 1, due_after(namespace->uptime_ms, 0));
 	bind_u64(statement, 2, namespace->cuts.count > 0 ? HIDDEN_MAX : slice);
 	while (*count < slice &&
 	       (error = statement_step(namespace, STATEMENT_DUE, &has_row)) == SYNOD_OK &&

@@ -2,7 +2,6 @@
 #include "server/namespace/lifetime.h"
 
 #include "server/namespace/state.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/kv_key.h"
 #include "shared/protocol/path.h"
@@ -70,8 +69,7 @@ lifetime_is_unused_lock(const struct namespace *namespace, const struct node_sta
 {
 	return level_has(namespace->level, RULE_UNUSED_LOCKS_YIELD) && stat->kind == NODE_LOCK &&
 	       stat->children == 0 &&
-	       (stat->delay_ms == 0 || stat->expires_ms <= namespace->uptime_ms ||
-	        PLANTED(DELAYED_LOCK_IS_UNUSED));
+	       (stat->delay_ms == 0 || stat->expires_ms <= namespace->uptime_ms);
 }
 
 bool
@@ -135,9 +133,7 @@ linger_ms_of(const struct namespace *namespace, const struct node_stat *stat)
 bool
 lifetime_is_kept_by_content(const struct namespace *namespace, const struct node_stat *stat)
 {
-	return lifetime_is_automatic(namespace, stat) &&
-	       ((stat->has_data && !PLANTED(COLLECT_IGNORES_DATA)) ||
-	        (stat->acl != 0 && !PLANTED(COLLECT_IGNORES_ACL)));
+	return lifetime_is_automatic(namespace, stat) && (stat->has_data || stat->acl != 0);
 }
 
 static void
@@ -154,8 +150,6 @@ set_linger(const struct namespace *namespace, struct node_stat *stat)
 static void
 set_ttl(const struct namespace *namespace, struct node_stat *stat)
 {
-	if (PLANTED(TTL_NOT_RENEWED) && stat->expires_ms != 0)
-		return;
 	if (stat->modified == revision_of_command(namespace))
 		stat->expires_ms = due_after(namespace->uptime_ms, stat->ttl_ms);
 }

@@ -10,7 +10,7 @@
 #ifndef SERVER_NAMESPACE_LOCAL_H
 #define SERVER_NAMESPACE_LOCAL_H
 
-#if defined(REPLICATED_STATE_ONLY) && !defined(SYNOD_PLANTED) && __has_attribute(unavailable)
+#if defined(REPLICATED_STATE_ONLY) && __has_attribute(unavailable)
 #define MEMBER_LOCAL __attribute__((unavailable("it differs between members: see local.h")))
 #else
 #define MEMBER_LOCAL

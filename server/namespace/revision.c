@@ -9,7 +9,6 @@
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define OFFSET_DIGITS_MAX 16
 
@@ -54,10 +53,6 @@ write_offset(struct namespace *namespace, uint64_t offset)
 		.disk_id = slice_of(""),
 	};
 
-	if (PLANTED(RAISE_NOT_STORED)) {
-		namespace->revision_offset = offset;
-		return SYNOD_OK;
-	}
 	snprintf(text, sizeof text, "%" PRIu64, offset);
 	record.name = slice_of(text);
 	return records_write(namespace, &record);

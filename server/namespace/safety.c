@@ -11,7 +11,6 @@
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/access.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/kv_message.h"
@@ -281,7 +280,7 @@ safety_screen(uint8_t op, struct slice body)
 	if ((op_row(op)->traits & OP_WHEN_FULL) != 0)
 		return SAFETY_ADMIT;
 	if (op == OP_TXN)
-		return PLANTED(DELETES_NEED_SPACE) ? SAFETY_REFUSE : screen_transaction(body);
+		return screen_transaction(body);
 	if (op_row(op)->word == NULL || operation_decode(op, body, &operation, NULL) != SYNOD_OK)
 		return SAFETY_REFUSE;
 	if (op == OP_KV_WRITE)
@@ -318,7 +317,7 @@ note_new_host(struct namespace *namespace, const struct operation *operation, bo
 	int error;
 
 	*is_noted = false;
-	if (!level_has(namespace->level, RULE_ATOMIC_HOST_DRAINS) || PLANTED(QUOTA_REFUSES_DRAIN) ||
+	if (!level_has(namespace->level, RULE_ATOMIC_HOST_DRAINS) ||
 	    (!creates_hosts_directory(operation) && !creates_drained_host(operation)))
 		return SYNOD_OK;
 	error = node_find(namespace, slice_of(HOSTS_PATH), &hosts);

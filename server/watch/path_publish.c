@@ -3,7 +3,6 @@
 #include "server/watch/path_table.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
 /* Up to this many watches, it is cheaper to ask of each whether a tombstone concerns it than to
@@ -43,7 +42,7 @@ fire(struct delivery *delivery, struct path_watch *watch)
 		delivery->fired = watcher;
 	}
 	watcher->fired |= watch->kinds;
-	if ((watch->kinds & PATH_WATCH_ONE_SHOT) != 0 && !PLANTED(PATH_WATCH_FIRES_TWICE))
+	if ((watch->kinds & PATH_WATCH_ONE_SHOT) != 0)
 		path_table_remove(delivery->watches, watch);
 }
 

@@ -3,7 +3,6 @@
 #include "server/watch/path_table.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define WATCH_RIGHTS (ACCESS_READ | ACCESS_WATCH)
 
@@ -69,13 +68,6 @@ cost_of(const struct path_watch_entry *entry)
 static void
 set_watch(struct request_context *context, const struct path_watch_entry *entry)
 {
-	if (PLANTED(PATH_WATCH_KINDS_MERGED)) {
-		struct path_watch *recursive = path_table_find(context->watches, context->watcher,
-		                                               entry->path, PATH_WATCH_RECURSIVE);
-
-		if (recursive != NULL)
-			path_table_remove(context->watches, recursive);
-	}
 	if (!path_table_set(context->watches, context->watcher, entry->path, entry->kind))
 		return;
 	CHECK(context->pending->read.watch_shares > 0);
@@ -144,8 +136,6 @@ missed_type(uint8_t kind, const struct node_stat *stat, uint64_t since)
 		return stat != NULL ? NOTIFY_CREATED : 0;
 	if (stat == NULL)
 		return NOTIFY_DELETED;
-	if (PLANTED(PATH_WATCH_NOT_RESTORED))
-		return 0;
 	if (kind == PATH_WATCH_DATA)
 		return stat->modified > since ? NOTIFY_DATA_CHANGED : 0;
 	return stat->children_modified > since ? NOTIFY_CHILDREN_CHANGED : 0;

@@ -7,7 +7,6 @@
 #include "server/watch/node_acls.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/access.h"
 #include "shared/protocol/path.h"
 
@@ -57,7 +56,7 @@ rules_permit(const struct namespace *namespace, const struct watch *watch)
 	    watch_permits_contender(namespace, slice_of(watch->subscriber->user),
 	                            watch_path(watch, &session)))
 		return true;
-	return watch->scope == WATCH_OWNED || PLANTED(WATCH_UNGUARDED) ||
+	return watch->scope == WATCH_OWNED ||
 	       namespace_permits(namespace, slice_of(watch->subscriber->user),
 	                         ACCESS_READ | ACCESS_WATCH, watch_path(watch, &session));
 }
@@ -106,8 +105,6 @@ watch_may_know(const struct namespace *namespace, const struct watch *watch,
 {
 	struct slice user = slice_of(watch->subscriber->user);
 
-	if (PLANTED(WATCH_UNGUARDED))
-		return true;
 	if (watch->is_of_contender)
 		return watch_is_permitted(namespace, watch);
 	if (watch->scope == WATCH_OWNED)

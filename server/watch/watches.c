@@ -9,7 +9,6 @@
 #include "server/watch/table.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 /* A tick checks one in MARK_TICKS connections, within these bounds, and sends up to MARKS_MAX
  * marks. */
@@ -247,8 +246,6 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 			return failure;
 		}
 	} else if (from <= applied && from <= *revision) {
-		if (PLANTED(WATCH_OFF_BY_ONE) && from < applied)
-			from++;
 		queue_add(watches, watch, (struct position){from, request.ordinal});
 		/* If nothing of the past is for it, only a mark tells how far it has come. */
 		if (watch->subscriber->marked >= from)
@@ -381,9 +378,7 @@ tell_live(struct watches *watches, struct watch *watch, uint64_t revision)
 		return;
 	}
 	run_forget(watch);
-	if (PLANTED(EVENT_DROPPED))
-		return;
-	queue_add(watches, watch, (struct position){revision - PLANTED(EVENT_REPEATED), 0});
+	queue_add(watches, watch, (struct position){revision, 0});
 }
 
 /* More changes than are kept in memory: whoever is told of any reads them in the history. */
@@ -462,8 +457,7 @@ apply_rules(struct watches *watches, const struct namespace *namespace, struct w
 	bool bypass_has_changed = watch_acl_note_bypass(namespace, watch);
 
 	if (!watch_is_permitted(namespace, watch)) {
-		if (!PLANTED(WATCH_FREEZES))
-			watch_deny(watches, namespace, watch);
+		watch_deny(watches, namespace, watch);
 		return;
 	}
 	if (bypass_has_changed || watch_may_make_up(namespace, watch) ||
@@ -537,7 +531,7 @@ watches_publish(struct watches *watches, struct namespace *namespace, uint64_t r
 void
 watches_skip(struct watches *watches, uint64_t revision)
 {
-	if (revision <= watches->told || PLANTED(EVENTS_LOST_IN_SNAPSHOT))
+	if (revision <= watches->told)
 		return;
 	path_watches_close_all(watches->paths, "the member has installed a snapshot");
 	all_fall_behind(watches, watches->told + 1);
@@ -551,7 +545,7 @@ is_due(const struct watches *watches, const struct subscriber *subscriber)
 {
 	if (subscriber->count == 0 || subscriber->marked >= watches->told)
 		return false;
-	if (subscriber->behind_count > 0 && !PLANTED(MARK_AHEAD))
+	if (subscriber->behind_count > 0)
 		return false;
 	return watches->now_ms >= subscriber->marked_ms + WATCH_MARK_MS;
 }

@@ -16,7 +16,6 @@
 #include "server/storage/database/copy.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/piece.h"
 
 /* Items that the fetcher gets, beside those of its connection. */
@@ -141,8 +140,6 @@ check(struct fetcher *fetcher)
 	error = snapshot_check(options->directory, options->vfs, &fetcher->order->identity, &facts,
 	                       why);
 	facts.promised = fetcher->promised;
-	if (PLANTED(SNAPSHOT_UNVERIFIED) && facts.applied > 0)
-		error = SYNOD_OK;
 	if (!error && facts.applied < fetcher->order->at_least) {
 		snprintf(why, sizeof why, "the snapshot is at slot %lu, but slot %lu is needed",
 		         (unsigned long)facts.applied, (unsigned long)fetcher->order->at_least);

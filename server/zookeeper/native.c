@@ -8,7 +8,6 @@
 #include "server/zookeeper/session.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/net/connection.h"
 
 #define TEXT_SIZE     256
@@ -85,8 +84,7 @@ zk_native_sync(struct zk_stream *stream, struct zk_call *call, zk_continuation *
 	struct request request = {
 		.xid = call->id,
 		.op = OP_READ_TXN,
-		.consistency =
-			PLANTED(ZK_SYNC_LOCAL) ? CONSISTENCY_LOCAL : CONSISTENCY_LINEARIZABLE,
+		.consistency = CONSISTENCY_LINEARIZABLE,
 	};
 
 	zk_native_transaction(zk_native_body(stream), 0);

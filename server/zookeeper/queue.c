@@ -6,7 +6,6 @@
 
 #include "server/zookeeper/session.h"
 #include "shared/base/check.h"
-#include "shared/base/planted.h"
 #include "shared/net/budget.h"
 
 #define CAPACITY_MIN 4
@@ -189,7 +188,7 @@ zk_event_send(struct zk_stream *stream, uint64_t revision, int64_t zxid, int32_t
               struct slice path)
 {
 	struct zk_queue *queue = &stream->queue;
-	bool waits = holds_events(queue) && !PLANTED(ZK_EVENT_OVERTAKES);
+	bool waits = holds_events(queue);
 	struct buffer *out = waits ? &queue->events : &stream->output;
 	size_t begin;
 
@@ -314,7 +313,7 @@ static struct buffer *
 begin_response(struct zk_stream *stream, struct zk_call *call, int error)
 {
 	struct zk_queue *queue = &stream->queue;
-	bool is_next = call->id == queue->first || PLANTED(ZK_RESPONSES_UNSORTED);
+	bool is_next = call->id == queue->first;
 	int64_t zxid = is_next ? advance_zxid(stream, call) : 0;
 	struct buffer *out = is_next ? &stream->output : &call->response;
 

@@ -5,7 +5,6 @@
 #include "server/zookeeper/queue.h"
 #include "server/zookeeper/session.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/net/budget.h"
 
 #define CONNECT_SIZE_MAX 1024 /* a connect request has 44 or 45 bytes */
@@ -186,8 +185,7 @@ waits_for_earlier_calls(const struct zk_stream *stream, struct slice packet)
 
 	jute_read_int(&reader);
 	translation = translation_of(jute_read_int(&reader));
-	if ((translation == zk_auth || translation == zk_sasl) &&
-	    !PLANTED(ZK_RESEND_GAINS_IDENTITY))
+	if ((translation == zk_auth || translation == zk_sasl))
 		return zk_queue_count(&stream->queue) > 0;
 	return stream->queue.large_reads > 0 &&
 	       (stream->queue.large_reads > READS_BEFORE_WRITE_MAX ||

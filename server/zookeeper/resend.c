@@ -4,7 +4,6 @@
 #include "server/zookeeper/queue.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 /* The pause between two attempts is this fraction of the time that the call has waited. */
 #define PAUSE_DIVISOR 8
@@ -30,8 +29,6 @@ zk_resend_keep(struct zk_stream *stream, const struct request *request)
 static void
 resend(struct zk_stream *stream, struct zk_call *call)
 {
-	if (PLANTED(ZK_RESEND_RENUMBERS) && call->seq != 0)
-		call->seq = ++stream->session.seq;
 	call->sent.refusal = SYNOD_OK;
 	zk_native_frame(stream, &(struct request){.xid = call->id,
 	                                          .op = call->sent.op,
@@ -42,19 +39,6 @@ resend(struct zk_stream *stream, struct zk_call *call)
 	                                          .body = buffer_slice(&call->sent.body)});
 }
 
-/* For an injected bug: exchange the contents of two refused writes. */
-static void
-swap_writes(struct zk_call *call, struct zk_call *next)
-{
-	struct zk_sent sent = call->sent;
-
-	if (call->seq == 0 || next == NULL || next->opcode != call->opcode ||
-	    next->sent.refusal == SYNOD_OK)
-		return;
-	call->sent = next->sent;
-	next->sent = sent;
-}
-
 static void
 resend_all(struct zk_stream *stream)
 {
@@ -63,8 +47,6 @@ resend_all(struct zk_stream *stream)
 
 		if (call == NULL || call->sent.refusal == SYNOD_OK)
 			continue;
-		if (PLANTED(ZK_RESEND_REORDERS))
-			swap_writes(call, zk_call_find(stream, id + 1));
 		resend(stream, call);
 	}
 }
@@ -73,7 +55,7 @@ static bool
 is_temporary(const struct zk_call *call, const struct response *response)
 {
 	switch (response->error) {
-	case SYNOD_RETRY: return !PLANTED(ZK_ELECTION_DISCONNECTS);
+	case SYNOD_RETRY:
 	case SYNOD_BUSY:
 	case SYNOD_OUT_OF_ORDER: return true;
 	/* Without a revision the refusal is not from the log: the number is still unused, or an

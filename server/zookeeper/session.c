@@ -15,7 +15,6 @@
 #include "server/zookeeper/resend.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/net/budget.h"
 
 #define RENEWALS_PER_TIMEOUT 8
@@ -145,8 +144,6 @@ on_session(struct zk_stream *stream, struct zk_call *call, const struct response
 	session->timeout_ms = (unsigned)cursor_u64(&result);
 	session->resend_max_ms = session->timeout_ms / 2;
 	session->seq = session->acknowledged = cursor_u64(&result);
-	if (PLANTED(ZK_ZXID_GOES_BACK))
-		session->at_least = 0;
 	session->zxid = session->at_least;
 	session->renewed_ms = stream->now_ms;
 	session->confirmed_ms = call->started_ms;
@@ -223,7 +220,7 @@ zk_session_on_hello(struct zk_stream *stream)
 		return;
 	}
 	stream->session.resend_max_ms = granted_timeout_ms(options, call) / HANDSHAKES_PER_TIMEOUT;
-	seen = PLANTED(ZK_ZXID_GOES_BACK) ? 0 : saved_request(call).last_zxid;
+	seen = saved_request(call).last_zxid;
 	stream->session.at_least = seen > 0 ? (uint64_t)seen : 0;
 	if (stream->session.at_least > revision)
 		zk_native_sync(stream, call, on_newest_revision);
@@ -389,8 +386,8 @@ zk_session_send_close(struct zk_stream *stream)
 	struct zk_session *session = &stream->session;
 	struct zk_call *call = zk_call_find(stream, session->delayed_close);
 
-	if (call == NULL || (session->seq != session->acknowledged &&
-	                     stream->phase != ZK_PHASE_ENDED && !PLANTED(ZK_CLOSE_DROPS_RESPONSES)))
+	if (call == NULL ||
+	    (session->seq != session->acknowledged && stream->phase != ZK_PHASE_ENDED))
 		return;
 	session->delayed_close = ZK_NO_CALL;
 	pack_array(zk_native_body(stream), 0);

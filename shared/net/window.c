@@ -1,8 +1,6 @@
 /* Estimates a path's distance, and the window that fills it. */
 #include "shared/net/window.h"
 
-#include "shared/base/planted.h"
-
 /* A single round trip may include a stall of either end. */
 #define FIRST_SAMPLES  2
 #define LONGER_SAMPLES 3
@@ -16,7 +14,7 @@ distance_note(struct distance *distance, uint64_t round_trip_us, bool is_quiet)
 	if (distance->sample_count == 0 || round_trip_us <= distance->least_us) {
 		distance->least_us = round_trip_us;
 		distance->longer_count = 0;
-	} else if (is_quiet || PLANTED(QUEUE_COUNTS_AS_DISTANCE)) {
+	} else if (is_quiet) {
 		if (distance->longer_count++ == 0 || round_trip_us < distance->longer_us)
 			distance->longer_us = round_trip_us;
 		if (distance->longer_count == LONGER_SAMPLES) {
@@ -78,7 +76,7 @@ window_bytes(const struct window *window, uint64_t now_us, size_t max_bytes)
 	const uint64_t *peaks = window->peak_bytes;
 	uint64_t bytes = peaks[0] > peaks[1] ? peaks[0] : peaks[1];
 
-	if (is_outdated(window, now_us) || PLANTED(WINDOW_IGNORES_DISTANCE))
+	if (is_outdated(window, now_us))
 		return 0;
 	return bytes < max_bytes ? (size_t)bytes : max_bytes;
 }

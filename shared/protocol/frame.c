@@ -6,7 +6,6 @@
 
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define LENGTH_AT   0
 #define MAGIC_AT    4
@@ -59,8 +58,7 @@ frame_parse(struct slice bytes, size_t body_max, struct frame *frame, size_t *us
 	*used = FRAME_HEADER_SIZE + body_size;
 	if (bytes.size < *used)
 		return SYNOD_RETRY;
-	if (!PLANTED(CHECKSUM_UNCHECKED) &&
-	    frame_checksum(header, body_size) != load_u32(header + CHECKSUM_AT))
+	if (frame_checksum(header, body_size) != load_u32(header + CHECKSUM_AT))
 		return SYNOD_BAD_MESSAGE;
 	frame->type = header[TYPE_AT];
 	frame->flags = load_u32(header + FLAGS_AT);

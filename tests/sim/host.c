@@ -12,7 +12,6 @@
 #include "server/paxos/core.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "tests/sim/changes.h"
 #include "tests/sim/check/check_addresses.h"
 #include "tests/sim/check/check_divergence.h"
@@ -56,8 +55,6 @@ host_now_us(struct host *host)
 	uint64_t passed_us = host->world->now_us - host->local_since_us;
 	int64_t drift_us;
 
-	if (PLANTED(SLEEP_UNCOUNTED))
-		passed_us -= slept_us(host);
 	drift_us = (int64_t)passed_us * host->place.rate_ppm / 1000000;
 	return (uint64_t)((int64_t)(host->local_base_us + passed_us) + drift_us);
 }

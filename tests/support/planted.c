@@ -2,7 +2,7 @@
  * Builds with injected bugs: $PLANTED lists the bugs to enable, separated by commas, and
  * $PLANTED_TEST selects one test of a unit test program.
  */
-#include "shared/base/planted.h"
+#include "tests/planted/planted.h"
 
 #ifdef SYNOD_PLANTED
 
@@ -17,7 +17,7 @@ bool planted_bugs[PLANTED_COUNT];
 
 static const char *const names[] = {
 #define PLANTED_BUG(name, text) #name,
-#include "shared/base/planted.def"
+#include "bugs.def"
 #undef PLANTED_BUG
 };
 
@@ -30,7 +30,7 @@ enable(const char *name, size_t length)
 			return;
 		}
 	}
-	fprintf(stderr, "no bug is called %.*s: see shared/base/planted.def\n", (int)length, name);
+	fprintf(stderr, "no bug is called %.*s: see tests/planted/bugs\n", (int)length, name);
 	exit(2);
 }
 

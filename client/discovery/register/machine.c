@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/base/planted.h"
-
 #define RETRY_MIN_MS        100
 #define RETRY_DOUBLINGS_MAX 6
 #define WATCH_RETRY_MS      1000
@@ -291,8 +289,6 @@ enter_acquiring(struct registration_machine *m, int error)
 	m->state = REGISTRATION_ACQUIRING;
 	m->current = (struct registration_status){SYNOD_SERVICE_PENDING, error};
 	plan_attempt(m);
-	if (PLANTED(REGISTRATION_STAYS_LOST) && error != SYNOD_OK)
-		enter_ended(m);
 }
 
 static void
@@ -348,8 +344,6 @@ on_loss(struct registration_machine *m, enum synod_service_status status, uint64
 		m->loss.revision = revision;
 	} else if (!has_joined(m)) {
 		return;
-	} else if (PLANTED(REGISTRATION_TAKES_BACK) && status == SYNOD_SERVICE_TAKEN_OVER) {
-		enter_acquiring(m, SYNOD_OK);
 	} else if (status == SYNOD_SERVICE_STANDBY) {
 		enter_standby(m);
 	} else if (status != SYNOD_SERVICE_PENDING) {
@@ -537,7 +531,7 @@ on_record_found(struct registration_machine *m, const struct synod_node *node,
 	           (has_joined(m) ||
 	            (m->options.is_shared && standby_should_join(&m->standby, &m->record)))) {
 		on_peer_found(m, node, actions);
-	} else if (!has_joined(m) || PLANTED(REGISTRATION_TAKES_BACK)) {
+	} else if (!has_joined(m)) {
 		plan_if_unchanged(m, RECORD_TAKE, stat);
 	} else {
 		end_with(m, SYNOD_SERVICE_TAKEN_OVER, SYNOD_OK);
@@ -585,7 +579,7 @@ on_updated(struct registration_machine *m, const struct synod_result *result,
 	} else if (is_permanent(error)) {
 		end_with(m, SYNOD_SERVICE_REFUSED, error);
 	} else {
-		m->record.is_dirty = !PLANTED(WISH_FORGOTTEN);
+		m->record.is_dirty = true;
 		/* A record that lacks space is first tried without its reasons. */
 		if (!reasons_on_error(&m->record.reasons, error) && !is_transient(error))
 			m->current.error = error;

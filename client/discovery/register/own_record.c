@@ -7,7 +7,6 @@
 #include <xxhash.h>
 
 #include "client/record/instance_record.h"
-#include "shared/base/planted.h"
 
 void
 own_record_fini(struct own_record *own)
@@ -91,8 +90,7 @@ undrained_health(const struct own_record *own)
 enum synod_health
 own_record_health(const struct own_record *own)
 {
-	return own->is_drained && !PLANTED(DRAINING_UNDONE) ? SYNOD_DRAINING
-	                                                    : undrained_health(own);
+	return own->is_drained ? SYNOD_DRAINING : undrained_health(own);
 }
 
 void

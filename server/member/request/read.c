@@ -15,7 +15,6 @@
 #include "server/member/request/read_index.h"
 #include "server/member/request/watch.h"
 #include "server/member/state.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/path_watch.h"
 
 /* A follower applies chosen values without delay for this long after an ordered read. */
@@ -87,11 +86,7 @@ queue(struct member *member, struct pending *pending, const struct request *requ
 {
 	pending_set_body(member, pending, request->body.bytes, request->body.size);
 	switch (request->consistency) {
-	case CONSISTENCY_LINEARIZABLE:
-		if (PLANTED(READ_TXN_UNCONFIRMED) && request->op == OP_READ_TXN)
-			break;
-		read_index_await(member, pending);
-		return;
+	case CONSISTENCY_LINEARIZABLE: read_index_await(member, pending); return;
 	case CONSISTENCY_AT_LEAST: pending->wait.revision = request->at_least; break;
 	case CONSISTENCY_ORDERED:
 		/* Without a session there are no writes to follow, only a revision. */

@@ -15,7 +15,6 @@
 #include "server/network/greeting.h"
 #include "shared/base/error.h"
 #include "shared/base/hash_map.h"
-#include "shared/base/planted.h"
 
 #define LOG_INTERVAL_MS 5000
 
@@ -161,8 +160,7 @@ check_change(const struct member *member, const struct operation *rejoin, bool *
 	int error = configuration_rejoin(&changed, rejoin, why);
 
 	*replaces = changed.count > changes_configuration(member)->count;
-	if (!*replaces || PLANTED(REJOIN_DISPLACES_LIVE) ||
-	    changes_absent_ms(member, rejoin->member_id) >= REJOINS_ABSENT_MS)
+	if (!*replaces || changes_absent_ms(member, rejoin->member_id) >= REJOINS_ABSENT_MS)
 		return error;
 	*why = "a member with this name is running, or was a moment ago";
 	return SYNOD_BUSY;

@@ -29,7 +29,6 @@
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/hash_map.h"
-#include "shared/base/planted.h"
 #include "shared/net/window.h"
 
 /* A small write costs time as well: so many bytes besides its own. */
@@ -189,8 +188,7 @@ take_first(struct turns *turns)
 static void
 find_next(struct turns *turns)
 {
-	while (turns->first->credit < turns->first->first->write.turn.cost &&
-	       !PLANTED(TURNS_WITHOUT_SHARES)) {
+	while (turns->first->credit < turns->first->first->write.turn.cost) {
 		turns->first->credit += QUANTUM;
 		turns->first = turns->first->next;
 	}
@@ -204,7 +202,7 @@ is_shared(const struct member *member)
 	const struct turns *turns = member->turns;
 
 	return member->now_ms < turns->little_ms && member->now_ms < turns->much_ms &&
-	       member_leads(member) && !PLANTED(FLOOD_FIRST);
+	       member_leads(member);
 }
 
 size_t
@@ -258,7 +256,7 @@ begin(struct member *member, struct pending *pending)
 static bool
 may_begin(const struct member *member, const struct flow *flow, size_t cost)
 {
-	if (flow->first && !PLANTED(TURN_OVERTAKEN))
+	if (flow->first)
 		return false;
 	return has_share(member, flow, cost) || (!member->turns->first && has_room(member));
 }

@@ -18,7 +18,6 @@
 #include "server/member/proposals.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
-#include "shared/base/planted.h"
 
 /* Expiries proposed in one look, every HOUSEKEEPING_MS.  When thousands run out at once, as after a
  * network's failure, everybody else's requests come in between. */
@@ -89,7 +88,7 @@ clock_interval_ms(const struct member *member)
 {
 	uint64_t serving_ms = member->now_ms - member->leadership.serving_since_ms;
 
-	if (!marks_is_unstable(member, CLOCK_KEPT_MS) || PLANTED(UPTIME_NOT_KEPT))
+	if (!marks_is_unstable(member, CLOCK_KEPT_MS))
 		return CLOCK_KEPT_MS;
 	return MIN(MAX(serving_ms / 4, MARK_AFTER_MS), CLOCK_KEPT_MS);
 }
@@ -160,10 +159,8 @@ grace_ms(const struct member *member)
 	uint64_t most_ms = member->options.expiry_grace_ms != 0 ? member->options.expiry_grace_ms
 	                                                        : EXPIRY_GRACE_MAX_MS;
 
-	if (member->now_ms >= member->expiry->postponed_until_ms || PLANTED(EXPIRY_IGNORES_LATE))
+	if (member->now_ms >= member->expiry->postponed_until_ms)
 		return delay_ms;
-	if (PLANTED(EXPIRY_GRACE_UNBOUNDED))
-		return UINT64_MAX;
 	return most_ms > delay_ms ? most_ms : delay_ms;
 }
 

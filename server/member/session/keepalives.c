@@ -35,7 +35,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 /* Rows that are not yet answered.  Beyond that, a keepalive is dropped unless it names no lease and
  * is the only one of its connection: a flood from one client must not end the others' sessions. */
@@ -288,8 +287,7 @@ has_room(const struct member *member, bool is_essential)
 	size_t limit =
 		member->options.keepalives_max != 0 ? member->options.keepalives_max : HELD_MAX;
 
-	return member->keepalives->held_count < limit ||
-	       (is_essential && !PLANTED(KEEPALIVE_CROWDED_OUT));
+	return member->keepalives->held_count < limit || is_essential;
 }
 
 /*
@@ -346,8 +344,6 @@ keepalives_on_upload(void *owner, struct client *client, bool is_slow)
 		.reply = is_slow ? REPLY_PROGRESS : REPLY_NONE,
 	};
 
-	if (is_slow && PLANTED(PROGRESS_UNCONFIRMED))
-		progress_send(client, member->now_ms);
 	/* Whole requests get responses, and need a renewal only if keepalives are overdue. */
 	if (client->keepalives.is_upload_held || !has_room(member, client->session != 0) ||
 	    (!is_slow && (client->session == 0 || is_routine(member, client, 0))))
@@ -487,10 +483,7 @@ renew(struct member *member, struct keepalive_batch *batch)
 static void
 confirm(struct member *member, struct keepalive_batch *batch)
 {
-	if (PLANTED(KEEPALIVE_UNCONFIRMED))
-		keepalives_on_confirmed(member, batch, SYNOD_OK);
-	else
-		read_index_ask_for(member, batch);
+	read_index_ask_for(member, batch);
 }
 
 static void
@@ -551,7 +544,7 @@ awaited_slot(struct member *member, const struct keepalive_batch *batch)
 
 	if (!clear_marks(member, batch))
 		return member->view.chosen + 1;
-	for (size_t i = 0; i < batch->count && !PLANTED(RENEWED_WHILE_MARKED); i++) {
+	for (size_t i = 0; i < batch->count; i++) {
 		uint64_t mark = sessions_mark(member->sessions, batch->rows[i].id);
 
 		if (batch->rows[i].timeout_ms != 0 && mark > slot)

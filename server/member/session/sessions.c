@@ -15,7 +15,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/hash_map.h"
-#include "shared/base/planted.h"
 
 struct row {
 	struct hash_entry by_id;
@@ -182,8 +181,7 @@ sessions_add(struct sessions *sessions, uint64_t session, bool is_lease, uint64_
 
 	CHECK(session != 0);
 	CHECK(timeout_ms <= UINT32_MAX);
-	if (known && known->is_expiring && generation <= known->generation &&
-	    !PLANTED(EXPIRY_RECALLED))
+	if (known && known->is_expiring && generation <= known->generation)
 		return; /* its EXPIRE is on its way all the same */
 	if (known) {
 		row.by_id = known->by_id;
@@ -220,7 +218,7 @@ sessions_renew(struct sessions *sessions, uint64_t session, bool is_lease, uint6
 
 	if (!row || row->is_expiring)
 		return false;
-	if (row->is_lease != is_lease && !PLANTED(SESSION_KEPT_AS_LEASE))
+	if (row->is_lease != is_lease)
 		return false;
 	if (!is_lease && now_ms + row->timeout_ms / 3 > row->deadline_ms)
 		sessions->late_count++;

@@ -10,7 +10,6 @@
 #include "server/member/state.h"
 #include "server/storage/database/damage.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define DATABASE  "namespace.db"
 #define EXTRACTED "namespace.db.extracted"
@@ -258,8 +257,7 @@ startup_resume_snapshot(struct member *member, struct opened *opened, char *why)
 
 	if (!error && facts.applied == 0)
 		return SYNOD_OK;
-	if (!error && ballot_compare(facts.promised, identity->promised) > 0 &&
-	    !PLANTED(PROMISE_LOST_IN_SNAPSHOT))
+	if (!error && ballot_compare(facts.promised, identity->promised) > 0)
 		identity->promised = facts.promised;
 	if (!error && facts.level > identity->level) {
 		identity->level = facts.level;

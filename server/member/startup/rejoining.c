@@ -9,7 +9,6 @@
 #include "server/member/startup/startup.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/net/endpoints.h"
 
 #define MARKER "ensemble-exists"
@@ -99,7 +98,7 @@ rejoining_on_hello(struct rejoining *rejoining, const struct hello *hello)
 {
 	const struct hello_pledge *pledge = &hello->pledge;
 
-	if (hello->role == HELLO_CLIENT || PLANTED(REJOIN_IGNORES_CALLERS))
+	if (hello->role == HELLO_CLIENT)
 		return;
 	if (hello->epoch > 1 || !pledge->is_known || pledge->promised[1] > 0 || pledge->length > 0)
 		rejoining->knows_ensemble = true;
@@ -277,9 +276,6 @@ try_to_found(const struct rejoining *rejoining, const struct round *round, char 
 	for (unsigned i = 0; i < rejoining->endpoint_count; i++)
 		new_count +=
 			round->answers[i].error == SYNOD_OK && round->answers[i].text[0] == '\0';
-	if (PLANTED(REJOIN_FOUNDS_BY_MAJORITY) && rejoining->is_founder &&
-	    own.state == PRESENCE_NEW && new_count > rejoining->endpoint_count / 2)
-		return SYNOD_OK;
 	if (own.state == PRESENCE_LOST)
 		explain(rejoining, round,
 		        "waiting for the ensemble, which has existed before, so that this member "

@@ -16,7 +16,6 @@
 #include "server/member/state.h"
 #include "server/storage/database/damage.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 void
 startup_path(const struct member_options *options, const char *name, char path[STARTUP_PATH_SIZE])
@@ -32,8 +31,6 @@ startup_sync_parent(struct disk *disk, const char *path)
 
 	snprintf(parent, sizeof parent, "%s", path);
 	slash = strrchr(parent, '/');
-	if (PLANTED(DATA_NAME_NOT_SYNCED))
-		return SYNOD_OK;
 	if (!slash)
 		return disk->ops->sync_directory(disk, ".");
 	slash[slash == parent] = '\0';

@@ -3,7 +3,6 @@
 
 #include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 int
 access_reveal_ancestor(struct namespace *namespace, struct slice user, struct slice body,
@@ -15,8 +14,7 @@ access_reveal_ancestor(struct namespace *namespace, struct slice user, struct sl
 
 	if (operation_decode(OP_STAT, body, &stat, NULL) != SYNOD_OK || stat.flags != 0)
 		return SYNOD_OK;
-	if (!namespace_permits_some(namespace, user, ACCESS_READ, stat.path) &&
-	    !PLANTED(ANCESTOR_RULE_UNBOUNDED))
+	if (!namespace_permits_some(namespace, user, ACCESS_READ, stat.path))
 		return SYNOD_OK;
 	fault = node_find(namespace, stat.path, &node);
 	if (fault != SYNOD_OK)

@@ -11,7 +11,6 @@
 #include "server/namespace/op/operation.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/check_nodes.h"
 
 /* ---- writes that cause a deletion ---- */
@@ -19,8 +18,7 @@
 static bool
 checks_indirect_deletion(const struct namespace *namespace)
 {
-	return level_has(namespace->level, RULE_INDIRECT_DELETION) &&
-	       !PLANTED(LIFETIME_WITHOUT_DELETE);
+	return level_has(namespace->level, RULE_INDIRECT_DELETION);
 }
 
 static bool
@@ -157,9 +155,7 @@ check_acls(struct namespace *namespace, const struct operation *operation, struc
 	struct slice path = operation->path;
 
 	switch (operation->op) {
-	case OP_GET:
-		return PLANTED(ACL_READ_UNCHECKED) ? SYNOD_OK
-		                                   : acl_require(namespace, path, ACL_READ, answer);
+	case OP_GET: return acl_require(namespace, path, ACL_READ, answer);
 	case OP_LIST:
 	case OP_LOG:
 	case OP_COUNT: return acl_require(namespace, path, ACL_READ, answer);

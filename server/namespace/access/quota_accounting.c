@@ -6,7 +6,6 @@
 #include "server/namespace/op/undo.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
-#include "shared/base/planted.h"
 
 void
 quota_add(struct namespace *namespace, struct quota *quota, uint64_t nodes, uint64_t bytes)
@@ -31,7 +30,7 @@ quota_has_counted(const struct quota *quota, struct slice parent, struct slice n
 	bool is_deeper = !slice_equal(parent, quota->limits.path);
 	int order;
 
-	if (!quota->use.is_counting || PLANTED(QUOTA_COUNTS_TWICE))
+	if (!quota->use.is_counting)
 		return true;
 	if (is_deeper != quota->is_deeper)
 		return quota->is_deeper;
@@ -130,8 +129,6 @@ quotas_charge(struct namespace *namespace, struct slice path, uint64_t nodes, ui
 	for (unsigned i = 0; i < found->count; i++) {
 		charge(namespace, found->quotas[i], path, nodes, bytes);
 		is_below |= found->quotas[i]->limits.path.size < path.size;
-		if (PLANTED(QUOTA_OUTERMOST_ONLY))
-			break;
 	}
 	return is_below;
 }
@@ -196,8 +193,6 @@ quotas_roll_back(struct namespace *namespace)
 {
 	struct quota_table *quotas = &namespace->quotas;
 
-	if (PLANTED(QUOTA_KEPT_BY_UNDO))
-		return;
 	for (size_t i = 0; i < quotas->touched_count; i++)
 		if (quotas->touched[i]->recorded == namespace->undo.number)
 			quotas->touched[i]->use = quotas->touched[i]->before;

@@ -10,7 +10,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 uint64_t
 quota_percent_of(uint64_t limit, uint64_t percent)
@@ -128,7 +127,7 @@ quotas_load(struct namespace *namespace)
 		quota_set_limits(quota, column_u64(statement, 1), column_u64(statement, 2),
 		                 column_u64(statement, 3));
 		quota->has_warned = column_u64(statement, 4) != 0;
-		quota->use.nodes = PLANTED(QUOTA_LOST_IN_RESTART) ? 0 : column_u64(statement, 5);
+		quota->use.nodes = column_u64(statement, 5);
 		quota->use.bytes = column_u64(statement, 6);
 		quota->use.parent_bytes = column_u64(statement, 7);
 		quota->use.is_counting = column_u64(statement, 8) != 0;

@@ -13,7 +13,6 @@
 #include "server/namespace/access/consul_keys.h"
 #include "server/namespace/access/rules.h"
 #include "shared/base/check.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
 #define RULE_CHANGES_MAX 256
@@ -100,7 +99,7 @@ namespace_told_from(const struct namespace *namespace, struct slice user, struct
 	uint64_t changed;
 	struct slice key;
 
-	if (access->since < namespace->history.from || PLANTED(HISTORY_UNGUARDED) ||
+	if (access->since < namespace->history.from ||
 	    namespace_permits(namespace, user, ACCESS_ADMIN, path))
 		return namespace->history.from;
 	changed = rule_changes_last(access, user, path);

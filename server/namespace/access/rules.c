@@ -17,7 +17,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/revocation.h"
 #include "shared/protocol/upgrade_hold.h"
@@ -82,8 +81,7 @@ static void
 forget_decisions(struct access *access)
 {
 	for (size_t i = 0; i < DECISIONS && access->decisions != NULL; i++)
-		access->decisions[i].is_made =
-			PLANTED(DECISION_KEPT) && access->decisions[i].is_made;
+		access->decisions[i].is_made = false;
 }
 
 static void
@@ -516,7 +514,7 @@ access_refresh(struct namespace *namespace)
 	struct access *access = &namespace->access;
 	int error = SYNOD_OK;
 
-	if (access->is_whole && access->changed_count > 0 && !PLANTED(RULES_KEPT_TOO_LONG))
+	if (access->is_whole && access->changed_count > 0)
 		error = read_changed(namespace);
 	if (!access->is_whole && error == SYNOD_OK)
 		error = read_all(namespace);

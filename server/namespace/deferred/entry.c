@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "shared/base/check.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/pack.h"
 
 /* The allocator's header and rounding, and a share of the hash map's buckets. */
@@ -69,7 +68,7 @@ deferred_entry_encode(struct buffer *out, const struct node_row *row)
 #undef PACK
 	pack_u64(out, row->stat.kind);
 	pack_binary(out, row->data);
-	if (zxids.size > 0 && !PLANTED(IMPORTED_ROW_DEFERRED))
+	if (zxids.size > 0)
 		pack_binary(out, zxids);
 	CHECK(!out->failed);
 	return row->parent.size + 1 + row->name.size;

@@ -13,7 +13,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/pack.h"
 
 #define CHUNK_BYTES (64u << 10)
@@ -45,7 +44,7 @@ deferred_log_release(struct deferred_log *log, const struct deferred_entry *entr
 	uint64_t index = entry->chunk - log->first;
 	uint32_t *entries = index < log->count ? &log->chunks[index].entries : &log->open_entries;
 
-	CHECK(*entries > 0 || PLANTED(DEFERRED_LOG_TRIMMED_EARLY));
+	CHECK(*entries > 0);
 	--*entries;
 }
 
@@ -61,8 +60,6 @@ deferred_log_add(struct deferred_log *log, struct deferred_entry *entry)
 void
 deferred_log_remove(struct deferred_log *log, const struct deferred_entry *entry)
 {
-	if (PLANTED(DEFERRED_REMOVAL_UNLOGGED))
-		return;
 	pack_u64(&log->open, RECORD_REMOVED);
 	pack_binary(&log->open, deferred_entry_key(entry));
 }
@@ -106,7 +103,7 @@ deferred_log_write_if_full(struct namespace *namespace, struct deferred_log *log
 int
 deferred_log_trim(struct namespace *namespace, struct deferred_log *log, uint64_t bytes)
 {
-	uint32_t entries_max = PLANTED(DEFERRED_LOG_TRIMMED_EARLY) ? 1 : 0;
+	uint32_t entries_max = 0;
 	uint64_t freed = 0;
 	size_t count = 0;
 	int error;

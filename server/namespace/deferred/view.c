@@ -6,7 +6,6 @@
 
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
-#include "shared/base/planted.h"
 
 #define ARGUMENT_COUNT 5
 
@@ -179,8 +178,7 @@ scan_start(sqlite3_vtab_cursor *cursor, int is_descending, const char *plan, int
 	scan->index = owner != NULL ? &scan->set->by_owner : &scan->set->in_order;
 	scan->is_descending = is_descending != 0;
 	set_bound(&scan->low, owner, arguments);
-	set_bound(&scan->high, owner,
-	          owner != NULL && PLANTED(DEFERRED_OWNED_MISSED) ? arguments : arguments + 2);
+	set_bound(&scan->high, owner, arguments + 2);
 	move_to(scan, seek_beyond(scan, buffer_slice(is_descending ? &scan->high : &scan->low)));
 	return SQLITE_OK;
 }
@@ -253,8 +251,7 @@ is_deferred(sqlite3_context *call, int count, sqlite3_value **key)
 {
 	(void)count;
 	sqlite3_result_int(call, deferred_find(sqlite3_user_data(call), text_of_value(key[0]),
-	                                       text_of_value(key[1]), NULL) &&
-	                                 !PLANTED(OVERRIDDEN_ROW_SHOWS));
+	                                       text_of_value(key[1]), NULL));
 }
 
 static const sqlite3_module module = {

@@ -21,7 +21,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
 struct node_life
@@ -44,8 +43,6 @@ is_instance(const struct namespace *namespace, const struct node *parent, const 
 {
 	uint8_t kind = node->stat.kind;
 
-	if (PLANTED(BRAKE_ON_LOCKS) && kind == NODE_CONTENDER)
-		return true;
 	if (kind == NODE_EPHEMERAL && node->stat.mode == BRAKE_EXEMPT)
 		return false;
 	return (kind == NODE_EPHEMERAL || kind == NODE_LEASED) &&
@@ -69,7 +66,7 @@ brake_suspect(struct namespace *namespace, struct node *node, uint64_t timeout_m
 
 	node_begin_change(namespace, node);
 	node->stat.kind = NODE_SUSPECT;
-	node->stat.owner = PLANTED(SUSPECT_KEEPS_OWNER) ? previous_owner : 0;
+	node->stat.owner = 0;
 	node->stat.suspect_ms = timeout_ms < SUSPECT_MAX_MS ? timeout_ms : SUSPECT_MAX_MS;
 	node->stat.expires_ms = due_after(namespace->uptime_ms, node->stat.suspect_ms);
 	node->stat.modified = revision_of_command(namespace);

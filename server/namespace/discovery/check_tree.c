@@ -9,7 +9,6 @@
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
 
@@ -48,7 +47,7 @@ check_tree_set_bytes(struct namespace *namespace, struct node *node, uint64_t by
 	node_begin_change(namespace, node);
 	node->stat.token = bytes;
 	node_end_change(namespace, node);
-	return PLANTED(CHECKS_FREE_OF_QUOTA) ? SYNOD_OK : node_charge(namespace, node, bytes - had);
+	return node_charge(namespace, node, bytes - had);
 }
 
 int
@@ -118,8 +117,6 @@ check_tree_note_deletion(struct namespace *namespace, const struct node *node)
 	    !path_is_within(path, slice_of(SERVICES_PATH)))
 		return;
 	if (path_depth(path) > 2 && discovery_check_bytes(path, &node->stat) == 0)
-		return;
-	if (PLANTED(CHECKS_OUTLIVE_RECORD) && namespace->cause != CAUSE_REQUEST)
 		return;
 	charge_checks(namespace, path, discovery_check_bytes(path, &node->stat));
 	buffer_append(&namespace->discovery.deleted_records, path.bytes, path.size);
@@ -194,8 +191,7 @@ settle_one(struct namespace *namespace, struct slice path, struct slice director
 
 	if (error != SYNOD_OK)
 		return error;
-	if (node != NULL && (node->stat.created != revision_of_command(namespace) ||
-	                     PLANTED(CHECKS_OF_EARLIER_RECORD)))
+	if (node != NULL && node->stat.created != revision_of_command(namespace))
 		return SYNOD_OK; /* the deletion was undone */
 	error = check_tree_count(namespace, directory, &count);
 	if (error != SYNOD_OK || count == 0)

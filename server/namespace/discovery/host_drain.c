@@ -12,7 +12,6 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/json_span.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/drained_record.h"
 #include "shared/protocol/path.h"
 
@@ -157,7 +156,7 @@ find_agent(struct namespace *namespace, const char *address, char node[NAME_SIZE
 	node[0] = '\0';
 	if (consul_alias_name(address, path + sizeof HOSTS_PATH))
 		error = node_find(namespace, slice_of(path), &alias);
-	if (error == SYNOD_OK && alias != NULL && !PLANTED(DRAIN_MISSES_ALIAS))
+	if (error == SYNOD_OK && alias != NULL)
 		copy_name(node_of(node_data(alias)), node);
 	return error;
 }
@@ -168,8 +167,7 @@ host_drain_pack(const struct namespace *namespace, struct buffer *packed, struct
 	pack_binary(packed, json_span_string(text, "address"));
 	pack_binary(packed, node_of(text));
 	if (level_has(namespace->level, RULE_DRAINS_PER_AGENT))
-		pack_bool(packed,
-		          host_record_is_of_agent(text) && !PLANTED(DRAIN_COVERS_NEIGHBOUR));
+		pack_bool(packed, host_record_is_of_agent(text));
 	CHECK(!packed->failed);
 }
 
@@ -192,8 +190,6 @@ host_drain_find(struct namespace *namespace, struct cursor *packed, char name[CO
 		error = find_agent(namespace, address, address_agent);
 	if (error == SYNOD_OK)
 		error = find_agent(namespace, node, node_agent);
-	if (PLANTED(DRAIN_MISSES_REMOTE) && node[0] != '\0')
-		placement = (struct host_placement){.address = "", .node = node};
 	host_names_of(&placement, &hosts);
 	for (size_t i = 0; i < hosts.count && error == SYNOD_OK; i++) {
 		struct node *record;
@@ -237,8 +233,7 @@ host_drain_apply(struct namespace *namespace, struct slice path, struct slice *d
 	int error;
 
 	if (!level_has(namespace->level, RULE_ATOMIC_HOST_DRAINS) || !check_is_record_path(path) ||
-	    slice_equal(path_parent(path), slice_of(HOSTS_PATH)) || !is_instance(*data) ||
-	    PLANTED(DRAIN_COPIED_LATE))
+	    slice_equal(path_parent(path), slice_of(HOSTS_PATH)) || !is_instance(*data))
 		return SYNOD_OK;
 	error = node_find(namespace, slice_of(HOSTS_PATH), &hosts);
 	if (error != SYNOD_OK || hosts == NULL || hosts->stat.children == 0)

@@ -10,7 +10,6 @@
 #include "server/namespace/tree/cut.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
 static bool
@@ -30,8 +29,7 @@ static bool
 covers(const struct mass_expiry *event, const struct node_stat *suspect)
 {
 	return event->until_ms != 0 &&
-	       (suspect->expires_ms + BRAKE_MS <= event->until_ms + 2 * suspect->suspect_ms ||
-	        PLANTED(LATER_FAILURE_JOINS));
+	       suspect->expires_ms + BRAKE_MS <= event->until_ms + 2 * suspect->suspect_ms;
 }
 
 /* The owner's timeout, once more after a failover, and the grace period.  The timeout is unknown if
@@ -45,7 +43,7 @@ window_ms(const struct node_stat *suspect)
 static void
 record_loss(struct namespace *namespace, struct node *service)
 {
-	if (service->stat.children < BRAKE_MIN || PLANTED(EARLY_LOSS_FORGOTTEN))
+	if (service->stat.children < BRAKE_MIN)
 		return;
 	node_begin_change(namespace, service);
 	service->stat.brake_mark &= BRAKE_MARK_EXPLICIT;
@@ -156,13 +154,13 @@ examine(struct namespace *namespace, const struct node *service, const struct no
 		.silent = scan.recent,
 		.others = stat->children - scan.earlier - scan.recent,
 		.percent = stat->brake_percent,
-		.has_kept = scan.kept > 0 && !PLANTED(SURVIVORS_NOT_KEPT),
+		.has_kept = scan.kept > 0,
 		.loss_ms = stat->brake_mark >> 1,
 		.now_ms = namespace->uptime_ms,
 		.window_ms = window_ms(suspect),
 	});
-	event->ends_previous = scan.kept > 0 && !PLANTED(MASS_EXPIRIES_ADD_UP) &&
-	                       (!is_explicit || scan.last_created > scan.first_expired);
+	event->ends_previous =
+		scan.kept > 0 && (!is_explicit || scan.last_created > scan.first_expired);
 	return error;
 }
 
@@ -216,7 +214,7 @@ mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event, struct
 
 	*stays = false;
 	if (is_judged(stat) || service->stat.kind != NODE_SERVICE ||
-	    service->stat.brake_percent == 100 || PLANTED(BRAKE_NEVER_HOLDS) ||
+	    service->stat.brake_percent == 100 ||
 	    due_after(stat->expires_ms - stat->suspect_ms, BRAKE_MS) <= namespace->uptime_ms)
 		return SYNOD_OK;
 	if (!event->is_counted && !covers(event, stat))
@@ -233,7 +231,7 @@ mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event, struct
 		error = end_previous(namespace, node_path(service), event);
 	if (error != SYNOD_OK || event->is_postponed)
 		return error;
-	if (!is_covered || PLANTED(MASS_EXPIRY_PROLONGED))
+	if (!is_covered)
 		event->until_ms = due_after(namespace->uptime_ms, BRAKE_MS);
 	suspect_keep_until(namespace, suspect, event->until_ms);
 	return SYNOD_OK;

@@ -17,7 +17,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/kv_key.h"
 #include "shared/protocol/path.h"
@@ -602,8 +601,7 @@ is_wanted(const struct cut *cut, const struct history_range *range)
 {
 	struct slice path = {(const uint8_t *)cut->path, cut->path_size};
 
-	if (cut->chunk == 0 || cut->revision < range->from || range->is_written ||
-	    PLANTED(CUT_UNTOLD))
+	if (cut->chunk == 0 || cut->revision < range->from || range->is_written)
 		return false;
 	return range->path.bytes == NULL || path_is_within(range->path, path) ||
 	       path_is_within(path, range->path);

@@ -12,7 +12,6 @@
 #include "server/namespace/tree/hash.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 /* A release wakes native waiters at once.  Deleting the nodes below KV_METADATA_PATH does not. */
 #define RECHECK_MS 10000
@@ -55,8 +54,7 @@ kv_blocks_native_lock(struct namespace *namespace, struct slice path, uint64_t *
 	int error;
 
 	*until_ms = 0;
-	if (!level_has(namespace->level, RULE_ONE_HOLDER_PER_PATH) ||
-	    PLANTED(LOCK_IGNORES_KV_HOLDER))
+	if (!level_has(namespace->level, RULE_ONE_HOLDER_PER_PATH))
 		return SYNOD_OK;
 	kv_delay_metadata_of(namespace, path, &metadata);
 	error = holder_at(namespace, path, &session);
@@ -79,8 +77,7 @@ kv_check_native_lock(struct namespace *namespace, const struct kv_key *key,
 	struct node *lock = NULL;
 	int error = SYNOD_OK;
 
-	if (level_has(namespace->level, RULE_ONE_HOLDER_PER_PATH) && key->has_node &&
-	    !PLANTED(KV_IGNORES_NATIVE_LOCK))
+	if (level_has(namespace->level, RULE_ONE_HOLDER_PER_PATH) && key->has_node)
 		error = lock_find_node(namespace, kv_slice(&key->node), &lock);
 	if (error != SYNOD_OK || lock == NULL)
 		return error;
@@ -138,8 +135,7 @@ kv_protect_holder(struct namespace *namespace, const struct operation *operation
 bool
 kv_delays_cover_all_paths(const struct namespace *namespace)
 {
-	return level_has(namespace->level, RULE_DELAY_AT_EVERY_PATH) &&
-	       !PLANTED(DELAY_LOST_AT_ODD_PATH);
+	return level_has(namespace->level, RULE_DELAY_AT_EVERY_PATH);
 }
 
 _Static_assert(sizeof KV_METADATA_PATH KV_DELAY - 1 <= SEQUENCE_DIGITS_MAX,

@@ -9,12 +9,11 @@
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 bool
 kv_node_is_key(const struct node_stat *stat)
 {
-	return stat->has_data && (stat->kind != NODE_CONTENDER || PLANTED(KV_DELETE_TAKES_LOCKS));
+	return stat->has_data && stat->kind != NODE_CONTENDER;
 }
 
 static uint64_t

@@ -9,7 +9,6 @@
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define DELAY_DEFAULT_MS      15000
 #define DELAY_MAX_MS          60000
@@ -121,7 +120,7 @@ release(struct namespace *namespace, const struct kv_key *key)
 	struct kv_entry wanted = key->entry;
 	int error = kv_key_value(namespace, key, &wanted.value);
 
-	if (error != SYNOD_OK || PLANTED(KV_RELEASE_KEEPS_INDEX))
+	if (error != SYNOD_OK)
 		return error;
 	buffer_append(&value, wanted.value.bytes, wanted.value.size);
 	CHECK(!value.failed);
@@ -201,8 +200,7 @@ kv_on_deleted(struct namespace *namespace, struct slice path, bool is_recursive)
 	struct node *node;
 	int error;
 
-	if (!level_has(namespace->level, RULE_REPLICATED_KV) || path_is_root(path) ||
-	    PLANTED(KV_METADATA_LEFT))
+	if (!level_has(namespace->level, RULE_REPLICATED_KV) || path_is_root(path))
 		return SYNOD_OK;
 	if (path_is_within(path, slice_of(KV_METADATA_PATH)))
 		return kv_prune(namespace, path);

@@ -9,7 +9,6 @@
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 int
 kv_run_each(struct kv_run *run, kv_verb_step *step)
@@ -115,7 +114,7 @@ write_atomically(struct kv_run *run)
 	}
 	if (error != SYNOD_OK)
 		return error;
-	if (answer->error != SYNOD_OK || (run->failures.size > 0 && !PLANTED(KV_TXN_NOT_UNDONE)))
+	if (answer->error != SYNOD_OK || run->failures.size > 0)
 		return undo_rollback(namespace);
 	return undo_forget(namespace);
 }

@@ -14,7 +14,6 @@
 #include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 static const struct node_life persistent;
 static const struct operation with_parents = {.flags = OP_PARENTS};
@@ -243,7 +242,7 @@ kv_delay_is_active(struct namespace *namespace, const struct kv_key *key, bool *
 	struct node *delay = NULL;
 	int error = SYNOD_OK;
 
-	if (key->is_storable && key->entry.session == 0 && !PLANTED(KV_LOCK_DELAY_IGNORED))
+	if (key->is_storable && key->entry.session == 0)
 		error = kv_metadata_find(namespace, &key->metadata, KV_DELAY, &path, &delay);
 	*is_active =
 		error == SYNOD_OK && delay != NULL &&

@@ -21,7 +21,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
 /* ---- the table ---- */
@@ -209,8 +208,7 @@ lock_has_holder(struct namespace *namespace, struct slice path, uint64_t token, 
 	if (error != SYNOD_OK || lock == NULL)
 		return error;
 	for (uint32_t i = 0; i < lock->count && lock->contenders[i].token != 0; i++)
-		if (lock->contenders[i].token == token ||
-		    (PLANTED(FENCED_ACCEPTED) && token < lock->contenders[i].token))
+		if (lock->contenders[i].token == token)
 			*has = true;
 	if (lock->count == 0 && !lock->is_touched)
 		table_remove(&namespace->locks, lock);
@@ -229,8 +227,7 @@ lock_contender_of(const struct lock *lock, uint64_t owner)
 uint64_t
 lock_owner(const struct namespace *namespace, const struct operation *operation)
 {
-	if (!level_has(namespace->level, RULE_LEASE_CONTENDERS) || operation->lease == 0 ||
-	    PLANTED(LOCK_OF_SPEAKER))
+	if (!level_has(namespace->level, RULE_LEASE_CONTENDERS) || operation->lease == 0)
 		return namespace->session;
 	return operation->lease;
 }
@@ -270,8 +267,7 @@ lock_loss_starts_delay(const struct namespace *namespace, const struct node_stat
 {
 	if (stat->token == 0 || stat->delay_ms == 0)
 		return false;
-	if (!level_has(namespace->level, RULE_DELAY_AFTER_ANY_LOSS) ||
-	    PLANTED(DELAY_ONLY_AFTER_EXPIRY))
+	if (!level_has(namespace->level, RULE_DELAY_AFTER_ANY_LOSS))
 		return cause == CAUSE_EXPIRED;
 	if (cause == CAUSE_REQUEST)
 		return stat->owner != namespace->session && !namespace->locks.is_releasing;

@@ -11,7 +11,6 @@
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/refusals.h"
 
 struct search {
@@ -105,7 +104,7 @@ lock_delays_save(struct namespace *namespace, const struct operation *operation,
 	int error;
 
 	if (operation->op != OP_DELETE || !level_has(namespace->level, RULE_DELAY_AFTER_ANY_LOSS) ||
-	    (!is_complete && kv_path_is_internal(path)) || PLANTED(DELETE_ENDS_DELAY))
+	    (!is_complete && kv_path_is_internal(path)))
 		return SYNOD_OK;
 	error = save_if_lock(namespace, path, &search);
 	if (error != SYNOD_OK || (operation->flags & OP_RECURSIVE) == 0)

@@ -16,7 +16,6 @@
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 int
 lock_delay(struct namespace *namespace, struct slice path, uint64_t delay_ms)
@@ -56,16 +55,13 @@ holders_admit(const struct holders *holders, uint8_t mode, uint64_t limit)
 {
 	if (mode == LOCK_SHARED)
 		return holders->exclusive == 0;
-	if (PLANTED(GRANT_BEFORE_GONE))
-		limit++;
 	return holders->shared == 0 && holders->exclusive < limit;
 }
 
 static bool
 is_delayed(const struct namespace *namespace, const struct node *node)
 {
-	return node->stat.delay_ms != 0 && node->stat.expires_ms > namespace->uptime_ms &&
-	       !PLANTED(DELAY_IGNORED);
+	return node->stat.delay_ms != 0 && node->stat.expires_ms > namespace->uptime_ms;
 }
 
 bool
@@ -103,8 +99,7 @@ grant(struct namespace *namespace, struct lock *lock, struct contender *contende
 		return error;
 	CHECK(node != NULL);
 	CHECK(node->stat.token == 0);
-	contender->token = PLANTED(TOKEN_REUSED) ? revision_of_command(namespace) | 15
-	                                         : revision_of_command(namespace);
+	contender->token = revision_of_command(namespace);
 	node_begin_change(namespace, node);
 	node->stat.token = contender->token;
 	node->stat.modified = revision_of_command(namespace);
@@ -137,8 +132,6 @@ grant_next(struct namespace *namespace, struct lock *lock, uint64_t limit)
 		if (contender->token == 0) {
 			if (!holders_admit(&holders, contender->mode, limit))
 				break;
-			if (PLANTED(GRANT_OUT_OF_ORDER) && i == 0 && lock->count > 1)
-				continue;
 			if (must_pause(namespace))
 				return lock_delay(namespace,
 				                  (struct slice){(const uint8_t *)lock->path,

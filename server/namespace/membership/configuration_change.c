@@ -5,7 +5,6 @@
 #include "server/namespace/membership/configuration.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/refusals.h"
 
 struct configured *
@@ -351,20 +350,17 @@ add_successor(struct configuration *configuration, struct configured *former)
 {
 	struct configured *successor;
 
-	if (PLANTED(REJOIN_KEEPS_ID))
-		return former;
 	successor = &configuration->members[configuration->count++];
 	*successor = (struct configured){
 		.id = configuration->next_id++,
 		.standing = STANDING_INVITED,
-		.aim = PLANTED(REJOIN_PROMOTES_LEARNER) ? STANDING_VOTER : former->aim,
+		.aim = former->aim,
 		.replaces = former->replaces,
 		.is_former = former->is_former,
 	};
 	memcpy(successor->name, former->name, sizeof successor->name);
 	memcpy(successor->address, former->address, sizeof successor->address);
-	if (!PLANTED(REJOIN_KEEPS_FORMER))
-		former->aim = STANDING_GONE;
+	former->aim = STANDING_GONE;
 	former->replaces = 0;
 	return successor;
 }
@@ -380,7 +376,7 @@ configuration_rejoin(struct configuration *configuration, const struct operation
 	if (member == NULL || member->aim == STANDING_GONE)
 		return refuse(why, SYNOD_NO_MEMBER,
 		              "the ensemble has no member with this name: run `synod member add`");
-	if (member->has_disk_id && !PLANTED(REJOIN_NOT_IDEMPOTENT) &&
+	if (member->has_disk_id &&
 	    memcmp(member->disk_id, operation->disk.bytes, DISK_ID_SIZE) == 0)
 		return member->standing != STANDING_VOTER ? SYNOD_OK
 		                                          : refuse(why, SYNOD_WRONG_DISK,

@@ -8,7 +8,6 @@
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 static bool
 compare(uint64_t left, uint8_t relation, uint64_t right)
@@ -58,8 +57,6 @@ condition_holds(const struct condition *condition, const struct node *node)
 	if (condition->kind == CONDITION_DATA)
 		return data_is_equal(node_data(node), condition->data) ==
 		       (condition->relation == RELATION_EQUAL);
-	if (PLANTED(CONDITION_IGNORED) && condition->kind == CONDITION_VERSION)
-		return true;
 	if (condition->kind == CONDITION_VERSION_32 || condition->kind == CONDITION_ACL_VERSION)
 		return compare((uint32_t)number_of(&node->stat, condition->kind),
 		               condition->relation, (uint32_t)condition->number);

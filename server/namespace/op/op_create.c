@@ -13,7 +13,6 @@
 #include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
 /* The nearest ancestor of PATH that exists; the root always does. */
@@ -87,11 +86,9 @@ choose_name(struct namespace *namespace, struct slice prefix, uint64_t *number)
 		return error;
 	*number = 0;
 	if (parent != NULL)
-		*number = PLANTED(SEQUENCE_FROM_CHILDREN) ? parent->stat.children
-		                                          : parent->stat.sequence;
+		*number = parent->stat.sequence;
 	append_number(name, prefix.size, *number);
-	if (!level_has(namespace->level, RULE_SEQUENCE_SKIPS_TAKEN) ||
-	    PLANTED(SEQUENCE_FROM_CHILDREN))
+	if (!level_has(namespace->level, RULE_SEQUENCE_SKIPS_TAKEN))
 		return SYNOD_OK;
 	while ((error = node_find(namespace, buffer_slice(name), &taken)) == SYNOD_OK &&
 	       taken != NULL)

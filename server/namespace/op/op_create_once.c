@@ -21,7 +21,6 @@
 #include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define KEYS_PATH     "/idempotency/"
 #define KEPT_MS       86400000
@@ -141,8 +140,6 @@ op_create_once(struct namespace *namespace, const struct operation *operation,
 	error = node_find(namespace, path, &key);
 	if (error != SYNOD_OK)
 		return error;
-	if (key != NULL && PLANTED(KEY_FORGOTTEN))
-		return op_create(namespace, operation, answer);
 	if (key != NULL)
 		return repeat(namespace, operation, key, answer);
 	error = node_find(namespace, key_path(old_text, (struct slice){NULL, 0}, operation), &key);

@@ -4,7 +4,6 @@
 #include "server/namespace/op/op_list.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/fields.h"
 #include "shared/protocol/path.h"
 
@@ -79,8 +78,7 @@ have_permissions_changed(const struct namespace *namespace, const struct operati
 	       namespace->access.since > operation->as_of &&
 	       !access_permits(namespace, ACCESS_ADMIN, operation->path) &&
 	       namespace_told_from(namespace, namespace->user, operation->path) >
-	               operation->as_of + 1 &&
-	       !PLANTED(LISTING_IGNORES_RULES);
+	               operation->as_of + 1;
 }
 
 /* Return the snapshot that an earlier page has opened, if its parent is still the same node. */

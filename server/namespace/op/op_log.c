@@ -13,7 +13,6 @@
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/access.h"
 #include "shared/protocol/path.h"
 
@@ -169,7 +168,7 @@ first_ordinal(const struct operation *operation)
 {
 	if (operation->from == 0 || operation->position <= 1)
 		return 0;
-	return PLANTED(LOG_PAGE_DROPS_REST) ? UINT64_MAX : operation->position - 1;
+	return operation->position - 1;
 }
 
 int

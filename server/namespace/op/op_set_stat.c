@@ -12,7 +12,6 @@
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/acl.h"
 #include "shared/protocol/path.h"
 
@@ -26,8 +25,7 @@ check_node(struct namespace *namespace, const struct operation *operation,
 		return answer_error(answer, SYNOD_BAD_ARGUMENT,
 		                    "cannot set the stat of a node of a session, lease or lock");
 	if ((operation->czxid >= revision || operation->mzxid >= revision ||
-	     operation->pzxid >= revision) &&
-	    !PLANTED(IMPORTED_ZXID_AHEAD))
+	     operation->pzxid >= revision))
 		return answer_error(answer, SYNOD_BAD_ARGUMENT,
 		                    "a zxid must be below the revision: raise the revision first");
 	/* This transaction was allowed to write the node, whatever ACL it has given it. */

@@ -8,7 +8,6 @@
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 /* What stands around the results of the operations. */
 #define ENVELOPE_SIZE        64
@@ -109,8 +108,7 @@ transaction_run(struct namespace *namespace, struct slice body, struct answer *a
 	struct transaction transaction;
 	struct branch branch = {0};
 	const char *why = NULL;
-	unsigned level =
-		PLANTED(APPLY_READS_HISTORY) ? RULE_TXN_REFUSES_AS_OF - 1 : namespace->level;
+	unsigned level = namespace->level;
 	uint32_t done = 0;
 	int error = transaction_decode_at(level, body, &transaction, &why);
 
@@ -126,7 +124,7 @@ transaction_run(struct namespace *namespace, struct slice body, struct answer *a
 	if (error != SYNOD_OK)
 		return error;
 	CHECK(!each.result->failed);
-	if (each.error == SYNOD_OK && !PLANTED(QUOTA_FREE_TRANSACTION))
+	if (each.error == SYNOD_OK)
 		error = quotas_judge(namespace, answer);
 	if (error != SYNOD_OK)
 		return error;
@@ -139,24 +137,6 @@ transaction_run(struct namespace *namespace, struct slice body, struct answer *a
 }
 
 /* ---- read-only transactions ---- */
-
-/* For a planted bug: replace EACH by the last result if that was for the same PATH. */
-static void
-reuse_last_result(struct slice path, struct answer *each)
-{
-	static struct buffer last_path, last_result;
-	static int last_error;
-
-	if (!slice_equal(path, buffer_slice(&last_path))) {
-		last_path.size = last_result.size = 0;
-		buffer_append(&last_path, path.bytes, path.size);
-		pack_raw(&last_result, buffer_slice(each->result));
-		last_error = each->error;
-	}
-	each->error = last_error;
-	buffer_clear(each->result);
-	pack_raw(each->result, buffer_slice(&last_result));
-}
 
 /* Append [error, result] of the next operation to OUT. */
 static int
@@ -172,8 +152,6 @@ read_one(struct namespace *namespace, struct branch *branch, struct buffer *out)
 	if (error != SYNOD_OK)
 		return error;
 	answer_finish(namespace, &each, 0);
-	if (PLANTED(READ_TXN_MIXES_REVISIONS))
-		reuse_last_result(operation.path, &each);
 	pack_array(out, 2);
 	pack_u64(out, (uint64_t)each.error);
 	pack_raw(out, buffer_slice(each.result));

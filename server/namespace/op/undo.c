@@ -35,7 +35,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define HOLD_PAGES    "PRAGMA cache_spill=262144" /* 1 GiB */
 #define HOLD_NO_PAGES "PRAGMA cache_spill=1"      /* as in the beginning: the cache's size counts */
@@ -133,8 +132,7 @@ tell_cache(struct namespace *namespace, const char *pragma)
 {
 	int code = SQLITE_OK;
 
-	if (!PLANTED(SAVEPOINT_SPILLS))
-		code = sqlite3_exec(namespace->db, pragma, NULL, NULL, NULL);
+	code = sqlite3_exec(namespace->db, pragma, NULL, NULL, NULL);
 	return code == SQLITE_OK ? SYNOD_OK : fault(namespace, pragma, code);
 }
 

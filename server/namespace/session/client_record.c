@@ -11,7 +11,6 @@
 #include "server/namespace/tree/hash.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define RECORD_OVERHEAD 14 /* bytes of MessagePack besides the texts */
 
@@ -139,7 +138,7 @@ client_record_write(struct namespace *namespace, struct session *session)
 {
 	sqlite3_stmt *statement;
 
-	if (!session->is_client_dirty || PLANTED(CLIENT_NOT_STORED))
+	if (!session->is_client_dirty)
 		return SYNOD_OK;
 	statement = statement_of(namespace, STATEMENT_CLIENT_WRITE);
 	bind_u64(statement, 1, session->id);
@@ -154,7 +153,7 @@ client_record_delete(struct namespace *namespace, struct session *session)
 {
 	if (session->client != NULL)
 		hash_subtract(&namespace->hash, hash_of_record(session->id, bytes_of(session)));
-	if (!session->has_client_row || PLANTED(CLIENT_ROW_LEFT))
+	if (!session->has_client_row)
 		return SYNOD_OK;
 	bind_u64(statement_of(namespace, STATEMENT_CLIENT_DELETE), 1, session->id);
 	return statement_run(namespace, STATEMENT_CLIENT_DELETE);

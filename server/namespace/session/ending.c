@@ -9,7 +9,6 @@
 #include "server/namespace/tree/node.h"
 #include "server/namespace/write.h"
 #include "shared/base/check.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/kv_key.h"
 
 /* Rows that are read before the first of their nodes changes. */
@@ -68,7 +67,7 @@ static int
 each_owned(struct ending *ending, struct slice after, struct slice end, node_step *step)
 {
 	struct namespace *namespace = ending->namespace;
-	int error = PLANTED(EPHEMERAL_LEFT) ? SYNOD_OK : nodes_write_back(namespace);
+	int error = nodes_write_back(namespace);
 	bool has_more = true;
 
 	buffer_clear(&ending->last);

@@ -11,7 +11,6 @@
 #include "server/namespace/session/silence.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 /* Leaves room for 2^62 writes, so that seq stays a positive SQLite integer. */
 #define RESUMABLE_SEQ_MAX (UINT64_C(1) << 62)
@@ -59,8 +58,7 @@ fence(struct namespace *namespace, struct session *session, uint64_t timeout_ms)
 {
 	session_begin_change(namespace, session);
 	answers_drop(session, session->seq);
-	if (!PLANTED(RESUME_WITHOUT_FENCE))
-		session->seq += SESSION_RESUME_GAP;
+	session->seq += SESSION_RESUME_GAP;
 	session->acknowledged = session->seq;
 	session->generation++;
 	if (timeout_ms != 0)
@@ -95,13 +93,11 @@ session_command_resume(struct namespace *namespace, const struct command *comman
 	if (session->seq > RESUMABLE_SEQ_MAX)
 		return answer_error(answer, SYNOD_LIMIT,
 		                    "the session has been resumed too often: open a new one");
-	if (!PLANTED(RESUME_REUSES_SEQ))
-		fence(namespace, session, resume.timeout_ms);
+	fence(namespace, session, resume.timeout_ms);
 	silence_clear(namespace, session);
 	client_record_set(namespace, session, resume.client);
 	applied->session_opened = session->id;
 	applied->timeout_ms = session->timeout_ms;
-	session_describe(answer->result, session,
-	                 PLANTED(RESUME_REUSES_SEQ) ? session->acknowledged : session->seq);
+	session_describe(answer->result, session, session->seq);
 	return SYNOD_OK;
 }

@@ -15,7 +15,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 static void
 session_free(struct session *session)
@@ -331,7 +330,7 @@ write_row(struct namespace *namespace, const struct session *session)
 	bind_u64(statement, 5, session->acknowledged);
 	bind_bytes(statement, 6,
 	           (struct slice){session->secret_hash, session->is_lease ? 0 : SECRET_HASH_SIZE});
-	bind_bytes(statement, 7, PLANTED(REPLIES_FORGOTTEN) ? slice_of("") : answers_blob(session));
+	bind_bytes(statement, 7, answers_blob(session));
 	bind_u64(statement, 8, session->is_lease ? 1 : 0);
 	return statement_run(namespace, STATEMENT_SESSION_WRITE);
 }
@@ -451,11 +450,9 @@ load_owners(struct namespace *namespace)
 	       has_row) {
 		struct session *session = session_find_owner(namespace, column_u64(statement, 0));
 
-		if (!PLANTED(HOLDERS_UNCOUNTED)) {
-			namespace->counts.lock_holders += column_u64(statement, 2);
-			namespace->counts.lock_waiters +=
-				column_u64(statement, 1) - column_u64(statement, 2);
-		}
+		namespace->counts.lock_holders += column_u64(statement, 2);
+		namespace->counts.lock_waiters +=
+			column_u64(statement, 1) - column_u64(statement, 2);
 		if (session == NULL && namespace->cuts.count > 0)
 			continue;
 		if (session == NULL) {

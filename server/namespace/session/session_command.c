@@ -9,7 +9,6 @@
 #include "server/namespace/session/silence.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 uint64_t
 session_clamp_timeout(uint64_t timeout_ms)
@@ -86,8 +85,6 @@ session_command_close(struct namespace *namespace, struct session *session, stru
 static bool
 is_current(const struct namespace *namespace, const struct command_ballot *ballot)
 {
-	if (PLANTED(EXPIRY_UNGUARDED))
-		return true;
 	return ballot->epoch == namespace->ballot.epoch &&
 	       ballot->round == namespace->ballot.round &&
 	       ballot->member == namespace->ballot.member;
@@ -104,8 +101,7 @@ session_command_expire(struct namespace *namespace, const struct command *comman
 
 	if (session == NULL)
 		return answer_error(answer, SYNOD_SESSION_ENDED, NULL);
-	if ((session->generation != command->generation && !PLANTED(RESUME_KEEPS_EXPIRY)) ||
-	    !is_current(namespace, &command->ballot))
+	if (session->generation != command->generation || !is_current(namespace, &command->ballot))
 		return answer_error(answer, SYNOD_CONFLICT, NULL);
 	pack_array(answer->result, 0);
 	return session_command_end(namespace, session, CAUSE_EXPIRED, applied, &count);
@@ -129,8 +125,7 @@ namespace_attach(struct namespace *namespace, uint64_t id, struct slice secret_h
 	else if (secret_hash.size != SECRET_HASH_SIZE ||
 	         sodium_memcmp(session->secret_hash, secret_hash.bytes, SECRET_HASH_SIZE) != 0)
 		answer_error(&answer, SYNOD_WRONG_SECRET, NULL);
-	else if (namespace->access.is_closed && !slice_equal(session_user(session), user) &&
-	         !PLANTED(SESSION_OF_ANYBODY))
+	else if (namespace->access.is_closed && !slice_equal(session_user(session), user))
 		answer_error(&answer, SYNOD_DENIED, "the session belongs to another user");
 	else
 		session_describe(result, session, session->seq);

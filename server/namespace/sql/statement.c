@@ -9,7 +9,6 @@
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 static const char *const texts[STATEMENT_COUNT] = {
 #define STATEMENT(name, sql) [STATEMENT_##name] = sql,
@@ -76,9 +75,6 @@ fault_newer(struct namespace *namespace, struct slice release)
 static const char *
 text_of(unsigned statement)
 {
-	if (PLANTED(HASH_ORDER) && statement == STATEMENT_BELOW)
-		return "SELECT parent, name, " NODE_COLUMNS
-		       " FROM node WHERE parent >= ?1 AND parent < ?2 ORDER BY random()";
 	return texts[statement];
 }
 

@@ -42,7 +42,6 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
 /* Cuts that one command can leave.  It deletes further subtrees node by node. */
@@ -119,8 +118,6 @@ cuts_load(struct namespace *namespace)
 	int error;
 
 	clear(&namespace->cuts);
-	if (PLANTED(CUT_FORGOTTEN))
-		return SYNOD_OK;
 	while ((error = statement_step(namespace, STATEMENT_CUT_EACH, &has_row)) == SYNOD_OK &&
 	       has_row) {
 		struct cut *cut = table_add(&namespace->cuts, column_text(statement, 1));
@@ -420,7 +417,7 @@ each_in_part(struct namespace *namespace, const struct cut *cut, struct cut_plac
 	bind_text(statement, 1, buffer_slice(&first));
 	bind_text(statement, 2, buffer_slice(&parent));
 	bind_text(statement, 3, buffer_slice(&name));
-	bind_u64(statement, 4, PLANTED(PURGE_TOO_MUCH) ? INT64_MAX : cut->id);
+	bind_u64(statement, 4, cut->id);
 	while ((error = statement_step(namespace, STATEMENT_CUT_ROWS, &has_row)) == SYNOD_OK &&
 	       has_row) {
 		if (!owns(namespace, cut, column_text(statement, 0),

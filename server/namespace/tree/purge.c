@@ -10,7 +10,6 @@
 #include "server/namespace/tree/node.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 /* Values are read for the state hash: a slice ends earlier with large ones. */
 #define PURGE_BYTES (1u << 20)
@@ -43,7 +42,7 @@ forget_row(void *context, const struct cut *cut, sqlite3_stmt *row, uint64_t ord
 	acls_release(namespace, change.path, &stat, cut->revision);
 	if (stat.owner != 0 && session_find_owner(namespace, stat.owner) != NULL)
 		session_count_owned(namespace, &stat, -1);
-	if (cut->chunk != 0 && !(PLANTED(PURGE_UNTOLD) && purge->count == 0))
+	if (cut->chunk != 0)
 		change_encode(&purge->changes, &change);
 	pack_string(&purge->keys, column_text(row, 0));
 	pack_string(&purge->keys, column_text(row, 1));

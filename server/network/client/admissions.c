@@ -7,7 +7,6 @@
 #include "server/network/greeting.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/planted.h"
 
 #define SWEEP_MIN 64
 
@@ -120,7 +119,7 @@ admissions_judge(struct admissions *admissions,
 		const char *why = NULL;
 		int fault = SYNOD_OK;
 
-		if (admission_end(at) == NULL && !PLANTED(LOGIN_KEPT))
+		if (admission_end(at) == NULL)
 			fault = judge(context, admission_login(at), &why);
 		if (fault != SYNOD_OK)
 			return fault;

@@ -14,7 +14,6 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/hash_map.h"
-#include "shared/base/planted.h"
 #include "shared/net/budget.h"
 #include "shared/protocol/fields.h"
 #include "shared/protocol/login.h"
@@ -746,7 +745,7 @@ send_notices(struct clients *clients)
 {
 	const struct greeting_news news = present_news(clients);
 	struct notices *notices = &clients->notices;
-	bool is_away = news.away_ms >= AWAY_NOTICE_MS && !PLANTED(AWAY_NOT_ANNOUNCED);
+	bool is_away = news.away_ms >= AWAY_NOTICE_MS;
 
 	if (news.members != notices->members)
 		notices->is_for_all = true;

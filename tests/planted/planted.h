@@ -15,7 +15,7 @@
 
 enum planted_bug {
 #define PLANTED_BUG(name, text) PLANTED_##name,
-#include "shared/base/planted.def"
+#include "bugs.def"
 #undef PLANTED_BUG
 	PLANTED_COUNT
 };
