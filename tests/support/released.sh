@@ -7,6 +7,7 @@
 #     RELEASED_LEVEL[VERSION]   its feature level; that of this tree is CURRENT_LEVEL
 #     $RELEASES/VERSION         its sources
 #     tested_releases VERSION...   prints these, or only the latest release if OLD_RELEASES=no, as in the gate
+#     ensemble_upgrade          stops all members that ensemble.sh runs, and starts this version on their data
 #
 # Each release is built once, without sanitizers or optimization, and all build flavours share it.  SYNOD_RELEASES may
 # name another directory for these builds.  tests/data/README.md has the steps for a new release.
@@ -67,4 +68,37 @@ released_build() {
 		tail -n 20 "$tree.log"
 		exit 1
 	}
+}
+
+# True if every running member has applied the newest level, or is held.
+level_has_settled() {
+	local levels
+	levels=$(setup_synod -e "$ENDPOINTS" status --json | grep -o '"level":[0-9]*' | sort -u)
+	[ "$levels" = "\"level\":$CURRENT_LEVEL" ] ||
+		[[ $levels != *$'\n'* && $(setup_synod -e "$ENDPOINTS" --json upgrade) == *'"held":true'* ]]
+}
+
+# Returns when the members serve, also at their gateways, and the level has risen.  SYNOD_BIN then names this version.
+ensemble_upgrade() {
+	local name names=() deadline
+	for name in "${!MEMBER_PID[@]}"; do
+		[ -z "${MEMBER_PID[$name]}" ] || names+=("$name")
+	done
+	for name in "${names[@]}"; do
+		member_stop "$name" || fail "member $name ended with status $?"
+	done
+	SYNOD_BIN=$ENSEMBLE_BIN
+	for name in "${names[@]}"; do
+		member_start "$name"
+	done
+	ensemble_serves "${names[@]}" || fail "the upgraded members do not serve: $(tail -n 5 "$ENSEMBLE_DIR"/*.log)"
+	deadline=$((SECONDS + 60))
+	until level_has_settled; do
+		[ "$SECONDS" -le "$deadline" ] || fail "the level does not rise: $(setup_synod -e "$ENDPOINTS" upgrade 2>&1)"
+		sleep 0.1
+	done
+	for name in "${names[@]}"; do
+		[ "$ENSEMBLE_GATEWAYS" = no ] || member_curl "$name" admin /readyz -f --retry 60 --retry-delay 1 >/dev/null ||
+			fail "member $name is not ready"
+	done
 }
