@@ -38,6 +38,9 @@ declare_release 0.7.0 6 aa12425578b3bedf207335108011718fbf5fa8fa
 declare_release 0.8.0 7 d6fc9f99cae82992590a66dcff9715e0fbfa79c9
 declare_release 0.9.0 7 f3765bdaadf576e71617a0dcf1eb7d2e3bf7e936
 
+# The last release whose command and libraries work with the members of every earlier one.
+UNIVERSAL_CLIENT=0.9.0
+
 tested_releases() {
 	if [ "${OLD_RELEASES:-}" = no ]; then echo "$LATEST_RELEASE"; else echo "$@"; fi
 }
