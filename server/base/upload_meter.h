@@ -11,9 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define UPLOAD_INTERVAL_MS                                                                         \
-	200 /* libraries look for another member after 500 ms at the earliest                      \
-	     */
+/* Libraries look for another member after 500 ms at the earliest. */
+#define UPLOAD_INTERVAL_MS  200
 #define UPLOAD_BYTES_PER_MS 4
 
 struct upload_meter {
@@ -21,8 +20,7 @@ struct upload_meter {
 	size_t bytes;
 };
 
-/* Count SIZE bytes.  If they follow an interval with progress, return its bytes, and otherwise 0.
- */
+/* Count SIZE bytes.  If they follow an interval with progress, return its bytes, or else 0. */
 size_t upload_meter_add(struct upload_meter *meter, size_t size, uint64_t now_ms);
 
 #endif

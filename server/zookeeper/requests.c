@@ -185,7 +185,7 @@ waits_for_earlier_calls(const struct zk_stream *stream, struct slice packet)
 
 	jute_read_int(&reader);
 	translation = translation_of(jute_read_int(&reader));
-	if ((translation == zk_auth || translation == zk_sasl))
+	if (translation == zk_auth || translation == zk_sasl)
 		return zk_queue_count(&stream->queue) > 0;
 	return stream->queue.large_reads > 0 &&
 	       (stream->queue.large_reads > READS_BEFORE_WRITE_MAX ||

@@ -586,7 +586,7 @@ put_to_sleep(struct world *world)
 			continue;
 		world->statistics.sleeps++;
 		world_trace(world, host, "sleeps for %lu ms", (unsigned long)us / 1000);
-		host_sleep(host, us);
+		host_pause(host, us);
 	}
 }
 

@@ -36,26 +36,12 @@
 
 /* ---- clock ---- */
 
-/* A pause may end earlier than was meant. */
-static uint64_t
-slept_us(const struct host *host)
-{
-	uint64_t until_us = host->world->now_us;
-
-	if (!host->is_asleep)
-		return host->slept_us;
-	if (until_us > host->paused_until_us)
-		until_us = host->paused_until_us;
-	return host->slept_us + until_us - host->asleep_since_us;
-}
-
 uint64_t
 host_now_us(struct host *host)
 {
 	uint64_t passed_us = host->world->now_us - host->local_since_us;
-	int64_t drift_us;
+	int64_t drift_us = (int64_t)passed_us * host->place.rate_ppm / 1000000;
 
-	drift_us = (int64_t)passed_us * host->place.rate_ppm / 1000000;
 	return (uint64_t)((int64_t)(host->local_base_us + passed_us) + drift_us);
 }
 
@@ -65,9 +51,6 @@ host_set_rate(struct host *host, int64_t rate_ppm)
 	host->local_base_us = host_now_us(host);
 	host->local_since_us = host->world->now_us;
 	host->place.rate_ppm = rate_ppm;
-	host->slept_us = 0;
-	host->is_asleep = host->is_asleep && host_is_paused(host);
-	host->asleep_since_us = host->world->now_us;
 }
 
 static struct host *
@@ -450,17 +433,7 @@ host_wake(struct host *host)
 void
 host_pause(struct host *host, uint64_t us)
 {
-	host->slept_us = slept_us(host);
-	host->is_asleep = false;
 	host->paused_until_us = host->world->now_us + us;
-}
-
-void
-host_sleep(struct host *host, uint64_t us)
-{
-	host_pause(host, us);
-	host->is_asleep = true;
-	host->asleep_since_us = host->world->now_us;
 }
 
 void
@@ -951,8 +924,6 @@ host_start(struct host *host)
 	/* The monotonic clock begins anew with every boot. */
 	host->local_base_us = SECOND_US + random_below(&host->world->process_random, SECOND_US);
 	host->local_since_us = host->world->now_us;
-	host->is_asleep = false;
-	host->slept_us = 0;
 	if (host->is_member)
 		start_member(host);
 	else if (living_is(host))

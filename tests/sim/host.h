@@ -64,11 +64,8 @@ struct host {
 	uint64_t paused_until_us;
 	uint64_t stalled_until_us[THREAD_COUNT];
 	uint64_t late_until_us, late_most_us; /* timers that are set until then ring late */
-	bool is_asleep; /* the pause is the machine's: one of its clocks stands still */
-	uint64_t asleep_since_us;
-	uint64_t slept_us;   /* before that, since LOCAL_SINCE_US */
-	bool is_stopping;    /* in good order */
-	uint64_t stopped_us; /* and then stays down for so long */
+	bool is_stopping;                     /* in good order */
+	uint64_t stopped_us;                  /* and then stays down for so long */
 
 	uint64_t local_base_us;  /* its clock showed this ... */
 	uint64_t local_since_us; /* ... at this time of the world */
@@ -115,6 +112,7 @@ void host_fill_options(struct host *host, struct member_options *options);
 void host_start(struct host *host);
 /* The process vanishes; with POWER the whole machine does. */
 void host_crash(struct host *host, bool is_power);
+/* The process does nothing.  Its clock goes on, as CLOCK_BOOTTIME does while a machine sleeps. */
 void host_pause(struct host *host, uint64_t us);
 /* One thread stands still, and the others go on. */
 void host_stall(struct host *host, enum host_thread thread, uint64_t us);
@@ -123,9 +121,6 @@ void host_load(struct host *host, uint64_t us, uint64_t most_us);
 uint64_t host_late_us(struct host *host); /* drawn for a timer that is set now */
 /* Neither lasts any longer. */
 void host_relieve(struct host *host);
-/* The whole machine does nothing.  As on Linux its CLOCK_MONOTONIC stands still, and
- * CLOCK_BOOTTIME, by which deadlines are measured, goes on. */
-void host_sleep(struct host *host, uint64_t us);
 /* As after SIGTERM: the member hands over and closes, and starts again when it has been down for
  * US.
  */
