@@ -1,6 +1,6 @@
 """Report Markdown links, and paths of sources and pages, that lead nowhere.  Run by tests/lint.sh.
 
-Also report pages of the manual that name a release or a feature level, which only the pages on upgrades may do.
+Also report pages of the manual that name a release or a feature level, which only the pages on those subjects may do.
 """
 import os
 import re
@@ -13,7 +13,7 @@ SUFFIXES = (".md", ".c", ".h", ".def", ".sh", ".py", ".conf", ".json", ".yml", "
 PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(?:c|h|def|sql|sh|py|md|go|java|ts)\b")
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 MANUAL = ("docs/", "etc/man/", "etc/synod.conf")
-MAY_NAME_RELEASES = ("docs/upgrading/", "docs/operating/upgrades.md")
+MAY_NAME_RELEASES = ("docs/operating/upgrades.md", "docs/internals/feature-levels.md")
 
 
 def read(path):
@@ -50,7 +50,7 @@ def broken(path):
 
 def release_numbers() -> Iterator[str]:
     yield from re.findall(r"^## (\d+\.\d+\.\d+)", read("CHANGELOG.md"), re.M)
-    yield from re.findall(r"^## .* (\d+\.\d+\.\d+)$", read("docs/upgrading/notes.md"), re.M)
+    yield from (name for name in os.listdir("tests/data") if re.fullmatch(r"\d+\.\d+\.\d+", name))
 
 
 def named_releases(path: str) -> Iterator[str]:
@@ -66,6 +66,6 @@ def named_releases(path: str) -> Iterator[str]:
 
 
 findings = sorted({f"{path}: {name} does not exist" for path in files() for name in broken(path)})
-findings += sorted({f"{path}: move the text about {name} to docs/upgrading/versions.md"
+findings += sorted({f"{path}: move the text about {name} to docs/operating/upgrades.md"
                     for path in files() for name in named_releases(path)})
 sys.exit("\n".join(findings) or None)

@@ -14,8 +14,8 @@ replicas:
     count: 3
 
 # Omits the namespace and the claim for backups, so that `kubectl delete -k` keeps all data.
-# WARNING: before you add this line to an existing installation, read "Argo CD, Flux and pruning" in
-# docs/operating/kubernetes.md.  A tool that prunes can otherwise delete both objects, with all data.
+# WARNING: before you add this line to an existing installation, read "Kubernetes manifests" in
+# docs/operating/upgrades.md.  A tool that prunes can otherwise delete both objects, with all data.
 components: [optional/keep-data]
 
 resources:

@@ -1,7 +1,7 @@
 # Runs the code blocks of docs/operating/upgrades.md; see harness.sh.
 # shellcheck shell=bash
 
-# The members restart with the same version; tests/system/upgrade/upgrade.sh and lifecycle_rollback_*.sh cover the releases.
+# The members restart with the same version; tests/system/upgrade and tests/system/lifecycle cover the releases.
 deploy
 synod -q put /kept value
 
@@ -19,6 +19,14 @@ printed '^feature level [0-9]+ is not held'
 synod -q upgrade hold
 run 'Rolling back'
 printed '^feature level [0-9]+ is not held'
+
+older='Upgrading from a release before 0.9.0'
+run_on 'a b c' "$older"
+tar -tzf machines/a/var/lib/synod-before-upgrade.tar.gz ./namespace.db >/dev/null
+run_on 'a b c' "$older"
+run "$older"
+synod -q backup --verify after-upgrade.db
+expect '^value$' synod get /kept
 
 # The table of feature levels ends with the current one.
 grep -A 1 "^| $(synod --json upgrade | jq .level) | " "$TOP/docs/operating/upgrades.md" | tail -n 1 | grep -qx ''

@@ -1,6 +1,6 @@
 /*
  * A released feature level admits only the operations that its release can apply.  With any other,
- * members of that release would diverge.  CONTRIBUTING.md explains how to open a new level.
+ * members of that release would diverge.  See docs/internals/feature-levels.md.
  */
 /* test: subject=upgrade */
 #include <setjmp.h>
@@ -52,7 +52,7 @@ check_admission(unsigned level, enum op_use use, uint8_t op, bool is_admitted)
 	for (unsigned i = 0; i <= level; i++)
 		is_released |= strstr(added[i][use], name) != NULL;
 	if (is_admitted != is_released)
-		fail_msg("level %u %s %s, unlike its release: see CONTRIBUTING.md", level,
+		fail_msg("level %u %s %s, unlike its release: see feature-levels.md", level,
 		         is_admitted ? "admits" : "refuses", op_name(op));
 }
 
