@@ -9,6 +9,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import inject
 import table
 from checks import Outcome, Runner
 from search import Search
@@ -127,7 +128,7 @@ def main():
             failures = search_for(missed, Search(runner, pool, build_programs, arguments.seeds), rows, arguments.update)
             skipped = set()
 
-    failures.update(dict.fromkeys(selected - bugs, f"it is not in {table.BUGS}"))
+    failures.update(dict.fromkeys(selected - bugs, f"it is not in {inject.FOLDER}"))
     for bug in sorted(skipped):
         print(f"skip  {bug}: its seed is outdated; {ADVICE}")
     for bug, reason in sorted(failures.items()):

@@ -6,7 +6,8 @@ import unittest
 from pathlib import Path
 
 from checks import Runner
-from table import BUGS, TABLE
+from inject import FOLDER
+from table import TABLE
 
 REPLAY = Path(__file__).resolve().with_name("replay.py")
 SEED_3_DETECTS_A = 'case "$*" in "--seed 3"*) ! has A ;; esac'
@@ -29,7 +30,7 @@ class Replay(unittest.TestCase):
         self.write(f"build/{name}", f"#!/bin/sh\n{has}\n{script}\n").chmod(0o755)
 
     def run_replay(self, rows, *options, bugs="A"):
-        self.write(BUGS, "".join(f'PLANTED_BUG({bug}, "text")\n' for bug in bugs))
+        self.write(FOLDER / "all.txt", "".join(f"{bug}: text\n@ a.c main\n+return 1;\n" for bug in bugs))
         self.write(TABLE, rows)
         return subprocess.run([sys.executable, "-B", REPLAY, "--seeds", "4", "build", *options],
                               cwd=self.root, capture_output=True, text=True)

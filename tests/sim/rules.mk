@@ -13,7 +13,7 @@ STATIC_sim = $(if $(strip $(CFLAGS_libraries)),,$(foreach name,sqlite3 xxhash,$(
 WRAPPED_sessions := sessions_add sessions_renew sessions_expire sessions_on_pause sessions_inherit keepalives_on_client \
                     greeting_answer_ping greeting_tell_news clients_tick
 
-$(B)/synod-sim: $(call objects,$(SRC_sim)) $(call objects,$(wildcard tests/support/*_memory*.c) tests/support/agenda.c tests/support/planted.c) \
+$(B)/synod-sim: $(call objects,$(SRC_sim)) $(call objects,$(wildcard tests/support/*_memory*.c) tests/support/agenda.c) \
                 $(call archives,$(LIBRARY_LAYERS) $(SERVER_LAYERS))
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) $(addprefix -Wl$(comma)--wrap=,namespace_apply namespace_apply_start answer_error apply_batch paxos_step respond_result $(WRAPPED_sessions) malloc calloc realloc free) -o $@ $(call group,$^) $(STATIC_sim) $(LIBS_client) $(LIBS_server) $(LIBS_shared)
