@@ -98,8 +98,7 @@ update_check(struct check_table *table, struct tracked_check *check,
 	if (has_new_status || before.is_protected ||
 	    (has_answered && check_result_silence(&before) == CHECK_DORMANT))
 		check->critical_ms = table->uptime_ms;
-	/* New silence of a critical check: the table has missed a recovery, or a member of release
-	 * 0.3.0, which does not mark silence, has protected it. */
+	/* New silence of a critical check: the table has missed the time in which it was usable. */
 	if (before.status == SYNOD_CRITICAL && tracked_check_is_silent(check) &&
 	    (has_new_status || check_result_silence(&before) == CHECK_NOT_SILENT))
 		check->instance->state = INSTANCE_IN_USE;

@@ -16,9 +16,6 @@
 
 #include "server/health/check_table.h"
 
-/* Without dormancy, kept instances have this long to answer once another is healthy. */
-#define OUTAGE_RECONNECT_MS 30000
-
 /* Follow the record of INSTANCE.  With IS_NEW, its history is known only from that record. */
 void protection_on_record(const struct check_table *table, struct tracked_instance *instance,
                           bool is_new);

@@ -657,7 +657,8 @@ expiries_are_protected_and_reports_are_not(void **state)
 	for (unsigned i = 0; i < 6; i++)
 		assert_int_equal(world.instances[i].is_gone, i == 5);
 	run(11000);
-	assert_int_equal(world.tables[0].instances.count, 0);
+	for (unsigned i = 0; i < 5; i++)
+		assert_int_equal(check_result_silence(&world.instances[i].check), CHECK_DORMANT);
 }
 
 static void
@@ -779,27 +780,13 @@ a_healthy_instance_drops_the_kept_ones_for_good(void **state)
 	set_targets(0, 1, PROBE_PASSING);
 	run_until_status(&world.instances[0], SYNOD_PASSING);
 	run(STEP_MS);
+	assert_int_equal(count_usable(), 1);
 	set_targets(0, 1, PROBE_SILENT);
-	run(OUTAGE_RECONNECT_MS - (2 * STEP_MS));
-	assert_int_equal(count_usable(), 4);
-	run(INTERVAL_MS);
+	run(4 * INTERVAL_MS);
 	assert_int_equal(count_usable(), 0);
 	restart_members();
 	run(5 * INTERVAL_MS);
 	assert_int_equal(count_usable(), 0);
-}
-
-static void
-with_dormancy_a_healthy_instance_drops_the_kept_ones_at_once(void **state)
-{
-	(void)state;
-	EACH_TABLE(table)
-	table->allows_dormancy = true;
-	begin_outage(5);
-	set_targets(0, 1, PROBE_PASSING);
-	run_until_status(&world.instances[0], SYNOD_PASSING);
-	run(STEP_MS);
-	assert_int_equal(count_usable(), 1);
 }
 
 static void
@@ -824,7 +811,7 @@ a_drain_of_its_host_leaves_an_instance_kept_until_another_is_healthy(void **stat
 	assert_int_equal(world.writes, 0);
 	drain_hosts(3, true);
 	add(1, DEFAULTS);
-	run(INTERVAL_MS + OUTAGE_RECONNECT_MS);
+	run(INTERVAL_MS);
 	drain_hosts(3, false);
 	assert_int_equal(count_usable(), 1);
 }
@@ -836,7 +823,7 @@ sessions_count_with_checks(void **state)
 	world.sessions.silent = 2;
 	begin_outage(1);
 	world.sessions = (struct outage_census){.healthy = 1, .silent = 1};
-	run(OUTAGE_RECONNECT_MS + INTERVAL_MS);
+	run(INTERVAL_MS);
 	assert_int_equal(count_usable(), 0);
 }
 
@@ -907,7 +894,7 @@ silence_that_another_writer_found_is_kept_and_dropped_alike(void **state)
 		assert_int_equal(count_usable(), i < 2 ? 2 - i : 3);
 	}
 	world.sessions.healthy = 1;
-	run(OUTAGE_RECONNECT_MS + INTERVAL_MS);
+	run(INTERVAL_MS);
 	assert_int_equal(count_usable(), 0);
 }
 
@@ -984,23 +971,15 @@ a_later_failure_that_arrives_at_the_same_time_revives_no_silent_instance(void **
 	assert_int_equal(count_usable(), 0);
 }
 
-/* Release 0.3.0 writes the first failures without a mark of silence, and protects them later. */
 static void
-a_partition_during_an_upgrade_keeps_every_instance(void **state)
+a_member_that_missed_the_first_success_keeps_the_silent_instances(void **state)
 {
 	(void)state;
 	add(3, DEFAULTS);
-	settle();
 	set_targets(0, 3, PROBE_SILENT);
-	for (unsigned i = 0; i < 2; i++) {
-		set_status(&world.instances[i], SYNOD_CRITICAL, SYNOD_SOURCE_PROBE, false, false);
-		publish(&world.instances[i]);
-	}
-	run_until_status(&world.instances[2], SYNOD_CRITICAL);
-	run(STEP_MS);
-	for (unsigned i = 0; i < 2; i++) {
-		world.instances[i].check.is_protected = true;
-		check_result_set_silence(&world.instances[i].check, CHECK_SILENT);
+	for (unsigned i = 0; i < 3; i++) {
+		world.instances[i].check.status = SYNOD_PASSING;
+		set_status(&world.instances[i], SYNOD_CRITICAL, SYNOD_SOURCE_PROBE, true, true);
 		publish(&world.instances[i]);
 	}
 	run(10 * INTERVAL_MS);
@@ -1071,8 +1050,6 @@ static void
 add_dormant(unsigned count)
 {
 	world.brake_percent = 100;
-	EACH_TABLE(table)
-	table->allows_dormancy = true;
 	add(count, (struct synod_check_definition){.deregister_after_ms = 2 * INTERVAL_MS});
 	settle();
 	set_targets(world.count - count, world.count, PROBE_SILENT);
@@ -1170,7 +1147,6 @@ main(void)
 		TEST(a_definite_failure_is_never_protected_and_ends_protection),
 		TEST(the_hour_of_an_outage_survives_a_restart),
 		TEST(a_healthy_instance_drops_the_kept_ones_for_good),
-		TEST(with_dormancy_a_healthy_instance_drops_the_kept_ones_at_once),
 		TEST(a_drain_of_its_host_leaves_an_instance_kept_until_another_is_healthy),
 		TEST(sessions_count_with_checks),
 		TEST(a_kept_instance_is_dropped_when_its_address_is_taken),
@@ -1180,7 +1156,7 @@ main(void)
 		TEST(a_failover_prolongs_the_grace_period),
 		TEST(an_explicit_brake_keeps_one_generation_of_a_crash_loop),
 		TEST(an_explicit_brake_keeps_a_group_but_no_later_failure),
-		TEST(a_partition_during_an_upgrade_keeps_every_instance),
+		TEST(a_member_that_missed_the_first_success_keeps_the_silent_instances),
 		TEST(a_definite_failure_of_the_others_revives_no_silent_instance),
 		TEST(a_later_failure_that_arrives_at_the_same_time_revives_no_silent_instance),
 		TEST(no_partition_empties_a_service),
