@@ -373,16 +373,7 @@ settings_describe(const struct agent_settings *settings, const struct upstreams 
                   struct buffer *text)
 {
 	const struct agent_port *ports[] = {&settings->http, &settings->dns};
-	bool has_old = false;
 
-	for (unsigned i = 0; i < members->count; i++)
-		has_old |= members->all[i]->is_old && members->all[i]->state <= UPSTREAM_SUSPECT;
-	if (has_old)
-		text_format(text,
-		            "%s%sa shutdown of this host needs members of 0.7.0 to take effect: "
-		            "upgrade them\n",
-		            settings->relay.only_passing ? "dns_config.only_passing or " : "",
-		            settings->leaves_on_terminate ? "leave_on_terminate or " : "");
 	for (size_t i = 0; i < 2; i++)
 		if (ports[i]->address == ports[i]->fallback && ports[i]->wanted[0] != '\0')
 			text_format(text, "%s is not in effect: the agent could not listen there\n",

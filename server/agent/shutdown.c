@@ -3,7 +3,6 @@
 
 #include <cjson/cJSON.h>
 
-#include "server/agent/forward/upstreams.h"
 #include "server/base/log.h"
 
 /* Until the next member is tried; it doubles.  That one skips the records that are done. */
@@ -41,7 +40,6 @@ attempt(void *context)
 void
 shutdown_notice_send(struct shutdown_notice *notice)
 {
-	notice->agent->upstreams->avoids_old[UPSTREAM_FOR_HTTP] = true;
 	notice->wakeup.agent = notice->agent;
 	notice->wakeup.run = attempt;
 	notice->wakeup.context = notice;

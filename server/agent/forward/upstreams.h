@@ -40,7 +40,6 @@ struct upstream {
 	char peer[MEMBER_ADDRESS_MAX + 1]; /* the numeric form of `http` */
 	enum upstream_state state;
 	char problem[400]; /* of the last heartbeat that failed */
-	bool is_old;       /* it supports neither only_passing nor a shutdown */
 	bool is_given;     /* in --join */
 	bool is_advertised;
 	bool has_refused;       /* the last heartbeat that failed */
@@ -68,7 +67,6 @@ struct upstreams {
 	uint64_t choices;
 	uint64_t heard_ms; /* when a ready member last answered a heartbeat */
 	bool announces_stop;
-	bool avoids_old[2];                /* by enum upstream_use */
 	char domain[256], datacenter[256]; /* of the members, or "" while unknown */
 };
 

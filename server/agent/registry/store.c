@@ -11,9 +11,8 @@
  *           "expires_ms": 1700000000000, "certain": true, "undelivered": true,
  *           "reporter": "..."}}
  *
- * Earlier releases read the same format, and ignore what they do not know.  They give the members
- * other definitions (see entries_encode()), so the generation has another name than theirs: after
- * an upgrade or a rollback it is missing, and the agent registers all of "entries" again.
+ * A file without "generation2" is from a release that gave the members other definitions (see
+ * entries_encode()), so the agent registers all of its "entries" again.
  *
  * A thread writes a new file and renames it, so a slow disk delays no heartbeat, report or
  * forwarded request.
@@ -212,8 +211,7 @@ encode_report(const struct registry *registry, const struct ttl_report *report, 
 		cJSON_AddNumberToObject(
 			json, "expires_ms",
 			(double)(clock_wall_ms(clock_real()) + report->expires_ms - now_ms));
-	/* Without the last two fields, an earlier release does not deliver it with the wrong token.
-	 * The reporter is true if it is anonymous. */
+	/* The reporter implies the last two fields.  It is true if it is anonymous. */
 	if (report->is_foreign) {
 		cJSON_AddItemToObject(json, "reporter",
 		                      report->credentials != NULL

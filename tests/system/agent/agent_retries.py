@@ -81,7 +81,7 @@ class Member(socketserver.ThreadingTCPServer):
         self.accepted: list[socket.socket] = []
         self.dns = socket.socket(type=socket.SOCK_DGRAM)
         self.dns.bind((ENSEMBLE_HOST, 0))
-        self.fields = f"X-Synod-Agent-Protocol: 1\r\nX-Synod-DNS: 0.0.0.0:{self.dns.getsockname()[1]}\r\n"
+        self.fields = f"X-Synod-Agent-Protocol: 2\r\nX-Synod-DNS: 0.0.0.0:{self.dns.getsockname()[1]}\r\n"
         self.status, self.advertised, self.delay, self.rcode = 200, "", 0.0, 0
         for serve in self.serve_forever, self.serve_dns:
             threading.Thread(target=serve, daemon=True).start()
@@ -222,16 +222,16 @@ def without_a_quorum_lock_monitors_fail_and_stale_reads_work() -> None:
 
 @case
 def near_and_advertised_members_are_preferred() -> None:
-    seed, near, far, old = (Member() for _ in range(4))
-    far.delay, old.fields = 0.3, ""
-    seed.advertised = near.advertised = far.advertised = f"{near.address},{far.address},{old.address},127.0.0.1:1,?"
+    seed, near, far, alien = (Member() for _ in range(4))
+    far.delay, alien.fields = 0.3, ""
+    seed.advertised = near.advertised = far.advertised = f"{near.address},{far.address},{alien.address},127.0.0.1:1,?"
     with Host(12) as host, Agent(host, "web2", [seed.address]) as agent:
         wait_until(lambda: f"{far.address} is ready" in agent.log.read_text(), "the far member is known")
         for member in near, far, seed:
             wait_until(lambda: members_in_use(agent) == {member}, "the best member is used")
             member.status = 503
         assert "does not serve agents" in agent.log.read_text() and "127.0.0.1:1" not in agent.log.read_text()
-    assert {request.target for request in RECEIVED if request.member is old} == {"/readyz?read"}
+    assert {request.target for request in RECEIVED if request.member is alien} == {"/readyz?read"}
 
 
 @case

@@ -188,7 +188,7 @@ def a_bad_file_is_named_but_not_quoted() -> None:
         reload(agent)
         assert status(agent) == "ok\n"
         code, text = agent.request("PUT", "/v1/agent/reload", headers={})
-        assert code == 403 and b"/services/@nodes/" in text and b"0.2.0" not in text, text
+        assert code == 403 and b"/services/@nodes/" in text, text
 
 
 @case

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import web
 from agent import response_of
 from driver import PHASE, case, run
-from machines import (NEW_BIN, OLD_BIN, HostAgent, followers, frozen, get, heartbeat_checks, leader, members,
+from machines import (HostAgent, followers, frozen, get, heartbeat_checks, leader, members,
                       no_silence, partition, passing, serve, set_firewall, stack, start_members, wait_for_members)
 from waiting import wait_until
 
@@ -98,6 +98,16 @@ def hosts_stay_through_the_faults_of_members():
         wait_for_members()
         with frozen(*members):
             time.sleep(12)
+
+
+@case("faults")
+def a_service_whose_hosts_have_different_timeouts_is_kept():
+    agents = serve("kept", [HostAgent() for _ in range(3)])
+    agents[0].stop()
+    for agent in agents:
+        agent.host.cut()
+    wait_until(lambda: {check["status"] for check in heartbeat_checks("kept").values()} == {"critical"}, pause_s=1)
+    wait_for("kept", *agents)
 
 
 @case("faults")
@@ -227,53 +237,6 @@ def agents_do_not_use_a_member_that_is_rejoining():
     assert b"catching up" not in member.admin.request("GET", "/readyz")[2]
 
 
-# ---- versions ----
-
-@case("versions")
-def a_new_agent_works_with_old_members():
-    with no_silence("base"):
-        AGENTS[0].kill()
-        time.sleep(12)
-        AGENTS[0].start()
-
-
-@case("versions")
-def an_upgraded_member_expires_no_host_that_only_old_members_hear():
-    for member in leader(), followers()[0]:
-        member.stop()
-        member.run()
-        wait_for_members()
-    upgraded = [each for each in members if each.process.args[0].startswith(NEW_BIN + "/synodd")]
-    serve("mixed", AGENTS)
-    with no_silence("mixed"), partition(AGENTS[0].host, *upgraded):
-        time.sleep(20)
-
-
-@case("versions")
-def an_old_agent_keeps_its_timeout_until_it_is_upgraded():
-    for member in members:
-        member.stop()
-        member.run()
-        wait_for_members()
-    old, stopped = HostAgent(OLD_BIN), HostAgent()
-    serve("upgraded", [AGENTS[0], stopped, old])
-    with no_silence("upgraded"):
-        old.kill()
-        time.sleep(12)
-        old.directory = NEW_BIN
-        old.start()
-    crash_after_a_stop("upgraded", stopped, old)
-
-
-@case("versions")
-def a_service_whose_hosts_have_different_timeouts_is_kept():
-    agents = serve("kept", [HostAgent(), HostAgent(), HostAgent(OLD_BIN)])
-    for agent in agents:
-        agent.host.cut()
-    wait_until(lambda: {check["status"] for check in heartbeat_checks("kept").values()} == {"critical"}, pause_s=1)
-    wait_for("kept", *agents)
-
-
 # ---- a CPU quota ----
 
 def set_quota(microseconds):
@@ -310,8 +273,8 @@ def members_that_are_short_of_cpu_time_expire_no_host():
 
 
 with stack:
-    start_members(OLD_BIN or NEW_BIN)
+    start_members()
     AGENTS = [HostAgent() for _ in range(3)]
     if PHASE != "crashes":
         serve("base", AGENTS)
-    run(in_order=PHASE == "versions")
+    run()

@@ -13,8 +13,7 @@ from driver import DIRECTORY, PKI, setup_synod
 from hosts import Host
 from waiting import retry, wait_until
 
-NEW_BIN = os.environ["SYNOD_BIN"]
-OLD_BIN = os.environ.get("OLD_BIN")
+SYNODD = os.environ["SYNOD_BIN"] + "/synodd"
 TOKEN_FILE = DIRECTORY / "token"
 stack = contextlib.ExitStack()
 members = []
@@ -55,9 +54,9 @@ class Member(Host):
         self.name, self.http, self.data = name, self.address + ":7480", DIRECTORY / name
         self.admin = web.Client(self.http, "admin")
 
-    def run(self, directory=NEW_BIN):
+    def run(self):
         with open(DIRECTORY / f"{self.name}.log", "a") as log:
-            self.process = self.start(directory + "/synodd", "-f", f"{PKI}/{self.name}/synod.conf", "--data",
+            self.process = self.start(SYNODD, "-f", f"{PKI}/{self.name}/synod.conf", "--data",
                                       str(self.data), "--http", self.http, "--tls-passwords", "on",
                                       stdout=log, stderr=log)
 
@@ -67,17 +66,13 @@ class Member(Host):
 
 
 class HostAgent(Agent):
-    """It runs the program in `directory`, on a new host."""
+    """It runs on a new host."""
 
-    def __init__(self, directory=NEW_BIN):
+    def __init__(self):
         number = next(_numbers)
         super().__init__(stack.enter_context(Host(number)), f"host{number}", [member.http for member in members],
                          "--token-file", str(TOKEN_FILE), token=TOKEN_FILE.read_text())
-        self.directory = directory
         self.start()
-
-    def command(self):
-        return [self.directory + "/synod-agent", *super().command()[1:]]
 
     def register(self, service, **fields):
         self.ok("PUT", "/v1/agent/service/register", {"Name": service, "Port": 80, **fields})
@@ -91,10 +86,10 @@ def wait_for_members():
     setup_synod("status", "--wait", "120")
 
 
-def start_members(directory):
+def start_members():
     for number, name in enumerate("abc", 21):
         members.append(stack.enter_context(Member(name, number)))
-        members[-1].run(directory)
+        members[-1].run()
     wait_for_members()
     setup_synod("user", "add", "app", stdin="passphrase")
     setup_synod("access", "grant", "app", "all", "/services")

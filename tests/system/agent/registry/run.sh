@@ -32,13 +32,13 @@ signal_member() {
 	kill_own "$1" "${MEMBER_PID[$2]}"
 }
 
-# run_driver FILE MEMBER...: each line that the driver prints is a command for this shell.
+# run_driver FILE MEMBER...: each line that the driver prints is a command for this shell.  PHASE selects cases.
 run_driver() {
 	local step driver
 	ENSEMBLE_GATEWAYS=yes MEMBER_OPTIONS=(--tls-passwords on --check-networks 10.77.0.8/29)
 	SYNOD_BIN=${MEMBERS_BIN:-$SYNOD_BIN} ensemble_start "${@:2}"
 	export SYNOD_ENDPOINTS=$ENDPOINTS
-	exec 5< <(drive "tests/system/agent/registry/$1")
+	exec 5< <(drive "tests/system/agent/registry/$1" "${PHASE:-}")
 	driver=$!
 	while read -ra step <&5; do
 		"${step[@]}" 5<&-

@@ -36,9 +36,7 @@ def replace_agent(agent: Agent, directory: str) -> None:
     agent.start()
     agent.wait_until_ready()
     agent.put("reload")
-    is_before_0_8_0 = directory == OLD and os.environ["OLD_VERSION"] in ("0.6.0", "0.7.0")
-    wanted = (3600000, 7200000) if is_before_0_8_0 else (3602000, 0)
-    wait_until(lambda: state() != before or stored_durations() == wanted, lambda: str(stored_durations()))
+    wait_until(lambda: state() != before or stored_durations() == (3602000, 0), lambda: str(stored_durations()))
     assert state() == before, f"{state()}\n{before}"
     for code, verb, status in (500, "fail", "critical"), (200, "pass", "passing"):
         agent.targets.statuses.update({"/web": code, "/api": code})
@@ -58,9 +56,9 @@ def survive_outage_and_removal(agent: Agent, members: str, name: str) -> None:
     expect(web="passing", api="passing", job="passing", **{name: "warning"})
 
 
-@case
+@case("", "stored")
 def an_old_agent_registers(agent: Agent) -> None:
-    agent.program = OLD + "/synod-agent"
+    agent.program = os.environ.get("FIRST_AGENT_BIN", OLD) + "/synod-agent"
     agent.write("web", service={"name": "web", "check": agent.http_check("web")})
     agent.start()
     agent.wait_until_ready()
@@ -68,6 +66,12 @@ def an_old_agent_registers(agent: Agent) -> None:
     agent.put("service/register", with_ttl("job"))
     agent.put("check/pass/job")
     expect(web="passing", api="passing", job="passing")
+
+
+@case("stored")
+def the_present_release_takes_over(agent: Agent) -> None:
+    assert stored_durations() == (3600000, 7200000)
+    replace_agent(agent, NEW)
 
 
 @case
@@ -97,7 +101,7 @@ def both_are_new(agent: Agent) -> None:
 
 
 @case
-def a_rollback_loses_at_most_what_is_pending(agent: Agent) -> None:
+def a_rollback_keeps_what_is_pending(agent: Agent) -> None:
     before = creations()
     shell("member_kill a")
     agent.put("service/register", with_ttl("pending"))
@@ -107,8 +111,7 @@ def a_rollback_loses_at_most_what_is_pending(agent: Agent) -> None:
     agent.start()
     agent.wait_until_ready()
     wait_until(lambda: agent.ask("PUT", "/v1/agent/reload")[0] == 200)
-    if os.environ["OLD_VERSION"] != "0.6.0":
-        expect(pending="critical")
+    expect(pending="critical")
     assert before.items() <= creations().items()
 
 
