@@ -87,8 +87,6 @@ warn(const struct auth_bootstrap *bootstrap, struct synod *synod, int error)
 
 	if (synod != NULL)
 		synod_problem(synod, problem, sizeof problem);
-	if (error == SYNOD_RESERVED)
-		snprintf(problem, sizeof problem, "every member must run synod 0.2.0 or later");
 	log_warning("not serving clients until access control is on for owner %s: %s",
 	            bootstrap->administrator, problem[0] != '\0' ? problem : error_text(error));
 }

@@ -66,6 +66,7 @@ struct gateway_options {
 	struct catalog_index *catalog;            /* see catalog/index.h */
 };
 
+/* A member serves only from LEVEL_FLOOR on, so only the rules of later levels need this test. */
 static inline bool
 gateway_has_rule(const struct gateway_options *options, enum level_rule rule)
 {

@@ -34,8 +34,7 @@ struct catalog_view {
 	uint64_t loaded; /* `revision` of the first view */
 	struct catalog_changes changes;
 	const struct catalog_members *members;
-	const atomic_uint *feature_level; /* as in struct gateway_options */
-	struct catalog_rules *rules;      /* see rules.h */
+	struct catalog_rules *rules; /* see rules.h */
 };
 
 extern const struct treap_type table_types[TABLE_COUNT];

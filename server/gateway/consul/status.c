@@ -20,13 +20,6 @@ is_leader(const struct synod_member *member)
 	return strcmp(member->role, "leader") == 0;
 }
 
-/* Release 0.1.0 has only voters, and reports no state. */
-static bool
-is_voter(const struct synod_member *member)
-{
-	return member->standing == SYNOD_VOTER || member->standing == 0;
-}
-
 /* ---- blocking jobs, run on a worker thread ---- */
 
 static int
@@ -55,7 +48,7 @@ write_peers(const struct exchange *exchange, struct json_writer *writer)
 
 	json_open(writer, NULL, '[');
 	for (size_t i = 0; error == SYNOD_OK && i < members->member_count; i++)
-		if (is_voter(&members->members[i]))
+		if (members->members[i].standing == SYNOD_VOTER)
 			json_string(writer, NULL, members->members[i].peer_address);
 	json_close(writer, ']');
 	synod_members_free(members);
@@ -131,7 +124,7 @@ write_server(struct json_writer *writer, const char *name_field, const struct sy
 	json_string(writer, name_field, member->name);
 	json_string(writer, "Address", member->peer_address);
 	json_bool(writer, "Leader", is_leader(member));
-	json_bool(writer, "Voter", is_voter(member));
+	json_bool(writer, "Voter", member->standing == SYNOD_VOTER);
 }
 
 static int
@@ -179,8 +172,8 @@ write_health(const struct synod_members *members, struct json_writer *writer, bo
 
 		has_leader |= is_leader(member);
 		*are_healthy &= is_healthy(member);
-		voters += is_voter(member);
-		healthy_voters += is_voter(member) && is_healthy(member);
+		voters += member->standing == SYNOD_VOTER;
+		healthy_voters += member->standing == SYNOD_VOTER && is_healthy(member);
 		json_open(writer, NULL, '{');
 		write_server(writer, "Name", member);
 		json_string(writer, "SerfStatus", member->reachable ? "alive" : "failed");

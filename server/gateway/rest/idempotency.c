@@ -12,27 +12,17 @@
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
 
-#define KEYS_PATH  "/idempotency"
-#define KEY_TTL_MS 86400000
-#define HASH_SIZE  16
+#define KEYS_PATH "/idempotency"
+#define HASH_SIZE 16
 
 struct keyed_create {
 	struct exchange *exchange;
 	void (*respond)(struct exchange *exchange, const char *path, uint64_t revision);
-	struct synod_write_options options; /* the request's, with a copy of its conditions */
-	struct synod_condition *conditions;
 	char key[sizeof KEYS_PATH + 2 * HASH_SIZE + 1];
 	uint64_t revision; /* in which the key was first used */
 };
 
-static void
-request_free(struct keyed_create *request)
-{
-	free(request->conditions);
-	free(request);
-}
-
-/* ---- below feature level 2: a transaction, and the history for a repeated request ---- */
+/* ---- keys that release 0.2.0 stored ---- */
 
 /* The hash covers the path, because a key may be used for several paths. */
 static void
@@ -73,7 +63,7 @@ on_log(void *context, const struct synod_result *result)
 		                "a node was already created with this Idempotency-Key",
 		                "its name is no longer in the history; list the parent's children "
 		                "to find it");
-	request_free(request);
+	free(request);
 }
 
 static int
@@ -90,80 +80,51 @@ search_history(struct keyed_create *request, const char *parent)
 }
 
 static void
-on_done(void *context, const struct synod_result *result)
+on_key_found(void *context, const struct synod_result *result)
 {
 	struct keyed_create *request = context;
 	struct exchange *exchange = request->exchange;
 	char parent[PATH_SIZE_MAX + 2];
 	int error = result->error;
 
-	if (error == SYNOD_OK && result->then_taken) {
-		request->respond(exchange, result->results[1].node.path, result->revision);
-		request_free(request);
-		return;
-	}
 	if (error == SYNOD_OK) {
-		request->revision = result->results[0].node.stat.created;
+		request->revision = result->node.stat.created;
 		snprintf(parent, sizeof parent, "%s", request_path(exchange));
 		*strrchr(parent, '/') = '\0';
 		error = search_history(request, parent[0] != '\0' ? parent : "/");
 	}
 	if (error == SYNOD_OK)
 		return;
-	exchange_fail(exchange, error, result->message);
-	request_free(request);
+	if (error == SYNOD_NOT_FOUND)
+		exchange_fail(exchange, SYNOD_EXISTS, NULL);
+	else
+		exchange_fail(exchange, error, result->message);
+	free(request);
 }
 
 static int
-create_in_transaction(struct keyed_create *request)
+find_key(struct keyed_create *request)
 {
-	struct exchange *exchange = request->exchange;
-	const struct synod_write_options key_options = {
-		.make_parents = true, .kind = SYNOD_TTL, .ttl_ms = KEY_TTL_MS};
-	const struct synod_condition is_new = {.kind = SYNOD_IF_EXISTS, .path = request->key};
-	const struct synod_operation first[] = {
-		{.op = SYNOD_OP_CREATE, .path = request->key, .write = &key_options},
-		{.op = SYNOD_OP_CREATE,
-	         .path = request_path(exchange),
-	         .data = request_value(exchange),
-	         .size = exchange->body.size,
-	         .write = &request->options},
-	};
-	const struct synod_operation repeated = {.op = SYNOD_OP_STAT, .path = request->key};
-	const struct synod_transaction transaction = {
-		.conditions = &is_new,
-		.condition_count = 1,
-		.then_operations = first,
-		.then_count = 2,
-		.else_operations = &repeated,
-		.else_count = 1,
-	};
-	const struct synod_write_options call = {.call = {.done = on_done, .context = request}};
+	const struct synod_read_options options = {
+		.call = {.done = on_key_found, .context = request}};
 
-	return synod_txn(exchange->user->client.synod, &transaction, &call, NULL);
+	return synod_stat(request->exchange->user->client.synod, request->key, &options, NULL);
 }
 
-/* ---- from feature level 2 on ---- */
+/* ---- creating ---- */
 
 static void
 on_created(void *context, const struct synod_result *result)
 {
 	struct keyed_create *request = context;
-	const char *why = result->message;
-	int error = result->error;
 
-	/* The ensemble has older members, or had them when the key was first used. */
-	if (error == SYNOD_UNSUPPORTED || error == SYNOD_EXISTS) {
-		why = NULL;
-		error = create_in_transaction(request);
-		if (error == SYNOD_OK)
-			return;
-	}
-	if (error == SYNOD_OK)
+	if (result->error == SYNOD_EXISTS && find_key(request) == SYNOD_OK)
+		return;
+	if (result->error == SYNOD_OK)
 		request->respond(request->exchange, result->node.path, result->node.stat.created);
 	else
-		exchange_fail(request->exchange, error, why);
-	request_free(request);
+		exchange_fail(request->exchange, result->error, result->message);
+	free(request);
 }
 
 void
@@ -177,13 +138,7 @@ idempotent_create(struct exchange *exchange, struct slice key,
 	char *text = check_calloc(1, key.size + 1);
 	int error = SYNOD_NO_MEMORY;
 
-	*request = (struct keyed_create){
-		.exchange = exchange, .respond = respond, .options = *options};
-	request->conditions =
-		check_calloc(options->condition_count + 1, sizeof *request->conditions);
-	for (size_t i = 0; i < options->condition_count; i++)
-		request->conditions[i] = options->conditions[i];
-	request->options.conditions = request->conditions;
+	*request = (struct keyed_create){.exchange = exchange, .respond = respond};
 	format_key_path(request->key, sizeof request->key, request_path(exchange), key);
 	memcpy(text, key.bytes, key.size);
 	keyed.call = (struct synod_call){.done = on_created, .context = request};
@@ -196,5 +151,5 @@ idempotent_create(struct exchange *exchange, struct slice key,
 	if (error == SYNOD_OK)
 		return;
 	exchange_fail(exchange, error, NULL);
-	request_free(request);
+	free(request);
 }

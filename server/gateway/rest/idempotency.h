@@ -1,9 +1,9 @@
 /*
  * A POST with an Idempotency-Key creates one node, however often it is repeated on any member.
  *
- * The namespace implements this (server/namespace/op/op_create_once.c).  Below feature level 2,
- * one transaction creates the node and an empty node for the key, and a repeated request searches
- * the history for the node that was created in the same revision.
+ * The namespace implements this (server/namespace/op/op_create_once.c).  Release 0.2.0 stored only
+ * an empty node for the key, so a repeated request with such a key searches the history for the
+ * node that was created in the same revision.
  */
 #ifndef SERVER_GATEWAY_REST_IDEMPOTENCY_H
 #define SERVER_GATEWAY_REST_IDEMPOTENCY_H

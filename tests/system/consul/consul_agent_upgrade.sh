@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Consul registrations of release 0.2.0 work during a rolling upgrade, and are then migrated.
+# Consul registrations of release 0.2.0 are migrated, and work before that while a full disk prevents it.
 set -eu
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
@@ -10,20 +10,23 @@ ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 . tests/support/skip.sh
 
 released_build 0.2.0 || skip "the history does not contain 0.2.0"
-SYNOD_BIN=${RELEASED_BIN[0.2.0]} ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.2.0]}
+ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 ensemble_user team read,write,create,delete /services/team read,write,create,delete /consul/agents
 
-upgrade() {
-	member_stop "$1"
-	member_start "$1"
-	ensemble_agrees 60
-}
-
 drive tests/system/consul/consul_agent.py before_upgrade
-upgrade a
-drive tests/system/consul/consul_agent.py during_upgrade
-"$SYNOD_BIN/synod" -q access revoke team /consul/agents
-upgrade b
-upgrade c
+MEMBER_OPTIONS=(--space-reserve-bytes 1024G)
+for name in a b c; do
+	member_stop "$name"
+done
+SYNOD_BIN=$ENSEMBLE_BIN
+for name in a b c; do
+	member_start "$name"
+done
+ensemble_serves a b c
+setup_synod -q access revoke team /consul/agents
+drive tests/system/consul/consul_agent.py full_disk
+MEMBER_OPTIONS=()
+ensemble_upgrade
 drive tests/system/consul/consul_agent.py after_upgrade

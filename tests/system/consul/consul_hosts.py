@@ -80,27 +80,8 @@ def before_upgrade() -> None:
         put(CHECKED, "b", "agent/check/register", {"Name": name, **TTL}, "ann")
     put(CHECKED, "b", "session/create", {"Checks": ["bound", "service:checked"]})
     put(CHECKED, "c", "agent/check/register", {"Name": "port", "TCP": f"localhost:{PROBED_PORT}", "Interval": "1s"})
+    put(CHECKED, "b", "agent/check/warn/disk")
     assert has_claims()
-
-
-@case("during_upgrade")
-def during_upgrade() -> None:
-    """Only member a is new."""
-    for member in "abca":
-        for host in (ONE, TWO, THREE):
-            register(host, member, "web")
-            put(host, member, "agent/check/pass/service:web")
-        assert addresses("web") == [ONE, TWO, THREE], member
-    put(TWO, "a", "agent/maintenance?enable=true")
-    assert addresses("web?passing") == [ONE, THREE]
-    put(TWO, "a", "agent/maintenance?enable=false")
-    put(LOCAL, "a", "agent/maintenance?enable=true")
-    assert addresses("six?passing") == [SIX]
-    put(LOCAL, "a", "agent/maintenance?enable=false")
-    put(THREE, "b", "agent/service/deregister/web")
-    put(CHECKED, "a", "agent/check/warn/disk")
-    assert set(get("agent/checks", CHECKED)) == {"disk", "bound", "port", "service:checked"}
-    assert not nodes("checked?passing")
 
 
 def stored_node_checks_move() -> None:
@@ -174,11 +155,14 @@ def a_client_changes_its_source_address() -> None:
 
 @case("after_upgrade")
 def after_upgrade() -> None:
+    for member in "abc":
+        wait_until(lambda: ask(LOCAL, member, "PUT", "kv/up", 1)[0] == 200, f"{member} serves")
     wait_until(lambda: not has_claims() and "disk" not in node_checks("b"))
     for name, expected in (("web", [ONE, TWO]), ("six", [SIX]), ("local", ["b"])):
         wait_until(lambda: nodes(name + "?passing") == expected, name)
     wait_until(lambda: addresses("local") == ["10.8.0.2"], "an IP address replaces the host name")
     put(LOCAL, "b", "agent/check/pass/service:local")
+    assert set(get("agent/checks", CHECKED)) == {"disk", "bound", "port", "service:checked"}
     stored_maintenance_lasts_until_it_is_ended()
     stored_node_checks_move()
     a_moved_check_keeps_its_users()

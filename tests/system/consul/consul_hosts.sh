@@ -29,19 +29,18 @@ ensemble_ports() {
 	ENDPOINTS=127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003
 }
 
-upgrade() {
-	member_stop "$1"
-	member_start "$1"
-	ensemble_agrees 60
-}
-
-SYNOD_BIN=${RELEASED_BIN[0.3.0]} ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.3.0]}
+ensemble_start a b c
 ensemble_user ann all /services/checked all /services/@nodes/b
 drive tests/system/consul/consul_hosts.py before_upgrade
-upgrade a
-drive tests/system/consul/consul_hosts.py during_upgrade
-upgrade b
-upgrade c
+for name in a b c; do
+	member_stop "$name"
+done
+SYNOD_BIN=$ENSEMBLE_BIN
+for name in a b c; do
+	member_start "$name"
+done
+ensemble_serves a b c
 drive tests/system/consul/consul_hosts.py after_upgrade
 member_kill c
 drive tests/system/consul/consul_hosts.py without_c

@@ -122,7 +122,6 @@ class Cluster:
 @case
 def owners_keep_their_records_through_an_upgrade(cluster: Cluster) -> None:
     a, c = cluster.hosts["a"], cluster.hosts["c"]
-    # Release 0.4.0 does not report its addresses, so a mistakes OTHER for b until b is upgraded.
     owners = {"loopback": Client(c), "container": Client(a, a.address, CONTAINER),
               "remote": Client(cluster.spare, c.address)}
     for name, client in owners.items():
@@ -137,10 +136,11 @@ def owners_keep_their_records_through_an_upgrade(cluster: Cluster) -> None:
 
     for member in cluster.hosts:
         cluster.stop(member)
+    for member in cluster.hosts:
         cluster.start(member)
-        for name in cluster.hosts:
-            cluster.wait_for(name)
-        report()
+    for member in cluster.hosts:
+        cluster.wait_for(member)
+    report()
     cluster.wait_for_level(CURRENT_LEVEL)
     wait_until(lambda: cluster.reader.instances("loopback") == [("c", c.address)], "an IP address replaces the name")
     report()

@@ -159,49 +159,27 @@ def bad_requests_are_refused():
 
 # ---- the upgrade ----
 
-def hold(client, prefix):
-    for key, behavior in ("release", "release"), ("delete", "delete"):
-        holder = session(client, Behavior=behavior, LockDelay="60s")
-        assert client.ok("PUT", f"/v1/kv/{prefix}/{key}?acquire={holder}&flags={FLAGS}", key)
-    assert client.ok("PUT", f"/v1/kv/{prefix}/?flags=1", "folder")
-
-
 @case("old")
 def old():
-    hold(A, "team/old")
-
-
-@case("mixed")
-def mixed():
-    """Member A is new and B is old."""
-    hold(A, "team/mixed")
-    assert A.ok("GET", "/v1/kv/team/?recurse") == B.ok("GET", "/v1/kv/team/?recurse")
-    holder = session(A)
-    assert A.ok("PUT", f"/v1/kv/team/old/release?acquire={holder}") is False
-    txn(A, op("lock", "team/tmp/a", Session=holder), op("delete", "team/tmp//x"), op("set", "team/tmp/"))
-    _, [row] = assert_wakes(A, "team/tmp/a", lambda: B.ok("PUT", "/v1/session/destroy/" + holder))
-    assert "Session" not in row
-    assert A.ok("PUT", f"/v1/kv/team/tmp/a?cas={row['ModifyIndex']}", "x")
-    assert assert_wakes(A, "team/tmp/?keys", lambda: A.ok("DELETE", "/v1/kv/team/tmp/"))[1] == ["team/tmp/a"]
-    assert A.ok("DELETE", "/v1/kv/team/tmp?recurse") and B.status("GET", "/v1/kv/team/tmp/?keys") == 404
-    status, _, body = A.request("PUT", "/v1/txn", [op("set", "team/a//b")])
-    assert status >= 400 and b"0.3.0" in body, (status, body)
+    for key, behavior in ("release", "release"), ("delete", "delete"):
+        holder = session(A, Behavior=behavior, LockDelay="60s")
+        assert A.ok("PUT", f"/v1/kv/team/old/{key}?acquire={holder}&flags={FLAGS}", key)
+    assert A.ok("PUT", "/v1/kv/team/old/?flags=1", "folder")
 
 
 @case("upgraded")
 def upgraded():
     other = session(A)
-    for prefix in "team/old", "team/mixed":
-        folder, deleted, released = B.ok("GET", f"/v1/kv/{prefix}/?recurse")
-        assert (folder["Key"], folder["Flags"], released["Flags"]) == (prefix + "/", 1, FLAGS)
-        assert A.ok("PUT", f"/v1/kv/{prefix}/delete/below", "x")
-        for row in deleted, released:
-            assert A.ok("PUT", f"/v1/kv/{row['Key']}?acquire={other}") is False
-            A.ok("PUT", "/v1/session/destroy/" + row["Session"])
-            assert A.ok("PUT", f"/v1/kv/{row['Key']}?acquire={other}") is False  # the lock delay
-        assert entry(B, released["Key"])["ModifyIndex"] > released["ModifyIndex"]
-        rest = assert_wakes(B, prefix + "/?keys", lambda: A.ok("DELETE", "/v1/kv/" + folder["Key"]))[1]
-        assert rest == [prefix + "/delete/below", released["Key"]]
+    folder, deleted, released = B.ok("GET", "/v1/kv/team/old/?recurse")
+    assert (folder["Key"], folder["Flags"], released["Flags"]) == ("team/old/", 1, FLAGS)
+    assert A.ok("PUT", "/v1/kv/team/old/delete/below", "x")
+    for row in deleted, released:
+        assert A.ok("PUT", f"/v1/kv/{row['Key']}?acquire={other}") is False
+        A.ok("PUT", "/v1/session/destroy/" + row["Session"])
+        assert A.ok("PUT", f"/v1/kv/{row['Key']}?acquire={other}") is False  # the lock delay
+    assert entry(B, released["Key"])["ModifyIndex"] > released["ModifyIndex"]
+    rest = assert_wakes(B, "team/old/?keys", lambda: A.ok("DELETE", "/v1/kv/" + folder["Key"]))[1]
+    assert rest == ["team/old/delete/below", released["Key"]]
     txn(A, op("set", "team/a//b"))
 
 

@@ -1,38 +1,22 @@
 #!/usr/bin/env bash
-# Keys, flags and locks of 0.2.0 keep working during and after a rolling upgrade, with the grants that it needed.
+# Keys, flags and locks of 0.2.0 keep working after an upgrade, with the grants that it needed.
 set -eu
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
-# shellcheck source=tests/support/cli.sh
-. tests/support/cli.sh
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 
 released_build 0.2.0 || skip "the history does not contain 0.2.0"
-SYNOD_BIN=${RELEASED_BIN[0.2.0]} ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.2.0]}
+ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 use=read,write,create,delete,watch
 ensemble_user team $use /team $use /consul/keys $use /consul/sessions
 ensemble_agrees 60
 
-upgrade() {
-	member_stop "$1"
-	member_start "$1"
-	ensemble_agrees 60
-	until_true member_curl "$1" admin /readyz -f
-}
-
-has_level_2() {
-	member_curl a admin /v1/status -f | jq -e '[.members[].level] | min >= 2'
-}
-
 drive tests/system/consul/consul_kv.py old
-upgrade a
-drive tests/system/consul/consul_kv.py mixed
-upgrade b
-upgrade c
-until_true has_level_2
+ensemble_upgrade
 drive tests/system/consul/consul_kv.py upgraded

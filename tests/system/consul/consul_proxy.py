@@ -124,7 +124,6 @@ class Member(Machine):
 def install() -> None:
     for member in MEMBERS:
         member.wait_ready()
-    wait_until(lambda: all(row["level"] >= 3 for row in A.admin.ok("GET", "/v1/status")["members"]), "level 3")
     setup_synod("user", "add", "ann", stdin="passphrase")
     setup_synod("access", "grant", "ann", "all", "/app")
     (WORK / "token").write_text(setup_synod("user", "token", "ann").strip())

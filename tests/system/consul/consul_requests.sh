@@ -13,7 +13,6 @@ ENSEMBLE_GATEWAYS=yes
 MEMBER_OPTIONS=(--datacenter north --tls-passwords on)
 ensemble_start a b
 export SYNOD_ENDPOINTS=$ENDPOINTS
-until_true synod quota set /unused --nodes 1 # needs the current feature level
 ensemble_user team read,write,create,delete /team
 echo 'correct horse' | synod -q user add team
 TOKEN=$(synod user token team)

@@ -10,7 +10,6 @@ ENSEMBLE_STEADY=no
 ENSEMBLE_GATEWAYS=yes
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
-until_true synod quota set /unused --nodes 1 # needs the current feature level
 use=read,write,create,delete
 ensemble_user team $use /team $use /services/web
 ensemble_user other $use /other

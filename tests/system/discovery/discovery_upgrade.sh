@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A rolling upgrade from 0.4.0 loses no kept instance, maintenance, session or lock, while the hosts run that release's
-# programs and proxy configuration.  fleet/upgrade.py has the scenario.
+# An upgrade from 0.4.0 loses no kept instance, maintenance, session or lock, and no gateway gives a wrong answer
+# meanwhile.  fleet/upgrade.py has the scenario.
 # test: run=early
 set -eu
 # shellcheck source=tests/support/skip.sh
@@ -13,6 +13,16 @@ set -eu
 . tests/system/discovery/fleet/steps.sh
 
 released_build 0.4.0 || skip "the history does not contain 0.4.0"
-SYNOD_BIN=${RELEASED_BIN[0.4.0]} start_deployment
-OLD_SOURCES=$RELEASES/0.4.0 CURRENT_LEVEL=$CURRENT_LEVEL run_driver upgrade.py
+released_build "$UNIVERSAL_CLIENT" || skip "the history does not contain $UNIVERSAL_CLIENT"
+clients=${RELEASED_BIN[$UNIVERSAL_CLIENT]}
+SYNOD_BIN=${RELEASED_BIN[0.4.0]} ENSEMBLE_SYNOD=$clients/synod
+start_deployment
+
+# The driver uses the library of that release too.
+drive_with_library() {
+	SYNOD_LIBRARY=$clients/libsynod.so.1 PYTHONPATH=$RELEASES/$UNIVERSAL_CLIENT/client/python:$PYTHONPATH \
+		drive_with "$1" "" "${SYNOD_PYTHON[@]}"
+}
+
+OLD_SOURCES=$RELEASES/0.4.0 run_driver upgrade.py
 stop_members

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # The agents web1 and web2 publish the address of web1, and so does a native instance.  The drain of web1 covers web2's
-# registration at level 5, under a leader of either release, and releases it when the level rises.
+# registration under 0.6.0, and releases it after an upgrade.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -15,15 +15,16 @@ ENSEMBLE_GATEWAYS=yes
 . tests/support/hosts.sh
 
 released_build 0.6.0 || skip "the history does not contain 0.6.0"
+released_build "$UNIVERSAL_CLIENT" || skip "the history does not contain $UNIVERSAL_CLIENT"
 old=${RELEASED_BIN[0.6.0]}/synod
 MEMBER_OPTIONS=(--tls-passwords on)
-SYNOD_BIN=${RELEASED_BIN[0.6.0]} ensemble_start a
+SYNOD_BIN=${RELEASED_BIN[0.6.0]}
+ensemble_start a
 export ENSEMBLE_DIR ENSEMBLE_PKI SYNOD_ENDPOINTS=$ENDPOINTS
-"$old" upgrade hold
-setup_synod -q user add agents <<<passphrase
+"$old" -q user add agents <<<passphrase
 ensemble_user agents all /services
-(umask 077 && setup_synod user token agents >"$ENSEMBLE_DIR/agents.token")
-python3 -B tests/system/discovery/host_drain_agents.py "${MEMBER_HTTP[a]}" &
+(umask 077 && "$old" user token agents >"$ENSEMBLE_DIR/agents.token")
+SYNOD_BIN=${RELEASED_BIN[$UNIVERSAL_CLIENT]} python3 -B tests/system/discovery/host_drain_agents.py "${MEMBER_HTTP[a]}" &
 agents=$!
 trap 'kill_own TERM "$agents"; wait "$agents" || true; ensemble_cleanup' EXIT
 
@@ -49,27 +50,17 @@ rewrites_as() {
 	synod stat --json "$path" | jq -e ".stat.version == $version + 1"
 }
 
-synod -q service add dns --id native --address 10.77.0.11 --port 53
+"$old" -q service add dns --id native --address 10.77.0.11 --port 53
 all='10.77.0.11 web1 web2'
 until_true returns "$all"
-until_true synod get /services/@nodes/@10.77.0.11
-until_true eval "synod resolve exporter --json | jq -e 'length == 2'"
+until_true "$old" get /services/@nodes/@10.77.0.11
+until_true eval "'$old' resolve exporter --json | jq -e 'length == 2'"
 
-echo "Level 5, with the earlier leader and then with the earlier command."
-synod host drain web1 | grep -x 'draining web1: 4 instances'
-returns ''
-member_stop a
-member_start a
-until_true synod -q put /ready yes
-"$old" -q host undrain web1
-until_true returns "$all"
 "$old" host drain web1 | grep -x 'draining web1: 4 instances'
 returns ''
-counts web1 4
-rewrites_as critical
 
-echo "The drain that exists follows the new level."
-synod upgrade finalize
+echo "The stored drain follows the present rule."
+ensemble_upgrade
 until_true returns web2
 counts web1 3
 rewrites_as passing

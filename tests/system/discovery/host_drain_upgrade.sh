@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Node maintenance that began under 0.4.0 holds through the upgrade, and then reaches the programs of 0.4.0.
+# Node maintenance that began under 0.4.0 holds after an upgrade, and then also covers native instances and resolvers.
 set -eu
-ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -28,20 +28,14 @@ gateway_omits_web() {
 agent service/register '{"Name": "web", "Port": 80}'
 "$old" service add jobs --id 1 --address 127.0.0.2 --port 81 --check ttl:1h --initial-status passing
 agent 'maintenance?enable=true'
-"$old" upgrade hold
-member_stop a
-member_start a
-until_true synod -q put /ready yes
-gateway_omits_web
-refuses 1 'feature level of version 0.5.0' host drain 127.0.0.2
-synod host list | grep '^127.0.0.2 .* draining'
 "$old" resolve jobs
 
-synod upgrade finalize
+ensemble_upgrade
 gateway_omits_web
-until_true eval "! '$old' resolve web && ! '$old' resolve jobs"
-"$old" service report jobs 1 warning
-exits 3 "$old" resolve jobs
+synod host list | grep '^127.0.0.2 .* draining'
+until_true eval '! synod resolve web && ! synod resolve jobs'
+synod service report jobs 1 warning
+exits 3 synod resolve jobs
 synod host undrain 127.0.0.2
-"$old" resolve web
-"$old" resolve jobs | grep warning
+synod resolve web
+synod resolve jobs | grep warning

@@ -5,7 +5,6 @@ import sys
 import urllib.parse
 
 import web
-from waiting import wait_until
 
 MARKUP = "<img src=x onerror=alert(1)>"
 PASSWORD = "correct h\u00f6rse"
@@ -77,8 +76,6 @@ def create_users():
 
 def main():
     admin = web.Client(sys.argv[1], "admin")
-    wait_until(lambda: all(member["level"] >= 2 for member in admin.ok("GET", "/v1/status")["members"]),
-               "the ensemble has the current feature level")
     create_services(admin)
     create_nodes(admin)
     create_users()

@@ -87,7 +87,7 @@ are_guesses_audited() { [ "$(grep -c '"from":"127.0.0.60:.*WRONG_LOGIN' "$out/au
 for guesses in {1..10}; do says WRONG_LOGIN http 60 /v1/tree/app/colour -u "bob:wrong$guesses"; done
 until_true guess
 until_true are_guesses_audited
-has "$out/audit" '"for":"127.0.0.60:.*WRONG_LOGIN' # the field that 0.2.0 has for this address
+has "$out/audit" '"for":"127.0.0.60:.*WRONG_LOGIN'
 [ "$(http 61 /v1/tree/app/colour -f -u 'bob:correct horse')" = blue ]
 
 # A user's limits count over all addresses.

@@ -10,7 +10,6 @@ ENSEMBLE_SECURE=yes ENSEMBLE_GATEWAYS=yes
 
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
-until_true synod quota set /unused --nodes 1 # needs the current feature level
 ensemble_user outsider read /other
 drive tests/system/http/gateway_requests.py
 member_stop a

@@ -11,7 +11,6 @@ ENSEMBLE_STEADY=no
 ENSEMBLE_GATEWAYS=yes
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
-until_true synod quota set /unused --nodes 1 # needs the current feature level
 ensemble_user team read,write,create,delete,watch /services/web
 ensemble_user reader read,watch /services/web
 drive tests/system/http/http_instances.py

@@ -13,7 +13,6 @@ MEMBER_HTTP[a]=127.0.0.1:$(free_port)
 MEMBER_OPTIONS=(--http "${MEMBER_HTTP[a]}") # without DNS, whose watches would be counted
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
-until_true synod quota set /unused --nodes 1 # needs the current feature level
 use=read,write,create,delete,lock,watch
 ensemble_user team $use /team/app none /team/app/secret $use /services/web
 ensemble_user reader read /team/app read /services/web

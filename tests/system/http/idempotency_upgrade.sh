@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# An Idempotency-Key makes one node across a rolling upgrade from 0.2.0, at old and new members.
+# An Idempotency-Key that 0.2.0 stored makes no second node after an upgrade.
 set -eu
 ENSEMBLE_SECURE=no # 0.2.0 needs permission on /idempotency
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
@@ -21,28 +21,9 @@ post() {
 	member_curl "$1" "" '/v1/tree/queue/job-?parents' -f -d x -H "Idempotency-Key: $2"
 }
 
-upgrade() {
-	member_stop "$1"
-	member_start "$1"
-	ensemble_agrees 60
-	until_true member_curl "$1" "" /readyz -f
-}
-
-has_level_2() {
-	member_curl a "" /v1/status -f | jq -e '[.members[].level] | min >= 2'
-}
-
 old=$(post b old)
-upgrade a
-mixed=$(post a mixed)
-[ "$(post a old)" = "$old" ]
-[ "$(post b mixed)" = "$mixed" ]
-
-upgrade b
-upgrade c
-until_true has_level_2
+ensemble_upgrade
 new=$(post b new)
 [ "$(post c old)" = "$old" ]
-[ "$(post c mixed)" = "$mixed" ]
 [ "$(post c new)" = "$new" ]
-[ "$(synod ls /queue | wc -l)" = 3 ]
+[ "$(synod ls /queue | wc -l)" = 2 ]

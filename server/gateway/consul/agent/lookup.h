@@ -26,8 +26,7 @@ const struct catalog_check *agent_find_check(const struct exchange *exchange,
                                              const struct catalog_view *view,
                                              const struct catalog_grant *grant, const char *id);
 
-/* Find the instance that has request->id, and call FOUND, unless request->legacy has to serve the
- * request. */
+/* Find the instance that has request->id, and call FOUND. */
 void agent_find(struct agent_request *request, enum agent_id_kind kind, agent_found *found);
 
 /* Return the instance that the registration request->service replaces, or NULL.  The caller sets

@@ -35,7 +35,7 @@ add_node_meta(struct consul_listing *listing, const char *text)
 		(struct synod_pair){name, colon != NULL ? colon + 1 : ""};
 }
 
-/* An empty ?tag= is ignored, as in release 0.2.0. */
+/* An empty ?tag= is ignored. */
 static void
 copy_parameters(struct consul_listing *listing, const struct exchange *exchange)
 {

@@ -324,7 +324,7 @@ parse_kind(const cJSON *json, bool allows_script, struct consul_check *check,
 		definition->ttl_ms = clamp(ttl_ms, LEASE_TTL_MIN_MS, LEASE_TTL_MAX_MS);
 		check->extra_ttl_ms = ttl_ms - MIN(ttl_ms, definition->ttl_ms);
 	} else if (definition->has_status) {
-		/* Consul refuses this, but release 0.2.0 stored the status. */
+		/* Consul refuses this; a member stores the status. */
 		definition->kind = SYNOD_CHECK_EXTERNAL;
 		definition->deregister_after_ms = 0;
 	} else {
@@ -472,7 +472,7 @@ consul_parse_check(const cJSON *json, struct consul_checks *checks, struct defin
 
 	error->status = 0;
 	check = add_check(checks, definition_string(json, "ServiceID", error));
-	/* Release 0.2.0 needed only an ID for the check of a service. */
+	/* The check of a service needs only an ID. */
 	if (optional_string(json, "Name", error) == NULL &&
 	    (check->service_id[0] == '\0' || (optional_string(json, "ID", error) == NULL &&
 	                                      optional_string(json, "CheckID", error) == NULL)))
@@ -517,7 +517,7 @@ parse_catalog_check(const cJSON *json, const struct node_definition *node,
 		                check_node, node->name);
 	if (definition->id == NULL)
 		definition->id = definition->name;
-	/* Release 0.2.0 gave a check without an ID to the service of the request. */
+	/* A check without an ID belongs to the service of the request. */
 	if (definition->id == NULL && service->name != NULL) {
 		check->service_id = service->id;
 		set_defaults(check, service, 0);

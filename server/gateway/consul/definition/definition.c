@@ -5,7 +5,6 @@
 #include "client/record/record.h"
 #include "server/gateway/consul/definition/fields.h"
 #include "shared/base/error.h"
-#include "shared/net/address.h"
 #include "shared/net/wildcard.h"
 
 #define HOST_NAME_SIZE_MAX 253
@@ -19,22 +18,6 @@ consul_is_printable(const char *text)
 		if ((uint8_t)*c < ' ' || *c == 0x7f)
 			return false;
 	return text[0] != '\0';
-}
-
-bool
-consul_is_host(const char *text)
-{
-	static const char letters[] =
-		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
-	struct address address;
-	char with_port[HOST_NAME_SIZE_MAX + 8];
-
-	if (strlen(text) > HOST_NAME_SIZE_MAX)
-		return false;
-	if (strspn(text, letters) == strlen(text))
-		return true;
-	snprintf(with_port, sizeof with_port, "[%s]:1", text);
-	return address_parse(with_port, &address) == SYNOD_OK && address.is_number;
 }
 
 static bool

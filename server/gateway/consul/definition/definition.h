@@ -2,7 +2,7 @@
  * Parses the service, check and node definitions in the requests of Consul's API.  No I/O.
  *
  * Field names match in any letter case, and with underscores between their words.  A field that
- * Consul does not know is ignored, as release 0.2.0 did.  One that asks for a feature that members
+ * Consul does not know is ignored.  One that asks for a feature that members
  * lack is refused.  The results point into the JSON that was parsed.
  */
 #ifndef SERVER_GATEWAY_CONSUL_DEFINITION_DEFINITION_H
@@ -91,8 +91,5 @@ bool consul_parse_status(const char *text, enum synod_health *status);
 
 /* Return true if TEXT is not empty and has no control characters. */
 bool consul_is_printable(const char *text);
-
-/* Return true if TEXT is empty, a host name or an IP address. */
-bool consul_is_host(const char *text);
 
 #endif

@@ -4,6 +4,7 @@
 #include "client/record/json_access.h"
 #include "client/record/json_text.h"
 #include "server/gateway/consul/agent/record.h"
+#include "server/gateway/consul/legacy/legacy.h"
 #include "shared/base/check.h"
 
 /* A suspect with at least this much time left is held by mass-expiry protection. */
@@ -70,7 +71,7 @@ upgrade_fields(struct instance_record *record, const struct consul_fields *old,
 					    .weight_warning = {integer_of(weight) > 1, weight},
 				    });
 	CHECK(has_memory);
-	/* Earlier releases put this field last here, and all must write the same text. */
+	/* All members must write the same text, so this field stays last. */
 	if (is_from_catalog && integer_of(old->ttl_ms.value) == 0)
 		cJSON_AddTrueToObject(consul, consul_field_name(CONSUL_FIELD_catalog));
 	return consul_record_register(record, fields, consul, why);
@@ -82,7 +83,7 @@ agent_record_upgrade(struct instance_record *record, bool is_from_catalog, char 
 	const struct consul_fields old = record->consul;
 	int error;
 
-	if (old.id == NULL || old.format.is_set)
+	if (!legacy_is_unconverted(record))
 		return SYNOD_OK;
 	error = upgrade_fields(record, &old, is_from_catalog, why);
 	if (error == SYNOD_OK)

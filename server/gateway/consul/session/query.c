@@ -23,7 +23,6 @@ struct query {
 	const char *node;             /* only the sessions of this node; NULL: all */
 	char user[ACCESS_NAME_MAX + 1];
 	bool is_privileged;
-	bool lacks_read_txn; /* the member that serves the reads is older than 0.3.0 */
 	uint64_t index, revision;
 };
 
@@ -128,10 +127,7 @@ on_session_and_index(void *context, const struct synod_result *result)
 {
 	struct query *query = context;
 
-	if (result->error == SYNOD_UNSUPPORTED) {
-		query->lacks_read_txn = true;
-		read_sessions(query);
-	} else if (result->error != SYNOD_OK) {
+	if (result->error != SYNOD_OK) {
 		fail(query, result->error, result->message);
 	} else {
 		update_index(query, &result->results[1]);
@@ -148,7 +144,7 @@ read_sessions(struct query *query)
 
 	if (synod == NULL)
 		return;
-	if (query->path[0] != '\0' && !query->lacks_read_txn) {
+	if (query->path[0] != '\0') {
 		const struct synod_operation reads[] = {
 			{.op = SYNOD_OP_GET, .path = query->path},
 			{.op = SYNOD_OP_STAT, .path = SESSIONS_PATH}};
@@ -156,8 +152,6 @@ read_sessions(struct query *query)
 
 		options.call.done = on_session_and_index;
 		error = synod_read_txn(synod, &both, &options, NULL);
-	} else if (query->path[0] != '\0') {
-		error = synod_get(synod, query->path, &options, NULL);
 	} else {
 		options.with_stat = options.with_data = true;
 		options.limit = worker_read_limit(query->exchange, 0);

@@ -12,7 +12,7 @@
  *                           the records /services/SERVICE/NAME that it depends on, each with the
  *                           ID and "since_ms" of a check, or null if the record only has to exist
  *   "BoundAt": 17           a revision at which all bindings held
- *   "Shadow": "23"          below feature level 2, a lease that outlasts it by the lock delay
+ *   "Shadow": "23"          stored by 0.2.0: a lease that outlasts it by the lock delay
  *   "Host": "10.0.0.7"      the address of its node, if the members watch that host (renewals.h)
  *   "Machine": "web-1 5f0c" with Host, what the host's proxy sent (consul_format/machine.h)
  *   "HostLease": "24"       with Host and a long TTL, a lease that lasts while the host is alive.

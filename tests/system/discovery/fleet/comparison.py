@@ -49,8 +49,8 @@ class Comparison:
     """MEMBERS must keep running. RESOLVERS are further interfaces, by name."""
 
     def __init__(self, services: list[Service], client: synod.Client, members: list[Member],
-                 resolvers: dict[str, Callable[[str], set[str]]], is_newest_level: bool = False) -> None:
-        self.services, self.resolvers, self.is_newest_level = services, resolvers, is_newest_level
+                 resolvers: dict[str, Callable[[str], set[str]]]) -> None:
+        self.services, self.resolvers = services, resolvers
         self.connection = Client(MEMBERS[-1].http, "caller").keep_alive()
         self.lookups = {service: Lookups(service.name, members[i % len(members)], client)
                         for i, service in enumerate(services)}
@@ -169,7 +169,7 @@ class Comparison:
         self.states = {instance: instance.state for service in self.services for instance in service.instances}
         self.excluded = set().union(*map(excluded, self.services))
         self.drained_hosts = {each.machine for each in self.states
-                              if self.is_newest_level and each.machine.is_drained and not each.machine.successor}
+                              if each.machine.is_drained and not each.machine.successor}
 
     def settle(self, start: float, during_grace: Callable[[], None] = lambda: None) -> None:
         """Check the outcome of a step that began at the time START."""

@@ -4,7 +4,7 @@ import subprocess
 from typing import Optional
 
 from model import Instance, Machine, Service
-from programs import CURRENT, DETECTION_S, HEARTBEAT_S, MEMBERS, PROGRAMS, Boot, Program, Release, by_id
+from programs import CLI, DETECTION_S, HEARTBEAT_S, MEMBERS, PROGRAMS, Boot, Program, by_id
 from waiting import wait_until
 from web import Client
 
@@ -14,15 +14,15 @@ def administer(*arguments: str) -> None:
     errors = []
 
     def attempt() -> bool:
-        done = subprocess.run([CURRENT.cli, "-q", *arguments], capture_output=True, text=True, check=False)
+        done = subprocess.run([CLI, "-q", *arguments], capture_output=True, text=True, check=False)
         errors.append(done.stderr)
         return done.returncode == 0
     wait_until(attempt, lambda: f"synod {' '.join(arguments)}: {errors[-1]}", 60)
 
 
 class Deployment:
-    def __init__(self, release: Release = CURRENT) -> None:
-        self.release = release
+    def __init__(self, proxy_sources: str = ".") -> None:
+        self.proxy_sources = proxy_sources
         self.services: dict[str, Service] = {}
         self.boots: dict[str, Boot] = {}  # the last one of each address
         self.programs: dict[Instance, Program] = {}
@@ -46,7 +46,7 @@ class Deployment:
             self.crash(instance)
         self._close(machine.address)
         machine.is_on, machine.is_cut = True, False
-        self.boots[machine.address] = Boot(machine, self._names[machine], self.release)
+        self.boots[machine.address] = Boot(machine, self._names[machine], self.proxy_sources)
 
     def _close(self, address: str) -> None:
         if boot := self.boots.pop(address, None):

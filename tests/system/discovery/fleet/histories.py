@@ -219,7 +219,7 @@ def every_interface_agrees_with_the_model(seed: str, cycles: str, *options: str)
         fixed = replaced_outage(deployment)
         print(next(fixed))
         go = {"go": ResolverProcess(os.environ["FLEET_GO"])} if "FLEET_GO" in os.environ else {}
-        comparison = Comparison(list(deployment.services.values()), client, MEMBERS[1:], go, is_newest_level=True)
+        comparison = Comparison(list(deployment.services.values()), client, MEMBERS[1:], go)
         comparison.settle(time.monotonic())
         is_restored = False
         for start, before, after in history(sites, fixed, seed, int(cycles)):

@@ -1,10 +1,10 @@
 """The scenarios of partition.sh. Programs and lookups use member c, which keeps running."""
 import contextlib
+import os
 import sys
 
 from driver import DNS, HTTP, case, run
 from main import DEADLINE_S, REMOVAL_S, Fleet, Member, partition, running_fleet
-from servers import Server
 from steps import run_steps
 from waiting import wait_until
 
@@ -28,12 +28,8 @@ def partition_with(fleet: Fleet, *steps: str) -> None:
 
 @case
 def upgrade(fleet: Fleet) -> None:
-    """Below feature level 3, deregistration is final, so new servers follow."""
-    partition_with(fleet, "lead c", "restart a", "restart b", "await_level 3")
-    fleet.may_be_empty = True
-    fleet.fail(fleet.live, Server.stop)
-    fleet.start("v2", fleet.hosts)
-    fleet.converge("four servers start after the upgrade")
+    partition_with(fleet, "lead c", "restart a", "restart b", "await_level " + os.environ["CURRENT_LEVEL"])
+    fleet.converge("the partition heals after the upgrade")
 
 
 @case

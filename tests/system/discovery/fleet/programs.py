@@ -34,13 +34,7 @@ class Member(NamedTuple):
 MEMBERS = [Member(HTTP[name], DNS[name], ZOOKEEPER[name]) for name in HTTP]
 
 
-class Release(NamedTuple):
-    """The software on a host."""
-    cli: str
-    sources: str
-
-
-CURRENT = Release(os.environ["ENSEMBLE_SYNOD"], ".")
+CLI = os.environ["ENSEMBLE_SYNOD"]
 
 
 def by_id(rows: list[dict]) -> dict[str, dict]:
@@ -63,16 +57,16 @@ class ProxyGateway(Gateways):
 class Boot(Host):
     """One run of a machine, with the shipped proxy. It has a new network stack, so no packet outlives it."""
 
-    def __init__(self, machine: Machine, name: str, release: Release) -> None:
+    def __init__(self, machine: Machine, name: str, proxy_sources: str) -> None:
         super().__init__(int(machine.address.rpartition(".")[2]))
-        self.name, self.release = name, release
+        self.name, self.proxy_sources = name, proxy_sources
         self.consul = ProxyGateway(self)
         self.boot_id = str(uuid.uuid4())
         self.start_proxy()
 
     def start_proxy(self) -> None:
         members = [member.http for member in MEMBERS]
-        self.proxy = proxy.start_proxy(self, self.name, self.boot_id, members, self.release.sources)
+        self.proxy = proxy.start_proxy(self, self.name, self.boot_id, members, self.proxy_sources)
 
 
 class Program:
@@ -106,7 +100,7 @@ class SessionProgram(Program):
         super().__init__(instance, host)
         with open(WORK / f"register-{instance.id}.log", "a") as log:
             self.process = host.start(
-                host.release.cli, "--credentials", str(PKI / "server/credentials"), "register", instance.service,
+                CLI, "--credentials", str(PKI / "server/credentials"), "register", instance.service,
                 "--id", instance.id, "--port", str(instance.port), "--session-timeout", str(instance.detection_s),
                 stdout=log, stderr=log)
 

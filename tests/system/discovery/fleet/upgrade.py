@@ -1,4 +1,4 @@
-"""The driver of discovery_upgrade.sh.  $OLD_SOURCES has the release, and $CURRENT_LEVEL this tree's level."""
+"""The driver of discovery_upgrade.sh.  The hosts begin with the proxy configuration in $OLD_SOURCES."""
 import concurrent.futures
 import contextlib
 import http.client
@@ -10,27 +10,20 @@ import time
 from typing import Any, Iterator
 
 import synod
-from comparison import Comparison, ResolverProcess
+from comparison import Comparison
 from deployment import Deployment
 from driver import case, run
-from lookups import Lookups, endpoints, get, resolve_with
+from lookups import Lookups, endpoints, get
 from model import Machine, State, set_state
-from programs import CURRENT, DETECTION_S, HEARTBEAT_S, MEMBERS, PKI, Boot, Member, Release
+from programs import CLI, DETECTION_S, HEARTBEAT_S, MEMBERS, PKI, Boot, Member
 from steps import run_steps
 from waiting import wait_until
 from web import Client
 
-OLD = Release(os.environ["OLD_SOURCES"] + "/build/release/synod", os.environ["OLD_SOURCES"])
 STEADY_S = 60  # the timeout of what must not fall silent
 # The kinds of each service's instances on the three hosts that are cut off. The release keeps them all.
 KEPT = {"sessions": ["session"] * 3, "checks": ["ttl", "tcp", "consul-ttl"], "standby-sessions": ["session"] * 3,
         "standby-checks": ["consul-tcp"] * 3, "last-sessions": ["session"] * 2, "last-checks": ["ttl"] * 2}
-OLD_RESOLVER = """
-import functools, sys, synod
-resolver = functools.cache(synod.Client().resolver)
-for line in sys.stdin:
-    print(*(f"{instance.address}:{instance.port}" for instance in resolver(line.strip()).usable()), flush=True)
-"""
 
 
 class Scenario:
@@ -82,7 +75,7 @@ class Scenario:
     def take_locks(self) -> None:
         for number, machine in enumerate((self.working, self.drained)):
             host = self.deployment.boots[machine.address]
-            host.start(OLD.cli, "-q", "--credentials", str(PKI / "server/credentials"), "lock", f"/app/native-{number}",
+            host.start(CLI, "-q", "--credentials", str(PKI / "server/credentials"), "lock", f"/app/native-{number}",
                        "--session-timeout", str(STEADY_S), "--", "sleep", "1000", stdout=subprocess.DEVNULL)
             host.consul.send("PUT", "/v1/session/create", {"Name": host.name})
             session = wait_until(lambda: [row for row in self.admin.ok("GET", "/v1/session/list")
@@ -155,37 +148,29 @@ class Scenario:
                 wait_until(lambda: lookup() == self.services[name].lookup(), lambda: f"{name} has {lookup()}")
 
 
-def old_cli(service: str) -> set[str]:
-    return resolve_with(OLD.cli, service)
-
-
 def update_proxy(host: Boot) -> None:
     host.proxy.kill()
     host.proxy.wait()
-    host.release = CURRENT
+    host.proxy_sources = "."
     host.start_proxy()
 
 
 @case
 def the_upgrade_loses_nothing(scenario: Scenario) -> None:
     deployment = scenario.deployment
-    old_library = ResolverProcess(sys.executable, "-B", "-c", OLD_RESOLVER, PYTHONPATH=OLD.sources + "/client/python",
-                                  SYNOD_LIBRARY=OLD.sources + "/build/release/libsynod.so.1")
     scenario.start_instances()
     scenario.take_locks()
     scenario.cause_outages()
     scenario.await_release_state()
     holders = scenario.holders()
 
-    print("the upgrade, in which members of both releases lead")
+    print("the upgrade")
     with scenario.observed():
-        run_steps("lead b", "restart a", "lead a", "restart b", "lead c", "restart c",
-                  "await_level " + os.environ["CURRENT_LEVEL"])
+        run_steps("ensemble_upgrade")
         time.sleep(HEARTBEAT_S + 10)  # any timeout that the upgrade has started ends by then
     assert scenario.holders() == holders, (scenario.holders(), holders)
 
-    comparison = Comparison(list(scenario.services.values()), scenario.client, MEMBERS,
-                            {"the release's library": old_library, "the release's CLI": old_cli})
+    comparison = Comparison(list(scenario.services.values()), scenario.client, MEMBERS, {})
 
     def settle(what: str) -> None:
         print(what)
@@ -208,7 +193,8 @@ def the_upgrade_loses_nothing(scenario: Scenario) -> None:
 
 def main() -> None:
     os.environ.pop("LD_PRELOAD", None)  # child processes need no sanitizer runtime
-    with contextlib.closing(Deployment(OLD)) as deployment, synod.Client(session_timeout=STEADY_S) as client:
+    with contextlib.closing(Deployment(os.environ["OLD_SOURCES"])) as deployment, \
+            synod.Client(session_timeout=STEADY_S) as client:
         run(lambda function: function(Scenario(deployment, client)))
 
 

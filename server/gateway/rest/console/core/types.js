@@ -9,7 +9,7 @@
 
 /** @typedef {"critical" | "malformed" | "suspect" | "warning" | "starting" | "draining" | "passing"} State */
 /** @typedef {Record<State, number>} Counts */
-/** @typedef {{counts: Counts, silent_counts?: Counts}} Counted  An older member sends no silent_counts. */
+/** @typedef {{counts: Counts, silent_counts: Counts}} Counted */
 /**
  * @typedef {{id: string, name: string, notes: string, kind: string, status: State, output: string, source: string,
  *   since_ms: number, protected: boolean, ttl_ms: number, deregister_after_ms: number}} Check

@@ -53,7 +53,6 @@ export const shownState = ({ state, silent }) => (silent ? "suspect" : state);
 
 /** @param {import("../core/types.js").Counted} counted */
 export function shownCounts({ counts, silent_counts }) {
-  if (!silent_counts) return counts;
   const shown = { ...counts };
   for (const state of STATES) shown[state] -= silent_counts[state];
   return { ...shown, suspect: countOf(silent_counts) };
