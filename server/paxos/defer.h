@@ -6,8 +6,7 @@
  *
  *   - the fastest voters, as many as make a quorum with the leader: the "prompt" voters, and
  *   - members with waiting clients.  A follower without any says so in each ACCEPTED
- *     (MESSAGE_DEFERRABLE), and sends one at once when that changes.  Released members never say
- *     so.
+ *     (MESSAGE_DEFERRABLE), and sends one at once when that changes.
  *
  * Every other voter or learner gets one batch per defer_ms, and may save up those of
  * DEFER_BURST_MS, so only a sustained load is deferred.  Each such batch is also a race: a voter

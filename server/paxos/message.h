@@ -31,11 +31,10 @@ enum message_type {
 	MESSAGE_READ_INDEX_ANSWER = 13,
 	/* The leader hands over: prepare at once, without pre-vote. */
 	MESSAGE_TRANSFER = 14,
-	/* The leader no longer has what the member lacks: it needs a snapshot.  Nothing is trimmed,
-	 * hence nobody told so, before feature level 1. */
+	/* The leader no longer has what the member lacks: it needs a snapshot. */
 	MESSAGE_BEHIND = 15,
 	/* Between epochs, see reconfigure.h: where the sender stands; chosen values for a member of
-	 * an earlier epoch.  A second epoch needs feature level 1. */
+	 * an earlier epoch. */
 	MESSAGE_ENTERED = 16,
 	MESSAGE_LEARN = 17,
 };
@@ -63,8 +62,8 @@ enum message_type {
  *   READ_INDEX_ANSWER  b                       index                            nonce granted
  *   TRANSFER           b
  *   BEHIND             b                       x       x
- *   ENTERED            epoch                   x              held                    asking, by
- * transfer LEARN              epoch  bound            x       x      x        x
+ *   ENTERED            epoch                   x              held                    see below
+ *   LEARN              epoch  bound            x       x      x        x
  *
  * ACCEPT_SYNC   `base`: up to this slot the acceptor's log is known to agree with the leader's.
  *               `length`: the slot that the acceptor must reach before it may call itself accepted
@@ -73,15 +72,15 @@ enum message_type {
  * held          how far the acceptor agrees with the leader in memory, durable or not; so a slow
  *               disk is not taken for a lost message.
  * durable       of what is accepted at b; 0 while that is not durable.
- * clock, moment  times on the receiver's clock of HEARTBEAT, see touch.h.  0: of an older member.
- * PREVOTE       last: the sender withdraws, see failover.h.  Older members answer it as a request.
- * PREVOTE_ANSWER  also answers a repeated PREPARE while the promise of b is being written.  Older
- *               members ignore that.
+ * clock, moment  times on the receiver's clock of HEARTBEAT, see touch.h.
+ * PREVOTE       last: the sender withdraws, see failover.h.
+ * PREVOTE_ANSWER  also answers a repeated PREPARE while the promise of b is being written.
  * REFUSE        b is the ballot refused.
  * PROMISE       an empty page that is not the last: the candidate lacks too much, or slots up to
  *               `base`, which are not kept.
  * epoch         the sender's, as a ballot without round and member.
  * bound         the values were chosen at this ballot or below.
+ * ENTERED       flags: asking, by transfer.
  * LEARN         `base`: not 0 if the sender does not keep what was asked for.
  * BEHIND        `base`: a snapshot at this slot or later is needed.
  */

@@ -18,7 +18,6 @@ struct fixture {
 	struct world world;
 	struct world_member *leader;
 	unsigned frozen;      /* bits of members that receive nothing */
-	unsigned released;    /* bits of members that send no flags, like released versions */
 	unsigned accepts[10]; /* ACCEPTs delivered, by member */
 };
 
@@ -42,8 +41,6 @@ exchange(struct fixture *fixture)
 				world_drop(world, 0);
 				continue;
 			}
-			if ((fixture->released & BIT(packet->from)) != 0)
-				packet->flags = 0;
 			fixture->accepts[packet->to] += packet->type == MESSAGE_ACCEPT;
 			world_deliver(world, 0, false);
 		}
@@ -233,20 +230,6 @@ member_with_waiting_clients_is_not_deferred(void **state)
 }
 
 static void
-released_member_is_not_deferred(void **state)
-{
-	struct fixture fixture;
-
-	(void)state;
-	begin(&fixture, 3, 1);
-	fixture.released = ~BIT(fixture.leader->id);
-	pass(&fixture, PAXOS_DEFER_MS);
-	propose(&fixture, 1);
-	assert_int_equal(count_behind(&fixture), 0);
-	world_fini(&fixture.world);
-}
-
-static void
 large_batch_is_sent_early(void **state)
 {
 	struct fixture fixture;
@@ -299,7 +282,6 @@ main(void)
 		cmocka_unit_test(frozen_prompt_voter_delays_one_value_briefly),
 		cmocka_unit_test(lost_link_is_replaced_at_once),
 		cmocka_unit_test(member_with_waiting_clients_is_not_deferred),
-		cmocka_unit_test(released_member_is_not_deferred),
 		cmocka_unit_test(large_batch_is_sent_early),
 		cmocka_unit_test(transfer_to_a_deferred_voter_takes_no_time),
 		cmocka_unit_test(membership_change_reaches_all_members_at_once),

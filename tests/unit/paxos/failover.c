@@ -304,6 +304,7 @@ a_voter_that_is_far_behind_goes_last(void **state)
 	follow(&world, 5);
 	for (unsigned i = 0; i < 7; i++) {
 		world.now_ms += 50;
+		ahead.base = world.now_ms;
 		alone_receive(&world, ahead, 0);
 	}
 	assert_goes_last(&world);

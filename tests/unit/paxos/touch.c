@@ -80,10 +80,9 @@ marks_of_another_life_are_ignored(void **state)
 	hear(&world, 900, 0);
 	hear(&world, 2001, 0);
 	hear(&world, TOUCH_UNTOLD, 0);
+	hear(&world, 0, 0);
 	assert_int_equal(1000, away_ms(&world));
 	assert_int_equal(PAXOS_UNKNOWN_MS, stale_ms(&world));
-	hear(&world, 0, 0); /* an older member's, which says nothing */
-	assert_int_equal(0, away_ms(&world));
 	world_fini(&world);
 }
 
