@@ -250,9 +250,8 @@ class Checker:
         self._expect_records(member, "web.service.synod", "AAAA", ["fd00::3"])
         self.ensemble.eventually(self._expect_records, member, ipaddress.ip_address("10.1.0.2").reverse_pointer, "PTR",
                                  ["web-8002.web.instance.synod."])
-        if member.version != "0.2.0":  # 0.2.0 crashes on a query for any instance but the first
-            for number in (1, 2, 4):
-                self._expect_records(member, f"web-800{number}.web.instance.synod", "A", [f"10.1.0.{number}"])
+        for number in (1, 2, 4):
+            self._expect_records(member, f"web-800{number}.web.instance.synod", "A", [f"10.1.0.{number}"])
 
     def health_cli(self, member):
         self.fixture.health.compare_cli(member)

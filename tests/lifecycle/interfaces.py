@@ -21,7 +21,6 @@ class Mismatch(Exception):
 
 class Member(NamedTuple):
     name: str
-    version: str  # a release such as "0.3.0", or "current"
     endpoint: str
     http: Optional[str]
     dns: Optional[str]

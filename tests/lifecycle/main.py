@@ -26,7 +26,7 @@ class Commands:
         self.checks = 0
 
     def members(self, *descriptions):
-        """Set the running members: NAME,VERSION,ENDPOINT,HTTP,DNS,ZOOKEEPER each."""
+        """Set the running members: NAME,ENDPOINT,HTTP,DNS,ZOOKEEPER each."""
         self.ensemble.members = [Member(*description.split(",")) for description in descriptions]
 
     def build_core(self):

@@ -57,7 +57,7 @@ members_changed() {
 	for name in $(running_members); do
 		member_runs "$name" || fail "member $name has ended"
 		endpoints+=,${MEMBER_CLIENTS[$name]}
-		descriptions+=("$name,$(member_version "$name"),${MEMBER_CLIENTS[$name]},${MEMBER_HTTP[$name]:-},${MEMBER_DNS[$name]:-},${MEMBER_ZOOKEEPER[$name]:-}")
+		descriptions+=("$name,${MEMBER_CLIENTS[$name]},${MEMBER_HTTP[$name]:-},${MEMBER_DNS[$name]:-},${MEMBER_ZOOKEEPER[$name]:-}")
 	done
 	ENDPOINTS=${endpoints#,}
 	export SYNOD_ENDPOINTS=$ENDPOINTS
@@ -191,10 +191,28 @@ level_is_current() {
 	[ "$(poll_synod status --json | grep -o '"level":[0-9]*' | sort -u)" = "\"level\":$CURRENT_LEVEL" ]
 }
 
+# release_refuses_data NAME: restarts the member, after the release has failed to start on its data.
+release_refuses_data() {
+	stop_members "$1"
+	member_spawn "$1" "$OLD_BIN/synodd" --name "$1" --peers "$ENSEMBLE_PEERS" --clients "${MEMBER_CLIENTS[$1]}" \
+		--data "$ENSEMBLE_DIR/$1"
+	until_true eval "! member_runs $1"
+	! wait "${MEMBER_PID[$1]}" || fail "$OLD_VERSION has run on the data of this version"
+	tail -n 3 "$ENSEMBLE_DIR/$1.log" | grep 'written by synod\|newer' || fail "$OLD_VERSION has failed for another reason"
+	start_members "$1"
+}
+
+# state_start [VERSION]: the clients that hold and check the state are those of this release, or the current ones.
+# shellcheck disable=SC2120 # the version is optional
 state_start() {
+	local programs=$CURRENT setup=$ENSEMBLE_SYNOD sources=.
+	if [ $# != 0 ]; then
+		released_build "$1" || skip "the git history does not contain $1"
+		programs=${RELEASED_BIN[$1]} setup=${RELEASED_BIN[$1]}/synod sources=$RELEASES/$1
+	fi
 	coproc STATE {
-		SYNOD_LIBRARY=$CURRENT/libsynod.so.1 PYTHONPATH=client/python:tests/support:tests/zookeeper PYTHONDONTWRITEBYTECODE=1 \
-			exec "${SYNOD_PYTHON[@]}" tests/lifecycle/main.py "$CURRENT" "$ENSEMBLE_SYNOD" "$ENSEMBLE_PKI"
+		SYNOD_LIBRARY=$programs/libsynod.so.1 PYTHONPATH=$sources/client/python:tests/support:tests/zookeeper \
+			PYTHONDONTWRITEBYTECODE=1 exec "${SYNOD_PYTHON[@]}" tests/lifecycle/main.py "$programs" "$setup" "$ENSEMBLE_PKI"
 	}
 	STATE_PROCESS=$!
 	trap lifecycle_cleanup EXIT

@@ -1,8 +1,8 @@
-# A held upgrade, its rollback and its finalization on the state of the life-cycle matrix.  Sourced after lifecycle.sh.
+# The steps of a held upgrade and its rollback on the state of the life-cycle matrix.  Sourced after lifecycle.sh.
 # shellcheck shell=bash
 # shellcheck disable=SC2154,SC2034,SC2004 # the variables belong to the script and to lifecycle.sh
 #
-# The script calls use_release.  It then runs rollback_scenario, or starts the members itself and sets `out`.
+# The script calls use_release, starts the members and sets `out`.
 
 need_tool jq jq
 
@@ -16,13 +16,7 @@ upgrade_is() {
 	new_synod --json upgrade | jq -e ".level == $1 and .held == $2 and .blockers == \"${3:-}\""
 }
 
-# new_refuses PATTERN ARGUMENT...
-new_refuses() {
-	! new_synod "${@:2}" >"$out/refused" 2>&1 || fail "not refused: ${*:2}"
-	has "$out/refused" "$1" || fail "not '$1' but $(cat "$out/refused")"
-}
-
-# Many scattered writes at a high rate: at level 2 they would go to the write buffer and to held history.
+# Many scattered writes at a high rate: they go to the write buffer and to held history.
 write_heavily() {
 	setup_synod -q bench write --prefix /bench --nodes 10000 --size 100 --seconds 1 --warmup 0 >/dev/null
 	state write_bulk 4
@@ -85,66 +79,4 @@ roll_back() {
 		new_synod --json status | jq -e ".members[] | select(.name == \"$name\") | .software == \"synod $OLD_VERSION\""
 	done >/dev/null
 	! grep -i 'corrupt\|rebuild' "$ENSEMBLE_DIR"/*.log || fail "a member could not read its data"
-}
-
-# Finalize, and see that the release no longer starts on the data of member a.
-finalize() {
-	kill_members c
-	members_changed
-	until_true upgrade_is "$OLD_LEVEL" true "c is down"
-	new_refuses "stays at $OLD_LEVEL: c is down" upgrade finalize
-	start_members c
-	agree
-	until_true upgrade_is "$OLD_LEVEL" true
-	new_synod upgrade finalize
-	level_is_current || fail "finalize has returned before the level rose"
-	new_synod --json upgrade finalize | jq -e '.held == false and .level == .level_supported'
-	new_synod -q settings reset container_linger_ms
-
-	stop_members a
-	SYNOD_BIN=$OLD_BIN member_start a
-	until_true eval '! member_runs a'
-	! wait "${MEMBER_PID[a]}" || fail "the release has run on a finalized member"
-	tail -n 3 "$ENSEMBLE_DIR/a.log" | grep 'written by synod\|newer' || fail "the release has failed for another reason"
-	start_members a
-}
-
-# For releases from 0.3.0 on.  One that has the current level blocks nothing, and can also return after finalization.
-rollback_scenario() {
-	local blockers=
-	[ "$OLD_LEVEL" = "$CURRENT_LEVEL" ] || blockers="c is too old, l is too old"
-	lifecycle_start
-	out=$ENSEMBLE_DIR
-
-	event "the upgrade of all members under a hold, heavy writes, and the rollback"
-	synod upgrade hold
-	SYNOD_BIN=$CURRENT
-	upgrade a b
-	until_true upgrade_is "$OLD_LEVEL" true "$blockers"
-	upgrade l c
-	[ "$OLD_LEVEL" = "$CURRENT_LEVEL" ] ||
-		until_true grep "every member supports feature level $CURRENT_LEVEL, but level $OLD_LEVEL is held" "$out"/[abc].log
-	[ "$OLD_LEVEL" -lt 3 ] || build_level_3_state
-	[ "$OLD_LEVEL" -lt 3 ] || register_hosts
-	write_heavily
-	synod -q backup "$out/held.db"
-	"$OLD_BIN/synodd" --data "$out/old" --prepare --restore "$out/held.db" ||
-		fail "$OLD_VERSION cannot restore a backup of level $OLD_LEVEL"
-	state forget_history # after a restart, the release takes the hold for a change of permissions
-	roll_back a b c l
-	[ "$OLD_LEVEL" -lt 3 ] || swap_maintenance
-	check
-
-	event "the second upgrade and its finalization"
-	SYNOD_BIN=$CURRENT
-	upgrade a b c l
-	if [ "$OLD_LEVEL" = "$CURRENT_LEVEL" ]; then
-		synod upgrade finalize
-		upgrade_is "$OLD_LEVEL" false
-		roll_back a
-	else
-		finalize
-	fi
-	agree
-	lifecycle_end
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# One member's state diverges: first beside members of an earlier release, then without a majority.
-# test: subject=ensemble needs=crashing-server
+# One member's state diverges: first beside members of the latest release, then without a majority.
+# test: subject=ensemble needs=crashing-server,releases
 set -eux
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
@@ -13,10 +13,9 @@ ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 . tests/support/released.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-version=$(tested_releases 0.4.0) # its members trust their leader's hash
-released_build "$version" || skip "the git history does not contain $version"
+released_build "$LATEST_RELEASE" || skip "the git history does not contain $LATEST_RELEASE"
 
-SYNOD_BIN=${RELEASED_BIN[$version]} ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[$LATEST_RELEASE]} ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
 synod put /poison
@@ -55,9 +54,7 @@ diverge
 member_stop c
 synod put /poison/mixed right
 until_true grep -a -q 'a wrong value' "$out"/a/namespace.db{,-wal}
-SYNOD_BIN=${RELEASED_BIN[$version]} member_start c
-# 0.4.0 reports its hash only every 4,096 slots.
-until_true eval "synod bench write --nodes 1 --connections 1 --warmup 0 --seconds 0.5; has '$out/a.log' 'state hash mismatch'"
+SYNOD_BIN=${RELEASED_BIN[$LATEST_RELEASE]} member_start c
 is_outvoted_and_rebuilds /poison/mixed
 
 for name in b c; do

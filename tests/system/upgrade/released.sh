@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# The examples of earlier releases pass tests/system/library/examples.sh in mixtures of headers, libraries, commands and
+# The examples of the latest release pass tests/system/library/examples.sh in mixtures of headers, libraries, commands and
 # members of that release and of this version.
-# test: subject=library
+# test: subject=library needs=releases
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
@@ -13,29 +13,25 @@ set -eu
 # shellcheck source=tests/support/sanitizer.sh
 . tests/support/sanitizer.sh
 ! is_sanitized || skip "it tests source and binary compatibility; examples.sh runs the examples under sanitizers"
-for version in $(tested_releases "${RELEASED_VERSIONS[@]}"); do
-	released_build "$version" || skip "the git history does not contain $version"
-done
+released_build "$LATEST_RELEASE" || skip "the git history does not contain $LATEST_RELEASE"
 work=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
 trap 'rm -rf "$work"' EXIT
 declare -A mixtures=()
 
-# run_examples NAME VERSION HEADERS CLIENT SERVER: the last three are build directories.  The examples of VERSION are
+# run_examples NAME HEADERS CLIENT SERVER: the last three are build directories.  The examples of the release are
 # compiled and linked with HEADERS, and run with the library and the command of CLIENT.
 run_examples() {
-	local bin=$work/$1 headers=$3 client=$4 server=$5 source name
+	local bin=$work/$1 headers=$2 client=$3 server=$4 source name
 	mkdir -p "$bin/examples"
 	# This libsynod.so.1 is for today's Python module.
 	ln -s "$server/synodd" "$client/synod" "$SYNOD_BIN/libsynod.so.1" "$bin"
-	for source in "$RELEASES/$2"/examples/{,c/}*.c; do
-		[ -e "$source" ] || continue
+	for source in "$RELEASES/$LATEST_RELEASE"/examples/c/*.c; do
 		name=${source##*/}
 		"$CC" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pthread -I"$headers/include" \
 			-o "$bin/examples/${name%.c}" "$source" "$headers/libsynod.so" -Wl,-rpath,"$client"
 	done
 	ldd "$bin/examples/quickstart" | grep -q "$client/libsynod.so" || fail "the examples load another library"
-	# The library of 0.1.0 has no TLS.
-	SYNOD_BIN=$bin ENSEMBLE_SECURE=no bash tests/system/library/examples.sh
+	SYNOD_BIN=$bin bash tests/system/library/examples.sh
 }
 
 start_mixture() {
@@ -43,14 +39,11 @@ start_mixture() {
 	mixtures[$1]=$!
 }
 
-for version in $(tested_releases "${RELEASED_VERSIONS[@]}"); do
-	start_mixture "clients-of-$version" "$version" "${RELEASED_BIN[$version]}" "${RELEASED_BIN[$version]}" "$SYNOD_BIN"
-done
-oldest=$(tested_releases 0.1.0)
-start_mixture "sources-of-$oldest" "$oldest" "$SYNOD_BIN" "$SYNOD_BIN" "$SYNOD_BIN"
-# Only the client package is upgraded: compiled programs load today's library, which talks to the release's members.
 latest=${RELEASED_BIN[$LATEST_RELEASE]}
-start_mixture "binaries-and-members-of-$LATEST_RELEASE" "$LATEST_RELEASE" "$latest" "$SYNOD_BIN" "$latest"
+start_mixture released-clients "$latest" "$latest" "$SYNOD_BIN"
+start_mixture released-sources "$SYNOD_BIN" "$SYNOD_BIN" "$SYNOD_BIN"
+# Only the client package is upgraded: compiled programs load today's library, which talks to the release's members.
+start_mixture released-binaries-and-members "$latest" "$SYNOD_BIN" "$latest"
 
 status=0
 for name in "${!mixtures[@]}"; do

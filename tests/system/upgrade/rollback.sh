@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # After an upgrade under a hold, the latest release runs again on the nodes and services that this version has written.
-# The life-cycle matrix does this with all kinds of state and every release.
+# The life-cycle matrix does this with all kinds of state, which the release has written.
 # test: needs=releases omit=asan,coverage
 set -eu
 # shellcheck source=tests/support/lifecycle.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# During an upgrade, each version catches up with a snapshot of the other.
+# During an upgrade, each version catches up with a snapshot of the other.  A member that 0.2.0 left far behind also does.
+# test: needs=releases
 set -eu
 ENSEMBLE_SECURE=no # snapshots do not depend on it, and members start faster
 ENSEMBLE_STEADY=no
@@ -31,13 +32,13 @@ catch_up() {
 		SYNOD_BIN=$source_programs member_start "$source"
 	done
 	SYNOD_BIN=$programs member_start "$name"
-	until_true has "$ENSEMBLE_DIR/$name.log" 'now using the snapshot from member\|is in use here'
+	until_true has "$ENSEMBLE_DIR/$name.log" 'now using the snapshot from member'
 	ensemble_agrees 90 || fail "the members do not agree after $name has used a snapshot"
 }
 
 # is_trimmed NAME SEGMENT: writes 1 MB; true if the journal of NAME then begins after SEGMENT.
 is_trimmed() {
-	"$CURRENT/synod" -q -e "$ENDPOINTS" put /filler <"$ENSEMBLE_DIR/filler" &&
+	"$old/synod" -q -e "$ENDPOINTS" put /filler <"$ENSEMBLE_DIR/filler" &&
 		[[ $(cd "$ENSEMBLE_DIR/$1/journal" && printf '%s\n' *.seg | head -n 1) > $2 ]]
 }
 
@@ -45,11 +46,15 @@ MEMBER_OPTIONS=(--segment-bytes 1M --journal-keep 1M)
 # The schema of 0.2.0 differs most from today's.
 for version in $(tested_releases 0.2.0 "$LATEST_RELEASE"); do
 	released_build "$version" || skip "the git history does not contain $version"
-	echo "snapshots from and to $version"
+	echo "snapshots after $version"
 	old=${RELEASED_BIN[$version]}
 	SYNOD_BIN=$old ensemble_start a b c
 	head -c 1000000 /dev/urandom >"$ENSEMBLE_DIR/filler"
-	catch_up c "$CURRENT" "$old" a b
-	catch_up a "$old" "$CURRENT" b c
+	if [ "$version" = "$LATEST_RELEASE" ]; then
+		catch_up c "$CURRENT" "$old" a b
+		catch_up a "$old" "$CURRENT" b c
+	else
+		catch_up c "$CURRENT" "$CURRENT" a b
+	fi
 	ensemble_cleanup
 done

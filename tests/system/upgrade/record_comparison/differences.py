@@ -12,10 +12,4 @@ class Difference(NamedTuple):
     earlier: dict[str, str]  # the release's latest response to each request
 
 
-def reworded_hint_of_limits(difference: Difference) -> bool:
-    return difference.new == difference.old.replace(
-        "close some sessions, leases or watches, or use another connection",
-        "use less of the resource that the message names; reference/limits.md in the manual lists the limits")
-
-
-RULES: list[Callable[[Difference], bool]] = [reworded_hint_of_limits]
+RULES: list[Callable[[Difference], bool]] = []
