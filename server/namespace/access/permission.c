@@ -155,7 +155,7 @@ check_acls(struct namespace *namespace, const struct operation *operation, struc
 	struct slice path = operation->path;
 
 	switch (operation->op) {
-	case OP_GET: return acl_require(namespace, path, ACL_READ, answer);
+	case OP_GET:
 	case OP_LIST:
 	case OP_LOG:
 	case OP_COUNT: return acl_require(namespace, path, ACL_READ, answer);

@@ -103,12 +103,11 @@ deferred_log_write_if_full(struct namespace *namespace, struct deferred_log *log
 int
 deferred_log_trim(struct namespace *namespace, struct deferred_log *log, uint64_t bytes)
 {
-	uint32_t entries_max = 0;
 	uint64_t freed = 0;
 	size_t count = 0;
 	int error;
 
-	while (count < log->count && log->chunks[count].entries <= entries_max && freed < bytes)
+	while (count < log->count && log->chunks[count].entries == 0 && freed < bytes)
 		freed += log->chunks[count++].bytes;
 	if (count == 0)
 		return SYNOD_OK;

@@ -348,9 +348,8 @@ check_succession(const struct configuration *configuration, const struct configu
 static struct configured *
 add_successor(struct configuration *configuration, struct configured *former)
 {
-	struct configured *successor;
+	struct configured *successor = &configuration->members[configuration->count++];
 
-	successor = &configuration->members[configuration->count++];
 	*successor = (struct configured){
 		.id = configuration->next_id++,
 		.standing = STANDING_INVITED,

@@ -84,9 +84,7 @@ choose_name(struct namespace *namespace, struct slice prefix, uint64_t *number)
 	error = node_find(namespace, path_parent(buffer_slice(name)), &parent);
 	if (error != SYNOD_OK)
 		return error;
-	*number = 0;
-	if (parent != NULL)
-		*number = parent->stat.sequence;
+	*number = parent != NULL ? parent->stat.sequence : 0;
 	append_number(name, prefix.size, *number);
 	if (!level_has(namespace->level, RULE_SEQUENCE_SKIPS_TAKEN))
 		return SYNOD_OK;

@@ -24,8 +24,8 @@ check_node(struct namespace *namespace, const struct operation *operation,
 	if (stat->owner != 0 || stat->kind == NODE_LOCK || stat->kind == NODE_SUSPECT)
 		return answer_error(answer, SYNOD_BAD_ARGUMENT,
 		                    "cannot set the stat of a node of a session, lease or lock");
-	if ((operation->czxid >= revision || operation->mzxid >= revision ||
-	     operation->pzxid >= revision))
+	if (operation->czxid >= revision || operation->mzxid >= revision ||
+	    operation->pzxid >= revision)
 		return answer_error(answer, SYNOD_BAD_ARGUMENT,
 		                    "a zxid must be below the revision: raise the revision first");
 	/* This transaction was allowed to write the node, whatever ACL it has given it. */

@@ -108,9 +108,8 @@ transaction_run(struct namespace *namespace, struct slice body, struct answer *a
 	struct transaction transaction;
 	struct branch branch = {0};
 	const char *why = NULL;
-	unsigned level = namespace->level;
 	uint32_t done = 0;
-	int error = transaction_decode_at(level, body, &transaction, &why);
+	int error = transaction_decode_at(namespace->level, body, &transaction, &why);
 
 	if (error != SYNOD_OK)
 		return answer_error(answer, error, why);

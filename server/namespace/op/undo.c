@@ -130,9 +130,8 @@ undo_record_contender(struct namespace *namespace, uint64_t session, int step)
 static int
 tell_cache(struct namespace *namespace, const char *pragma)
 {
-	int code = SQLITE_OK;
+	int code = sqlite3_exec(namespace->db, pragma, NULL, NULL, NULL);
 
-	code = sqlite3_exec(namespace->db, pragma, NULL, NULL, NULL);
 	return code == SQLITE_OK ? SYNOD_OK : fault(namespace, pragma, code);
 }
 

@@ -72,12 +72,6 @@ fault_newer(struct namespace *namespace, struct slice release)
 	return SYNOD_WRONG_PROTOCOL;
 }
 
-static const char *
-text_of(unsigned statement)
-{
-	return texts[statement];
-}
-
 void
 statements_finalize(struct namespace *namespace)
 {
@@ -109,7 +103,7 @@ prepare(struct namespace *namespace, enum statement statement)
 	static const char with_columns[] = "acl, zxids";
 	const char *without = namespace->acls->lacks_schema ? "  0,  NULL" : "acl,  NULL";
 	const char *text =
-		is_merged(namespace, statement) ? merged_texts[statement] : text_of(statement);
+		is_merged(namespace, statement) ? merged_texts[statement] : texts[statement];
 	const char *column = namespace->lacks_zxids ? strstr(text, with_columns) : NULL;
 	char *copy = NULL;
 	int code;
