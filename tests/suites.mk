@@ -6,13 +6,14 @@
 SYSTEM_PROGRAMS := $(patsubst tests/%.c,%,$(wildcard tests/system/*/*.c))
 SYSTEM_SCRIPTS  := $(sort $(wildcard tests/system/*/*.sh tests/python/test_*.py))
 SYSTEM_TESTS    := $(SYSTEM_PROGRAMS) $(SYSTEM_SCRIPTS)
-IN_PROCESS      := tests/property/check.sh $(UNIT_TESTS:%=unit/%) scenario $(FUZZ_TARGETS:%=fuzz/%)
+IN_PROCESS      := tests/property/check.sh tests/replay/check.sh $(UNIT_TESTS:%=unit/%) scenario $(FUZZ_TARGETS:%=fuzz/%)
 
 # What `needs=NAME` builds or installs.
 TARGETS_FOR_abi                   = $(B)/abi/interface.so
 TARGETS_FOR_crashing-server       = $(B)/synodd-crashing
 TARGETS_FOR_curator               = deps-curator
 TARGETS_FOR_firewall              = deps-all
+TARGETS_FOR_forced-rules          = $(B)/replay/apply-forced $(B)/replay/scenarios
 TARGETS_FOR_gevent                = deps-all
 TARGETS_FOR_go-modules            = go-modules
 TARGETS_FOR_java                  = java-client
@@ -23,6 +24,7 @@ TARGETS_FOR_property              = $(B)/synod-property
 TARGETS_FOR_python-servers        = $(BUILD)/python-servers/installed
 TARGETS_FOR_released-clients      = released-clients
 TARGETS_FOR_releases              = releases
+TARGETS_FOR_replay                = $(B)/replay/apply $(B)/replay/commands
 TARGETS_FOR_simulator             = $(B)/synod-sim
 TARGETS_FOR_spring                = spring-newest
 TARGETS_FOR_spring-gateways       = spring-gateways

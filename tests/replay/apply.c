@@ -19,6 +19,12 @@
 #include "shared/error.h"
 #endif
 
+#if __has_include("server/namespace/level.h")
+#include "server/namespace/level.h"
+#else
+#define LEVEL_NEWEST 0
+#endif
+
 #define VALUE_MAX    (1u << 20)
 #define COMMIT_EVERY 50
 
@@ -32,20 +38,32 @@ commit(struct namespace *namespace, sqlite3 *db)
 	return 0;
 }
 
+static uint32_t
+digest_of(struct state_hash hash)
+{
+	return (uint32_t)(hash.low ^ hash.high);
+}
+
 static void
 print(const struct namespace *namespace, uint64_t slot, const struct applied *applied,
       const struct buffer *result)
 {
-	struct state_hash state = namespace_hash(namespace), answer = hash_of(buffer_slice(result));
 	bool is_whole;
-	struct state_hash changes = hash_of(namespace_last_changes(namespace, &is_whole));
+	uint32_t changes = digest_of(hash_of(namespace_last_changes(namespace, &is_whole)));
+	/* A message may be reworded, unless the state hash covers it. */
+	uint32_t answer = applied->error == SYNOD_OK ? digest_of(hash_of(buffer_slice(result))) : 0;
+	uint64_t work = 0;
 
+#if LEVEL_NEWEST >= 3
+	if (namespace_level(namespace) >= 3)
+		work = namespace_work(namespace);
+#endif
 	printf("%" PRIu64 " %s revision=%" PRIu64 " opened=%" PRIu64 " ended=%" PRIu64
-	       " timeout=%" PRIu64 " due=%" PRIu64 " answer=%" PRIx64 " changes=%" PRIx64
-	       " state=%" PRIx64 "%" PRIx64 "\n",
+	       " timeout=%" PRIu64 " due=%" PRIu64 " work=%" PRIu64 " answer=%" PRIx32
+	       " changes=%" PRIx32 " state=%" PRIx32 "\n",
 	       slot, error_name(applied->error), applied->revision, applied->session_opened,
-	       applied->session_ended, applied->timeout_ms, namespace_next_due_ms(namespace),
-	       answer.low, changes.low, state.high, state.low);
+	       applied->session_ended, applied->timeout_ms, namespace_next_due_ms(namespace), work,
+	       answer, changes, digest_of(namespace_hash(namespace)));
 }
 
 int
