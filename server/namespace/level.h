@@ -15,15 +15,18 @@
  * to it.
  *
  * An operator can hold the level (shared/protocol/upgrade_hold.h), so an ensemble may
- * run this version at an earlier level for a long time and then go back.  Nothing that
- * a member stores at a level may be unreadable for the release of that level.
+ * run this version at the level of the previous release for a long time and then go
+ * back.  Nothing that a member stores at that level may be unreadable for that release.
+ * Lower levels are only replayed: tests/data/journals fixes their results.
  *
  * Whatever depends on the level asks for a rule of namespace->level when the command is applied.
  * One level is enough for all that is new in a release.
  *
- * The `synod backup` of 0.3.0 refuses a database whose row RECORD_LEVEL is above 2, although it
- * can verify the rows of level 3.  So that row stays at 2, and a higher level is stored in the row
- * RECORD_LATER_LEVEL, which 0.3.0 ignores.  The command is RECORD_LEVEL for every level.
+ * The command is RECORD_LEVEL for every level, but that row stays at 2, and a higher level is
+ * stored in the row RECORD_LATER_LEVEL.  Both rows are in the state hash.
+ *
+ * Databases of 0.4.0 to 0.9.0 also have the trigger `level_guard`.  While it exists, a member
+ * cannot delete rows from the table `member`.
  */
 #ifndef SERVER_NAMESPACE_LEVEL_H
 #define SERVER_NAMESPACE_LEVEL_H
@@ -50,10 +53,6 @@ struct namespace;
 
 /* Apply a RECORD_LEVEL.  A delayed proposal must not lower the level, so it is ignored. */
 int level_apply(struct namespace *namespace, const struct command *record);
-
-/* From level 3 on, create the trigger `level_guard`, which keeps synodd 0.3.0 from restoring a copy
- * of this database.  While it exists, a member cannot delete rows from the table `member`. */
-int level_write_guard(struct namespace *namespace);
 
 /* Adopt a RECORD_LEVEL or RECORD_LATER_LEVEL that was just written or loaded. */
 int level_take(struct namespace *namespace, const struct command *record);

@@ -34,8 +34,6 @@
  * Soft limit.  At the end of each command, a quota that has reached its soft limit gets the child
  * node KEY/warning, which is deleted when usage falls a tenth below that limit.  Watchers of
  * /synod/quotas see the node, and every member logs the warning.
- *
- * Quotas begin with feature level 1.  Below it, clients cannot write below /synod.
  */
 #ifndef SERVER_NAMESPACE_QUOTAS_H
 #define SERVER_NAMESPACE_QUOTAS_H

@@ -9,11 +9,9 @@
  * The nodes are the rows of `node`, overridden by the set.  A lookup tries the set first, and range
  * queries merge the two (view.h).  Only a row that is in no index but `node_owner` is deferred, and
  * only if the row that it overrides is in none either, so queries on the other indexes need no
- * merge.  Deletions are never deferred.  Nor is a change of the column `zxids`: the `synod backup`
- * of 0.3.0 moves the deferred rows into `node` without writing that column.
+ * merge.  Deletions are never deferred.
  *
  * Each member decides for itself what it defers: no response and no state hash depends on it.
- * Released versions cannot read the log, so it is used from feature level 2 on.
  */
 #ifndef SERVER_NAMESPACE_DEFERRED_DEFERRED_H
 #define SERVER_NAMESPACE_DEFERRED_DEFERRED_H

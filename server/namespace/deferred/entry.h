@@ -11,7 +11,7 @@
 /*
  * One row.  BYTES holds the owner in big-endian order, the key, and the other columns packed.  The
  * key is the parent, a zero byte and the name, which sorts like the primary key of the table.
- * Only an imported node has the last column, `zxids`, which 0.3.0 ignores (row.h).
+ * Only an imported node has the last column, `zxids` (row.h).
  */
 struct deferred_entry {
 	struct hash_entry by_key;

@@ -113,8 +113,7 @@ check_tree_note_deletion(struct namespace *namespace, const struct node *node)
 {
 	struct slice path = node_path(node);
 
-	if (!level_has(namespace->level, RULE_CHECK_NODES) ||
-	    !path_is_within(path, slice_of(SERVICES_PATH)))
+	if (!path_is_within(path, slice_of(SERVICES_PATH)))
 		return;
 	if (path_depth(path) > 2 && discovery_check_bytes(path, &node->stat) == 0)
 		return;

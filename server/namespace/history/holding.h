@@ -2,8 +2,8 @@
  * Held history.
  *
  * Under sustained load a chunk of the history is trimmed a few seconds after it was filled, so
- * writing its values to the database is wasted work: the journal already has them.  From feature
- * level 2 on, such chunks are held.  They stay in memory, where readers find them, and a commit
+ * writing its values to the database is wasted work: the journal already has them.  So such
+ * chunks are held.  They stay in memory, where readers find them, and a commit
  * stores only their outlines (outline.h).  A chunk that has not been trimmed after
  * `hold_ms` is written like any other.
  *

@@ -90,9 +90,8 @@ configuration_run(struct namespace *namespace, const struct command *command, st
 	int error = request_body_decode(command->op, command->body, &operation, &why);
 
 	if (error == SYNOD_OK && changed.version == 0)
-		return answer_error(
-			answer, SYNOD_UNSUPPORTED,
-			"membership changes require synod 0.2.0 or later on all members");
+		return answer_error(answer, SYNOD_UNSUPPORTED,
+		                    "the ensemble has not recorded its membership yet");
 	if (error == SYNOD_OK && command->op == OP_MEMBER_ADD)
 		error = configuration_add(&changed, &operation, &id, &why);
 	else if (error == SYNOD_OK && command->op == OP_MEMBER_CHANGE)

@@ -1,10 +1,10 @@
 /*
  * The command RECORD_ADDRESSES gives several members new peer addresses in one step, so that they
- * can also exchange them.  It exists from feature level 2 on.  Its disk_id field holds
+ * can also exchange them.  Its disk_id field holds
  *
  *   [version of the configuration, [[member id, address, true if it is a former one]...]]
  *
- * The third field counts from level 5 on, and is omitted if it is false.
+ * The third field is omitted if it is false.
  * It has no effect on any other version, so it never undoes a change that its proposer did not see.
  */
 #ifndef SERVER_NAMESPACE_MEMBERSHIP_READDRESS_H

@@ -1,8 +1,8 @@
 /*
  * LOG: the changes of a node or a subtree from a revision on.
  *
- * If the request has a position, the page can begin and end inside a revision.  Clients before
- * 0.4.0 send none and continue with the next revision, so their pages have whole revisions.
+ * If the request has a position, the page can begin and end inside a revision.  Without one, the
+ * client continues with the next revision, so a page has whole revisions.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -29,7 +29,7 @@ struct page {
 	bool is_too_large;
 };
 
-/* Released clients do not know CHANGE_ACL, so a log has none. */
+/* Only a watch can ask for CHANGE_ACL, so a log has none. */
 static enum acl_view
 view_of(const struct page *page, const struct change *change)
 {
@@ -155,8 +155,8 @@ refuse_revision(struct answer *answer, uint64_t revision)
 	char text[200];
 
 	snprintf(text, sizeof text,
-	         "the changes of revision %" PRIu64 " do not fit in one response: read them with a "
-	         "client of 0.4.0 or later, or continue from revision %" PRIu64,
+	         "the changes of revision %" PRIu64 " do not fit in one response: send a position, "
+	         "or continue from revision %" PRIu64,
 	         revision, revision + 1);
 	pack_string(answer->result, slice_of(text));
 	return answer_error(answer, SYNOD_TOO_LARGE, NULL);

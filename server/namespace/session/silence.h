@@ -3,7 +3,7 @@
  *
  * A mark holds the uptime at which it was set, and guarantees that no later renewal has been
  * confirmed to a client: see docs/internals/sessions.md.  No command's result depends on marks.
- * They are not in the state hash, which the `synod backup` of 0.3.0 must be able to verify.
+ * They are not in the state hash.
  */
 #ifndef SERVER_NAMESPACE_SESSION_SILENCE_H
 #define SERVER_NAMESPACE_SESSION_SILENCE_H

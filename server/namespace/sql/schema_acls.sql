@@ -1,5 +1,4 @@
--- What node ACLs need (acl/table.h).  Run after schema_large.sql, and in databases that lack it.  All of it
--- stays empty below feature level 2, so members of 0.1.0 and 0.2.0 can go on with the result.
+-- What node ACLs need (acl/table.h).  Run after schema_large.sql, and in databases that lack it.
 
 -- Each distinct list other than the open one.
 CREATE TABLE acl (

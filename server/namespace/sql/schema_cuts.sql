@@ -1,5 +1,5 @@
 -- What cuts (cut.c) and quotas (quotas.h) need.  Run after schema.sql, and in databases of 0.1.0, which
--- lack it; members of that version can go on with the result.
+-- lack it.
 
 -- The last cut above the node when it was made; 0: there was none.
 ALTER TABLE node ADD COLUMN era INTEGER NOT NULL DEFAULT 0;

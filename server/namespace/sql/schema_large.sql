@@ -1,8 +1,7 @@
--- What large values need (node.c).  Run after schema_cuts.sql, and in databases that lack it; members of
--- 0.1.0 can go on with the result.
+-- What large values need (node.c).  Run after schema_cuts.sql, and in databases that lack it.
 
 -- A search compares whole rows, data included, where they do not fit into a page: it would read each large
--- value that it comes across.  So those that might not fit stand by themselves from feature level 1 on, and
+-- value that it comes across.  So those that might not fit stand by themselves, and
 -- their nodes' data is NULL.  Older ones move when their nodes are written.
 CREATE TABLE large (
 	id   INTEGER PRIMARY KEY,

@@ -1,5 +1,4 @@
--- The marks of silent sessions and leases (session/silence.h).  The table stays empty below feature
--- level 3, so earlier releases can go on with the result.
+-- The marks of silent sessions and leases (session/silence.h).
 CREATE TABLE session_silence (
 	id       INTEGER PRIMARY KEY, -- of the session or lease
 	since_ms INTEGER NOT NULL     -- in the ensemble's uptime

@@ -1,4 +1,4 @@
--- Run whenever a database is opened: those of 0.1.0 lack it, and members of that version can go on with it.
+-- Run whenever a database is opened: those of 0.1.0 lack it.
 
 -- Whose a session or a lease is, where somebody had logged in: struct access_login.  Not in the state hash.
 CREATE TABLE IF NOT EXISTS session_user (

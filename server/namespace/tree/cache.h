@@ -11,7 +11,6 @@ struct node {
 	struct state_hash hash;     /* its term of the state hash; zero if absent */
 	struct state_hash data_hash;
 	struct node_stat stat;
-	struct imported_zxids row_zxids; /* as in its row; zero without one */
 	uint8_t *data;
 	size_t data_capacity;
 	uint64_t pin;         /* it is pinned while this equals that of the cache */

@@ -18,9 +18,8 @@ struct node_row {
 void node_row_numbers(const struct node_row *row, uint64_t numbers[ROW_NUMBER_COUNT]);
 
 /*
- * The column `zxids` holds stat.imported as three little-endian numbers, or is NULL.  The `synod
- * backup` of 0.3.0 recomputes the state hash without that column (level.h).  The zxids therefore
- * enter the hash as a checksum in the upper 24 bits of the column `access_version`.
+ * The column `zxids` holds stat.imported as three little-endian numbers, or is NULL.  The zxids
+ * enter the state hash as a checksum in the upper 24 bits of the column `access_version`.
  */
 uint64_t node_row_access_version(const struct node_stat *stat);
 /* Return the column `zxids`, which points into WORDS. */

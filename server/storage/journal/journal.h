@@ -51,7 +51,6 @@
  *   The base is the slot behind which the log begins: whatever is up to it is in the
  *   database.  BEGIN raises it, and makes a log that was shorter exactly that long.  Zero, and no
  *   BEGIN, until the first time: then the header of segment 1 says where it begins.
- *   The first release knows neither, so neither is written before feature level 1.
  *   A lower base in a later record is ignored: 0.2.0 could write one after a crash.
  *
  * The checksum makes each record verifiable by itself, wherever the scan finds

@@ -227,7 +227,6 @@ addresses_change_together_or_not_at_all(void **state)
 	assert_int_equal(found(&fixture), SYNOD_OK);
 	assert_int_equal(add(&fixture), SYNOD_OK);
 	configuration = namespace_configuration(fixture.namespace);
-	readdress(&fixture, 2, "x:7401", "y:7401"); /* below level 2 */
 	raise_level(&fixture);
 	assert_int_equal(readdress(&fixture, 1, "x:7401", "y:7401"), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(readdress(&fixture, 2, "x:7401", "no port"), SYNOD_BAD_ARGUMENT);
@@ -243,34 +242,30 @@ addresses_change_together_or_not_at_all(void **state)
 }
 
 static void
-a_former_address_is_recorded_from_level_5_on(void **state)
+a_former_address_is_recorded(void **state)
 {
-	(void)state;
-	for (unsigned level = 4; level <= LEVEL_NEWEST; level++) {
-		struct buffer packed = BUFFER_EMPTY;
-		struct configuration next;
-		struct fixture fixture;
+	struct buffer packed = BUFFER_EMPTY;
+	struct configuration next;
+	struct fixture fixture;
 
-		fixture_open_at_level(&fixture, level, NULL);
-		assert_int_equal(found(&fixture), SYNOD_OK);
-		next = *namespace_configuration(fixture.namespace);
-		next.members[0].is_former = true;
-		readdress_encode(&packed, namespace_configuration(fixture.namespace), &next);
-		assert_int_equal(
-			apply(&fixture, &(struct command){.type = COMMAND_MEMBER,
-		                                          .member = RECORD_ADDRESSES,
-		                                          .name = slice_of("addresses"),
-		                                          .peer_address = slice_of(""),
-		                                          .client_address = slice_of(""),
-		                                          .disk_id = buffer_slice(&packed)}),
-			SYNOD_OK);
-		commit(&fixture);
-		crash(&fixture);
-		assert_int_equal(namespace_configuration(fixture.namespace)->members[0].is_former,
-		                 level >= 5);
-		buffer_fini(&packed);
-		fixture_close(&fixture);
-	}
+	(void)state;
+	fixture_open_at_level(&fixture, LEVEL_NEWEST, NULL);
+	assert_int_equal(found(&fixture), SYNOD_OK);
+	next = *namespace_configuration(fixture.namespace);
+	next.members[0].is_former = true;
+	readdress_encode(&packed, namespace_configuration(fixture.namespace), &next);
+	assert_int_equal(apply(&fixture, &(struct command){.type = COMMAND_MEMBER,
+	                                                   .member = RECORD_ADDRESSES,
+	                                                   .name = slice_of("addresses"),
+	                                                   .peer_address = slice_of(""),
+	                                                   .client_address = slice_of(""),
+	                                                   .disk_id = buffer_slice(&packed)}),
+	                 SYNOD_OK);
+	commit(&fixture);
+	crash(&fixture);
+	assert_true(namespace_configuration(fixture.namespace)->members[0].is_former);
+	buffer_fini(&packed);
+	fixture_close(&fixture);
 }
 
 int
@@ -280,7 +275,7 @@ main(void)
 		cmocka_unit_test(the_members_cannot_be_changed_before_everybody_knows_how),
 		cmocka_unit_test(the_founders_are_recorded_once),
 		cmocka_unit_test(addresses_change_together_or_not_at_all),
-		cmocka_unit_test(a_former_address_is_recorded_from_level_5_on),
+		cmocka_unit_test(a_former_address_is_recorded),
 		cmocka_unit_test(changes_are_kept_across_restarts_and_hashed),
 		cmocka_unit_test(whoever_joins_hears_who_is_there_but_no_token),
 		cmocka_unit_test(an_epoch_that_does_not_follow_stops_the_member),

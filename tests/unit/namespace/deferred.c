@@ -47,7 +47,7 @@ scatter(struct scene *scene, unsigned commits, unsigned range)
 
 /* In a file, because SQLite counts no page writes in memory. */
 static void
-open_scene(struct scene *scene, unsigned level)
+open_scene(struct scene *scene)
 {
 	const struct namespace_options options = {
 		.cache_nodes = 200, .write_buffer_bytes = BUFFER_BYTES, .defer_nodes = 1000};
@@ -89,7 +89,7 @@ only_scattered_writes_are_deferred(void **state)
 	uint64_t total;
 
 	(void)state;
-	open_scene(&scene, LEVEL_NEWEST);
+	open_scene(&scene);
 	assert_int_equal(namespace_deferred_total(scene.fixture.namespace), 0);
 	scatter(&scene, 3, NODES);
 	assert_true(namespace_has_deferred(scene.fixture.namespace));
@@ -102,19 +102,6 @@ only_scattered_writes_are_deferred(void **state)
 	close_scene(&scene);
 }
 
-static void
-nothing_is_deferred_below_level_2(void **state)
-{
-	struct scene scene;
-
-	(void)state;
-	open_scene(&scene, 1);
-	scatter(&scene, 5, NODES);
-	assert_int_equal(log_bytes(&scene.fixture), 0);
-	assert_int_equal(number_of_sql(&scene.fixture, "SELECT format FROM meta"), 3);
-	close_scene(&scene);
-}
-
 /* In the second half, a few hot nodes fill the log while old entries keep it from being trimmed. */
 static void
 memory_log_and_sweeps_are_bounded(void **state)
@@ -124,7 +111,7 @@ memory_log_and_sweeps_are_bounded(void **state)
 	size_t most = 0;
 
 	(void)state;
-	open_scene(&scene, LEVEL_NEWEST);
+	open_scene(&scene);
 	deferred = &scene.fixture.namespace->deferred;
 	for (unsigned i = 0; i < 200; i++) {
 		size_t count = deferred->set.by_key.count, bytes;
@@ -148,7 +135,7 @@ a_restart_finds_the_buffer_and_draining_empties_it(void **state)
 	size_t count;
 
 	(void)state;
-	open_scene(&scene, LEVEL_NEWEST);
+	open_scene(&scene);
 	scatter(&scene, 50, NODES);
 	count = fixture->namespace->deferred.set.by_key.count;
 	crash(fixture);
@@ -171,7 +158,7 @@ low_space_ends_deferring_and_a_retried_commit_does_not_grow(void **state)
 	size_t count;
 
 	(void)state;
-	open_scene(&scene, LEVEL_NEWEST);
+	open_scene(&scene);
 	scatter(&scene, 20, NODES);
 	namespace = scene.fixture.namespace;
 	count = namespace->deferred.set.by_key.count;
@@ -201,7 +188,7 @@ a_malformed_log_is_corruption(void **state)
 	char why[256];
 
 	(void)state;
-	open_scene(&scene, LEVEL_NEWEST);
+	open_scene(&scene);
 	scatter(&scene, 4, NODES);
 	for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
 		execute(scene.fixture.db, changes[i]);
@@ -223,7 +210,7 @@ a_deferred_row_is_listed_once_by_name(void **state)
 	sqlite3_stmt *rows;
 
 	(void)state;
-	open_scene(&scene, LEVEL_NEWEST);
+	open_scene(&scene);
 	scatter(&scene, 3, 2 * NODES); /* both changed and new rows */
 	assert_true(namespace_has_deferred(scene.fixture.namespace));
 	rows = statement_of(scene.fixture.namespace, STATEMENT_CHILDREN);
@@ -311,7 +298,6 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_scattered_writes_are_deferred),
 		cmocka_unit_test(a_deferred_row_is_listed_once_by_name),
-		cmocka_unit_test(nothing_is_deferred_below_level_2),
 		cmocka_unit_test(memory_log_and_sweeps_are_bounded),
 		cmocka_unit_test(a_restart_finds_the_buffer_and_draining_empties_it),
 		cmocka_unit_test(low_space_ends_deferring_and_a_retried_commit_does_not_grow),

@@ -17,16 +17,16 @@ struct twins {
 };
 
 static struct twins *
-twins_new(struct namespace_options options, unsigned level)
+twins_new(struct namespace_options options)
 {
 	struct twins *twins = check_calloc(1, sizeof *twins);
 
 	options.chunk_bytes = 1000;
 	if (options.change_count_max == 0)
 		options.change_count_max = KEPT;
-	fixture_open_at_level(&twins->plain, level, &options);
+	fixture_open_at_level(&twins->plain, LEVEL_NEWEST, &options);
 	options.hold_bytes = 1u << 20;
-	fixture_open_at_level(&twins->holder, level, &options);
+	fixture_open_at_level(&twins->holder, LEVEL_NEWEST, &options);
 	commit(&twins->holder);
 	return twins;
 }
@@ -172,7 +172,7 @@ a_commit_stores_outlines_until_the_chunks_are_due(void **state)
 {
 	static const char chunks[] = "SELECT total(length(changes)) FROM change";
 	static const char outlines[] = "SELECT total(length(outlines)) FROM change_outline";
-	struct twins *twins = twins_new((struct namespace_options){0}, LEVEL_NEWEST);
+	struct twins *twins = twins_new((struct namespace_options){0});
 	struct fixture *holder = &twins->holder;
 
 	(void)state;
@@ -213,27 +213,25 @@ only_a_history_that_fits_and_is_replaced_quickly_is_held(void **state)
 	struct twins *twins;
 
 	(void)state;
-	twins = twins_new(usual, LEVEL_NEWEST);
+	twins = twins_new(usual);
 	twins->step_ms = HOLD_TURNOVER_MS / KEPT * 3 / 4;
 	assert_true(holds(twins));
 
-	twins = twins_new(usual, LEVEL_NEWEST);
+	twins = twins_new(usual);
 	twins->step_ms = HOLD_TURNOVER_MS / KEPT * 5 / 4;
 	assert_false(holds(twins));
 
-	twins = twins_new(usual, LEVEL_NEWEST);
+	twins = twins_new(usual);
 	namespace_pause_holding(twins->holder.namespace, true);
 	assert_false(holds(twins));
 
-	assert_false(holds(twins_new(usual, 1)));
-	assert_false(holds(
-		twins_new((struct namespace_options){.change_count_max = 5000}, LEVEL_NEWEST)));
+	assert_false(holds(twins_new((struct namespace_options){.change_count_max = 5000})));
 }
 
 static void
 memory_is_bounded_even_if_nothing_is_committed(void **state)
 {
-	struct twins *twins = twins_new((struct namespace_options){0}, LEVEL_NEWEST);
+	struct twins *twins = twins_new((struct namespace_options){0});
 	struct namespace *namespace = twins->holder.namespace;
 
 	(void)state;
@@ -250,7 +248,7 @@ memory_is_bounded_even_if_nothing_is_committed(void **state)
 static void
 check_loss(bool is_altered)
 {
-	struct twins *twins = twins_new((struct namespace_options){0}, LEVEL_NEWEST);
+	struct twins *twins = twins_new((struct namespace_options){0});
 	uint64_t slot, from;
 
 	overwrite(twins, 2 * KEPT);
@@ -282,7 +280,7 @@ the_history_starts_after_a_command_that_is_lost_or_altered(void **state)
 static void
 a_damaged_outline_is_corruption(void **state)
 {
-	struct twins *twins = twins_new((struct namespace_options){0}, LEVEL_NEWEST);
+	struct twins *twins = twins_new((struct namespace_options){0});
 	struct namespace *other;
 	char why[WHY_SIZE];
 
@@ -346,7 +344,7 @@ run_seed(uint64_t seed)
 	struct twins *twins;
 
 	options.cut_nodes = seed % 3 == 0 ? 2 : 0;
-	twins = twins_new(options, LEVEL_NEWEST);
+	twins = twins_new(options);
 	while (twins->plain.slot < 3000) {
 		write_at_random(twins, &chance);
 		disturb(twins, &chance);

@@ -148,19 +148,16 @@ unchanged_value_and_other_keys_leave_the_index_alone(void **state)
 }
 
 static void
-empty_result_has_the_current_revision_from_level_4(void **state)
+empty_result_has_the_current_revision(void **state)
 {
 	struct fixture *fixture = *state;
-	bool is_current = fixture->namespace->level >= 4;
 
 	kv_do(fixture, KV_SET, "config/shop/a", 0);
 	kv_do(fixture, KV_SET, "config/shop/b", 0);
-	assert_int_equal(index_of(fixture, KV_GET_TREE, "config/all/") == fixture->slot,
-	                 is_current);
-	assert_int_equal(index_of(fixture, KV_GET_TREE, "config/a.yml") == fixture->slot,
-	                 is_current);
+	assert_int_equal(index_of(fixture, KV_GET_TREE, "config/all/"), fixture->slot);
+	assert_int_equal(index_of(fixture, KV_GET_TREE, "config/a.yml"), fixture->slot);
 	kv_do(fixture, KV_GET, "config/all", 0);
-	assert_int_equal(kv_result(fixture).index == fixture->slot, is_current);
+	assert_int_equal(kv_result(fixture).index, fixture->slot);
 }
 
 /* kv_long_keys.c tests the limits of later levels. */
@@ -618,8 +615,7 @@ main(void)
 		TEST(only_a_native_delete_ends_a_held_key),
 		TEST(native_node_with_the_name_of_metadata_does_not_affect_its_parent_key),
 		TEST(unchanged_value_and_other_keys_leave_the_index_alone),
-		TEST(empty_result_has_the_current_revision_from_level_4),
-		TEST_AT_LEVEL(empty_result_has_the_current_revision_from_level_4, 3),
+		TEST(empty_result_has_the_current_revision),
 		TEST_AT_LEVEL(key_that_cannot_be_stored_is_missing, 2),
 		TEST_AT_LEVEL(locks_of_the_previous_release_survive_the_upgrade, 1),
 		TEST_AT_LEVEL(folder_keys_of_the_previous_release_stay_where_they_are, 1),

@@ -108,17 +108,17 @@ a_transaction_that_fails_leaves_it_as_it_was(void **state)
 	fixture_close(&fixture);
 }
 
-/* 0.1.0 may go on with the database. */
+/* That is where 0.1.0 stored every value. */
 static void
-before_level_1_it_stays_with_its_node(void **state)
+one_in_the_row_of_its_node_is_read_and_moves_when_written(void **state)
 {
 	struct fixture fixture;
 
 	(void)state;
-	open_at_level(&fixture, 0);
+	open_at_level(&fixture, LEVEL_NEWEST);
+	fixture.namespace->options.row_bytes = 2 * (size_t)SIZE;
 	put(&fixture, "/a", large);
 	assert_int_equal(values(&fixture), 0);
-	raise_level_to(&fixture, 1);
 	commit(&fixture);
 	crash(&fixture);
 	assert_data(&fixture, "/a", large);
@@ -213,7 +213,7 @@ main(void)
 		cmocka_unit_test(a_value_moves_as_it_grows_and_shrinks),
 		cmocka_unit_test(it_goes_with_its_node),
 		cmocka_unit_test(a_transaction_that_fails_leaves_it_as_it_was),
-		cmocka_unit_test(before_level_1_it_stays_with_its_node),
+		cmocka_unit_test(one_in_the_row_of_its_node_is_read_and_moves_when_written),
 		cmocka_unit_test(a_quota_counts_it),
 		cmocka_unit_test(who_looks_for_others_reads_none_of_it),
 		cmocka_unit_test(it_is_not_written_again_when_only_its_node_changes),

@@ -134,26 +134,32 @@ is_deferred_by_commit(struct fixture *fixture)
 }
 
 static void
-import_and_write_twice(struct fixture *fixture)
+import_and_write(struct fixture *fixture)
 {
 	assert_true(is_deferred_by_commit(fixture));
 	assert_int_equal(run(fixture, stat_write("/n")), SYNOD_OK);
-	assert_false(is_deferred_by_commit(fixture));
+	assert_true(is_deferred_by_commit(fixture));
 	assert_int_equal(put(fixture, "/n", "resets the mzxid"), SYNOD_OK);
-	assert_false(is_deferred_by_commit(fixture));
-	assert_int_equal(put(fixture, "/n", "keeps the zxids"), SYNOD_OK);
 	assert_true(is_deferred_by_commit(fixture));
 }
 
 static void
-a_change_of_the_zxids_is_not_deferred(void **state)
+the_removal_of_the_zxids_passes_through_the_write_buffer(void **state)
 {
 	struct fixture *fixture = *state;
 
-	import_and_write_twice(fixture);
+	import_and_write(fixture);
+	assert_int_equal(namespace_flush_deferred(fixture->namespace), SYNOD_OK);
+	commit(fixture);
 	crash(fixture);
+	assert_int_equal(number_of_sql(fixture, "SELECT count(zxids) FROM node"), 1);
 	assert_int_equal(delete_node(fixture, "/n"), SYNOD_OK);
 	assert_int_equal(put(fixture, "/n", "has no zxids"), SYNOD_OK);
+	assert_true(is_deferred_by_commit(fixture));
+	crash(fixture);
+	assert_int_equal(stat_of(fixture, "/n").imported.pzxid, 0);
+	assert_hash_is_true(fixture);
+	assert_int_equal(namespace_flush_deferred(fixture->namespace), SYNOD_OK);
 	assert_false(is_deferred_by_commit(fixture));
 	assert_int_equal(number_of_sql(fixture, "SELECT count(zxids) FROM node"), 0);
 }
@@ -163,7 +169,7 @@ the_zxids_pass_through_the_write_buffer(void **state)
 {
 	struct fixture *fixture = *state;
 
-	import_and_write_twice(fixture);
+	import_and_write(fixture);
 	for (unsigned flushes = 0; flushes < 2; flushes++) {
 		crash(fixture);
 		assert_int_equal(stat_of(fixture, "/n").imported.pzxid, 2 + 1);
@@ -186,7 +192,7 @@ main(void)
 		TEST(only_an_administrator_of_the_root_may),
 		TEST(an_acl_protects_the_stat_except_from_the_transaction_that_creates_the_node),
 		TEST(the_zxids_are_stored_and_hashed),
-		TEST(a_change_of_the_zxids_is_not_deferred),
+		TEST(the_removal_of_the_zxids_passes_through_the_write_buffer),
 		TEST(the_zxids_pass_through_the_write_buffer),
 	};
 

@@ -76,9 +76,7 @@ resuming_and_restoring_clear_the_mark_of_silence(void **state)
 	uint64_t lease;
 
 	(void)state;
-	fixture_open_at_level(&fixture, 2, NULL);
-	assert_int_equal(mark_silent(&fixture, fixture.session), SYNOD_BAD_MESSAGE);
-	raise_level(&fixture);
+	fixture_open_at_level(&fixture, LEVEL_NEWEST, NULL);
 	assert_int_equal(write_body(&fixture, OP_LEASE_GRANT, slice_of("\x91\xcd\x27\x10")),
 	                 SYNOD_OK);
 	lease = fixture.applied.session_opened;
