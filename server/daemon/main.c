@@ -65,7 +65,7 @@ static struct sasl_store *sasl_store; /* NULL: SASL is off */
 static struct tallies tallies;        /* the member's metrics */
 static atomic_bool has_access_control;
 static atomic_uint feature_level;
-static struct readiness readiness;
+static struct readiness readiness = {.state = READINESS_NO_LEADER};
 static atomic_bool awaits_access_control;
 static uint8_t rejoin_key[REJOIN_KEY_SIZE];
 

@@ -20,8 +20,4 @@ bool login_is_token(const struct operation *login);
 int login_look_up(struct namespace *namespace, struct slice body, uint64_t wall_ms,
                   struct buffer *result, struct buffer *login, uint64_t *expires_ms);
 
-/* Set *HAS_ENDED if the token that opened SESSION is revoked, or has expired by WALL_MS. */
-int login_session_token_has_ended(struct namespace *namespace, uint64_t session, uint64_t wall_ms,
-                                  bool *has_ended);
-
 #endif

@@ -17,7 +17,7 @@
  * them are not given to clients.  The mark is durable.  It ends when the member's agreed address
  * changes, when `peers` has that address again, or when the member connects and reports it.
  *
- * From feature level 5 on, the leader records its marks in the membership, so a member that joins
+ * The leader records its marks in the membership, so a member that joins
  * or rejoins has them before it dials anything.  While a mark is not recorded, the leader admits
  * none.
  *

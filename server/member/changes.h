@@ -12,7 +12,7 @@ struct changes *changes_new(void);
 void changes_free(struct member *member);
 unsigned changes_voters(const struct member *member);
 
-/* Return true if the namespace holds the membership.  Above level 0, it soon does. */
+/* Return true if the namespace holds the membership.  In a new ensemble, it soon does. */
 bool changes_are_recorded(const struct member *member);
 
 /* The last applied configuration; its version is 0 if there is none. */

@@ -17,7 +17,7 @@
  * Promised: a member whose disk was put back does not vote for, follow or lead anybody
  * who knows what it had; and whoever is linked with one that knows, knows it NEWS_MS
  * later.  Not promised: anything where all who knew are away, have forgotten it (what
- * they heard within KEEP_MS of a power cut; members of 0.1.0) or never heard it (what a
+ * they heard within KEEP_MS of a power cut) or never heard it (what a
  * leader wrote in its last NEWS_MS).  With the others the member may then have accepted
  * newer values, and nothing shows any more that it lacked older ones but their logs, see
  * contradicts_chosen() in peers.c.
@@ -50,7 +50,6 @@
 
 struct pledges {
 	struct durable_state rows[MEMBERS_MAX]; /* as identity.members */
-	bool hears[MEMBERS_MAX];
 	uint64_t changes, changes_told, changes_kept;
 	uint64_t told_ms, kept_ms;
 };
@@ -67,19 +66,12 @@ pledges_of(const struct member *member, unsigned index)
 	return &member->pledges->rows[index];
 }
 
-bool
-pledges_hears(const struct member *member, unsigned index)
-{
-	return member->pledges->hears[index];
-}
-
 void
 pledges_on_members(struct member *member, const struct identity *next)
 {
 	struct pledges *pledges = member->pledges;
 
 	changes_move_rows(member, next, pledges->rows, sizeof pledges->rows[0]);
-	changes_move_rows(member, next, pledges->hears, sizeof pledges->hears[0]);
 }
 
 static int
@@ -146,11 +138,7 @@ pledges_on_hello(struct member *member, const struct hello *hello)
 	};
 	unsigned index = member_index(member, hello->member_id);
 
-	/* A snapshot connection carries no high-water mark, whatever its member supports. */
-	if (hello->role == HELLO_COPIER)
-		return;
-	member->pledges->hears[index] = pledge->is_known;
-	if (pledge->is_known)
+	if (pledge->is_known) /* a snapshot connection has none */
 		learn(member, index, &said);
 }
 
@@ -177,8 +165,6 @@ gather(struct member *member, struct pledge *pledges)
 static void
 tell(struct member *member, const struct pledge *pledges, unsigned count, uint64_t peer)
 {
-	if (!member->pledges->hears[member_index(member, peer)])
-		return;
 	buffer_clear(&member->scratch);
 	pledges_encode(&member->scratch, pledges, count);
 	links_send(member->links, peer, FRAME_PLEDGES, buffer_slice(&member->scratch));

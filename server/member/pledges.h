@@ -16,9 +16,6 @@ struct pledges *pledges_new(void);
  */
 struct durable_state *pledges_of(const struct member *member, unsigned index);
 
-/* For tests: does member INDEX accept high-water marks?  Version 0.1.0 does not. */
-bool pledges_hears(const struct member *member, unsigned index);
-
 void pledges_on_members(struct member *member, const struct identity *next);
 
 /*

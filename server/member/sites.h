@@ -7,7 +7,6 @@
 struct member;
 struct peer_facts;
 
-/* All zero from a member of an earlier release. */
 struct site_report {
 	uint64_t quorum_us;   /* its distance to the nearest majority of the voters */
 	bool can_lead;        /* it is healthy and not stopping */

@@ -15,11 +15,11 @@
  * Only time in which the strand runs counts: a gap between two checks counts as at most
  * WATCHDOG_STEP_MAX_MS.  A suspended process or an overloaded CPU is therefore not a hung disk.
  *
- * A blocked member closes all client connections once, which clients of every version understand.
- * On new connections it serves what helps to find another member or the cause, and local reads if
- * the database responds; every other request gets RETRY.  The only voter of an ensemble reports
- * that it is blocked but keeps its clients and their sessions, because no other member could serve
- * them.  After a crash loop, even the only voter sheds its clients, and local reads are refused.
+ * A blocked member closes all client connections once.  On new connections it serves what helps to
+ * find another member or the cause, and local reads if the database responds; every other request
+ * gets RETRY.  The only voter of an ensemble reports that it is blocked but keeps its clients and
+ * their sessions, because no other member could serve them.  After a crash loop, even the only
+ * voter sheds its clients, and local reads are refused.
  */
 #ifndef SERVER_MEMBER_WATCHDOG_H
 #define SERVER_MEMBER_WATCHDOG_H

@@ -13,14 +13,16 @@
 static int
 load_holds(struct namespace *namespace)
 {
-	for (unsigned level = 0; level <= RULE_RESERVED_WRITES; level++) {
+	static const char *const paths[] = {UPGRADE_HOLD_LEVEL_0_PATH, UPGRADE_HOLD_PATH};
+
+	namespace->settings.has_hold = false;
+	for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
 		struct node *node;
-		int error = node_find(namespace, slice_of(upgrade_hold_path(level)), &node);
+		int error = node_find(namespace, slice_of(paths[i]), &node);
 
 		if (error != SYNOD_OK)
 			return error;
-		namespace->settings.has_hold[level] =
-			node != NULL && node->stat.kind == NODE_PERSISTENT;
+		namespace->settings.has_hold |= node != NULL && node->stat.kind == NODE_PERSISTENT;
 	}
 	return SYNOD_OK;
 }
@@ -80,5 +82,5 @@ settings_leader_site(const struct namespace *namespace)
 bool
 settings_is_level_held(const struct namespace *namespace)
 {
-	return namespace->settings.has_hold[level_has(namespace->level, RULE_RESERVED_WRITES)];
+	return namespace->settings.has_hold;
 }

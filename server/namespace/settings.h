@@ -9,7 +9,7 @@ struct settings_cache {
 	bool is_stale; /* the present command may have changed a setting */
 	uint64_t values[ENSEMBLE_SETTING_COUNT];
 	char leader_site[SETTING_NAME_MAX + 1];
-	bool has_hold[2]; /* of feature level 0, and of later levels */
+	bool has_hold; /* on the feature level */
 };
 
 /* Read the settings when the database is opened.  Returns SYNOD_OK, or a fault. */

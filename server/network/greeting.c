@@ -17,17 +17,6 @@ greeting_member(const struct identity *identity, member_id id)
 }
 
 /* Absent until it is agreed. */
-bool
-greeting_is_libsynod(struct slice software, int first, int last)
-{
-	static const char prefix[] = "libsynod 0.";
-	size_t at = strlen(prefix);
-
-	return software.size > at + 1 && memcmp(software.bytes, prefix, at) == 0 &&
-	       software.bytes[at] >= '0' + first && software.bytes[at] <= '0' + last &&
-	       software.bytes[at + 1] == '.';
-}
-
 static struct slice
 clients_id(const struct identity *identity)
 {
@@ -119,6 +108,25 @@ check_member(const struct hello *hello, const struct identity *identity, char *w
 	return SYNOD_OK;
 }
 
+/* libsynod before 0.8.0 discards the release of a lock while its login is rejected.  With a new
+ * token it would continue its session, and hold that lock for as long as it runs. */
+static int
+check_library(const struct hello *hello, char *why)
+{
+	static const char prefix[] = "libsynod 0.";
+	const uint8_t *software = hello->software.bytes;
+	size_t at = strlen(prefix);
+
+	if (hello->software.size < at + 2 || memcmp(software, prefix, at) != 0 ||
+	    software[at] < '1' || software[at] > '7' || software[at + 1] != '.')
+		return SYNOD_OK;
+	snprintf(why, GREETING_WHY_MAX,
+	         "libsynod 0.%c is too old for this member: upgrade this program's library, or its "
+	         "synod package, to 0.9.0 or later",
+	         software[at]);
+	return SYNOD_WRONG_PROTOCOL;
+}
+
 int
 greeting_check(const struct frame *frame, enum hello_role role, const struct identity *identity,
                struct hello *hello, char *why)
@@ -143,6 +151,8 @@ greeting_check(const struct frame *frame, enum hello_role role, const struct ide
 		error = check_cluster(hello, identity, why);
 	if (error == SYNOD_OK && role == HELLO_MEMBER)
 		error = check_member(hello, identity, why);
+	if (error == SYNOD_OK && role == HELLO_CLIENT)
+		error = check_library(hello, why);
 	return error;
 }
 

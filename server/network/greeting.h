@@ -29,9 +29,6 @@ void greeting_append(struct buffer *out, enum hello_role role, const struct iden
 int greeting_check(const struct frame *frame, enum hello_role role, const struct identity *identity,
                    struct hello *hello, char *why);
 
-/* Return true if the SOFTWARE of a HELLO is libsynod 0.FIRST to 0.LAST, both below 10. */
-bool greeting_is_libsynod(struct slice software, int first, int last);
-
 /* The member that sent HELLO must also have its own certificate (shared/tls/tls_member.h), where
  * certificates are required.  Returns SYNOD_OK, or UNTRUSTED with the reason in WHY. */
 int greeting_prove(const struct connection *connection, const struct identity *identity,

@@ -4,8 +4,7 @@
  *
  *   offset size
  *        0    8  magic "SYNODPRM"
- *        8    4  format: 1, or 2 once the journal may hold what the first release does not
- *                 understand, so that it does not start here
+ *        8    4  format: 2.  Format 1 has the same layout, and is only read
  *       12    4  size of the packed part
  *       16    8  generation: the higher valid one of the two files is true
  *       24    8  XXH3-64 of bytes 0-23 and the packed part

@@ -6,9 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "server/base/log.h"
@@ -419,48 +417,10 @@ dial(struct fetcher *fetcher)
 
 /* ---- items ---- */
 
-bool
+void
 fetcher_lower_priority(void)
 {
-	return setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, (id_t)getpid()) + NICENESS) ==
-	       0;
-}
-
-/* The systemd unit of 0.1.0, which people may have copied, has a process killed that changes its
- * priority.  Where calls are filtered a child finds out. */
-bool
-fetcher_may_give_way(void)
-{
-	bool may_give_way = false;
-	int ends[2];
-	pid_t child;
-
-	if (prctl(PR_GET_SECCOMP) == 0)
-		return true;
-	if (pipe2(ends, O_CLOEXEC) != 0)
-		return false;
-	child = fork();
-	if (child == 0) {
-		prctl(PR_SET_DUMPABLE, 0);
-		may_give_way = fetcher_lower_priority();
-		_exit(write(ends[1], &may_give_way, sizeof may_give_way) < 0);
-	}
-	close(ends[1]);
-	/* Its status is not kept for a process that takes in orphans. */
-	if (read(ends[0], &may_give_way, sizeof may_give_way) != sizeof may_give_way)
-		may_give_way = false;
-	close(ends[0]);
-	if (child > 0)
-		waitpid(child, NULL, 0);
-	return may_give_way;
-}
-
-/* Linux counts niceness by thread: heartbeats, the journal and clients come first. */
-static void
-give_way(const struct fetcher *fetcher)
-{
-	if (fetcher->options.mode == ACTOR_THREAD && fetcher_may_give_way())
-		fetcher_lower_priority();
+	setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, (id_t)getpid()) + NICENESS);
 }
 
 static void
@@ -473,7 +433,9 @@ begin(struct fetcher *fetcher, struct order *order)
 		return;
 	}
 	CHECK(!fetcher->order);
-	give_way(fetcher);
+	/* Linux counts niceness by thread: heartbeats, the journal and clients come first. */
+	if (fetcher->options.mode == ACTOR_THREAD)
+		fetcher_lower_priority();
 	fetcher->order = order;
 	fetcher->heard_ms = clock_now_ms(options->clock);
 	fetcher->copies = 0;

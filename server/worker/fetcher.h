@@ -62,10 +62,7 @@ bool fetcher_is_closed(const struct fetcher *fetcher);
 void fetcher_stop(struct fetcher *fetcher);
 void fetcher_free(struct fetcher *fetcher); /* accepts NULL */
 
-/* Give the calling thread a lower priority than the main thread.  Return false on failure. */
-bool fetcher_lower_priority(void);
-
-/* May this process lower its priority, or would it be killed for that? */
-bool fetcher_may_give_way(void);
+/* Give the calling thread a lower priority than the main thread. */
+void fetcher_lower_priority(void);
 
 #endif

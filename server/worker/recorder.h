@@ -98,7 +98,7 @@ void recorder_load(struct recorder *recorder, const struct paxos_load *load, boo
  * by an identity_item. */
 void recorder_bind(struct recorder *recorder, const struct identity *identity);
 /* The database has everything up to SLOT durably, so the journal need not: with the next tick it is
- * trimmed, once the ensemble has left the first release behind. */
+ * trimmed. */
 void recorder_trim(struct recorder *recorder, uint64_t slot);
 /* Time passed: look at the free space, try again, prepare the next segment. */
 void recorder_tick(struct recorder *recorder);

@@ -1,11 +1,9 @@
 /*
- * The hold on the feature level: while a persistent node exists at upgrade_hold_path(), no leader
- * of version 0.3.0 or later raises the level.
+ * The hold on the feature level: while a persistent node exists at UPGRADE_HOLD_PATH, no leader
+ * raises the level above LEVEL_FLOOR.  It is an ordinary node below ACCESS_PATH, where a write
+ * needs the admin permission on "/" and is audited.
  *
- * A hold is placed before an upgrade, so the old members must store it although they do not know
- * its meaning.  It is therefore an ordinary node, at a path that each level lets clients write.
- * From level 1 on that is below ACCESS_PATH, where a write needs the admin permission on "/" and is
- * audited.  Level 0 has no access control, and refuses all writes below /synod.
+ * An ensemble that was held at level 0 has the node at UPGRADE_HOLD_LEVEL_0_PATH, which holds too.
  */
 #ifndef SHARED_PROTOCOL_UPGRADE_HOLD_H
 #define SHARED_PROTOCOL_UPGRADE_HOLD_H

@@ -503,10 +503,8 @@ await_next_term(struct drills *drills)
 	if (!drills->leader->is_up)
 		host_start(drills->leader);
 	drills->leader = find_leader(world, NULL);
-	if (drills->leader->member->level < 3) {
-		finish(drills);
-	} else if (!sessions_remaining(drills->leader->member->sessions, drills->session, 0,
-	                               &remaining_ms)) {
+	if (!sessions_remaining(drills->leader->member->sessions, drills->session, 0,
+	                        &remaining_ms)) {
 		world->statistics.drill_churns += drills->served_us > 0;
 		finish(drills);
 	} else if (drills->served_us > 1000 * (bound_ms + world->options.expiry_grace_ms)) {

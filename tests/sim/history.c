@@ -11,7 +11,6 @@
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/ensemble_settings.h"
 #include "shared/protocol/quota.h"
-#include "shared/protocol/upgrade_hold.h"
 #include "tests/sim/host.h"
 #include "tests/sim/workload/living.h"
 
@@ -200,7 +199,6 @@ is_living_path(const char *path)
 	       strncmp(path, "/idempotency", strlen("/idempotency")) == 0 ||
 	       strncmp(path, CHECK_NODES_PATH, strlen(CHECK_NODES_PATH)) == 0 ||
 	       strncmp(path, SETTINGS_PATH, strlen(SETTINGS_PATH)) == 0 ||
-	       strcmp(path, UPGRADE_HOLD_LEVEL_0_PATH) == 0 ||
 	       strncmp(path, ACCESS_PATH, strlen(ACCESS_PATH)) == 0 ||
 	       strncmp(path, QUOTAS_PATH, strlen(QUOTAS_PATH)) == 0;
 }

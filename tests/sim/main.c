@@ -172,7 +172,7 @@ print_statistics(const struct tally *tally, double seconds)
 
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		printf("%14lu  %s\n", (unsigned long)values[i], texts[i]);
-	for (unsigned level = 0; level < LEVEL_NEWEST; level++)
+	for (unsigned level = LEVEL_FLOOR - 1; level < LEVEL_NEWEST; level++)
 		printf("%14lu  upgrades from feature level %u\n",
 		       (unsigned long)tally->statistics.upgrades_from[level], level);
 	printf("%lu seeds, %lu of them twice, %.1f virtual hours in %.1f s (%.1f seeds/s); "

@@ -660,15 +660,15 @@ static void
 draw_upgrade(struct options *options, uint64_t seed)
 {
 	struct random random = random_for(seed, 4000);
-	bool needs_level_2 = options->living > 0 || options->zookeeper > 0 || options->sites > 0 ||
-	                     options->placement || options->renumber;
-	unsigned oldest = needs_level_2 ? 2 : 0;
+	unsigned oldest = LEVEL_FLOOR - 1;
 
-	/* Most seeds need level 2, and most of these are to meet their faults at the newest. */
-	options->upgrade = options->drills == 0 && !options->put_back &&
-	                   random_below(&random, needs_level_2 ? 16 : 2) == 0;
-	if (options->upgrade)
-		options->upgrade_from = oldest + random_below(&random, LEVEL_NEWEST - oldest);
+	options->upgrade =
+		options->drills == 0 && !options->put_back && random_below(&random, 10) == 0;
+	if (!options->upgrade)
+		return;
+	options->upgrade_from = oldest + random_below(&random, LEVEL_NEWEST - oldest);
+	if (options->upgrade_from < LEVEL_FLOOR)
+		options->upgrade_ms = random_below(&random, options->duration_ms + 1);
 }
 
 void

@@ -251,27 +251,9 @@ put_back_is_pending(const struct put_back *put_back, uint64_t since_us)
 	return is_unnoticed(put_back) && put_back->world->now_us < since_us + NOTICE_US;
 }
 
-/* A rollback is rare, so every seed checks the exchange that would detect one. */
-static void
-check_marks_are_sent(const struct host *host)
-{
-	const struct member *member = host->member;
-
-	for (unsigned i = 0; i < member->identity.member_count; i++) {
-		const struct member_identity *peer = &member->identity.members[i];
-
-		if (links_is_up(member->links, peer->id) && !pledges_hears(member, i))
-			world_fail(host->world, "outsider", "%s sends no high-water marks to %s",
-			           host->name, peer->name);
-	}
-}
-
 void
 put_back_at_end(const struct put_back *put_back)
 {
-	for (unsigned i = 0; i < put_back->world->options.members; i++)
-		if (put_back->world->hosts[i]->is_up)
-			check_marks_are_sent(put_back->world->hosts[i]);
 	if (is_unnoticed(put_back))
 		world_fail(put_back->world, "outsider",
 		           "%s has not noticed that its disk was put back", put_back->host->name);

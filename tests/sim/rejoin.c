@@ -7,6 +7,7 @@
 
 #include "client/api/submit.h"
 #include "client/synod.h"
+#include "server/member/levels.h"
 #include "server/member/startup/rejoin_secret.h"
 #include "server/member/startup/rejoining.h"
 #include "server/member/state.h"
@@ -364,7 +365,7 @@ is_settled(const struct host *host)
 		return false;
 	return host->is_up && host->member != NULL && row != NULL &&
 	       row->id == host->member->identity.self && row->standing == role_of(host) &&
-	       row->aim == row->standing && host->member->level >= 2 &&
+	       row->aim == row->standing && levels_has_floor(host->member) &&
 	       host->member->view.is_voter == (role_of(host) == STANDING_VOTER);
 }
 

@@ -72,6 +72,7 @@ struct world {
 	struct check_addresses *addresses;   /* not NULL once the peer addresses change */
 	struct check_crash_loop *crash_loop; /* not NULL once commands crash members */
 	struct check_divergence *divergence; /* not NULL once a state is to be corrupted */
+	uint64_t upgrade_us;                 /* no member is upgraded before */
 	unsigned upgrade_step;               /* enum upgrade_step */
 	unsigned other_faults;               /* injected so far, hung disks apart */
 	unsigned damaged_count;              /* disks that have lost what was synced */

@@ -612,12 +612,6 @@ is_closed(void *context)
 void
 caller_open(struct caller *caller, struct stage *stage, unsigned index)
 {
-	caller_open_as(caller, stage, index, "test");
-}
-
-void
-caller_open_as(struct caller *caller, struct stage *stage, unsigned index, const char *software)
-{
 	static const struct connection_handler handler = {on_frame, on_closed};
 	static const struct actor_handler actor_handler = {on_item, NULL};
 	static uint8_t number;
@@ -626,7 +620,7 @@ caller_open_as(struct caller *caller, struct stage *stage, unsigned index, const
 		.version_max = PROTOCOL_VERSION_MAX,
 		.role = HELLO_CLIENT,
 		.name = slice_of("caller"),
-		.software = slice_of(software),
+		.software = slice_of("test"),
 	};
 	struct buffer body = BUFFER_EMPTY;
 

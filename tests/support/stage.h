@@ -124,8 +124,6 @@ struct caller {
 
 /* Call at member INDEX, and be greeted. */
 void caller_open(struct caller *caller, struct stage *stage, unsigned index);
-void caller_open_as(struct caller *caller, struct stage *stage, unsigned index,
-                    const char *software);
 void caller_close(struct caller *caller);
 
 /* Each returns the request's xid at once. */

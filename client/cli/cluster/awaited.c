@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "shared/protocol/access_pending.h"
+#include "shared/protocol/level.h"
 
 static bool
 name_member(char *text, const char *name, const char *why)
@@ -73,6 +74,8 @@ find_unready_voter(const struct synod_status *status, const struct verdict *verd
 			return name_member(text, row->name, why);
 		if (row->problem != NULL && strstr(row->problem, ACCESS_PENDING) != NULL)
 			return name_member(text, row->name, ACCESS_PENDING);
+		if (row->level < LEVEL_FLOOR && verdict->leader != NULL)
+			return name_member(text, row->name, "it has not reached feature level 7");
 		if (!verdict_is_settled(verdict) && verdict->leader != NULL &&
 		    verdict->awaited != UINT64_MAX && row->applied < verdict->awaited)
 			return name_member(text, row->name, "it has not applied the latest writes");

@@ -17,7 +17,7 @@
  *
  * The leader knows every lease, so it checks the permission to renew one (lease_guard.h); other
  * members send the user along.  A lease that the user may not renew is answered like one that has
- * ended.  Members before 0.3.0 send no users, and their clients are not checked.
+ * ended.
  */
 #include "server/member/session/keepalives.h"
 
@@ -31,7 +31,6 @@
 #include "server/member/request/read_index.h"
 #include "server/member/session/expiry.h"
 #include "server/member/state.h"
-#include "server/network/client/progress.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -222,7 +221,7 @@ answer_upload(struct member *member, struct client *client, const struct keepali
 	client->keepalives.is_upload_held = false;
 	note_answer(member, client, row);
 	if (row->reply == REPLY_PROGRESS && (row->id == 0 || row->timeout_ms != 0))
-		progress_send(client, member->now_ms);
+		clients_send_progress(client);
 }
 
 /* Answer the keepalive that begins at ROWS. */
@@ -595,15 +594,14 @@ take_early(struct member *member)
 		take_as_leader(member, queue_take(&early));
 }
 
-/* One array of ids from another member.  They are unchecked unless users follow. */
+/* One array of ids from another member. */
 static void
 read_rows(struct cursor *cursor, struct keepalive_batch *batch, bool is_lease)
 {
 	uint32_t count = cursor_array(cursor);
 
 	for (uint32_t i = 0; i < count && !cursor->failed; i++) {
-		struct keepalive row = {
-			.id = cursor_u64(cursor), .is_lease = is_lease, .user = ACCESS_ENSEMBLE};
+		struct keepalive row = {.id = cursor_u64(cursor), .is_lease = is_lease};
 
 		batch_add(batch, &row);
 	}
@@ -615,22 +613,18 @@ keepalives_on_sessions(struct member *member, uint64_t from, struct slice body)
 {
 	struct keepalive_batch *batch;
 	struct cursor cursor;
-	uint32_t count;
 
 	if (member->view.role != ROLE_LEADER)
 		return SYNOD_OK; /* the origin sends it again, to whoever leads then */
 	batch = batch_new(member);
 	batch->origin = from;
 	cursor_init(&cursor, body);
-	count = cursor_array(&cursor);
-	if (count < 2)
+	if (cursor_array(&cursor) < 4)
 		cursor_fail(&cursor);
 	batch->origin_batch = cursor_u64(&cursor);
 	read_rows(&cursor, batch, false);
-	if (count > 2)
-		read_rows(&cursor, batch, true);
-	if (count > 3)
-		read_users(&cursor, batch);
+	read_rows(&cursor, batch, true);
+	read_users(&cursor, batch);
 	if (cursor.failed) {
 		keepalive_batch_free(batch);
 		return SYNOD_BAD_MESSAGE;

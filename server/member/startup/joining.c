@@ -127,9 +127,7 @@ write_words(struct round *round, const uint8_t disk_id[DISK_ID_SIZE])
 	CHECK(!round->body.failed);
 }
 
-/* Another member, or the same one later, may have a better answer.  That includes UNSUPPORTED: the
- * token shows that the ensemble can admit members, but a member of 0.2.0 denies it while it
- * rebuilds its database. */
+/* Another member, or the same one later, may have a better answer. */
 static bool
 is_passing(int error)
 {

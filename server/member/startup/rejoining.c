@@ -148,8 +148,6 @@ ask_presence(struct rejoining *rejoining, unsigned endpoint, struct answer *answ
 		answer->error = presence_decode(buffer_slice(&result), &answer->presence);
 		text = answer->error == SYNOD_OK ? obstacle_of(rejoining, &answer->presence)
 		                                 : error_text(answer->error);
-	} else if (answer->error == SYNOD_UNSUPPORTED) {
-		text = "runs a version before 0.3.0, which does not support rejoining";
 	}
 	if (text != NULL)
 		snprintf(answer->text, sizeof answer->text, "%s", text);

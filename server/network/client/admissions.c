@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/network/greeting.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -129,12 +128,6 @@ admissions_judge(struct admissions *admissions,
 		*has_ended = true;
 	}
 	return SYNOD_OK;
-}
-
-bool
-admission_is_tied_to_token(struct slice software)
-{
-	return greeting_is_libsynod(software, 1, 7);
 }
 
 void

@@ -52,14 +52,6 @@ int admissions_judge(struct admissions *admissions,
                      void *context, bool *has_ended);
 void admissions_fini(struct admissions *admissions);
 
-/*
- * Return true if a client with this SOFTWARE must not continue a session whose token has ended.
- *
- * libsynod before 0.8.0 discards the release of a lock while its login is rejected.  If it got a
- * new token afterwards and continued the session, that lock would stay held for as long as it runs.
- */
-bool admission_is_tied_to_token(struct slice software);
-
 struct admission *admission_retain(struct admission *admission); /* both accept NULL */
 void admission_release(struct admission *admission);
 

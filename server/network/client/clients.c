@@ -7,7 +7,6 @@
 #include <sys/queue.h>
 
 #include "server/base/log.h"
-#include "server/network/client/progress.h"
 #include "server/network/client/throttle.h"
 #include "server/network/greeting.h"
 #include "server/network/listening.h"
@@ -378,8 +377,6 @@ on_hello(struct entry *entry, const struct frame *frame)
 	CHECK(!clients->scratch.failed);
 	connection_reply(connection, buffer_slice(&clients->scratch));
 	connection->is_up = true;
-	entry->client.upload.needs_padding = progress_needs_padding(hello.software);
-	entry->client.is_tied_to_token = admission_is_tied_to_token(hello.software);
 	/* The ZooKeeper filter measures its own input. */
 	if (!entry->client.is_zookeeper && !stream_is_in_process(connection->stream))
 		connection->on_input = on_input;
@@ -706,6 +703,21 @@ clients_answer_error(struct client *client, uint64_t xid, int error, const char 
 		pack_string(&clients->scratch, slice_of(text));
 	else
 		pack_nil(&clients->scratch);
+	frame_end(&clients->scratch, begin);
+	CHECK(!clients->scratch.failed);
+	connection_write(client->connection, buffer_slice(&clients->scratch));
+	connection_flush(client->connection);
+}
+
+void
+clients_send_progress(struct client *client)
+{
+	struct clients *clients = entry_of(client)->clients;
+	size_t begin;
+
+	buffer_clear(&clients->scratch);
+	begin = frame_begin(&clients->scratch, FRAME_PROGRESS);
+	pack_array(&clients->scratch, 0);
 	frame_end(&clients->scratch, begin);
 	CHECK(!clients->scratch.failed);
 	connection_write(client->connection, buffer_slice(&clients->scratch));

@@ -49,8 +49,6 @@ struct client_keepalives {
 struct client_upload {
 	struct upload_meter meter;
 	uint64_t slow_until_ms; /* until then, a request counts as arriving slowly */
-	bool needs_padding;     /* see server/network/client/progress.c */
-	uint64_t padded_ms;
 };
 
 struct client {
@@ -70,7 +68,6 @@ struct client {
 	unsigned watch_count;          /* that they have taken; the member's */
 	bool is_gateway;               /* it has logged in with this member's key */
 	bool is_zookeeper;             /* it came to the ZooKeeper port */
-	bool is_tied_to_token;         /* see admission_is_tied_to_token() */
 	bool is_logging_in;            /* and nothing else is taken; the member's */
 	/* See server/member/session/location.h. */
 	bool has_moved, is_locating;
@@ -189,6 +186,9 @@ void clients_done(struct clients *clients, struct client *client);
 
 /* Answer at once with an error and a text (NULL: nil) as its result. */
 void clients_answer_error(struct client *client, uint64_t xid, int error, const char *text);
+
+/* Tell CLIENT that its request is still arriving, so that it does not start again. */
+void clients_send_progress(struct client *client);
 
 /* Client of a connection id, NULL when gone. */
 struct client *clients_find(struct clients *clients, uint64_t connection_id);

@@ -10,6 +10,7 @@
 
 #include "client/synod.h"
 #include "server/member/changes.h"
+#include "server/member/levels.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -207,7 +208,7 @@ renumber(struct check_addresses *check)
 	enter(check, STEP_QUORUM);
 }
 
-/* Return true if a member is going to join.  The leader would refuse it below level 5, and while it
+/* Return true if a member is going to join.  The leader would refuse it while it
  * runs alone, because another member must have verified its new address. */
 static bool
 add_member(struct check_addresses *check)
@@ -215,8 +216,7 @@ add_member(struct check_addresses *check)
 	struct world *world = check->world;
 	unsigned index = (unsigned)world->options.members;
 
-	if (check->late == NULL || check->is_rotation || world->options.members < 3 ||
-	    sites_leader(world)->member->level < 5)
+	if (check->late == NULL || check->is_rotation || world->options.members < 3)
 		return false;
 	check->added = changes_add_newcomer(world, NULL);
 	if (check->added == NULL)
@@ -283,7 +283,7 @@ is_whole(const struct world *world)
 		const struct host *host = world->hosts[i];
 
 		if (!host->is_up || host->is_wiped || host->is_rotten || host->is_stopping ||
-		    host->member->level < 2 || host->member->identity.version == 0)
+		    !levels_has_floor(host->member) || host->member->identity.version == 0)
 			return false;
 		for (unsigned k = 0; k < world->options.members; k++)
 			if (agreed_address(host, world->hosts[k])[0] == '\0')

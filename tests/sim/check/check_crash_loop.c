@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/synod.h"
+#include "server/member/levels.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "tests/sim/changes.h"
@@ -193,7 +194,7 @@ check_crash_loop_begin(struct world *world)
 		const struct host *host = world->hosts[i];
 
 		if (!host->is_up || host->is_wiped || host->is_rotten || host->is_stopping ||
-		    host->member->level == 0)
+		    !levels_has_floor(host->member))
 			return NULL;
 	}
 	check = check_calloc(1, sizeof *check);

@@ -29,8 +29,6 @@ struct check {
 	struct living *living;
 	struct key keys[KEY_COUNT];
 	size_t next; /* change */
-	/* Level 2 allows two holders and collects locks with data.  Both outlast an upgrade. */
-	bool has_level_3;
 };
 
 static void
@@ -69,7 +67,7 @@ take_contender(struct check *check, struct key *key, const struct chronicled *ch
 	if (change->kind != SYNOD_GRANTED)
 		return;
 	key->native_holder = change->owner;
-	if (check->has_level_3 && change->uptime_most_ms < key->free_at_ms)
+	if (change->uptime_most_ms < key->free_at_ms)
 		fail(check, "granted during the lock delay", change->path, change->revision);
 }
 
@@ -113,7 +111,7 @@ check_revision(const struct check *check, uint64_t revision)
 
 		if (key->modified == 0 && (key->has_flags || key->has_lock))
 			fail(check, "a missing key has metadata", sim_keys[i].name, revision);
-		if (check->has_level_3 && key->session != 0 && key->native_holder != 0)
+		if (key->session != 0 && key->native_holder != 0)
 			fail(check, "a key has two holders", sim_keys[i].name, revision);
 		if (key->session_changed > key->changed)
 			fail(check, "the holder changed, but not the key", sim_keys[i].name,
@@ -166,8 +164,7 @@ compare_revisions(const void *a, const void *b)
 void
 check_kv(struct living *living)
 {
-	struct check check = {.living = living,
-	                      .has_level_3 = check_upgrade_first_level(living->world) >= 3};
+	struct check check = {.living = living};
 
 	if (living->world->options.l_kv == 0)
 		return;
@@ -187,6 +184,5 @@ check_kv(struct living *living)
 			fail(&check, "one revision has two indexes", KEYS_ROOT, listing->revision);
 	}
 	replay_until(&check, UINT64_MAX);
-	if (check.has_level_3)
-		check_lifetimes(living);
+	check_lifetimes(living);
 }

@@ -1,10 +1,11 @@
 /*
- * A held feature level does not rise, and rises once the hold is released (option `upgrade`).
+ * A held feature level rises to the floor and no further, and rises on once the hold is released
+ * (option `upgrade`).  In every seed, no member is ready below the floor.
  *
  * The members begin as an earlier release, which proposes no level above `upgrade_from`.  A client
- * places the hold.  As soon as one member has applied it at that level, all members count as
- * upgraded, so the hold alone keeps the level down through the faults.  When these have ended, the
- * client releases it.
+ * places the hold.  Once a member has applied it at that level, and `upgrade_ms` have passed, all
+ * members count as upgraded, so the hold alone keeps the level down through the faults.  When these
+ * have ended and the floor is reached, the client releases it.
  */
 #ifndef TESTS_SIM_CHECK_UPGRADE_H
 #define TESTS_SIM_CHECK_UPGRADE_H

@@ -9,6 +9,7 @@
 
 #include "client/cli/cluster/awaited.h"
 #include "shared/protocol/access_pending.h"
+#include "shared/protocol/level.h"
 
 static struct synod_member listed[3];
 static struct synod_members members;
@@ -33,7 +34,8 @@ begin(void **state)
 		                                       .name = names[i],
 		                                       .role = i == 0 ? "leader" : "follower",
 		                                       .state_hash = "aa",
-		                                       .voters = 2};
+		                                       .voters = 2,
+		                                       .level = LEVEL_FLOOR};
 	members = (struct synod_members){listed, 3};
 	roll_call = (struct roll_call){.status = {rows, 2}, .members = &members};
 	return 0;
@@ -70,6 +72,14 @@ waits_for_a_list_that_matches_the_status(void **state)
 }
 
 static void
+waits_for_a_member_below_the_floor(void **state)
+{
+	(void)state;
+	rows[1].level = LEVEL_FLOOR - 1;
+	assert_awaits("member b: it has not reached feature level 7");
+}
+
+static void
 waits_for_access_control_but_not_for_other_problems(void **state)
 {
 	(void)state;
@@ -94,6 +104,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(waits_for_a_learner_only_if_it_is_meant_to_vote, begin),
 		cmocka_unit_test_setup(waits_for_a_list_that_matches_the_status, begin),
+		cmocka_unit_test_setup(waits_for_a_member_below_the_floor, begin),
 		cmocka_unit_test_setup(waits_for_access_control_but_not_for_other_problems, begin),
 		cmocka_unit_test_setup(members_of_the_first_release_are_voters, begin),
 	};

@@ -1511,19 +1511,19 @@ static void
 a_checkpoint_carries_the_hash_of_its_own_slot(void **state)
 {
 	struct fixture *fixture = fixture_new();
+	const struct command next_second = {.type = COMMAND_COLLECT, .uptime_ms = CHECKPOINT_MS};
 	struct state_hash before, after;
 
 	(void)state;
 	feed_open(fixture, NULL);
+	feed_entry(fixture, entry_of(&next_second), NULL);
 	run(fixture);
-	while (fixture->slot < CHECKPOINT_SLOTS)
-		feed_entry(fixture, entry_new(ENTRY_COMMAND, 0), NULL);
 	before = namespace_hash(executor_namespace(fixture->executor));
 	feed_put(fixture, "/a", "x", NULL);
 	run(fixture);
 	after = namespace_hash(executor_namespace(fixture->executor));
-	assert_int_equal(fixture->applied, CHECKPOINT_SLOTS + 1);
-	assert_int_equal(fixture->checkpoint_slot, CHECKPOINT_SLOTS);
+	assert_int_equal(fixture->applied, 3);
+	assert_int_equal(fixture->checkpoint_slot, 2);
 	assert_memory_equal(&fixture->checkpoint, &before, sizeof before);
 	assert_memory_not_equal(&fixture->checkpoint, &after, sizeof after);
 	fixture_free(fixture);

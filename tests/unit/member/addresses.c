@@ -29,9 +29,9 @@ tear_down(void **state)
 
 /* All addresses change, and c stays behind. */
 static void
-start_copy(unsigned level)
+start_copy(void)
 {
-	stage = stage_new_at_level(3, level);
+	stage = stage_new(3);
 	stage_run(stage, 2000);
 	for (unsigned i = 0; i < 3; i++) {
 		stage_stop(stage, i);
@@ -74,7 +74,7 @@ static void
 a_new_member_never_has_a_former_address_to_dial(void **state)
 {
 	(void)state;
-	start_copy(LEVEL_NEWEST);
+	start_copy();
 	invite_d();
 	assert_int_equal(stage_join(stage), SYNOD_OK);
 	assert_true(avoids_c(3));
@@ -90,7 +90,7 @@ static void
 a_move_ends_the_mark_on_every_member(void **state)
 {
 	(void)state;
-	start_copy(LEVEL_NEWEST);
+	start_copy();
 	invite_d();
 	assert_int_equal(stage_join(stage), SYNOD_OK);
 	stage_run(stage, SETTLE_MS);
@@ -102,21 +102,6 @@ a_move_ends_the_mark_on_every_member(void **state)
 	assert_false(avoids_c(3));
 }
 
-static void
-below_level_5_none_joins_until_the_absent_member_is_removed(void **state)
-{
-	(void)state;
-	start_copy(4);
-	assert_true(avoids_c(0));
-	assert_false(member_find(stage->members[0].member, ID_OF_C)->is_former);
-	invite_d();
-	assert_int_equal(stage_join(stage), SYNOD_CHANGING);
-	administer((struct operation){
-		.op = OP_MEMBER_CHANGE, .member = slice_of("c"), .aim = STANDING_GONE});
-	assert_int_equal(stage_start(stage, 3), SYNOD_OK);
-	assert_null(member_find(stage->members[3].member, ID_OF_C));
-}
-
 int
 main(void)
 {
@@ -124,7 +109,6 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_new_member_never_has_a_former_address_to_dial),
 		TEST(a_move_ends_the_mark_on_every_member),
-		TEST(below_level_5_none_joins_until_the_absent_member_is_removed),
 	};
 
 	alarm(120);

@@ -258,23 +258,6 @@ replacement_at_the_same_address_keeps_its_links(void **state)
 	end();
 }
 
-/* A follower that has not applied the level yet, as while it rebuilds its database. */
-static void
-follower_without_the_level_forwards_a_change_of_members(void **state)
-{
-	(void)state;
-	begin(3);
-	caller_close(&caller);
-	caller_open(&caller, stage, 1);
-	caller_open_session(&caller, 60000);
-	stage->members[1].is_executor_stuck = true;
-	stage_run(stage, 10);
-	stage->members[1].member->level = 0;
-	assert_int_equal(add("d", 0, ""), SYNOD_OK);
-	stage->members[1].is_executor_stuck = false;
-	end();
-}
-
 /* ---- going ---- */
 
 static void
@@ -407,7 +390,6 @@ main(void)
 		cmocka_unit_test(one_that_is_to_learn_stays_a_learner),
 		cmocka_unit_test(a_member_that_has_lost_its_disk_is_replaced_in_one_change),
 		cmocka_unit_test(replacement_at_the_same_address_keeps_its_links),
-		cmocka_unit_test(follower_without_the_level_forwards_a_change_of_members),
 		cmocka_unit_test(whoever_is_removed_is_let_go_and_says_so),
 		cmocka_unit_test(whoever_was_removed_meanwhile_is_told_when_it_comes_back),
 		cmocka_unit_test(whoever_lags_sends_no_later_member_away),

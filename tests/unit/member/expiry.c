@@ -428,19 +428,6 @@ a_single_election_marks_nothing(void **state)
 	                                client.session));
 }
 
-/* A leader of an earlier release would renew a marked lease without clearing the mark. */
-static void
-nothing_is_marked_below_level_3(void **state)
-{
-	(void)state;
-	stage_free(stage);
-	stage = stage_new_at_level(3, 2);
-	settle();
-	enter(0);
-	assert_true(sessions_is_unheard(stage->members[next_term(1000)].member->sessions,
-	                                client.session));
-}
-
 /* ---- nodes whose time has come ---- */
 
 static void
@@ -641,7 +628,6 @@ main(void)
 		TEST(a_marked_lease_is_confirmed_only_once_a_quorum_has_cleared_the_mark),
 		ALONE(marks_are_cleared_before_the_disk_is_full),
 		TEST(a_single_election_marks_nothing),
-		TEST(nothing_is_marked_below_level_3),
 		TEST(a_ttl_node_goes_when_its_time_has_come_and_not_before),
 		TEST(a_new_leader_goes_on_where_the_clock_stood),
 		ALONE(more_nodes_than_one_command_may_delete_go_one_command_after_the_other),

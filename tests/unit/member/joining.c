@@ -132,7 +132,7 @@ static void
 retries_when_a_member_has_not_applied_the_level(void **state)
 {
 	(void)state;
-	refuse(SYNOD_UNSUPPORTED, "every member must run synod 0.2.0 first");
+	refuse(SYNOD_RETRY, "the member is still catching up");
 	answer(0, STANDING_LEARNER);
 	assert_int_equal(join(fake_member_address(member)), SYNOD_OK);
 }

@@ -44,8 +44,8 @@ members_that_all_know_a_level_reach_it_and_let_no_older_one_in(void **state)
 	}
 	assert_int_equal(greet(stage, LEVEL_NEWEST, why), SYNOD_OK);
 	assert_int_equal(greet(stage, 0, why), SYNOD_WRONG_PROTOCOL);
-	assert_int_equal(greet(stage, 1, why), SYNOD_WRONG_PROTOCOL);
-	assert_non_null(strstr(why, "upgrade it to synod 0.8.0 or later"));
+	assert_int_equal(greet(stage, LEVEL_NEWEST - 1, why), SYNOD_WRONG_PROTOCOL);
+	assert_non_null(strstr(why, "upgrade it to synod 0.10.0 or later"));
 	stage_free(stage);
 }
 
@@ -84,8 +84,8 @@ the_level_waits_for_a_member_that_is_away(void **state)
 	(void)state;
 	stage_run(stage, 1000);
 	stage_stop(stage, 2);
-	stage_run(stage, 5000); /* as long as one proposal keeps the next one waiting */
-	leader->level = 0;      /* as if it had not risen yet */
+	stage_run(stage, 5000);           /* as long as one proposal keeps the next one waiting */
+	leader->level = LEVEL_NEWEST - 1; /* as if it had not risen yet */
 	length = leader->view.length;
 	stage_run(stage, 2000);
 	assert_int_equal(leader->view.length, length);

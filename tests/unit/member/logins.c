@@ -412,21 +412,19 @@ nobody_keeps_a_session_whose_login_has_ended(void **state)
 struct rotation {
 	struct stage *stage;
 	struct caller admin, holder;
-	const char *software;
 };
 
 static void
-rotation_begin(struct rotation *rotation, unsigned level, const char *software)
+rotation_begin(struct rotation *rotation)
 {
-	struct stage *stage = add_ann(stage_new_at_level(3, level));
+	struct stage *stage = add_ann(stage_new(3));
 
 	rotation->stage = stage;
-	rotation->software = software;
 	caller_open(&rotation->admin, stage, 0);
 	caller_open_session(&rotation->admin, TIMEOUT_MS);
 	put(&rotation->admin, token_path("second"), "ann");
 	put(&rotation->admin, token_path("third"), "ann");
-	caller_open_as(&rotation->holder, stage, 2, software);
+	caller_open(&rotation->holder, stage, 2);
 	assert_true(is_named(&rotation->holder, ask_login(&rotation->holder, NULL, "hers", NULL),
 	                     "ann"));
 	caller_open_session(&rotation->holder, TIMEOUT_MS);
@@ -449,7 +447,7 @@ reconnect(struct rotation *rotation, const char *user, const char *password_or_t
 	const struct caller before = *holder;
 
 	caller_close(holder);
-	caller_open_as(holder, rotation->stage, 2, rotation->software);
+	caller_open(holder, rotation->stage, 2);
 	assert_int_equal(caller_result(holder, ask_login(holder, user, password_or_token, NULL)),
 	                 SYNOD_OK);
 	holder->session = before.session;
@@ -492,7 +490,7 @@ write_of_a_revoked_token_is_refused_and_can_be_resent(void **state)
 	struct caller *holder = &rotation.holder;
 
 	(void)state;
-	rotation_begin(&rotation, LEVEL_NEWEST, "libsynod 0.8.0");
+	rotation_begin(&rotation);
 	for (unsigned i = 0; i < 2; i++) {
 		assert_int_equal(write_during_revocation(&rotation, token_path(tokens[i]),
 		                                         OP_CREATE, paths[i]),
@@ -521,7 +519,7 @@ write_is_checked_against_its_connection_while_the_opening_token_is_valid(void **
 	struct rotation rotation;
 
 	(void)state;
-	rotation_begin(&rotation, LEVEL_NEWEST, "test");
+	rotation_begin(&rotation);
 	assert_int_equal(reconnect(&rotation, NULL, "second"), SYNOD_OK);
 	assert_int_equal(write_during_revocation(&rotation, token_path("second"), OP_CREATE, "/a"),
 	                 SYNOD_RETRY);
@@ -540,7 +538,7 @@ session_outlives_an_expired_token_and_a_restart(void **state)
 	struct rotation rotation;
 
 	(void)state;
-	rotation_begin(&rotation, LEVEL_NEWEST, "test");
+	rotation_begin(&rotation);
 	assert_int_equal(
 		outcome(&rotation.admin, &(struct operation){.op = OP_CREATE,
 	                                                     .path = slice_of(token_path("brief")),
@@ -568,7 +566,7 @@ other_and_recreated_users_cannot_continue_a_session(void **state)
 	struct buffer rules = BUFFER_EMPTY;
 
 	(void)state;
-	rotation_begin(&rotation, LEVEL_NEWEST, "test");
+	rotation_begin(&rotation);
 	put(&rotation.admin, token_path("of bob"), "bob");
 	access_rules_path(&rules, slice_of("/"));
 	buffer_append(&rules, "", 1);
@@ -593,61 +591,38 @@ other_and_recreated_users_cannot_continue_a_session(void **state)
 	rotation_end(&rotation);
 }
 
-static void
-session_ends_with_its_token_at_level_6_and_for_an_earlier_libsynod(void **state)
-{
-	(void)state;
-	for (unsigned is_level_6 = 0; is_level_6 < 2; is_level_6++) {
-		struct rotation rotation;
-
-		rotation_begin(&rotation, is_level_6 ? 6 : LEVEL_NEWEST,
-		               is_level_6 ? "libsynod 0.8.0" : "libsynod 0.7.0");
-		assert_int_equal(
-			write_during_revocation(&rotation, token_path("hers"), OP_CREATE, "/a"),
-			SYNOD_SESSION_ENDED);
-		assert_int_equal(reconnect(&rotation, NULL, "second"), SYNOD_SESSION_ENDED);
-		assert_int_equal(try_lock(&rotation.admin), SYNOD_HELD);
-		rotation_end(&rotation);
-	}
-}
-
 /* The stopped ensemble does not count the time, so the token's node remains. */
 static void
 token_expires_while_the_ensemble_is_stopped(void **state)
 {
-	(void)state;
-	for (unsigned is_tied = 0; is_tied < 2; is_tied++) {
-		struct rotation rotation;
-		struct caller other;
+	struct rotation rotation;
+	struct caller other;
 
-		rotation_begin(&rotation, LEVEL_NEWEST, is_tied ? "libsynod 0.7.0" : "test");
-		assert_int_equal(outcome(&rotation.admin,
-		                         &(struct operation){.op = OP_CREATE,
-		                                             .path = slice_of(token_path("brief")),
-		                                             .data = slice_of("ann"),
-		                                             .kind = NODE_TTL,
-		                                             .ttl_ms = 60000}),
-		                 SYNOD_OK);
-		caller_close(&rotation.holder);
-		assert_int_equal(login(rotation.stage, 2, &rotation.holder, NULL, "brief"),
-		                 SYNOD_OK);
-		caller_open_session(&rotation.holder, TIMEOUT_MS);
-		for (unsigned i = 0; i < 3; i++)
-			stage_stop(rotation.stage, i);
-		fake_world_run_for(rotation.stage->world, 60000);
-		for (unsigned i = 0; i < 3; i++)
-			assert_int_equal(stage_start(rotation.stage, i), SYNOD_OK);
-		stage_run(rotation.stage, 3000);
-		assert_int_equal(login(rotation.stage, 0, &other, NULL, "brief"),
-		                 SYNOD_WRONG_LOGIN);
-		assert_int_equal(caller_result(&other, caller_read(&other, token_path("brief"),
-		                                                   CONSISTENCY_LINEARIZABLE, 0)),
-		                 SYNOD_OK);
-		caller_close(&other);
-		assert_int_equal(reconnect(&rotation, NULL, "second"),
-		                 is_tied ? SYNOD_SESSION_ENDED : SYNOD_OK);
-		rotation_end(&rotation);
-	}
+	(void)state;
+	rotation_begin(&rotation);
+	assert_int_equal(
+		outcome(&rotation.admin, &(struct operation){.op = OP_CREATE,
+	                                                     .path = slice_of(token_path("brief")),
+	                                                     .data = slice_of("ann"),
+	                                                     .kind = NODE_TTL,
+	                                                     .ttl_ms = 60000}),
+		SYNOD_OK);
+	caller_close(&rotation.holder);
+	assert_int_equal(login(rotation.stage, 2, &rotation.holder, NULL, "brief"), SYNOD_OK);
+	caller_open_session(&rotation.holder, TIMEOUT_MS);
+	for (unsigned i = 0; i < 3; i++)
+		stage_stop(rotation.stage, i);
+	fake_world_run_for(rotation.stage->world, 60000);
+	for (unsigned i = 0; i < 3; i++)
+		assert_int_equal(stage_start(rotation.stage, i), SYNOD_OK);
+	stage_run(rotation.stage, 3000);
+	assert_int_equal(login(rotation.stage, 0, &other, NULL, "brief"), SYNOD_WRONG_LOGIN);
+	assert_int_equal(caller_result(&other, caller_read(&other, token_path("brief"),
+	                                                   CONSISTENCY_LINEARIZABLE, 0)),
+	                 SYNOD_OK);
+	caller_close(&other);
+	assert_int_equal(reconnect(&rotation, NULL, "second"), SYNOD_OK);
+	rotation_end(&rotation);
 }
 
 /* The answer comes before the end, also through a member that does not lead. */
@@ -778,8 +753,6 @@ main(void)
 		cmocka_unit_test(session_outlives_an_expired_token_and_a_restart),
 		cmocka_unit_test(token_expires_while_the_ensemble_is_stopped),
 		cmocka_unit_test(other_and_recreated_users_cannot_continue_a_session),
-		cmocka_unit_test(
-			session_ends_with_its_token_at_level_6_and_for_an_earlier_libsynod),
 		cmocka_unit_test(who_changes_his_own_password_hears_that_it_is_done),
 		cmocka_unit_test(who_could_log_in_before_still_can_when_there_is_no_leader),
 		cmocka_unit_test(

@@ -152,22 +152,6 @@ everybody_soon_knows_what_every_disk_holds(void **state)
 	stage_free(stage);
 }
 
-static void
-members_that_greet_without_a_pledge_are_told_nothing(void **state)
-{
-	struct stage *stage = stage_new(3);
-	struct member *member = stage->members[0].member;
-	struct hello hello = {.role = HELLO_MEMBER, .member_id = 3};
-	struct durable_state before = *known(stage, 0, 3);
-
-	(void)state;
-	assert_true(pledges_hears(member, 2));
-	pledges_on_hello(member, &hello);
-	assert_false(pledges_hears(member, 2));
-	assert_memory_equal(&before, known(stage, 0, 3), sizeof before);
-	stage_free(stage);
-}
-
 /* ---- disks ---- */
 
 static struct memory_copy *
@@ -314,7 +298,6 @@ main(void)
 		cmocka_unit_test(only_what_never_goes_back_is_remembered),
 		cmocka_unit_test(a_member_stops_when_its_own_disk_has_held_more_and_never_else),
 		cmocka_unit_test(everybody_soon_knows_what_every_disk_holds),
-		cmocka_unit_test(members_that_greet_without_a_pledge_are_told_nothing),
 		cmocka_unit_test(a_disk_put_back_is_noticed_by_who_was_never_told_and_restarted),
 		cmocka_unit_test(so_is_that_of_a_leader),
 		cmocka_unit_test(all_members_can_be_put_back_together),

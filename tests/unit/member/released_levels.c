@@ -75,7 +75,7 @@ a_leader_admits_only_the_requests_of_its_level(void **state)
 	(void)state;
 	stage_run(stage, 10000);
 	levels_on_hold(leader, true);
-	for (unsigned level = 0; level < RELEASED_LEVELS; level++) {
+	for (unsigned level = LEVEL_FLOOR; level < RELEASED_LEVELS; level++) {
 		leader->level = level;
 		for (unsigned op = 0; op <= UINT8_MAX; op++)
 			check_admission(level, AS_REQUEST, (uint8_t)op,

@@ -9,9 +9,6 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
-#include "server/member/levels.h"
-#include "server/member/request/admission.h"
-#include "server/namespace/level.h"
 #include "shared/base/error.h"
 #include "shared/protocol/check_nodes.h"
 #include "tests/support/stage.h"
@@ -104,49 +101,6 @@ a_repeated_number_gets_the_answer_that_was_kept(void **state)
 	told = caller_await(&caller, caller_write(&caller, OP_CREATE, "/b", "x"), PATIENCE_MS);
 	assert_int_equal(told->error, SYNOD_OK);
 	assert_int_equal(told->revision, revision);
-	caller_close(&caller);
-	stage_free(stage);
-}
-
-/* Members of the release before would have the session contend. */
-static void
-a_lock_is_taken_for_a_lease_once_all_members_know_how(void **state)
-{
-	const struct operation acquire = {.op = OP_ACQUIRE, .path = slice_of("/l"), .lease = 99};
-	struct stage *stage = stage_new(3);
-	struct member *member = stage->members[0].member;
-	struct buffer body = BUFFER_EMPTY;
-	struct caller caller;
-	unsigned level;
-
-	(void)state;
-	operation_encode(&body, &acquire, NULL);
-	caller_open(&caller, stage, 0);
-	caller_open_session(&caller, TIMEOUT_MS);
-	assert_int_equal(caller_result(&caller, caller_write(&caller, OP_PUT, "/a", "x")),
-	                 SYNOD_OK);
-	level = member->level;
-	/* While the level is about to be applied, the request is only put off. */
-	member->level = 0;
-	assert_int_equal(
-		admit_write(member,
-	                    &(struct request){.op = OP_ACQUIRE, .body = buffer_slice(&body)},
-	                    &(int){0}),
-		SYNOD_RETRY);
-	member->level = level;
-	/* A member that is away holds the level back. */
-	stage_stop(stage, 2);
-	stage_run(stage, 6000);
-	for (unsigned i = 0; i < 2; i++) {
-		struct request request = {
-			.op = OP_ACQUIRE, .seq = ++caller.seq, .body = buffer_slice(&body)};
-
-		member->level = i == 0 ? 0 : LEVEL_NEWEST;
-		assert_int_equal(caller_result(&caller, caller_ask(&caller, request)),
-		                 i == 0 ? SYNOD_UNSUPPORTED : SYNOD_NO_LEASE);
-	}
-	member->level = level;
-	buffer_fini(&body);
 	caller_close(&caller);
 	stage_free(stage);
 }
@@ -445,41 +399,6 @@ a_member_that_is_cut_off_says_for_how_long(void **state)
 	stage_free(stage);
 }
 
-/* Members of 0.2.0 would refuse the write when they apply it, and their state would differ. */
-static void
-checkers_may_write_only_from_level_2(void **state)
-{
-	const struct operation put = {.op = OP_PUT, .path = slice_of(CHECKERS_PATH "/a")};
-	struct stage *stage = stage_new(1);
-	struct member *leader = stage->members[0].member;
-	struct buffer body = BUFFER_EMPTY, txn = BUFFER_EMPTY;
-
-	(void)state;
-	operation_encode(&body, &put, NULL);
-	pack_array(&txn, 2);
-	pack_array(&txn, 0);
-	pack_array(&txn, 1);
-	pack_array(&txn, 2);
-	pack_u64(&txn, OP_PUT);
-	pack_raw(&txn, buffer_slice(&body));
-	stage_run(stage, 10000);
-	levels_on_hold(leader, true);
-	for (unsigned level = 0; level <= LEVEL_NEWEST; level++) {
-		const struct request alone = {.op = OP_PUT, .body = buffer_slice(&body)};
-		const struct request inside = {.op = OP_TXN, .body = buffer_slice(&txn)};
-		int expected = level < 2 ? SYNOD_RESERVED : SYNOD_OK, refusal;
-
-		leader->level = level;
-		assert_int_equal(admit_write(leader, &alone, &refusal), SYNOD_OK);
-		assert_int_equal(refusal, expected);
-		assert_int_equal(admit_write(leader, &inside, &refusal), SYNOD_OK);
-		assert_int_equal(refusal, expected);
-	}
-	stage_free(stage);
-	buffer_fini(&body);
-	buffer_fini(&txn);
-}
-
 int
 main(void)
 {
@@ -487,7 +406,6 @@ main(void)
 		cmocka_unit_test(a_write_needs_a_session),
 		cmocka_unit_test(a_bad_write_uses_up_its_number),
 		cmocka_unit_test(a_repeated_number_gets_the_answer_that_was_kept),
-		cmocka_unit_test(a_lock_is_taken_for_a_lease_once_all_members_know_how),
 		cmocka_unit_test(an_unknown_operation_is_unsupported_and_a_bad_one_refused),
 		cmocka_unit_test(a_watch_is_started_once_and_ended_once),
 		cmocka_unit_test(a_watch_of_the_past_needs_no_leader),
@@ -497,7 +415,6 @@ main(void)
 		cmocka_unit_test(a_member_that_holds_too_much_is_busy),
 		cmocka_unit_test(a_leader_that_is_deposed_gives_its_writes_back),
 		cmocka_unit_test(a_member_that_is_cut_off_says_for_how_long),
-		cmocka_unit_test(checkers_may_write_only_from_level_2),
 	};
 
 	alarm(120);

@@ -165,8 +165,6 @@ a_lost_database_comes_from_another_member_while_writes_go_on(void **state)
 	write_nodes(20, "new");
 	await(third_has_caught_up);
 	assert_false(snapshots_lacks_slots(stage->members[2].member));
-	assert_true(pledges_hears(stage->members[0].member, 2));
-	assert_true(pledges_hears(stage->members[1].member, 2));
 	write_nodes(1, "later");
 	await(third_has_caught_up);
 }

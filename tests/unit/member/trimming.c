@@ -161,15 +161,15 @@ nothing_goes_while_the_state_is_disputed(void **state)
 	const struct member *leader = stage->members[0].member;
 
 	(void)state;
-	report_hash(stage, 0, CHECKPOINT_SLOTS, 1);
-	report_hash(stage, 2, CHECKPOINT_SLOTS, 2);
+	report_hash(stage, 0, 4096, 1);
+	report_hash(stage, 2, 4096, 2);
 	stage_run(stage, 2000);
 	stage_stop(stage, 2);
 	overwrite(stage, 100);
 	executor_request_checkpoint(leader->executor);
 	stage_run(stage, 5000);
 	assert_int_equal(leader->view.base, 0);
-	report_hash(stage, 1, CHECKPOINT_SLOTS, 1);
+	report_hash(stage, 1, 4096, 1);
 	stage_run(stage, 5000);
 	assert_true(leader->view.base > 0);
 	stage_free(stage);

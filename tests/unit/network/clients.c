@@ -188,11 +188,17 @@ static const struct hello proper_hello = {
 };
 
 static void
-enter(struct visitor *visitor)
+enter_as(struct visitor *visitor, const struct hello *hello)
 {
 	visitor_open(visitor, transport, clients_address(service.clients));
-	visitor_say_hello(visitor, &proper_hello);
+	visitor_say_hello(visitor, hello);
 	run_until_with(visitor, visitor->is_greeted);
+}
+
+static void
+enter(struct visitor *visitor)
+{
+	enter_as(visitor, &proper_hello);
 }
 
 static void
@@ -629,6 +635,35 @@ refuses_versions_it_does_not_speak(void **state)
 }
 
 static void
+refuses_libsynod_before_0_8_and_says_what_to_do(void **state)
+{
+	struct hello hello = proper_hello;
+
+	(void)state;
+	hello.software = slice_of("libsynod 0.1.0");
+	refuse_hello(&hello, SYNOD_WRONG_PROTOCOL, "libsynod 0.1 is too old");
+	hello.software = slice_of("libsynod 0.7.0");
+	refuse_hello(&hello, SYNOD_WRONG_PROTOCOL, "upgrade this program's library");
+}
+
+static void
+admits_later_libraries(void **state)
+{
+	static const char *const names[] = {"libsynod 0.8.0", "libsynod 0.10.0", "libsynod 1.1.0",
+	                                    "libsynod 0.", "synod-go 0.7.0"};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+		struct hello hello = proper_hello;
+		struct visitor visitor;
+
+		hello.software = slice_of(names[i]);
+		enter_as(&visitor, &hello);
+		visitor_close(&visitor);
+	}
+}
+
+static void
 refuses_a_client_of_another_cluster(void **state)
 {
 	static const uint8_t other[CLUSTER_ID_SIZE] = "another cluster";
@@ -762,6 +797,8 @@ main(void)
 		test(a_session_is_given_more_patience),
 		test(refuses_a_member_at_the_clients_port),
 		test(refuses_versions_it_does_not_speak),
+		test(refuses_libsynod_before_0_8_and_says_what_to_do),
+		test(admits_later_libraries),
 		test(refuses_a_client_of_another_cluster),
 		test(refuses_requests_before_the_greeting),
 		test(refuses_frames_that_are_not_for_clients),

@@ -354,14 +354,12 @@ a_failed_save_is_an_error(void **state)
 	}
 }
 
-/* The first release reads format 1 only, and says "a newer format; upgrade synodd" of others. */
 static void
 a_feature_level_keeps_older_versions_from_the_directory(void **state)
 {
 	struct identity found;
 
 	(void)state;
-	assert_int_equal(memory_disk_content(disk, "data/promise.a").bytes[8], 1);
 	identity.level = LEVEL_NEWEST;
 	snprintf(identity.release, sizeof identity.release, "0.2.0");
 	assert_int_equal(identity_save(store, &identity), SYNOD_OK);

@@ -6,17 +6,12 @@
 
 #include <cmocka.h>
 #include <errno.h>
-#include <linux/filter.h>
-#include <linux/seccomp.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "server/base/log.h"
@@ -471,44 +466,6 @@ the_senders_reason_is_passed_on(void **state)
 	assert_string_equal(fetched->why, "too many copies");
 }
 
-/* As the systemd unit of 0.1.0 has it. */
-static void
-filter_priorities(uint32_t verdict)
-{
-	struct sock_filter rules[] = {
-		BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_setpriority, 0, 1),
-		BPF_STMT(BPF_RET | BPF_K, verdict),
-		BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
-	};
-	struct sock_fprog filter = {sizeof rules / sizeof *rules, rules};
-
-	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ||
-	    prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) != 0)
-		_exit(2);
-}
-
-static void
-nobody_is_killed_for_giving_way(void **state)
-{
-	int status;
-	pid_t child = fork();
-
-	(void)state;
-	if (child == 0) {
-		signal(SIGCHLD, SIG_IGN); /* as in a member */
-		filter_priorities(SECCOMP_RET_ALLOW);
-		if (!fetcher_may_give_way())
-			_exit(3);
-		filter_priorities(SECCOMP_RET_KILL_PROCESS);
-		_exit(fetcher_may_give_way());
-	}
-	assert_int_equal(waitpid(child, &status, 0), child);
-	if (WIFEXITED(status) && WEXITSTATUS(status) == 2)
-		skip(); /* no seccomp, as under qemu-user */
-	assert_int_equal(status, 0);
-}
-
 static void *
 lower_priority_twice(void *niceness)
 {
@@ -548,7 +505,6 @@ main(void)
 		TEST(who_says_nothing_is_given_up),
 		TEST(what_does_not_fit_is_not_begun),
 		TEST(the_senders_reason_is_passed_on),
-		cmocka_unit_test(nobody_is_killed_for_giving_way),
 		cmocka_unit_test(priority_is_relative_to_the_main_thread),
 	};
 

@@ -697,9 +697,8 @@ post_level(struct fixture *fixture)
 	post(fixture, &persist, 1);
 }
 
-/* Before that, the first release must be able to read all of it. */
 static void
-the_journal_is_trimmed_once_the_first_release_is_left_behind(void **state)
+the_journal_is_trimmed_at_the_next_tick(void **state)
 {
 	struct fixture *fixture = fixture_new();
 	uint64_t before;
@@ -713,11 +712,6 @@ the_journal_is_trimmed_once_the_first_release_is_left_behind(void **state)
 	}
 	before = recorder_journal_bytes(fixture->recorder);
 	recorder_trim(fixture->recorder, 10);
-	tick_after(fixture, 10);
-	assert_int_equal(fixture->trimmed, 0);
-	assert_true(recorder_journal_bytes(fixture->recorder) >= before);
-	post_level(fixture);
-	run(fixture);
 	tick_after(fixture, 10);
 	assert_in_range(fixture->trimmed, 1, 10);
 	tick_after(fixture, 10); /* the files go beside it */
@@ -877,7 +871,7 @@ main(void)
 		cmocka_unit_test(binding_a_disk_saves_it_with_the_promise_that_is_current),
 		cmocka_unit_test(an_idle_journal_is_marked_once),
 		cmocka_unit_test(tells_how_long_its_slowest_syncs_take),
-		cmocka_unit_test(the_journal_is_trimmed_once_the_first_release_is_left_behind),
+		cmocka_unit_test(the_journal_is_trimmed_at_the_next_tick),
 		cmocka_unit_test(the_journal_begins_behind_damage_that_the_database_has),
 		cmocka_unit_test(a_missing_segment_pauses_the_journal_until_it_is_back),
 		cmocka_unit_test(the_journal_starts_after_a_deleted_segment_that_the_database_has),
