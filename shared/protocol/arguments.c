@@ -84,7 +84,7 @@ read_skipped(struct fields *fields)
 	return element.failed ? 0 : number;
 }
 
-/* Absent if the field holds no bytes: released members skip it whatever it holds. */
+/* Absent if the field holds no bytes: in an old journal it may hold anything. */
 static struct slice
 read_skipped_bytes(struct fields *fields)
 {

@@ -22,8 +22,7 @@
 
 #define CHECK_NODES_PATH "/synod/checks"
 #define SERVICES_PATH    "/services"
-/* Where the members that run checks coordinate.  Only the user ACCESS_ENSEMBLE may write there,
- * from feature level 2 on. */
+/* Where the members that run checks coordinate.  Only the user ACCESS_ENSEMBLE may write there. */
 #define CHECKERS_PATH            "/synod/checkers"
 
 #define CHECK_CONTENT_SIZE_MAX   (64U << 10)

@@ -1,5 +1,5 @@
 /*
- * Settings of the whole ensemble, from feature level 2.  The members must agree on them, so they
+ * Settings of the whole ensemble.  The members must agree on them, so they
  * are replicated: each is a persistent node below SETTINGS_PATH that holds a decimal number or a
  * name.  A setting without a node has its default, which for a name is none.
  */

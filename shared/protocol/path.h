@@ -52,7 +52,7 @@ bool path_is_within(struct slice path, struct slice ancestor);
 
 /* True for "/synod" and everything below it. */
 bool path_is_reserved(struct slice path);
-/* Of those, what people may write, from feature level 1 on: "/synod/revoked", "/synod/access",
+/* Of those, what people may write: "/synod/revoked", "/synod/access",
  * "/synod/quotas" and what is below them. */
 bool path_is_administered(struct slice path);
 

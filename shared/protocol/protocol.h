@@ -114,8 +114,8 @@
 #define READ_TXN_OPERATIONS_MAX   10000
 #define CONDITIONS_MAX            64 /* of one operation or transaction */
 #define SEQUENCE_DIGITS_MAX       20 /* of the counter in a sequential node's name */
-/* A larger sequence_min counts as this one, which leaves room to count on.  Members of 0.1.0 skip
- * the field whatever it holds, and apply the same log: so nothing in it is an error. */
+/* A larger sequence_min counts as this one, which leaves room to count on.  Level 0 skips the
+ * field whatever it holds, so nothing in it is an error. */
 #define SEQUENCE_MIN_MAX   UINT64_C(1000000000000000000)
 #define LIST_LIMIT_MAX     10000 /* children in one page */
 #define RESPONSE_SIZE_MAX  (FRAME_CLIENT_MAX - 4096)
@@ -147,7 +147,7 @@
 #define SESSIONS_LIMIT_MAX         10000
 
 /* A member's own gateways add this to the id of a lease in a KEEPALIVE, to get the time that it has
- * left without renewing it.  Earlier leaders know no such lease. */
+ * left without renewing it. */
 #define KEEPALIVE_LEASE_QUERY (UINT64_C(1) << 63)
 
 enum consistency {
@@ -169,7 +169,7 @@ enum condition_kind {
 	CONDITION_CHILDREN = 8, /* how many */
 	CONDITION_TOKEN =
 		9, /* relation EQUAL: a present holder of the lock has it.  FENCED if not */
-	/* From feature level 2.  These two compare the low 32 bits, as ZooKeeper's clients need. */
+	/* These two compare the low 32 bits, as ZooKeeper's clients need. */
 	CONDITION_VERSION_32 = 10,
 	CONDITION_ACL_VERSION = 11,
 };
@@ -295,7 +295,7 @@ struct response {
 
 /* What a member has told others that its disk holds.  Ballots are epoch, round, member. */
 struct hello_pledge {
-	bool is_known; /* not of clients and older members */
+	bool is_known; /* only in a HELLO on a link between members */
 	uint64_t promised[3];
 	uint64_t accepted[3];
 	uint64_t length; /* of the log, at that */

@@ -8,8 +8,8 @@
  *   /synod/revoked/member:NAME    the same for a member's certificates
  *
  * FINGERPRINT is the SHA-256 of a certificate in lower-case hexadecimal; TIME is in milliseconds
- * since 1970.  Deleting the first kind of node therefore undoes a whole revocation.  Members of
- * 0.2.0 know only the first kind.  Other nodes revoke nothing.
+ * since 1970.  Deleting the first kind of node therefore undoes a whole revocation.  Other nodes
+ * revoke nothing.
  */
 #ifndef SHARED_REVOCATION_H
 #define SHARED_REVOCATION_H

@@ -47,7 +47,7 @@ is_lock_watch(const struct request *request)
 	       watch.flags == WATCH_LOCKS;
 }
 
-/* SYNOD_OK; or an error that the library of every version takes well: a write that is refused
+/* Returns SYNOD_OK, BUSY or LIMIT.  A write that is refused
  * with anything but BUSY would leave its number unused for ever. */
 static int
 take_share(struct member *member, struct client *client, const struct request *request,

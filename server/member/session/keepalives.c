@@ -478,13 +478,6 @@ renew(struct member *member, struct keepalive_batch *batch)
 	}
 }
 
-/* Wait for one confirmed index on behalf of BATCH. */
-static void
-confirm(struct member *member, struct keepalive_batch *batch)
-{
-	read_index_ask_for(member, batch);
-}
-
 static void
 answer_member(struct member *member, struct keepalive_batch *batch)
 {
@@ -575,7 +568,7 @@ take_as_leader(struct member *member, struct keepalive_batch *batch)
 		batch->slot = awaited_slot(member, batch);
 	}
 	if (member_leads(member) && batch->slot <= member->view.chosen)
-		confirm(member, batch);
+		read_index_ask_for(member, batch);
 	else
 		keep_early(member, batch);
 }
