@@ -58,7 +58,7 @@ open_scene(struct scene *scene)
 	         scratch_root());
 	assert_non_null(mkdtemp(scene->directory));
 	snprintf(scene->file, sizeof scene->file, "%s/db", scene->directory);
-	fixture_open_file(fixture, scene->file, level, &options);
+	fixture_open_file(fixture, scene->file, LEVEL_NEWEST, &options);
 	execute(fixture->db, "COMMIT; PRAGMA synchronous=OFF; PRAGMA journal_mode=WAL; BEGIN");
 	for (unsigned i = 1; i <= NODES; i++) {
 		put_number(fixture, i - 1);
