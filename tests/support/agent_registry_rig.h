@@ -240,8 +240,9 @@ list(const char *held)
 
 	if (sent.done == NULL)
 		advance(REGISTRY_SYNC_MS);
-	snprintf(body, sizeof body, "{'Generation':'%s','Node':'%s','CheckNetworks':'any',%s}",
-	         generation, node, held);
+	snprintf(body, sizeof body, "{'Generation':'%s','Node':'%s','CheckNetworks':'any',%s%s}",
+	         generation, node, held,
+	         strstr(held, "'Maintenance'") != NULL ? "" : ",'Maintenance':{}");
 	respond(SYNC, 200, replace(body, '\'', '"'));
 }
 

@@ -17,7 +17,7 @@ from hosts import ENSEMBLE_HOST, Host
 from waiting import wait_until
 
 SYNC = json.dumps({"Generation": "1", "Node": "registered", "Warning": "", "CheckNetworks": "any", "Sequence": 0,
-                   "Services": [], "Checks": {}}).encode()
+                   "Services": [], "Checks": {}, "Maintenance": {}}).encode()
 QUERY = b"id\x01\x00\x00\x01\x00\x00\x00\x00\x00\x00\x03web\x05synod\x00\x00\x01\x00\x01"
 HUGE = 64 << 20
 

@@ -118,6 +118,7 @@ serve_sync(const cJSON *request)
 	cJSON_AddStringToObject(json, "Generation", name);
 	cJSON_AddStringToObject(json, "Node", has_node ? "registered" : "removed");
 	cJSON_AddStringToObject(json, "CheckNetworks", "any");
+	cJSON_AddObjectToObject(json, "Maintenance");
 	text = cJSON_PrintUnformatted(json);
 	cJSON_Delete(json);
 	return text;
