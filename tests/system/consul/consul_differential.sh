@@ -3,14 +3,12 @@
 #
 #     DIFFERENTIAL="--area kv,txn --seed 100 --sequences 50"   options of tests/system/consul/differential/main.py
 #     DIFFERENTIAL_SETUPS="open secured hosts"                 what Consul is compared with; see the functions below
-# test: run=early
+# test: suite=nightly run=early
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-# shellcheck source=tests/support/released.sh
-. tests/support/released.sh
 PATH=$PATH:$PWD/build/ci/consul/bin
 need_tool consul "consul, from conda-forge"
 version=$(consul version | sed -n '1s/^Consul v//p')
@@ -136,22 +134,24 @@ setup_consul() {
 	compare --synod "$AGENT" --no-rules --repeatable --sequences 3
 }
 
-# A control: release 0.2.0 differs in every area.
-setup_released() {
-	released_build 0.2.0 || { skip_part "the history does not contain release 0.2.0"; return; }
-	SYNOD_BIN=${RELEASED_BIN[0.2.0]} ENSEMBLE_SECURE=no
+# A control: a member with a full disk differs in every area.
+setup_full() {
+	ENSEMBLE_SECURE=no
 	ensemble_start a
+	member_stop a
+	member_start a --space-reserve-bytes 1024G
+	ensemble_serves a
 	for area in kv txn session agent catalog; do
 		compare --synod "http://${MEMBER_HTTP[a]}" --area "$area" --sequences 1 --shrink 0 --repeatable \
-			>"$work/released" || true
-		grep '^[1-9][0-9]* kinds of difference' "$work/released" || { cat "$work/released"; return 1; }
+			>"$work/full" || true
+		grep '^[1-9][0-9]* kinds of difference' "$work/full" || { cat "$work/full"; return 1; }
 	done
 }
 
 consul_start
 reference=$AGENT
-controls="consul released"
-! is_sanitized || controls= # they do not run this build
+controls="consul full"
+! is_sanitized || controls= # they test only the comparison
 for setup in ${DIFFERENTIAL_SETUPS:-$controls open secured hosts}; do
 	echo "[$SECONDS s] $setup"
 	("setup_$setup")

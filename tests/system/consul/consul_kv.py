@@ -167,6 +167,12 @@ def old():
     assert A.ok("PUT", "/v1/kv/team/old/?flags=1", "folder")
 
 
+@case("alone")
+def alone():
+    for path in "kv/team/old/release?stale", "catalog/services?stale":
+        assert A.status("GET", "/v1/" + path) == 500, path
+
+
 @case("upgraded")
 def upgraded():
     other = session(A)

@@ -18,5 +18,16 @@ ensemble_user team $use /team $use /consul/keys $use /consul/sessions
 ensemble_agrees 60
 
 drive tests/system/consul/consul_kv.py old
-ensemble_upgrade
+
+echo "Alone, the member stays at the old level, where it serves not even stale reads."
+for name in a b c; do
+	member_stop "$name"
+done
+SYNOD_BIN=$ENSEMBLE_BIN
+member_start a
+members_listen 60
+drive tests/system/consul/consul_kv.py alone
+member_start b
+member_start c
+ensemble_serves a b c
 drive tests/system/consul/consul_kv.py upgraded

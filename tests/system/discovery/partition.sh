@@ -13,10 +13,6 @@ set -eu
 # shellcheck source=tests/system/discovery/fleet/steps.sh
 . tests/system/discovery/fleet/steps.sh
 
-is_dormant() {
-	setup_synod get "/services/$1/one" | grep -q '"dormant":true'
-}
-
 released_build "$LATEST_RELEASE" || skip "the history does not contain $LATEST_RELEASE"
 ENSEMBLE_GATEWAYS=yes
 SYNOD_BIN=${RELEASED_BIN[$LATEST_RELEASE]} ensemble_start a b c
@@ -28,10 +24,9 @@ restart c
 CURRENT_LEVEL=$CURRENT_LEVEL run_driver partition.py
 
 # Release 0.3.0 kept the mark of a dormant instance in a record whose check passes.  The mark must not hide it.
-setup_synod -q service add marked --id one --port 80 --check ttl:1 --initial-status passing --deregister-after 1
-until_true is_dormant marked
+setup_synod -q service add marked --id one --port 80 --check external --initial-status passing
 setup_synod -q set /services/marked/one "$(setup_synod get /services/marked/one |
-	jq -c '.state = "passing" | .checks[0] += {status: "passing", source: "report"} | del(.checks[0].deregister_after_ms)')"
-is_dormant marked
+	jq -c '.checks[0] |= . + {dormant: true, silent_since_ms: (.since_ms - 1), deregister_after_ms: 1000}')"
+setup_synod get /services/marked/one | grep '"dormant":true'
 setup_synod resolve marked
 stop_members

@@ -324,6 +324,4 @@ class Server:
             self.request("PUT", url("agent/check/deregister/" + name))
 
     def _remove_node(self, name):
-        if self.request("PUT", "/v1/catalog/deregister", {"Node": name}).status != 200:  # 0.2.0 needs each service
-            for service in self._read("catalog/node/" + name)["Services"]:
-                self.request("PUT", "/v1/catalog/deregister", {"Node": name, "ServiceID": service})
+        self.request("PUT", "/v1/catalog/deregister", {"Node": name})
