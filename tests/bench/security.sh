@@ -54,10 +54,11 @@ declare -A PREFIX=([quota]=/limited/bench)
 
 # run WHOM ARGUMENT...: one run, whose first number goes to a file.
 run() {
-	local whom=$1 as
+	local whom=$1 as prefix=(--prefix "${PREFIX[$1]:-/bench}")
 	shift
+	[ "$1" != sessions ] || prefix=()
 	read -ra as <<<"${AS[$whom]}"
-	synod -q "${as[@]}" bench "$@" --prefix "${PREFIX[$whom]:-/bench}" 2>"$ENSEMBLE_DIR/errors" |
+	synod -q "${as[@]}" bench "$@" "${prefix[@]}" 2>"$ENSEMBLE_DIR/errors" |
 		awk 'NR == 1 { gsub(",", ""); print $5 == "opened" ? $7 : $2 }' >>"$ENSEMBLE_DIR/$1-$whom.runs"
 	[ ! -s "$ENSEMBLE_DIR/errors" ] || { cat "$ENSEMBLE_DIR/errors" && exit 1; }
 }

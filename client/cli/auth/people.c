@@ -103,10 +103,9 @@ ask_for_others(struct cli *cli, bool *sees_others)
 	struct synod_access *access = NULL;
 	int error = rights_ask(cli, "/", NULL, &access);
 
-	if (error != SYNOD_OK && error != SYNOD_UNSUPPORTED)
+	if (error != SYNOD_OK)
 		return cli_fail(cli, cli->words[0], error, NULL);
-	*sees_others = error == SYNOD_UNSUPPORTED || !access->closed ||
-	               (access->rights & SYNOD_MAY_ADMINISTER) != 0;
+	*sees_others = !access->closed || (access->rights & SYNOD_MAY_ADMINISTER) != 0;
 	synod_access_free(access);
 	return 0;
 }
@@ -139,8 +138,6 @@ set_password(struct cli *cli, bool is_new, const char *done)
 	int code = people_check_name(change.name);
 	bool sees_others = true;
 
-	if (cli->options.given[OPTION_TTL])
-		return cli_usage(cli, "--ttl applies only to tokens: passwords do not expire");
 	if (code == 0 && !is_new)
 		code = ask_for_others(cli, &sees_others);
 	if (code == 0 && sees_others)

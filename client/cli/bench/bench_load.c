@@ -33,11 +33,6 @@ load_configure(struct load *load, const char *kind)
 		code = cli_read_options(cli, &load->read);
 	if (code)
 		return code;
-	if (load->creates_nodes &&
-	    (cli->options.given[OPTION_NODES] || cli->options.given[OPTION_EXISTING]))
-		return cli_usage(
-			cli,
-			"create makes a new node with every request: omit --nodes and --existing");
 	if (load->outstanding == 0 || load->connections == 0 || load->nodes == 0)
 		return cli_usage(cli,
 		                 "--outstanding, --connections and --nodes must be at least 1");

@@ -55,7 +55,7 @@ refuses "at least 8 characters" synod user add ann --file <(echo short)
 refuses "more than one line" synod user add ann --file <(printf 'correct horse\nbattery\n')
 refuses "at most 1024 bytes" synod user add ann --file <(head -c 2000 /dev/zero | tr '\0' x)
 refuses "'': " synod user add ''
-refuses "--ttl applies only to tokens" synod user add guest --ttl 60 --file <(echo 'correct horse')
+refuses "--ttl does not apply" synod user add guest --ttl 60 --file <(echo 'correct horse')
 refuses "is reserved" synod user add everyone --file <(echo 'correct horse')
 synod user add ann --file <(echo 'correct horse')
 refuses "already exists" synod user add ann --file <(echo 'correct horse')

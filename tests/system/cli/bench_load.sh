@@ -24,7 +24,7 @@ is_empty() {
 until_true measured create --prefix /new/place
 synod log --recursive --from 1 /new/place | grep -qE '/new/place/[0-9a-f]{16}\b' || fail "no node with a random name"
 until_true is_empty /new/place
-refuses 2 'omit --nodes' bench create --nodes 5
+refuses 2 'nodes does not apply' bench create --nodes 5
 
 refuses 3 /reused/000009 bench read --existing --nodes 10 --prefix /reused
 until_true measured read --nodes 10 --prefix /reused
