@@ -2,7 +2,6 @@
 #include "server/namespace/rule_set.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "server/namespace/access/rules.h"
 #include "server/namespace/state.h"
@@ -65,6 +64,4 @@ rule_set_explain_denial(struct rule_set *rules, struct slice user, unsigned righ
                         struct slice path, struct buffer *out)
 {
 	namespace_explain_denial(&rules->namespace, user, rights, path, out);
-	if (user.size == 0 && !out->failed) /* the client's version does not matter to a gateway */
-		out->size -= strlen(strstr(ACCESS_LOG_IN, " ("));
 }

@@ -106,6 +106,15 @@ finish(struct buffer *out)
 	return (const char *)out->bytes;
 }
 
+/* The same after append_advice().  For replay only: the state hash has the longer wording. */
+static const char *
+finish_advice(const struct namespace *namespace, struct buffer *out)
+{
+	if (namespace->user.size == 0 && !level_has(namespace->level, RULE_LOCAL_ERROR_TEXTS))
+		append(out, " (needs client 0.2.0 or later)");
+	return finish(out);
+}
+
 const char *
 denial_at(struct namespace *namespace, unsigned rights, struct slice path, const char *old_text)
 {
@@ -114,7 +123,7 @@ denial_at(struct namespace *namespace, unsigned rights, struct slice path, const
 	if (out == NULL)
 		return old_text;
 	namespace_explain_denial(namespace, namespace->user, rights, path, out);
-	return finish(out);
+	return finish_advice(namespace, out);
 }
 
 const char *
@@ -126,7 +135,7 @@ denial_below(struct namespace *namespace, unsigned rights, struct slice path, co
 		return old_text;
 	append_lack(out, namespace->user, rights, "on a path below ", path);
 	append_advice(out, namespace->user);
-	return finish(out);
+	return finish_advice(namespace, out);
 }
 
 const char *
@@ -137,7 +146,7 @@ denial_of_key(struct namespace *namespace, unsigned missing, struct slice path, 
 	buffer_clear(out); /* below feature level 2 only reads get here, which are not stored */
 	append_lack(out, namespace->user, missing, is_below ? "on a path below " : "on ", path);
 	append_advice(out, namespace->user);
-	return finish(out);
+	return finish_advice(namespace, out);
 }
 
 const char *
@@ -149,7 +158,7 @@ denial_of_session(struct namespace *namespace)
 	append_lack(out, namespace->user, ACCESS_WRITE, "on ", slice_of("/"));
 	append(out, " or a path below it, which a session needs");
 	append_advice(out, namespace->user);
-	return finish(out);
+	return finish_advice(namespace, out);
 }
 
 const char *
@@ -175,7 +184,7 @@ denial_of_grant(struct namespace *namespace)
 	append(out, " lacks the create, write or lock permission on / or a path below it, which a "
 	            "lease needs");
 	append_advice(out, namespace->user);
-	return finish(out);
+	return finish_advice(namespace, out);
 }
 
 const char *

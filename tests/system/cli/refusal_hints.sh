@@ -7,6 +7,7 @@ set -eu
 . tests/support/cli.sh
 
 ENSEMBLE_GATEWAYS=yes
+MEMBER_EXTRA[a]='--tls-passwords on' # admits clients without a certificate
 ensemble_start a || fail "no ensemble"
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
@@ -25,6 +26,13 @@ has "$out/http" 'find that node with' || fail "over HTTP: $(cat "$out/http")"
 refuses 4 '^  wait for it' lock /locks/job --wait 0 -- true
 kill "${holders[@]}"
 wait "${holders[@]}" || true
+
+# Another user's lease looks like one that has ended, but its nodes remain.
+ensemble_user bob all /bob
+lease=$(synod lease grant 600)
+as_user bob refuses 3 '^  it has ended, or belongs to another user' lease revoke "$lease"
+curl -sS --cacert "$ENSEMBLE_PKI/admin/members.crt" "https://${MEMBER_HTTP[a]}/v1/tree/bob" >"$out/http"
+has "$out/http" 'log in first"' || fail "over HTTP: $(cat "$out/http")"
 
 # These members never start, so nothing listens at their addresses.
 for i in {2..7}; do

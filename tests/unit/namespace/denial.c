@@ -107,6 +107,24 @@ a_refusal_names_user_permission_and_path(void **state)
 	fixture_close(f);
 }
 
+static void
+the_advice_to_log_in_names_a_version_only_where_it_is_stored(void **state)
+{
+	(void)state;
+	for (unsigned level = 1; level <= LEVEL_NEWEST; level++) {
+		struct fixture fixture, *f = &fixture;
+
+		open_at_level(f, level);
+		become(f, &root, &anonymous);
+		assert_denied(f, put(f, "/app/x", "1"), "log in first");
+		assert_int_equal(result_has(f, "first (clients from 0.2.0 on)"), level == 1);
+		assert_int_equal(result_has(f, "first (needs client 0.2.0 or later)"),
+		                 level == 2 || level == 3);
+		assert_int_equal(result_has(f, "first ("), level < 4);
+		fixture_close(f);
+	}
+}
+
 /* Members of 0.2.0 store these answers too. */
 static void
 stored_answers_are_unchanged_at_level_1(void **state)
@@ -346,6 +364,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_refusal_names_user_permission_and_path),
+		cmocka_unit_test(the_advice_to_log_in_names_a_version_only_where_it_is_stored),
 		cmocka_unit_test(stored_answers_are_unchanged_at_level_1),
 		cmocka_unit_test(a_lease_needs_a_permission_that_makes_it_useful),
 		cmocka_unit_test(a_contender_may_leave_after_losing_the_lock_permission),
