@@ -21,7 +21,7 @@ STDERR = pytest.StashKey()
 path_numbers = itertools.count(1)
 
 for variable in list(os.environ):
-    if variable.startswith("SYNOD_") and variable not in ("SYNOD_LIBRARY", "SYNOD_BIN", "SYNOD_RELEASES"):
+    if variable.startswith("SYNOD_") and variable not in ("SYNOD_LIBRARY", "SYNOD_BIN"):
         del os.environ[variable]
 
 

@@ -20,7 +20,7 @@ def test_a_claim_hides_its_item_until_it_ends(ensemble: Ensemble, client: synod.
     paths = [client.queue(path).put(item) for item in items]
     queue = ensemble.client(credentials=ensemble.add_user(name, {path: "read,watch,create,delete"})).queue(path)
     first, second = queue.claim(), queue.claim(0)
-    assert [node.path for node in client.list(path, after="item-")] == ["item-0000000002"]  # as 0.3.0 lists
+    assert [node.path for node in client.list(path, after="item-")] == ["item-0000000002"]
     second.release()
     assert [queue.take(0)[:2] for _ in range(2)] == list(zip(paths, items))[1:]
     for consume in queue.take, queue.claim:

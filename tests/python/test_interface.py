@@ -1,7 +1,8 @@
-"""The package's names and signatures: the two APIs agree, and programs written for 0.2.0 keep working."""
+"""The package's names and signatures: the two APIs agree, and programs written for the latest release keep working."""
 
 import concurrent.futures
 import contextlib
+import importlib
 import inspect
 import os
 import pickle
@@ -20,17 +21,20 @@ import synod.aio
 from harness import WAIT, async_until, run_python, until
 
 ENSEMBLE = {"size": 1, "secure": False}  # a released program clears $SYNOD_CREDENTIALS
-RELEASE = "c0e265de45926afe62c13267283c461aa9f48198"
-RELEASED_MODULE = os.path.join("client", "python", "synod.py")  # only in the history
-RELEASED_PROGRAMS = "tests/programs"  # likewise
-REWORDED = {"others held it": "held by another session",  # messages of the C library
-            "a password without a user": "a password is set without a user"}
+RELEASED_PROGRAMS = ("examples/python/quickstart.py", "tests/system/python/everything.py")
 
 
-def released_file(name):
-    if subprocess.run(["git", "cat-file", "-e", RELEASE], capture_output=True).returncode != 0:
-        pytest.skip("the history does not contain 0.2.0")
-    return subprocess.check_output(["git", "show", f"{RELEASE}:{name}"], text=True)
+@pytest.fixture(scope="module")
+def released(tmp_path_factory):
+    """A directory with the Python package and programs of the latest release."""
+    with open("tests/support/released.sh") as releases:
+        *_, version, _, commit = [line for line in releases if line.startswith("declare_release ")][-1].split()
+    if subprocess.run(["git", "cat-file", "-e", commit], capture_output=True).returncode != 0:
+        pytest.skip(f"the history does not contain {version}")
+    directory = tmp_path_factory.mktemp("released")
+    archive = subprocess.check_output(["git", "archive", commit, "client/python/synod", *RELEASED_PROGRAMS])
+    subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
+    return directory
 
 
 def public(owner):
@@ -82,20 +86,25 @@ def check_signature(label, old, new):
     for index, parameter in enumerate(inspect.signature(old).parameters.values()):
         if parameter.kind == parameter.VAR_KEYWORD:
             continue  # the released programs pass these
-        assert list(accepted)[index] == parameter.name and accepted[parameter.name].kind == parameter.kind, label
+        assert accepted[parameter.name].kind == parameter.kind, (label, parameter.name)
+        assert parameter.kind == parameter.KEYWORD_ONLY or list(accepted)[index] == parameter.name, label
         assert parameter.default in (parameter.empty, accepted[parameter.name].default), (label, parameter.name)
     added = [parameter for name, parameter in accepted.items() if name not in inspect.signature(old).parameters]
     assert all(each.default is not each.empty or each.kind == each.VAR_KEYWORD for each in added), label
 
 
-def test_the_released_names_and_signatures_remain():
-    released = types.ModuleType("released")
-    exec(released_file(RELEASED_MODULE), vars(released))
+def test_the_released_names_and_signatures_remain(released, tmp_path, monkeypatch):
+    (tmp_path / "synod_released").symlink_to(released / "client/python/synod")
+    monkeypatch.syspath_prepend(tmp_path)
+    released = importlib.import_module("synod_released")
     assert len(public(released)) > 40
     check_signature("Client", released.Client, synod.Client)
     check_signature("Error", released.Error, synod.Error)
     for name, old in public(released).items():
         new = getattr(synod, name)
+        if inspect.isfunction(old):
+            check_signature(name, old, new)
+            continue
         assert getattr(new, "_fields", None) == getattr(old, "_fields", None), name
         assert getattr(new, "code", None) == getattr(old, "code", None) or not issubclass(old, Exception), name
         for base in old.__mro__:
@@ -106,10 +115,9 @@ def test_the_released_names_and_signatures_remain():
                 check_signature((name, member), value, getattr(new, member))
 
 
-def test_unusual_released_usage_still_works(ensemble, path):
+def test_unusual_arguments_and_subclasses_work(ensemble, path):
     class Application(synod.Client):
         def __init__(self):
-            self.state, self.closed = "starting", None
             super().__init__(ensemble.endpoints, Decimal(30), Fraction(121, 2), credentials=ensemble.credentials)
             self._id = self._state = self._thread = self._listeners = "the application's"
             self.exists("/")
@@ -118,12 +126,11 @@ def test_unusual_released_usage_still_works(ensemble, path):
 
     with Application() as client, ensemble.client() as other:
         assert client._state == "the application's"
-        assert (client.state, client.closed) == ("starting", None)
         client.put(path.encode(), None, parents=1, when=[], lease=None, guard=None, ttl=None)
         client.put(path + "/expired", ttl=-1)
         assert client.transact((["get", path],), ()).nodes[0].stat.version == 0
-        client.set(path, "1", when={"version": 0.0, "exists": 1})
-        client.set(path, "2", when={"version": "1"})
+        client.set(path, "1", when={"version": 0, "exists": 1})
+        pytest.raises(TypeError, client.set, path, "2", when={"version": "1"})
         with client.watch(path + "/nothing", "node", None, 1) as watch:
             assert watch.next(-1) is None
         with client.lock(path + "/lock", None, 0, False) as lock:
@@ -137,30 +144,30 @@ def test_unusual_released_usage_still_works(ensemble, path):
             client.get(path, "local", -1)
 
 
-@pytest.mark.parametrize("empty", ["", b"", [], (), {}])
-def test_anything_empty_is_an_empty_collection(client, name, path, empty):
+@pytest.mark.parametrize("empty", [[], (), {}])
+def test_any_empty_collection_is_accepted(client, name, path, empty):
     client.register(name, "10.0.0.7", 80, tags=empty, metadata=empty).close()
     client.put(path, when=empty)
     assert client.transact([("delete", path, None, {"when": empty})], empty, empty).held
 
 
-def test_a_refused_argument_also_raises_the_released_error(client, path):
-    for released, builtin, call in (
-            (synod.BadArgument, TypeError, lambda: client.get(None)),
-            (synod.BadArgument, TypeError, lambda: client.transact([("put", None)])),
-            (synod.BadArgument, TypeError, lambda: client.register("web", "10.0.0.7", 80, tags=[None])),
-            (synod.BadArgument, ValueError, lambda: client.register("web", "10.0.0.7", 70000)),
-            (synod.BadArgument, ValueError, lambda: client.transact([], [(None, "version", 1)])),
-            (synod.BadArgument, ValueError, lambda: client.lock(path, holders=-1)),
-            (synod.BadArgument, ValueError, lambda: client.lease(-1)),
-            (synod.Conflict, ValueError, lambda: client.put(path, when={"version": -1})),
-            (synod.NoLease, ValueError, lambda: client.put(path, lease=-1)),
-            (synod.Fenced, ValueError, lambda: client.put(path, guard=(path, -1))),
-            (synod.Timeout, ValueError, lambda: client.resolver("web").wait(-1))):
-        error = pytest.raises(released, call).value
+def test_a_refused_argument_also_raises_bad_argument(client, path):
+    for builtin, call in (
+            (TypeError, lambda: client.get(None)),
+            (TypeError, lambda: client.transact([("put", None)])),
+            (TypeError, lambda: client.register("web", "10.0.0.7", 80, tags=[None])),
+            (ValueError, lambda: client.register("web", "10.0.0.7", 70000)),
+            (ValueError, lambda: client.transact([], [(None, "version", 1)])),
+            (ValueError, lambda: client.lock(path, holders=-1)),
+            (ValueError, lambda: client.lease(-1)),
+            (ValueError, lambda: client.put(path, when={"version": -1})),
+            (ValueError, lambda: client.put(path, lease=-1)),
+            (ValueError, lambda: client.put(path, guard=(path, -1))),
+            (ValueError, lambda: client.resolver("web").wait(-1))):
+        error = pytest.raises(synod.BadArgument, call).value
         copy = pickle.loads(pickle.dumps(error))
         assert isinstance(copy, builtin) and (type(copy), str(copy)) == (type(error), str(error))
-        assert copy.code == released.code
+        assert copy.code == synod.BadArgument.code
 
 
 def test_a_time_may_exceed_the_range_of_a_float(client, path):
@@ -236,40 +243,23 @@ def test_a_worker_acquires_locks_for_other_threads(client, path):
     pytest.raises(synod.Exists, client.lock, path)
 
 
-def start(ensemble, program, *arguments, **environment):
-    source = released_file(program)
-    for old, new in REWORDED.items():
-        source = source.replace(old, new)
-    return subprocess.Popen([sys.executable, "-c", source, *arguments], stdout=subprocess.DEVNULL,
-                            env={**ensemble.environment(), **environment})
-
-
-def test_the_released_programs_run(ensemble, client):
-    with start(ensemble, f"{RELEASED_PROGRAMS}/python.py") as threads:
-        try:
-            until(lambda: threads.poll() is not None or
-                  (client.exists("/progress/python") and int(client.get("/progress/python").data) > 5))
-            client.put("/over")
-            assert threads.wait(WAIT) == 0
-        finally:
-            threads.kill()
-    for program in ("examples/quickstart.py", f"{RELEASED_PROGRAMS}/everything.py"):
-        with start(ensemble, program) as process:
-            try:
-                assert process.wait(WAIT) == 0, program
-            finally:
-                process.kill()
-
-
-def test_the_released_module_works_with_this_library(ensemble, client, tmp_path):
-    (tmp_path / "synod.py").write_text(released_file(RELEASED_MODULE))
+def run_released(ensemble, client, program, **environment):
     if client.exists("/quickstart"):
         client.delete("/quickstart", recursive=True)
-    with start(ensemble, "examples/quickstart.py", PYTHONPATH=os.fspath(tmp_path)) as process:
-        assert process.wait(WAIT) == 0
+    subprocess.run([sys.executable, program], stdout=subprocess.DEVNULL, env={**ensemble.environment(), **environment},
+                   timeout=WAIT, check=True)
 
 
-# The callback thread, which 0.2.0 did not have, must not make programs miss events.
+@pytest.mark.parametrize("program", RELEASED_PROGRAMS)
+def test_the_released_programs_run(ensemble, client, released, program):
+    run_released(ensemble, client, released / program)
+
+
+def test_the_released_package_works_with_this_library(ensemble, client, released):
+    run_released(ensemble, client, released / RELEASED_PROGRAMS[0], PYTHONPATH=os.fspath(released / "client/python"))
+
+
+# The callback thread must not make programs miss events.
 
 
 @contextlib.contextmanager

@@ -103,13 +103,6 @@ def test_kinds_of_nodes(client, path):
         client.put(path, guard=(path + "/lock", 1))
 
 
-def test_released_programs_pass_any_option_to_any_write(client, path):
-    options = {"parents": False, "recursive": False, "sequential": False, "kind": "persistent", "acl": None}
-    client.put(path, **options)
-    client.set(path, **options)
-    client.delete(path, **options)
-
-
 def test_history_has_causes(ensemble, client, path):
     def close_a_client(suffix):
         node = f"{path}{suffix}/e"

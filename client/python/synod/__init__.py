@@ -17,7 +17,7 @@ write may or may not have been applied; a read by the same client settles which.
 
 Arguments.  Times are in seconds; a request's timeout of 0 means 1 ms, and math.inf for ever.  Data is bytes, a
 bytearray or a memoryview; a str is written as UTF-8.  A wrong type raises TypeError, and a number out of range
-ValueError.  For None and such numbers, the exception is also a synod.Error, usually BadArgument.  Exceptions and
+ValueError.  For None and such numbers, the exception is also a synod.BadArgument.  Exceptions and
 results can be pickled.
 
 Threads.  A client is thread-safe, releases the GIL while it waits, and may be closed at any time.  Its callbacks run

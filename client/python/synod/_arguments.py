@@ -10,7 +10,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Optional, SupportsIndex, TypeVar, Union
 
-from .errors import BadArgument, Conflict, Error, Fenced, NoLease, Timeout
+from .errors import BadArgument
 
 T = TypeVar("T")
 
@@ -23,45 +23,25 @@ U64_MAX = 2**64 - 1
 FOREVER_MS = U32_MAX
 
 
-class ArgumentError(Error):
-    """A TypeError or ValueError that is also the error with which 0.2.0, which did not check the argument, failed."""
+class ArgumentError(BadArgument):
+    """An argument that this package has refused."""
 
     def __init__(self, message: str) -> None:
         super().__init__("", message)
         self.args = (message,)
 
 
-class MissingArgument(ArgumentError, BadArgument, TypeError):
-    """None or an empty string where something else is required."""
+class MissingArgument(ArgumentError, TypeError):
+    """None where something else is required."""
 
 
-class OutOfRange(ArgumentError, BadArgument, ValueError):
+class OutOfRange(ArgumentError, ValueError):
     """A value out of range."""
-
-
-class ConditionOutOfRange(ArgumentError, Conflict, ValueError):
-    """A condition on a number that no node can have."""
-
-
-class LeaseOutOfRange(ArgumentError, NoLease, ValueError):
-    """An id that no lease can have."""
-
-
-class TokenOutOfRange(ArgumentError, Fenced, ValueError):
-    """A fencing token that no lock can have."""
-
-
-class CountOutOfRange(ArgumentError, Timeout, ValueError):
-    """A number of instances that no service can have."""
-
-
-def _is_empty_string(value: object) -> bool:
-    return isinstance(value, (str, bytes)) and not value
 
 
 def wrong_type(what: str, expected: str, value: object) -> TypeError:
     message = "%s must be %s, not %s" % (what, expected, type(value).__name__)
-    return MissingArgument(message) if value is None or _is_empty_string(value) else TypeError(message)
+    return MissingArgument(message) if value is None else TypeError(message)
 
 
 def data(value: Optional[Data], what: str = "data") -> Optional[bytes]:
@@ -100,22 +80,19 @@ def file_name(value: Optional[FileName], what: str) -> Optional[bytes]:
 
 
 def items(values: Iterable[T], what: str) -> "list[T]":
-    """Return a list.  A string is refused, because it would be taken as its characters, unless it has none."""
-    if _is_empty_string(values):
-        return []
+    """Return a list.  A string is refused, because it would be taken as its characters."""
     if isinstance(values, (str, bytes, bytearray, memoryview)) or not isinstance(values, Iterable):
         raise wrong_type(what, "a list", values)
     return list(values)
 
 
-def integer(value: SupportsIndex, what: str, low: int = 0, high: int = U64_MAX,
-            error: "type[ArgumentError]" = OutOfRange) -> int:
+def integer(value: SupportsIndex, what: str, low: int = 0, high: int = U64_MAX) -> int:
     try:
         number = operator.index(value)
     except TypeError:
         raise wrong_type(what, "an integer", value) from None
     if not low <= number <= high:
-        raise error("%s must be between %d and %d, not %d" % (what, low, high, number))
+        raise OutOfRange("%s must be between %d and %d, not %d" % (what, low, high, number))
     return number
 
 

@@ -13,7 +13,7 @@ import warnings
 import weakref
 from collections.abc import Iterable
 from ctypes import POINTER, c_bool, c_char_p, c_int64, c_uint64
-from typing import Callable, Generic, Optional, TypeVar, Union
+from typing import Callable, Optional, Union
 
 from . import _arguments, _handle, _structures
 from ._arguments import FileName, Text, optional_text
@@ -26,7 +26,6 @@ from .connection import SessionKey, State, Statistics, Tls
 from .errors import Closed, Error, error_for
 from .values import Change
 
-T = TypeVar("T")
 
 log = logging.getLogger("synod")
 log.addHandler(logging.NullHandler())
@@ -148,17 +147,6 @@ def _read_state(record: Record) -> State:
     state = State(word(_STATES, number), remaining, record.optional_text(), record.text())
     state.session, state.code = session, code
     return state
-
-
-class _Overridable(Generic[T]):
-    """A property that an assignment replaces.  Subclasses written for 0.2.0 may use its name for their own data."""
-
-    def __init__(self, getter: "Callable[[ClientCore], T]") -> None:
-        self._getter = getter
-        self.__doc__ = getter.__doc__
-
-    def __get__(self, client: "ClientCore", _: object = None) -> T:
-        return self if client is None else self._getter(client)
 
 
 class ClientCore:
@@ -429,12 +417,12 @@ class ClientCore:
 
     # Questions that need no member.  They never block.
 
-    @_Overridable
+    @property
     def closed(self) -> bool:
         """Whether close() has been called."""
         return self._is_closing or self._stop_began is not None
 
-    @_Overridable
+    @property
     def state(self) -> State:
         """The latest state change that was passed to the state listeners."""
         ask(_session, self._client_id, "client")

@@ -70,10 +70,6 @@ def _flatten(when: Mapping[str, object], path: Optional[str] = None) -> "list[Se
     return rows
 
 
-def _condition_number(number: int, field: object) -> int:
-    return integer(number, "the condition on %s" % field, error=_arguments.ConditionOutOfRange)
-
-
 def _fill_condition(condition: _structures.Condition, row: Sequence[object], needs_path: bool) -> None:
     fields = _arguments.items(row, "a condition")
     if len(fields) not in (3, 4):
@@ -89,10 +85,8 @@ def _fill_condition(condition: _structures.Condition, row: Sequence[object], nee
     if field == "data":
         condition.data = data = any_data(value)
         condition.size = len(data or b"")
-    elif isinstance(value, (str, bytes)) or (isinstance(value, float) and value.is_integer()):  # as in 0.2.0
-        condition.number = _condition_number(int(value), field)
     elif hasattr(value, "__index__"):
-        condition.number = _condition_number(value.__index__(), field)
+        condition.number = integer(value.__index__(), "the condition on %s" % field)
     else:
         raise wrong_type("the condition on %s" % field, "an integer", value)
 
@@ -124,13 +118,12 @@ def _guard(guard: Guard) -> _structures.Guard:
     if not isinstance(guard, tuple) and not hasattr(guard, "path"):
         raise wrong_type("guard", "a lock or a tuple (path, token)", guard)
     path, token = guard if isinstance(guard, tuple) else (guard.path, guard.token)
-    return _structures.Guard(_arguments.text(path, "the guard's path"),
-                             integer(token, "the guard's token", error=_arguments.TokenOutOfRange))
+    return _structures.Guard(_arguments.text(path, "the guard's path"), integer(token, "the guard's token"))
 
 
 def id_of(owner: LeaseId, what: str, low: int = 1) -> int:
     """Return the id of a lease or a session."""
-    return integer(cast(int, getattr(owner, "id", owner)), what, low, error=_arguments.LeaseOutOfRange)
+    return integer(cast(int, getattr(owner, "id", owner)), what, low)
 
 
 def _set_kind(options: WriteOptions, kind: str, lease: Optional[LeaseId], ttl: Optional[float]) -> None:

@@ -86,14 +86,14 @@ class MemberStatus(NamedTuple):
     zookeeper_clients: int
     acl_nodes: int
     write_window_bytes: int
-    level_supported: int  # the highest feature level; 0 from members before 0.3.0
+    level_supported: int  # the highest feature level
     level_held: int  # 1 if an operator holds the feature level
     sync_p99: float
     uptime: float
     blocked: float  # how long the member has been unable to make progress
     clock: float  # Unix time
     certificate_expires: Optional[float]  # Unix time
-    access_control: Optional[bool]  # None: the member is too old to report it
+    access_control: Optional[bool]  # None: not reported
     stalls: "list[Stall]"
     suspects: "dict[str, int]"  # by the path of the service
     round_trips: "dict[str, float]"  # by the name of the other member
@@ -107,7 +107,7 @@ class Member(NamedTuple):
     client_address: str
     role: str
     reachable: bool
-    state: str  # "invited", "learner", "voter" or "removed"; "" from release 0.1.0
+    state: str  # "invited", "learner", "voter" or "removed"
     target_state: str
     matched: int  # from the leader: durable up to this slot
     lag: int  # from the leader: chosen slots that are not yet durable there

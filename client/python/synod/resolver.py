@@ -208,7 +208,7 @@ class ResolverCore(Resource):
         return Handle(self._handle.client, self._name)
 
     def _start_wait(self, wait: Handle, count: int) -> None:
-        count = _arguments.integer(count, "count", 0, _SIZE_MAX, _arguments.CountOutOfRange)
+        count = _arguments.integer(count, "count", 0, _SIZE_MAX)
         check_cancel(self._name)
         wait.open(_begin_wait, count, parent=self._handle)
 

@@ -8,5 +8,5 @@ _version = text_function("synod_version")
 
 
 def library_version() -> str:
-    """Return the version of the libsynod that was loaded, such as "0.4.0"."""
+    """Return the version of the libsynod that was loaded, such as "1.2.3"."""
     return _version().decode()
