@@ -83,9 +83,6 @@ func (o *owner) extend(sent, timeout time.Duration) {
 // claimRenewal reports whether a renewal is due, and counts it as sent.
 func (o *owner) claimRenewal(conn *conn, now time.Duration) bool {
 	repeat := orDefault(o.timeout, time.Second) / 3
-	if conn.level < 2 {
-		repeat /= 4 // such a member may drop it
-	}
 	if o.askedOn == conn && (now < o.renewed+o.timeout/3 || now < o.asked+repeat) {
 		return false
 	}

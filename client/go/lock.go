@@ -78,8 +78,8 @@ type turn struct {
 // Clients get a lock in the order of their requests. Goroutines of one client exclude each other
 // too, so a lock is not reentrant. After an error, the lock is neither held nor awaited.
 //
-// A session's locks share a watch that notices their loss. A lock that needs its own, as with members
-// before 0.6.0, fails with [ErrLimit] at the limit of watches.
+// A session's locks share a watch that notices their loss. A lock that needs its own fails with
+// [ErrLimit] at the limit of watches.
 func (c *Client) Lock(ctx context.Context, path string, options ...LockOption) (*Lock, error) {
 	l, err := c.lock(ctx, path, lockOptions{}.with(options))
 	return l, opError("lock", path, err)
@@ -169,7 +169,7 @@ func (l *Lock) takeTurn(ctx context.Context, o lockOptions) (err error) {
 	case t == nil:
 		t = &turn{taken: make(chan struct{}, 1)}
 		c.turns[l.path] = t
-	case !o.isExclusive() && c.route.level > 0: // version 0.1.0 would ignore the lease
+	case !o.isExclusive():
 		return nil
 	case o.flags&flagTry != 0:
 		return ErrHeld

@@ -1,8 +1,5 @@
 package synod
 
-// lockWatchLevel is the feature level of the first members that know watchLocks.
-const lockWatchLevel = 5
-
 // A lockWatch is the one watch that follows the contenders of a session. A lock that it cannot
 // follow gets a watch of its own. The rules are in "Locks" in docs/internals/protocol.md.
 type lockWatch struct {
@@ -12,7 +9,7 @@ type lockWatch struct {
 
 // open requests the watch if it is missing, so that it leaves together with the next ACQUIRE.
 func (w *lockWatch) open(c *Client, s *session) {
-	if w.stream == nil && c.route.level >= lockWatchLevel {
+	if w.stream == nil {
 		w.locks = map[string]*Lock{}
 		w.stream = &stream{path: "/", scope: scopeOwned, flags: watchLocks, session: s, onEvent: w.onEvent, onEnd: w.onEnd}
 		c.openStream(w.stream)

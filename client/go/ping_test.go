@@ -12,11 +12,10 @@ func TestKeepalivesReplacePingsUnlessTheMemberNeedsCloserChecks(t *testing.T) {
 		isCopy bool
 		due    time.Duration
 	}{
-		"a watch":             {&conn{level: 2}, false, renewed + 3500*time.Millisecond},
-		"a cache or resolver": {&conn{level: 2}, true, renewed + 2*time.Second},
-		"no leader":           {&conn{level: 2, away: 1}, false, 2 * time.Second},
-		"an overdue answer":   {&conn{level: 2, unanswered: stopwatch{time.Now().Add(-time.Second)}}, false, 2 * time.Second},
-		"an early member":     {&conn{level: 1}, false, 2 * time.Second},
+		"a watch":             {&conn{}, false, renewed + 3500*time.Millisecond},
+		"a cache or resolver": {&conn{}, true, renewed + 2*time.Second},
+		"no leader":           {&conn{away: 1}, false, 2 * time.Second},
+		"an overdue answer":   {&conn{unanswered: stopwatch{time.Now().Add(-time.Second)}}, false, 2 * time.Second},
 	} {
 		test.conn.probed = renewed
 		c := &Client{conn: test.conn, streams: set[*stream]{{isCopy: test.isCopy}: true}}

@@ -126,6 +126,16 @@ func TestErrorClassesMatchTheSpecification(t *testing.T) {
 	}
 }
 
+func TestAMemberBelowLevel7IsRefused(t *testing.T) {
+	for level, isRefused := range map[uint64]bool{0: true, 6: true, 7: false, 8: false} {
+		body := wire.Array(10).Uint(1).Uint(1).Uint(2).Bin(make([]byte, 16)).Uint(1).Nil().Uint(1).Str("a").Str("synod")
+		f := wire.Decode(body.Uint(level))
+		if err := new(conn).decodeHello(&f); errors.Is(err, ErrWrongProtocol) != isRefused || (err != nil) != isRefused {
+			t.Errorf("level %d: %v", level, err)
+		}
+	}
+}
+
 func TestMalformedFramesAreErrors(t *testing.T) {
 	good := wire.AppendFrame(nil, wire.Hello, hello)
 	for i := range good {

@@ -31,7 +31,6 @@ type route struct {
 	history  map[string]*history
 	size     int // of the ensemble; 0 if unknown
 	cluster  string
-	level    uint64 // the feature level that the latest member supports
 	down     stopwatch
 	slowness int // timeouts are doubled this many times
 	slowed   time.Time

@@ -5,7 +5,7 @@ import type { TLSSocket } from 'node:tls';
 import { splitAddress } from './address';
 import { Call, decodeRefusal, decodeResponse, Op } from './call';
 import { now, Stopwatch } from './clock';
-import { ignoring, is, SynodError, toError } from './errors';
+import { is, SynodError, toError } from './errors';
 import { encodeFrame, Frame, FrameReader, type Message } from './frame';
 import { describeCertificate, type Identity } from './identity';
 import type { Renewal } from './keepalive';
@@ -17,13 +17,13 @@ import type { Stream } from './stream';
 export const HANDSHAKE_TIMEOUT_MS = 15_000;
 export const MOVING = new Error('moving to another member');
 const HELLO = [1, 1, 1, null, 0, null, 0, '', 'synod-typescript'];
+const LEVEL_MIN = 7;
 
 export class Connection {
   readonly host: string;
   readonly ip: string;
   cluster = '';
   member = 0n;
-  level = 0;
   /** Why it was closed. */
   error?: Error;
 
@@ -139,7 +139,9 @@ export class Connection {
       if (oldest > 1 || newest < 1 || role !== 2) throw new SynodError('WRONG_PROTOCOL');
       this.cluster = hello.bytes()?.toString('hex') ?? '';
       this.member = hello.bigint();
-      this.level = hello.skip(4).number();
+      // Such a member would ignore some arguments.
+      if (hello.skip(4).number() < LEVEL_MIN)
+        throw new SynodError('WRONG_PROTOCOL', 'the member is older than 0.8.0: upgrade it');
       const pong = (await this.#expect(scope, Frame.PONG)).skip(1);
       [this.awayMs, this.membership] = [pong.number(), pong.bigint()];
     } catch (error) {
@@ -167,7 +169,7 @@ export class Connection {
   /** Logs in and proves the digest identity. */
   async authenticate(scope: Scope): Promise<void> {
     const { body, digest } = this.identity.login;
-    if (body) await this.ask(scope, Op.LOGIN, body).catch(ignoring('UNSUPPORTED')); // 0.1.0 has no access control
+    if (body) await this.ask(scope, Op.LOGIN, body);
     if (digest) await this.ask(scope, Op.AUTH_ADD, ['digest', Buffer.from(digest)]);
   }
 

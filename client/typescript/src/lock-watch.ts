@@ -6,8 +6,6 @@ import type { SessionState } from './session';
 import { Stream, type StreamListener } from './stream';
 import type { WatchEvent } from './watch';
 
-const LEVEL = 5; // of the first members that know the flag LOCKS
-
 export class LockWatch implements StreamListener {
   /** Missing unless it is open. */
   stream?: Stream;
@@ -16,7 +14,7 @@ export class LockWatch implements StreamListener {
 
   /** Requests the watch if it is missing, so that it leaves together with the next ACQUIRE. */
   open(session: SessionState): void {
-    if (this.stream || session.error || session.core.route.level < LEVEL) return;
+    if (this.stream || session.error) return;
     this.stream = new Stream(session.core, { path: '/', scope: 'owned', withData: false, locksOf: session }, this);
     this.stream.open();
   }

@@ -122,8 +122,8 @@ export class Monitor {
    * until a silent member is noticed, so they keep the shorter interval.
    */
   #isPingDue(connection: Connection, time: number): boolean {
-    const { awayMs, level, pingedAt, probedAt } = connection;
-    if (awayMs > 0 || level < 2 || isOverdue(connection)) return time - pingedAt >= PING_INTERVAL_MS;
+    const { awayMs, pingedAt, probedAt } = connection;
+    if (awayMs > 0 || isOverdue(connection)) return time - pingedAt >= PING_INTERVAL_MS;
     if (time - probedAt < PING_INTERVAL_MS) return false;
     return time - probedAt >= PROBE_INTERVAL_MS || [...this.core.streams].some(({ options }) => options.isCopy);
   }

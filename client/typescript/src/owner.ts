@@ -39,7 +39,7 @@ export class Owner {
 
   /** Reports whether a renewal is due, and counts it as sent. */
   claimRenewal(connection: Connection, time: number): boolean {
-    const repeatMs = (this.timeoutMs || 1000) / (connection.level < 2 ? 12 : 3); // such a member may drop it
+    const repeatMs = (this.timeoutMs || 1000) / 3;
     const dueAt = Math.max(this.renewedAt + this.timeoutMs / 3, this.#askedAt + repeatMs);
     if (this.#askedOn === connection && time < dueAt) return false;
     this.#askedAt = time;

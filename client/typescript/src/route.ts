@@ -29,8 +29,6 @@ export class Route {
   /** The failures since the last connection. */
   readonly problems = new Map<string, Error>();
   cluster = '';
-  /** The feature level that the latest member supports. */
-  level = 0;
   readonly #history = new Map<string, { dials: number; failures: number; leaderless: number }>();
   readonly #down = new Stopwatch();
   /** Timeouts are doubled this many times. */

@@ -12,7 +12,6 @@ import type { Change, WatchEvent } from './watch';
 
 const SCOPES = { node: 1, children: 2, subtree: 3, owned: 4 };
 const [INITIAL, WITH_DATA, LOCKS, EARLY_STATE] = [1, 2, 8, 16];
-const EARLY_STATE_LEVEL = 6;
 const [CHANGES, STATE, MARK, END] = [1, 2, 3, 4];
 const CHANGE_KINDS = ['other', 'created', 'modified', 'deleted', 'granted'] as const;
 const CAUSES = ['request', 'closed', 'expired', 'revoked', 'superseded'] as const;
@@ -114,7 +113,7 @@ export class Stream {
     const { path, scope, withData, locksOf, isBlocked } = this.options;
     if (!connection || this.#isPaused || (locksOf && locksOf.boundTo !== connection)) return;
     const id = (this.#id = ++connection.lastWatch);
-    const initial = INITIAL | (connection.level >= EARLY_STATE_LEVEL ? EARLY_STATE : 0);
+    const initial = INITIAL | EARLY_STATE;
     const flags = (withData ? WITH_DATA : 0) | (this.#wantsState && !this.#from ? initial : 0) | (locksOf ? LOCKS : 0);
     const call = new Call(Op.WATCH, [wide(id), path, SCOPES[scope], flags, this.#from]);
     Object.assign(call, { a: consistency, b: revision, connection, isBlocked, notBefore });

@@ -1,11 +1,13 @@
 // The status, its notifications, and what keeps a connection and a session alive.
 
 import assert from 'node:assert/strict';
+import net from 'node:net';
 import { test } from 'node:test';
-import { Frame } from '../dist/frame';
-import type { SynodError } from '../dist/index';
+import { encodeFrame, Frame } from '../dist/frame';
+import { Client, type SynodError } from '../dist/index';
 import { Keepalive } from '../dist/keepalive';
-import { block, changesOf, openLink, run, startMember, until } from './support';
+import { pack } from '../dist/pack';
+import { block, changesOf, listen, openLink, run, startMember, until } from './support';
 
 test('status changes arrive in order, until they are cancelled or the client is closed', async (t) => {
   const [member, lines] = [await startMember(t), [] as string[]];
@@ -96,4 +98,14 @@ test('events do not excuse a member that answers only pings', async (t) => {
     reading.catch(() => {});
     await new Promise((resolve) => setTimeout(resolve, 30));
   }
+});
+
+test('a member below level 7 is refused', async (t) => {
+  const hello = encodeFrame(Frame.HELLO, pack([1, 1, 2, Buffer.alloc(16), 1, null, 1, 'a', 'synod', 6]));
+  const server = net.createServer((socket) => socket.on('error', () => {}).write(hello));
+  const endpoints = `127.0.0.1:${await listen(t, server)}`;
+  await assert.rejects(Client.connect({ endpoints, credentialsFile: null }), {
+    code: 'WRONG_PROTOCOL',
+    message: /older than 0\.8\.0/,
+  });
 });

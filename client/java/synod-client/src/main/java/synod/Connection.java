@@ -35,7 +35,6 @@ final class Connection implements AutoCloseable {
     final Handshake handshake;
     String cluster;
     long member;
-    long level;
     long membership;
     /** How long the member has had no leader. */
     long away;
@@ -277,7 +276,7 @@ final class Connection implements AutoCloseable {
      * a silent member is noticed, so they keep the shorter interval.
      */
     private boolean isPingDue(long now) {
-        if (away > 0 || level < 2 || isOverdue()) {
+        if (away > 0 || isOverdue()) {
             return now - pingedAt >= PING_INTERVAL;
         }
         long quiet = now - probedAt;

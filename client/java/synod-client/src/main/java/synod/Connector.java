@@ -162,7 +162,6 @@ final class Connector {
         core.connection = connection;
         core.refusal = null;
         core.route.cluster = connection.cluster;
-        core.route.level = connection.level;
         core.memberNames.noteWorking(connection.endpoint.host(), connection.handshake.peer());
         connection.start();
         if (endsOutage) {

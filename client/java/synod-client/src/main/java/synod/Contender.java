@@ -136,7 +136,7 @@ final class Contender {
     /** A session can contend only once, so further contenders wait for their turn. Those that can share get a lease. */
     private Step<Void> findOwner(Scope scope) {
         boolean isTaken = core.turns.containsKey(path);
-        if (isTaken && !options.isExclusive() && core.route.level > 0) { // version 0.1.0 would ignore the lease
+        if (isTaken && !options.isExclusive()) {
             return core.keepalives.grant(scope, core.settings.sessionTimeout).map(lease -> {
                 core.keepalives.keep(lease);
                 return adopt(lease);

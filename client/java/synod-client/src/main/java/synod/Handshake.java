@@ -23,7 +23,7 @@ final class Handshake {
 
     private static final long CONNECT_TIMEOUT = 3 * SECOND;
     private static final long OVERLOADED = 50 * MILLISECOND; // a lateness of the timers
-    private static final int VERSION = 1, ROLE_CLIENT = 1, ROLE_MEMBER = 2;
+    private static final int VERSION = 1, ROLE_CLIENT = 1, ROLE_MEMBER = 2, LEVEL_MIN = 7;
 
     InputStream input;
     OutputStream output;
@@ -77,13 +77,19 @@ final class Handshake {
         }
     }
 
-    private void onHello(Fields hello) {
+    static void checkHello(Fields hello) {
         if (hello.number(0) > VERSION || hello.number(1) < VERSION || hello.number(2) != ROLE_MEMBER) {
             throw ErrorCode.WRONG_PROTOCOL.error();
         }
+        if (hello.number(9) < LEVEL_MIN) { // such a member would ignore some arguments
+            throw ErrorCode.WRONG_PROTOCOL.error("the member is older than 0.8.0: upgrade it");
+        }
+    }
+
+    private void onHello(Fields hello) {
+        checkHello(hello);
         connection.cluster = hello.bytes(3) == null ? "" : HexFormat.of().formatHex(hello.bytes(3));
         connection.member = hello.id(4);
-        connection.level = hello.number(9);
     }
 
     /** Separates mistakes from outages. Only its message tells an alert of the peer from a connection that broke. */
@@ -116,7 +122,7 @@ final class Handshake {
     void logIn() throws IOException {
         try {
             if (identity.login() != null) {
-                ask(Wire.LOGIN, identity.login(), ErrorCode.UNSUPPORTED); // version 0.1.0 has no access control
+                ask(Wire.LOGIN, identity.login());
             }
             if (!identity.digest().isEmpty()) {
                 ask(Wire.AUTH_ADD, Wire.encode("digest", identity.digest().getBytes(UTF_8)));

@@ -9,8 +9,6 @@ import java.util.Map;
  * rules are in "Locks" in docs/internals/protocol.md.
  */
 final class LockWatch {
-    private static final int LEVEL = 5; // of the first members that know the flag LOCKS
-
     /** Null unless it is open. */
     private Subscription subscription;
     /** By the path of their node. */
@@ -18,7 +16,7 @@ final class LockWatch {
 
     /** Requests the watch if it is missing, so that it leaves together with the next ACQUIRE. */
     void open(Core core, SessionState session) {
-        if (subscription == null && core.route.level >= LEVEL) {
+        if (subscription == null) {
             subscription = new Subscription(core, "/");
             subscription.scope = Subscription.OWNED;
             subscription.flags = Subscription.LOCKS;

@@ -44,7 +44,7 @@ class Owner {
 
     /** Reports whether a renewal is due, and counts it as sent. */
     boolean claimRenewal(Connection connection, long now) {
-        long repeat = (timeout == 0 ? SECOND : timeout) / (connection.level < 2 ? 12 : 3); // an old member may drop it
+        long repeat = (timeout == 0 ? SECOND : timeout) / 3;
         if (askedOn == connection && (now < renewed + timeout / 3 || now < asked + repeat)) {
             return false;
         }

@@ -47,8 +47,6 @@ final class Route {
     List<Member> members;
     /** The ensemble's ID in hexadecimal, or empty. */
     String cluster = "";
-    /** The feature level that the latest member supports. */
-    long level;
 
     /** Since the last connection. */
     private final Map<Endpoint, SynodException> problems = new HashMap<>();

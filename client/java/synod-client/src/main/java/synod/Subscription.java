@@ -9,7 +9,7 @@ import java.util.function.Consumer;
 final class Subscription {
     static final int NODE = 1, CHILDREN = 2, SUBTREE = 3, OWNED = 4;
     static final int INITIAL = 1, WITH_DATA = 2, LOCKS = 8;
-    private static final int EARLY_STATE = 16, EARLY_STATE_LEVEL = 6;
+    private static final int EARLY_STATE = 16;
     private static final int CHANGES = 1, STATE = 2, MARK = 3, END = 4;
     private static final long MAX_EVENT_BYTES = 256 << 20;
     private static final long UNCONFIRMED = Long.MAX_VALUE;
@@ -89,10 +89,8 @@ final class Subscription {
     private void request(int level, long notBefore) {
         long number = ++core.connection.lastWatch;
         int sentFlags = from == 0 ? flags : flags & ~INITIAL;
-        if ((sentFlags & INITIAL) != 0 && core.connection.level >= EARLY_STATE_LEVEL) {
-            sentFlags |= EARLY_STATE;
-        }
         if ((sentFlags & INITIAL) != 0) {
+            sentFlags |= EARLY_STATE;
             currentAt = delivered + 1;
         }
         probe = null;

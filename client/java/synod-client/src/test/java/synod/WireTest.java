@@ -42,6 +42,18 @@ class WireTest {
         return Wire.read(new ByteArrayInputStream(bytes));
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {0, 6, 7, 8})
+    void aMemberBelowLevel7IsRefused(int level) {
+        Fields hello = Fields.decode(Wire.encode(1, 1, 2, new byte[16], 1, null, 1, "a", "synod", level));
+        if (level >= 7) {
+            Handshake.checkHello(hello);
+        } else {
+            SynodException error = assertThrows(SynodException.class, () -> Handshake.checkHello(hello));
+            assertTrue(SynodException.has(error, ErrorCode.WRONG_PROTOCOL));
+        }
+    }
+
     private static Object toList(Object value) {
         return value instanceof Fields fields
                 ? IntStream.range(0, fields.size())
