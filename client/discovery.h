@@ -336,8 +336,6 @@ struct synod_registration {
  * Register an instance that outlives this program.  Registering again replaces its fields and
  * checks, but keeps a drain and the status of every check with the same id.  An identical
  * registration changes nothing, except that it restarts the TTLs.
- *
- * Returns SYNOD_UNSUPPORTED for checks other than EXTERNAL until every member has version 0.3.0.
  */
 SYNOD_API int synod_instance_register(struct synod *synod, const char *service,
                                       const struct synod_registration *registration,
@@ -362,7 +360,7 @@ SYNOD_API int synod_instance_drain(struct synod *synod, const char *service, con
                                    const char *reason, const struct synod_update_options *options);
 
 /* End a drain.  Returns SYNOD_BAD_ARGUMENT for an instance of synod_service_register() that is
- * draining by itself, or whose library is too old to follow. */
+ * draining by itself. */
 SYNOD_API int synod_instance_undrain(struct synod *synod, const char *service, const char *id,
                                      const struct synod_update_options *options);
 

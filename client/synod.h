@@ -434,8 +434,8 @@ SYNOD_API uint64_t synod_session_id(struct synod *synod);
  * A handle of the same user that is opened with the key in options->resume takes the session over,
  * with its ephemeral nodes and contenders.  No write of the earlier handle is applied after that:
  * it reports SYNOD_EXPIRED, and closing it leaves the session alone.  The new handle reports
- * SYNOD_CONNECTED once it has the session, or SYNOD_EXPIRED if the session has ended, the key is
- * wrong or a member is older than 0.3.0.
+ * SYNOD_CONNECTED once it has the session, or SYNOD_EXPIRED if the session has ended or the key is
+ * wrong.
  */
 SYNOD_API int synod_session_export(struct synod *synod, struct synod_session_key *key);
 
@@ -516,7 +516,7 @@ struct synod_node {
 	struct synod_stat stat;
 	bool has_stat;
 	/* With with_owner: the node's session or lease, without its remaining time.  NULL if it has
-	 * none, or the member is older than 0.3.0. */
+	 * none. */
 	const struct synod_owner *owner;
 	uintptr_t reserved[2 * 8 / sizeof(void *) - 1];
 };
@@ -681,13 +681,11 @@ struct synod_write_options {
 	unsigned brake_percent;   /* SYNOD_SERVICE: 1 to 100; 0: 50 */
 	struct synod_guard guard; /* counts as one of the at most 64 conditions */
 	/* create, put: raise the node's counter for sequential children to at least this, so that a
-	 * copied node does not reuse numbers.  At most 10^18.  Ignored until every member has
-	 * version 0.2.0. */
+	 * copied node does not reuse numbers.  At most 10^18. */
 	uint64_t sequence_min;
 	/* Sequential create, outside transactions; or NULL.  If the same user has created a node
 	 * with the same PATH and key within a day, nothing is created: the result has that node's
-	 * path and, with want_stat, its revision in stat.created.  SYNOD_UNSUPPORTED until every
-	 * member has version 0.3.0; SYNOD_EXISTS if the key was used over HTTP before that. */
+	 * path and, with want_stat, its revision in stat.created. */
 	const char *idempotency_key;
 	/* create, and SYNOD_OP_SET_ACL: the node's ACL.  NULL: the default.  Parents that
 	 * make_parents creates get the default.  Not with an idempotency key. */
@@ -761,8 +759,7 @@ struct synod_notification {
  *
  * To remove the watch, cancel the token that the read carried (synod_cancel_use()).  Its errors:
  * SYNOD_CANCELLED, SYNOD_CLOSED, SYNOD_DENIED (the node may no longer be read), SYNOD_COMPACTED
- * (the ensemble was recreated), and after a reconnection SYNOD_LIMIT, SYNOD_UNSUPPORTED or a failed
- * login.  On a member before 0.3.0 the read fails with SYNOD_UNSUPPORTED.
+ * (the ensemble was recreated), and after a reconnection SYNOD_LIMIT or a failed login.
  */
 typedef void synod_on_notification(void *context, const struct synod_notification *notification);
 
@@ -809,7 +806,7 @@ SYNOD_API int synod_log(struct synod *synod, const char *path,
 
 /*
  * Return the quotas at, above and below PATH in result->quotas.  Only call, consistency and
- * at_least of OPTIONS apply.  Returns SYNOD_UNSUPPORTED if the member is too old.
+ * at_least of OPTIONS apply.
  *
  * `synod quota` sets quotas.  A write that exceeds one fails with SYNOD_QUOTA and a message that
  * names it.
@@ -817,8 +814,7 @@ SYNOD_API int synod_log(struct synod *synod, const char *path,
 SYNOD_API int synod_quotas(struct synod *synod, const char *path,
                            const struct synod_read_options *options, struct synod_result **result);
 
-/* Count the descendants of a node in result->descendants.  Returns SYNOD_UNSUPPORTED if the member
- * is older than 0.3.0. */
+/* Count the descendants of a node in result->descendants. */
 SYNOD_API int synod_count(struct synod *synod, const char *path,
                           const struct synod_read_options *options, struct synod_result **result);
 
@@ -842,8 +838,7 @@ SYNOD_API int synod_get_acl(struct synod *synod, const char *path,
  * Replace a node's ACL, which applies to that node only.  result->node.stat is its new stat.  Only
  * call, conditions and guard of OPTIONS apply.
  *
- * Errors include SYNOD_NOT_FOUND, SYNOD_DENIED, SYNOD_BAD_ACL, and SYNOD_UNSUPPORTED until every
- * member has version 0.3.0.
+ * Errors include SYNOD_NOT_FOUND, SYNOD_DENIED and SYNOD_BAD_ACL.
  */
 SYNOD_API int synod_set_acl(struct synod *synod, const char *path, const struct synod_acl *acl,
                             const struct synod_write_options *options,
@@ -909,8 +904,8 @@ SYNOD_API int synod_txn(struct synod *synod, const struct synod_transaction *tra
  * run.
  *
  * Returns SYNOD_OK if a branch was executed; result->then_taken says which.  The whole call fails
- * with SYNOD_DENIED or SYNOD_FENCED for one of the transaction's own conditions, SYNOD_TOO_LARGE if
- * the results exceed 2 MiB, and SYNOD_UNSUPPORTED at a member older than 0.3.0.
+ * with SYNOD_DENIED or SYNOD_FENCED for one of the transaction's own conditions, and
+ * SYNOD_TOO_LARGE if the results exceed 2 MiB.
  */
 SYNOD_API int synod_read_txn(struct synod *synod, const struct synod_transaction *transaction,
                              const struct synod_read_options *options,
@@ -962,7 +957,7 @@ struct synod_watch_options {
 	char *message; /* optional; receives the reason for SYNOD_BAD_PATH */
 	size_t message_size;
 	/* Not 0: a member without a quorum starts the watch from its local database, which may be
-	 * out of date; synod_problem() reports that.  Members before 0.3.0 wait for a quorum. */
+	 * out of date; synod_problem() reports that. */
 	uint64_t allow_stale;
 	uint64_t reserved[1];
 };
@@ -1139,8 +1134,7 @@ struct synod_contend_options {
  * SYNOD_CONFLICT (a different limit), SYNOD_LIMIT and SYNOD_BAD_PATH.
  *
  * With options->lease the call is idempotent: repeated from any handle, it returns the lease's
- * position or token.  It can also return SYNOD_NO_LEASE, or SYNOD_UNSUPPORTED while a member runs
- * 0.1.0.
+ * position or token.  It can also return SYNOD_NO_LEASE.
  */
 SYNOD_API int synod_contend(struct synod *synod, const char *path,
                             const struct synod_contend_options *options,
@@ -1576,7 +1570,7 @@ struct synod_member_details {
 	/* The current limit on writes that the member has proposed or forwarded and not answered.
 	 */
 	uint64_t write_window_bytes;
-	uint64_t level_supported; /* the highest feature level; 0 from members before 0.3.0 */
+	uint64_t level_supported; /* the highest feature level */
 	uint64_t level_held;      /* 1: an operator holds the feature level; see `synod upgrade` */
 	/* The members that are down or do not support level_supported, for people; empty: none. */
 	const char *level_blockers;
@@ -1608,7 +1602,7 @@ struct synod_member_status {
 	uint64_t stall_count;
 	uint64_t certificate_ends; /* expiry in Unix seconds; 0: no certificate */
 	uint64_t clock_ms;         /* the member's clock at the request, in Unix time */
-	/* Access control.  1: disabled; 2: enabled; 0: the member is too old to report it. */
+	/* Access control.  1: disabled; 2: enabled; 0: not reported. */
 	uint64_t access;
 	uint64_t leader_changes; /* since the member started */
 	uint64_t watches;        /* open at this member */
@@ -1648,7 +1642,7 @@ struct synod_member {
 	const char *role;
 	bool reachable;   /* from the member that responded */
 	uint64_t matched; /* from the leader: durable up to this slot */
-	/* The current and the target state (enum synod_standing); 0 from members of 0.1.0. */
+	/* The current and the target state (enum synod_standing). */
 	uint64_t standing, aim;
 	uint64_t lag; /* from the leader: chosen slots that are not yet durable there */
 	uint64_t reserved[5];
@@ -1702,7 +1696,7 @@ struct synod_access {
 /*
  * Return the permissions of USER (NULL: the handle's user) at PATH, and the rules that grant them.
  * Free the result with synod_access_free().  Querying another user needs the admin permission on
- * PATH.  Errors include SYNOD_DENIED and SYNOD_UNSUPPORTED.
+ * PATH.  Errors include SYNOD_DENIED.
  */
 SYNOD_API int synod_access(struct synod *synod, const char *path, const char *user,
                            unsigned timeout_ms, struct synod_access **access);
@@ -1726,8 +1720,7 @@ struct synod_member_options {
  * HOST:PORT,... --name NAME --token TOKEN`; it catches up and then becomes a voter.  Repeating the
  * call before it joins replaces the token.
  *
- * Returns SYNOD_OK, IS_MEMBER, NO_MEMBER (for `replaces`), CHANGING, LIMIT, BAD_ARGUMENT, or
- * UNSUPPORTED if a member is older than 0.2.0.
+ * Returns SYNOD_OK, IS_MEMBER, NO_MEMBER (for `replaces`), CHANGING, LIMIT or BAD_ARGUMENT.
  */
 SYNOD_API int synod_member_add(struct synod *synod, const char *name, const char *address,
                                const struct synod_member_options *options,
@@ -1747,8 +1740,7 @@ SYNOD_API int synod_member_change(struct synod *synod, const char *name,
 
 /*
  * Make all later revisions greater than AT_LEAST, for clients that have seen the revisions of
- * another system.  It cannot be undone, and needs the admin permission on "/".  Returns
- * SYNOD_UNSUPPORTED until every member has version 0.3.0.
+ * another system.  It cannot be undone, and needs the admin permission on "/".
  */
 SYNOD_API int synod_revision_raise(struct synod *synod, uint64_t at_least,
                                    const struct synod_call *call, struct synod_result **result);
@@ -1775,9 +1767,8 @@ struct synod_copy {
  * restorable backup; use `synod backup` for that.  The library reconnects after a lost connection,
  * and starts again at another member if necessary.
  *
- * Returns SYNOD_OK, UNSUPPORTED (members older than 0.2.0), LIMIT (the member abandoned the copy
- * because too much was written meanwhile), CANCELLED, TIMEOUT, NO_QUORUM or another error.  COPY
- * has the details.
+ * Returns SYNOD_OK, LIMIT (the member abandoned the copy because too much was written meanwhile),
+ * CANCELLED, TIMEOUT, NO_QUORUM or another error.  COPY has the details.
  */
 SYNOD_API int synod_copy(struct synod *synod, const struct synod_copy_options *options,
                          struct synod_copy *copy);

@@ -125,8 +125,8 @@ request_ahead(struct fetch *fetch)
 }
 
 /*
- * Get the piece at the position.  Earlier releases send a short piece before their WAL, and what
- * was requested ahead of that is dropped.  *IS_ANSWERED: by the member, and not by a broken line.
+ * Get the piece at the position.  Responses for positions that were wrongly expected are dropped.
+ * *IS_ANSWERED: by the member, and not by a broken line.
  */
 static int
 ask(struct fetch *fetch, struct answer *answer, bool *is_answered)
@@ -280,30 +280,22 @@ final_revision(const struct answer *answers, unsigned count)
 static bool
 is_worth_another(int error)
 {
-	return requests_is_transient(error) || error == SYNOD_NOT_FOUND ||
-	       error == SYNOD_UNSUPPORTED || error == SYNOD_NO_SPACE;
+	return requests_is_transient(error) || error == SYNOD_NOT_FOUND || error == SYNOD_NO_SPACE;
 }
 
-/* How much the failure of a member says of the whole: older ones and those that are away do not
- * matter as long as there is one that can. */
-enum weight {
-	WEIGHT_AWAY = 1,
-	WEIGHT_OLDER,
-	WEIGHT_ABLE,
-};
-
-static enum weight
-try_member(struct fetch *fetch, const struct answer *status, int *error)
+static int
+try_member(struct fetch *fetch, const struct answer *status)
 {
-	*error = status->error;
-	if (*error != SYNOD_OK) {
-		note_words(fetch, *error, status);
-		return WEIGHT_AWAY;
+	int error = status->error;
+
+	if (error != SYNOD_OK) {
+		note_words(fetch, error, status);
+		return error;
 	}
-	*error = fetch_all(fetch);
+	error = fetch_all(fetch);
 	end_copy(fetch);
 	disconnect(fetch);
-	return *error == SYNOD_UNSUPPORTED ? WEIGHT_OLDER : WEIGHT_ABLE;
+	return error;
 }
 
 /* Ask one after the other.  *HAS_COME: pieces came, so that time begins anew. */
@@ -311,7 +303,7 @@ static int
 try_each(struct synod *synod, const struct synod_copy_options *options, struct synod_copy *copy,
          const struct answer *answers, unsigned count, bool *has_come)
 {
-	enum weight heaviest = 0;
+	bool has_responder = false;
 	int result = SYNOD_NO_QUORUM;
 
 	for (unsigned i = 0; i < count; i++) {
@@ -320,16 +312,17 @@ try_each(struct synod *synod, const struct synod_copy_options *options, struct s
 		                      .copy = copy,
 		                      .address = answers[i].address,
 		                      .target = answers[i].target};
-		int error;
-		enum weight weight = try_member(&fetch, &answers[i], &error);
+		bool responds = answers[i].error == SYNOD_OK;
+		int error = try_member(&fetch, &answers[i]);
 
 		*has_come |= fetch.id != 0;
-		if (weight >= heaviest) {
-			heaviest = weight;
+		has_responder |= responds;
+		/* The error of a member that is down matters only if all are. */
+		if (responds || !has_responder) {
 			result = error;
 			memcpy(copy->message, fetch.words, sizeof copy->message);
 		}
-		if (weight == WEIGHT_ABLE && (error == SYNOD_OK || !is_worth_another(error)))
+		if (responds && (error == SYNOD_OK || !is_worth_another(error)))
 			break;
 	}
 	return result;
@@ -373,7 +366,7 @@ copy_everything(struct synod *synod, const struct synod_copy_options *options,
 		bool has_come = false;
 		int error = try_members(synod, options, copy, &has_come);
 
-		if (error == SYNOD_OK || !is_worth_another(error) || error == SYNOD_UNSUPPORTED ||
+		if (error == SYNOD_OK || !is_worth_another(error) ||
 		    atomic_load(&synod->is_closing))
 			return error;
 		if (has_come && ++begun < COPIES_MAX)

@@ -31,7 +31,7 @@ help_print_overview(FILE *to)
 	fputs("usage: synod [OPTION...] COMMAND [ARGUMENT...]\n\n"
 	      "The client of Synod: service discovery, leader election, locks and configuration.\n",
 	      out);
-/* Completion scripts, also saved ones of earlier releases, read from each "commands:" on. */
+/* Completion scripts read from each "commands:" on. */
 #define SECTION(heading)   fprintf(out, "\ncommands: %s\n", heading);
 #define COMMAND(name, ...) fprintf(out, "  %-10s %s\n", name, command_find(name)->help);
 #define GROUP              COMMAND

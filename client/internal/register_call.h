@@ -35,8 +35,7 @@ struct register_request {
  * leased), lease, brake_percent and want_stat apply.  The user needs the write permission on the
  * record, the create permission if it is missing, and must own the leases.
  *
- * Returns as synod_put(), or SYNOD_LIMIT (too many checks) or SYNOD_UNSUPPORTED (the ensemble is
- * below feature level 2).
+ * Returns as synod_put(), or SYNOD_LIMIT (too many checks).
  */
 int register_call(struct synod *synod, const struct register_request *request,
                   const struct synod_write_options *options, struct synod_result **result);

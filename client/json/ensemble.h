@@ -22,7 +22,7 @@ void json_members(struct json_writer *json, const struct synod_members *members)
 /* Write the fields of a session or lease into the open object. */
 void json_owner(struct json_writer *json, const struct synod_owner *owner);
 
-/* The name of an enum synod_standing, or NULL: members of version 0.1.0 do not report it. */
+/* The name of an enum synod_standing, or NULL if it is unknown. */
 const char *member_state_name(uint64_t standing);
 
 #endif

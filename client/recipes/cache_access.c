@@ -94,12 +94,9 @@ read_batch(struct access_check *check, const struct synod_result *result)
 {
 	if (result->error == SYNOD_OK)
 		return read_permissions(check, result);
-	if (result->error == SYNOD_UNSUPPORTED) /* the member is older than 0.3.0 */
-		check->next = NULL;
-	else if (result->error == SYNOD_TOO_LARGE && check->limit > 1) /* many rules apply */
-		check->limit /= 2;
-	else
+	if (result->error != SYNOD_TOO_LARGE || check->limit <= 1)
 		return result->error;
+	check->limit /= 2; /* many rules apply */
 	return SYNOD_OK;
 }
 

@@ -105,7 +105,7 @@ on_no_lease(struct lock_machine *lock, const struct lock_event *event, struct lo
 
 	if (!lock->try_only)
 		enter(lock, LOCK_QUEUED, update);
-	else if (error == SYNOD_UNSUPPORTED || error == SYNOD_LIMIT)
+	else if (error == SYNOD_LIMIT)
 		fail(lock, event, SYNOD_HELD, update);
 	else
 		fail(lock, event, error == SYNOD_UNKNOWN ? SYNOD_TIMEOUT : error, update);
@@ -135,7 +135,7 @@ on_not_contended(struct lock_machine *lock, const struct lock_event *event,
 
 	lock->may_have_contender =
 		event->session != 0 && (error == SYNOD_UNKNOWN || error == SYNOD_NO_MEMORY);
-	if (lock->lease != 0 && (error == SYNOD_UNSUPPORTED || error == SYNOD_NO_LEASE))
+	if (lock->lease != 0 && error == SYNOD_NO_LEASE)
 		on_no_lease(lock, event, update);
 	else if (event->session == 0 && (error == SYNOD_UNKNOWN || error == SYNOD_OK))
 		fail(lock, event, SYNOD_SESSION_ENDED, update);

@@ -6,8 +6,7 @@
  *     item+claim-N   ephemeral: the current claim, whose token is the revision of its creation
  *     item+count-N   empty: the counter of an item that has been claimed and has kept its name
  *
- * Libraries before 0.4.0 list only the names after "item-", so they never take a claimed item.
- * But an item with an ACL or a lifetime stays at item-N, because a copy would lose them.
+ * An item with an ACL or a lifetime stays at item-N, because a copy would lose them.
  *
  * Each claim after the first creates and deletes a child of the item's counter, which is
  * item+data-N or item+count-N.  The counter's stat then has the number of these claims (`sequence`)

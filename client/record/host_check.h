@@ -8,9 +8,8 @@
  * "own_enabled" and "own_sharing" hold the fields of those names while they are replaced; null
  * means that the field was absent.
  *
- * It is stored as the result of a probe, so that earlier libraries do not count it among the checks
- * that take reports, and so that quotas admit it.  check_results_read() returns it as EXTERNAL,
- * because nothing runs it.  Nothing here does I/O.
+ * It is stored as the result of a probe, so that quotas admit it.  check_results_read() returns it
+ * as EXTERNAL, because nothing runs it.  Nothing here does I/O.
  */
 #ifndef CLIENT_RECORD_HOST_CHECK_H
 #define CLIENT_RECORD_HOST_CHECK_H

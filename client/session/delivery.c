@@ -57,7 +57,7 @@ position_request(const struct position *position, struct watch_request *request)
 		request->flags |= WATCH_INITIAL; /* a state that began must come to its end */
 	} else if (position->is_known) {
 		request->flags &= ~(uint32_t)WATCH_INITIAL;
-		request->from = position->revision + (1);
+		request->from = position->revision + 1;
 	}
 	/* Ask for the last change again: then an event ends the revision even if none follows. */
 	if (position->partial_revision != 0 && position->partial_revision == request->from)

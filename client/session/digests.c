@@ -113,7 +113,7 @@ digests_pump(struct session *session)
 	return false;
 }
 
-/* After a definite refusal, as by a member older than 0.3.0, calls go on without the identity. */
+/* After a definite refusal, calls go on without the identity. */
 void
 digests_on_response(struct session *session, const struct response *response)
 {

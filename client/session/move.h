@@ -43,7 +43,6 @@ struct move {
 	struct move_hint hint;
 	struct connection *connection;
 	unsigned index;   /* of its endpoint */
-	unsigned level;   /* in its HELLO */
 	uint64_t session; /* that it is attached to; 0: none */
 	uint64_t xid;     /* of the request of step 2 or 4 */
 	uint64_t started_us;

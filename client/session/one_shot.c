@@ -59,7 +59,6 @@ one_shots_fini(struct session *session)
 	}
 	hash_map_fini(&shots->by_path);
 	buffer_fini(&shots->call.body);
-	buffer_fini(&shots->message);
 }
 
 void
@@ -220,17 +219,12 @@ sets_watch(const struct call *call, int error)
 }
 
 void
-one_shots_on_read_response(struct session *session, struct call *call, struct response *response)
+one_shots_on_read_response(struct session *session, struct call *call,
+                           const struct response *response)
 {
 	struct one_shots *shots = shots_of(session);
 	struct one_shot *watch = call->one_shot;
 
-	if (response->error == SYNOD_UNSUPPORTED) {
-		buffer_clear(&shots->message);
-		pack_string(&shots->message, slice_of(ONE_SHOT_TOO_OLD));
-		if (!shots->message.failed)
-			response->result = buffer_slice(&shots->message);
-	}
 	if (!sets_watch(call, response->error) || (call->pages != NULL && !call->pages->is_first))
 		return;
 	if (response->error == SYNOD_NOT_FOUND)

@@ -57,7 +57,6 @@ struct one_shots {
 	uint64_t synced_revision;
 	struct call call; /* PATH_WATCH */
 	bool is_in_backlog;
-	struct buffer message; /* replaces that of a response */
 };
 
 /* Any thread: return a watch for a read of OP, or NULL without memory.  Its call owns it. */
@@ -73,7 +72,7 @@ void one_shots_fini(struct session *session);
 void one_shots_on_read(struct session *session, struct call *call);
 /* A response to it has arrived.  The message of an error may be replaced. */
 void one_shots_on_read_response(struct session *session, struct call *call,
-                                struct response *response);
+                                const struct response *response);
 /* Its result, with ERROR, is about to be delivered.  Take the watch from CALL, and return it if
  * the read has set it. */
 struct one_shot *one_shots_take(struct call *call, int error);
@@ -101,8 +100,6 @@ void one_shots_on_response(struct session *session, const struct response *respo
 void one_shots_on_down(struct session *session);
 
 /* ---- between the two files ---- */
-
-#define ONE_SHOT_TOO_OLD "one-shot watches need a member that runs synod 0.3.0 or later"
 
 void one_shot_move(struct one_shot *watch, enum one_shot_state state);
 /* End WATCH, or keep NOTIFICATION until its read's result has been delivered. */

@@ -145,8 +145,6 @@ one_shots_on_response(struct session *session, const struct response *response, 
 	shots->is_in_backlog = false;
 	lose_siblings_of_removed(session);
 	release_all(session, ONE_SHOT_REMOVING);
-	if (response->error == SYNOD_UNSUPPORTED)
-		failure.message = ONE_SHOT_TOO_OLD;
 	if (response->error == SYNOD_OK && shots->synced_revision < response->revision)
 		shots->synced_revision = response->revision;
 	for (struct one_shot *watch = first_in(session, ONE_SHOT_RESTORING); watch; watch = next) {

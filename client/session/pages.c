@@ -96,35 +96,6 @@ count_of(const struct pages *pages)
 	return pages->operation.op == OP_LOG ? result->change_count : result->child_count;
 }
 
-/*
- * Move the request past the page that added the changes from index FIRST on.  A member before 0.4.0
- * ignores the position and sends whole revisions, so drop the changes that precede it.  If that
- * leaves none, the revision is complete.
- */
-static void
-advance_log(struct pages *pages, size_t first)
-{
-	struct synod_result *result = &pages->outcome->result;
-	struct operation *next = &pages->operation;
-	size_t end = result->change_count;
-
-	result->change_count = first;
-	for (size_t i = first; i < end; i++) {
-		const struct synod_change change = result->changes[i];
-
-		if (change.revision < next->from ||
-		    (change.revision == next->from && change.ordinal + 1 < next->position))
-			continue;
-		result->changes[result->change_count++] = change;
-		next->from = change.revision;
-		next->position = change.ordinal + 2;
-	}
-	if (result->change_count == first && next->position > 1) {
-		next->from++;
-		next->position = 1;
-	}
-}
-
 /* Changes made after the first page was read belong to another revision than the result's. */
 static void
 cut_log(struct pages *pages)
@@ -136,10 +107,6 @@ cut_log(struct pages *pages)
 		result->change_count--;
 		result->more = false;
 	}
-	if (pages->limit > 0 && result->change_count > pages->limit) {
-		result->change_count = pages->limit;
-		result->more = true;
-	}
 }
 
 static void
@@ -147,8 +114,14 @@ set_next(struct pages *pages)
 {
 	const struct synod_result *result = &pages->outcome->result;
 
-	if (pages->operation.op != OP_LOG)
+	if (pages->operation.op == OP_LOG) {
+		const struct synod_change *last = &result->changes[result->change_count - 1];
+
+		pages->operation.from = last->revision;
+		pages->operation.position = last->ordinal + 2;
+	} else {
 		pages->operation.after = slice_of(result->children[result->child_count - 1].path);
+	}
 	if (pages->operation.op == OP_LIST)
 		pages->operation.as_of = pages->revision;
 	pages->operation.flags &= ~(uint32_t)OP_WITH_WATCH;
@@ -159,7 +132,6 @@ pages_on_response(struct pages *pages, struct slice body, const struct response 
 {
 	struct synod_result *result = &pages->outcome->result;
 	size_t had = count_of(pages);
-	uint64_t from = pages->operation.from;
 
 	if (response->error == SYNOD_CONFLICT && !pages->is_first &&
 	    pages->restarts < PAGES_RESTARTS_MAX) {
@@ -177,13 +149,11 @@ pages_on_response(struct pages *pages, struct slice body, const struct response 
 		pages->revision = result->revision;
 	pages->is_first = false;
 	result->revision = pages->revision;
-	if (pages->operation.op == OP_LOG) {
-		advance_log(pages, had);
+	if (pages->operation.op == OP_LOG)
 		cut_log(pages);
-	}
 	if (!result->more || (pages->limit > 0 && count_of(pages) >= pages->limit))
 		return false;
-	if (count_of(pages) == had && pages->operation.from == from) {
+	if (count_of(pages) == had) {
 		outcome_fail(pages->outcome, SYNOD_BAD_MESSAGE, "paging made no progress");
 		return false;
 	}

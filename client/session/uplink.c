@@ -265,13 +265,11 @@ uplink_dial_at(struct uplink *uplink, unsigned index, const struct connection_ha
 }
 
 static void
-set_current(struct uplink *uplink, struct connection *connection, unsigned index, unsigned level,
-            uint64_t now_us)
+set_current(struct uplink *uplink, struct connection *connection, unsigned index, uint64_t now_us)
 {
 	connection->handler = &connection_handler;
 	uplink->connection = connection;
 	uplink->index = index;
-	uplink->level = level;
 	uplink->heard_us = now_us;
 	uplink->members_version = 0;
 	uplink->next_ping_us = now_us; /* find out whether it has a leader */
@@ -283,7 +281,7 @@ uplink_use(struct uplink *uplink, const struct uplink_attempt *attempt, uint64_t
 	const struct buffer *login = &uplink->logins.sent;
 
 	uplink_set_cluster(uplink, attempt);
-	set_current(uplink, attempt->connection, attempt->index, attempt->level, now_us);
+	set_current(uplink, attempt->connection, attempt->index, now_us);
 	uplink->route.entries[attempt->index].member = attempt->member;
 	uplink->members_version = attempt->members_version;
 	if (attempt->has_leader)
@@ -301,14 +299,13 @@ uplink_use(struct uplink *uplink, const struct uplink_attempt *attempt, uint64_t
 }
 
 void
-uplink_adopt(struct uplink *uplink, struct connection *connection, unsigned index, unsigned level,
-             uint64_t now_us)
+uplink_adopt(struct uplink *uplink, struct connection *connection, unsigned index, uint64_t now_us)
 {
 	uplink_end_attempts(uplink);
 	abandon(uplink);
 	uplink->state = UPLINK_WAITING;
 	uplink->handler->on_down(uplink->owner);
-	set_current(uplink, connection, index, level, now_us);
+	set_current(uplink, connection, index, now_us);
 	uplink_note_leader(uplink);
 	uplink_was_useful(uplink);
 	uplink_go_up(uplink, now_us);

@@ -113,15 +113,14 @@ on_hello(struct uplink *uplink, struct uplink_attempt *attempt, const struct fra
          uint64_t now_us)
 {
 	struct hello hello;
-	int error = handshake_read_hello(frame, &hello);
+	const char *why;
+	int error = uplink_read_hello(frame, &hello, &why);
 
 	if (error != SYNOD_OK) {
-		fail(uplink, attempt, error, frame->type != FRAME_HELLO ? HANDSHAKE_MISSING : NULL,
-		     now_us);
+		fail(uplink, attempt, error, why, now_us);
 		return;
 	}
 	attempt->has_hello = true;
-	attempt->level = hello.level;
 	attempt->member = hello.member_id;
 	attempt->has_cluster = hello.cluster_id.bytes != NULL;
 	if (attempt->has_cluster)

@@ -6,6 +6,7 @@
 #include "client/synod.h"
 #include "shared/base/error.h"
 #include "shared/protocol/fields.h"
+#include "shared/protocol/level.h"
 #include "shared/protocol/login.h"
 
 #define SOFTWARE "libsynod " SYNOD_VERSION
@@ -34,6 +35,18 @@ uplink_write_hello(struct buffer *out)
 
 	hello_encode(out, &hello);
 	frame_end(out, begin);
+}
+
+int
+uplink_read_hello(const struct frame *frame, struct hello *hello, const char **why)
+{
+	int error = handshake_read_hello(frame, hello);
+
+	*why = frame->type != FRAME_HELLO ? HANDSHAKE_MISSING : NULL;
+	if (error != SYNOD_OK || hello->level >= LEVEL_FLOOR)
+		return error;
+	*why = "the member is older than 0.8.0: upgrade it";
+	return SYNOD_WRONG_PROTOCOL;
 }
 
 static bool

@@ -48,7 +48,7 @@ login_read(const struct frame *frame, char *text, size_t size)
 	text[0] = '\0';
 	if (response_decode(frame->body, &response) != SYNOD_OK || response.xid != LOGIN_XID)
 		return SYNOD_BAD_MESSAGE;
-	if (response.error == SYNOD_OK || response.error == SYNOD_UNSUPPORTED)
+	if (response.error == SYNOD_OK)
 		return SYNOD_OK;
 	cursor_init(&cursor, response.result);
 	if (!cursor_nil(&cursor))

@@ -25,8 +25,7 @@ struct login {
 /* Append the whole frame; nothing, if LOGIN says nothing. */
 void login_write(struct buffer *out, const struct login *login);
 
-/* What a RESPONSE says to it.  SYNOD_OK also of a member that does not know logins, since its
- * ensemble is open; else an error, and in TEXT more words for people. */
+/* Decode the RESPONSE to it.  Returns SYNOD_OK, or an error and its message in TEXT. */
 int login_read(const struct frame *frame, char *text, size_t size);
 
 /* Return the Unix time in ms at which the token of a successful login expires, or 0.  Only gateways

@@ -16,9 +16,7 @@ delegated_ask(struct cli *cli, bool *is_delegated)
 	*is_delegated =
 		error == SYNOD_OK && access->closed && (access->rights & SYNOD_MAY_ADMINISTER) == 0;
 	synod_access_free(access);
-	return error == SYNOD_OK || error == SYNOD_UNSUPPORTED
-	               ? 0
-	               : cli_fail(cli, ACCESS_PATH, error, NULL);
+	return error == SYNOD_OK ? 0 : cli_fail(cli, ACCESS_PATH, error, NULL);
 }
 
 /* A member's refusal names the node of the rule, which would not help the user. */

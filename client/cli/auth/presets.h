@@ -1,4 +1,4 @@
-/* Ready-made roles.  They are ordinary roles and rules, so members of 0.2.0 enforce them too. */
+/* Ready-made roles.  They are ordinary roles and rules. */
 #ifndef CLIENT_CLI_PRESETS_H
 #define CLIENT_CLI_PRESETS_H
 

@@ -163,7 +163,7 @@ check_voters(const struct synod_members *members, const struct revoke_list *list
 	for (size_t i = 0; i < members->member_count; i++) {
 		const struct synod_member *member = &members->members[i];
 
-		if (member->standing != SYNOD_VOTER && member->standing != 0)
+		if (member->standing != SYNOD_VOTER)
 			continue;
 		voters++;
 		if (is_used_by(file, member))

@@ -20,16 +20,6 @@
 
 /* ---- reading ---- */
 
-static int
-fail(const struct cli *cli, const char *path, int error, const struct synod_result *result)
-{
-	if (error == SYNOD_RESERVED)
-		return cli_refuse("users and permissions", error,
-		                  "access control needs synod 0.2.0 or later on every member",
-		                  "`synod doctor` shows the members' versions");
-	return cli_fail(cli, path, error, result);
-}
-
 /* The children of PATH; *LISTING is NULL if there is no such node. */
 static int
 list(struct cli *cli, const char *path, struct synod_result **listing)
@@ -40,7 +30,7 @@ list(struct cli *cli, const char *path, struct synod_result **listing)
 	if (error == SYNOD_OK)
 		return 0;
 	if (error != SYNOD_NOT_FOUND)
-		code = fail(cli, path, error, *listing);
+		code = cli_fail(cli, path, error, *listing);
 	synod_result_free(*listing);
 	*listing = NULL;
 	return code;
@@ -203,7 +193,7 @@ read_stat(struct cli *cli, const char *path, bool *exists, uint64_t *version)
 {
 	struct synod_result *result = NULL;
 	int error = synod_stat(cli->synod, path, NULL, &result);
-	int code = error && error != SYNOD_NOT_FOUND ? fail(cli, path, error, result) : 0;
+	int code = error && error != SYNOD_NOT_FOUND ? cli_fail(cli, path, error, result) : 0;
 
 	*exists = error == SYNOD_OK;
 	*version = error == SYNOD_OK ? result->node.stat.version : 0;
@@ -563,7 +553,7 @@ write_changes(struct cli *cli, struct rights *rights, bool *is_late)
 	*is_late = error == SYNOD_CONFLICT ||
 	           (error == SYNOD_OK && result != NULL && !result->then_taken);
 	if (error && !*is_late)
-		code = fail(cli, ACCESS_PATH, error, result);
+		code = cli_fail(cli, ACCESS_PATH, error, result);
 	synod_result_free(result);
 	return code;
 }

@@ -14,11 +14,10 @@ name_member(char *text, const char *name, const char *why)
 	return true;
 }
 
-/* Members of 0.1.0 report no state, and have only voters. */
 static bool
 is_voter(const struct synod_member *member)
 {
-	return member->standing == SYNOD_VOTER || member->standing == 0;
+	return member->standing == SYNOD_VOTER;
 }
 
 /* A rejoin removes the former voter first, so the status alone shows a smaller, whole ensemble. */

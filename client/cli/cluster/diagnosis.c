@@ -411,8 +411,6 @@ judge_clock(struct diagnosis *diagnosis, const struct synod_member_status *membe
 	int64_t apart_ms = ahead_ms > behind_ms ? ahead_ms : behind_ms;
 	char text[UNIT_TEXT_SIZE];
 
-	if (member->clock_ms == 0) /* it is older, and does not tell */
-		return;
 	if (apart_ms > CLOCK_APART_MS)
 		add(diagnosis, member->name, "clock",
 		    "synchronize all clocks with chrony or systemd-timesyncd: certificate checks "

@@ -93,15 +93,6 @@ print_quotas(const struct cli *cli, const struct synod_result *result, const cha
 	table_fini(&table);
 }
 
-static int
-fail_quotas(const struct cli *cli, const char *path, int error, const struct synod_result *result)
-{
-	if (error == SYNOD_UNSUPPORTED || error == SYNOD_RESERVED)
-		return cli_refuse(path, error, "quotas need synod 0.2.0 on every member",
-		                  "upgrade the older members; `synod doctor` shows their versions");
-	return cli_fail(cli, path, error, result);
-}
-
 static bool
 is_counting(const struct synod_result *result, const char *path)
 {
@@ -130,7 +121,7 @@ show(struct cli *cli, const char *path, const char *only)
 		error = synod_quotas(cli->synod, path, &options, &result);
 	}
 	if (error)
-		code = fail_quotas(cli, path, error, result);
+		code = cli_fail(cli, path, error, result);
 	else
 		print_quotas(cli, result, only);
 	synod_result_free(result);
@@ -216,7 +207,7 @@ set(struct cli *cli, const char *path)
 			synod_result_free(old);
 	} while (error == SYNOD_CONFLICT && monotonic_ns() < deadline_ns);
 	if (error)
-		code = fail_quotas(cli, path, error, result);
+		code = cli_fail(cli, path, error, result);
 	else if (cli->json || !cli->quiet)
 		code = show(cli, path, path);
 	synod_result_free(result);
@@ -237,7 +228,7 @@ take_away(struct cli *cli, const char *path)
 		code = cli_refuse(path, error, "this path has no quota",
 		                  "`synod quota` lists all quotas");
 	else if (error)
-		code = fail_quotas(cli, path, error, result);
+		code = cli_fail(cli, path, error, result);
 	synod_result_free(result);
 	free(place);
 	return confirm_done(cli, code, NULL);

@@ -402,7 +402,7 @@ role_check_run(struct cli *cli, struct diagnosis *diagnosis)
 		else
 			diagnosis_advise(diagnosis, "ensemble", CHECK_NAME, "try again",
 			                 "the rules could not be read");
-	} else if (error != SYNOD_OK && error != SYNOD_UNSUPPORTED) {
+	} else if (error != SYNOD_OK) {
 		check.error = error;
 		summarize(&check, false);
 	}

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/cluster/upgrade.h"
+#include "client/cli/cli.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/show.h"
 #include "client/cli/util/units.h"
@@ -16,20 +16,6 @@ static const struct table_column columns[] = {
 	{"DEFAULT", true},
 	{"MEANING", false},
 };
-
-static int
-fail_settings(const struct cli *cli, const char *name, int error, const struct synod_result *result)
-{
-	const char *hint;
-
-	if (error != SYNOD_UNSUPPORTED && error != SYNOD_RESERVED)
-		return cli_fail(cli, name, error, result);
-	hint = upgrade_hint(cli);
-	if (hint != NULL)
-		return cli_refuse(name, error, "settings need feature level 2", hint);
-	return cli_refuse(name, error, "settings need synod 0.3.0 on every member",
-	                  "upgrade the older members; `synod doctor` shows their versions");
-}
 
 struct setting_value {
 	uint64_t number;
@@ -51,7 +37,7 @@ read_value(struct cli *cli, const struct ensemble_setting *setting, struct setti
 		if (ensemble_setting_parse(setting, text, &value->number) && setting->is_name)
 			memcpy(value->name, text.bytes, text.size);
 	} else if (error != SYNOD_NOT_FOUND) {
-		code = fail_settings(cli, setting->name, error, result);
+		code = cli_fail(cli, setting->name, error, result);
 	}
 	synod_result_free(result);
 	return code;
@@ -109,7 +95,7 @@ change_setting(struct cli *cli, const struct ensemble_setting *setting, const ch
 	int code = 0;
 
 	if (error != SYNOD_OK && error != SYNOD_NOT_FOUND)
-		code = fail_settings(cli, setting->name, error, result);
+		code = cli_fail(cli, setting->name, error, result);
 	else if (cli->json || !cli->quiet)
 		code = show_settings(cli);
 	synod_result_free(result);

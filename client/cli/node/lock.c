@@ -157,9 +157,8 @@ fail_acquire(const struct hold *hold, int error)
 	if (error == SYNOD_NOT_A_LOCK)
 		return refuse_path(hold, error, "the node has children or is not persistent",
 		                   error_hint(error));
-	/* These replicated messages (the second is from below level 2) give advice for a create. */
-	if (strstr(hold->message, "a node below a lock") ||
-	    strstr(hold->message, "children of a lock"))
+	/* The member's message gives advice for a create. */
+	if (strstr(hold->message, "a node below a lock"))
 		return refuse_path(hold, error, "an ancestor is a lock, and locks cannot be nested",
 		                   "choose another path");
 	if (error != SYNOD_HELD && error_exit_code(error) == EXIT_CONFLICT)

@@ -12,7 +12,7 @@ void check_table_init(struct table *table);
 void check_table_add(struct table *table, const struct synod_instance *instance);
 
 /* Report the failing checks that the instance runs itself on standard error.  They have no row,
- * because scripts written for earlier releases expect one line of output for such an instance. */
+ * because scripts expect one line of output for such an instance. */
 void check_table_warn(const struct synod_instance *instance);
 
 #endif

@@ -164,11 +164,6 @@ fail_copy(const struct writing *writing, int error, const struct synod_copy *cop
 {
 	if (writing->system_error)
 		return fail_to_write(file_name(writing), writing->system_error);
-	if (error == SYNOD_UNSUPPORTED)
-		return cli_refuse(
-			writing->name, error,
-			"no reachable member supports backups: they are older than synod 0.2.0",
-			"upgrade a member, or use `synod export / DIRECTORY` instead");
 	if (error == SYNOD_NOT_FOUND)
 		return cli_refuse(writing->name, SYNOD_IO, "the member restarted during the backup",
 		                  "try again");

@@ -9,9 +9,8 @@
 #include "shared/base/error.h"
 
 /* Nodes are stored with their counters (sequence_min).  What is missing in the end is counted up:
- * the root's, which nobody stores; where nodes had children already; and all of them while a member
- * of 0.1.0 takes part.  A node counts every child that it ever had: children are made and deleted,
- * so many in each transaction. */
+ * the root's, which nobody stores, and where nodes had children already.  A node counts every child
+ * that it ever had: children are made and deleted, so many in each transaction. */
 #define STEPS_AT_ONCE 64
 #define STEPS_MAX     10000000
 #define STEP_NAME     ".synod-counting"

@@ -10,8 +10,8 @@
  *     format 2
  *     acl: digest:ann:HASH:cdrwa        one line for each entry
  *
- * Lines that are missing mean an ordinary node; those that are not known are passed over.  Earlier
- * releases report "format 2" as an error, so they do not drop an ACL silently.
+ * Lines that are missing mean an ordinary node; those that are not known are passed over.  An
+ * unknown "format" is an error, so that no reader drops an ACL silently.
  */
 #ifndef CLIENT_CLI_NODE_FILE_H
 #define CLIENT_CLI_NODE_FILE_H

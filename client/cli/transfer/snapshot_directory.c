@@ -111,7 +111,7 @@ list_again(struct cli *cli, const char *root, char *directory, struct snapshot *
 	struct synod_result *listing = NULL;
 	int error = synod_list(cli->synod, directory, &options, &listing);
 
-	/* CONFLICT comes from members before 0.3.0, which keep no snapshot of a listing. */
+	/* CONFLICT: the member had no snapshot of the listing, and the directory changed. */
 	if (error == SYNOD_CONFLICT || error == SYNOD_NOT_FOUND || error == SYNOD_DENIED)
 		error = SYNOD_RETRY;
 	if (error == SYNOD_OK)

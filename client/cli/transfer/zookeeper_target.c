@@ -279,7 +279,7 @@ zk_target_write(struct zk_visit *visit)
 	check_started(&call, error == SYNOD_OK ? send_draft(visit->import, &draft, &call) : error);
 }
 
-/* The feature level and the permission are checked before the condition, which never holds. */
+/* The permission is checked before the condition, which never holds. */
 int
 zk_target_probe(struct zk_import *import)
 {

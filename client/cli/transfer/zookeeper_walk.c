@@ -276,7 +276,7 @@ zk_raise_revision(struct zk_import *import)
 	return import->is_raise_refused ? 0 : code;
 }
 
-/* Each pass asks until the answer is yes, because an upgrade may finish during --follow. */
+/* Each pass asks until the answer is yes, because the permission may be granted during --follow. */
 static int
 check_stat_support(struct zk_import *import)
 {
@@ -286,10 +286,7 @@ check_stat_support(struct zk_import *import)
 	if (import->compares || (import->sets_stats && !import->is_raise_refused))
 		return 0;
 	error = zk_target_probe(import);
-	if (error == SYNOD_UNSUPPORTED) {
-		refusal = "this needs feature level 3: run synod 0.4.0 on every member, and `synod "
-			  "upgrade finalize` if the level is held";
-	} else if (error == SYNOD_DENIED) {
+	if (error == SYNOD_DENIED) {
 		refusal = "this needs the admin permission on /";
 	} else if (error != SYNOD_OK) {
 		import->target_error = error;

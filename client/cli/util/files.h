@@ -16,7 +16,7 @@
 #define FILES_ESCAPE ".synod-="
 
 /* A node whose name is too long for a file becomes a directory with this prefix and a hash.  Its
- * name is in the file FILES_LONG_NAME there, which earlier releases report as invalid. */
+ * name is in the file FILES_LONG_NAME there. */
 #define FILES_LONG_PREFIX   FILES_ESCAPE "long-"
 #define FILES_LONG_NAME     FILES_ESCAPE
 

@@ -26,7 +26,7 @@ const char *format_time(char *text, uint64_t unix_ms);    /* "2026-01-31T12:00:0
 /* The "s" of what is counted. */
 const char *plural(uint64_t count);
 
-/* The same on a terminal; elsewhere scripts find "1 nodes", as 0.1.0 has printed it. */
+/* The same on a terminal; elsewhere always "s", so that scripts can match one text. */
 const char *plural_of_report(uint64_t count);
 
 /* Return the verb for a subject of COUNT things. */

@@ -153,13 +153,7 @@ on_read(void *context, const struct synod_result *result)
 
 	update_enter(update);
 	update->revision = result->revision;
-	if (update->has_old_member) {
-		/* The permissions are unknown, and such a member stores no TTL checks. */
-		on_found(update, result, true);
-	} else if (result->error == SYNOD_UNSUPPORTED) {
-		update->has_old_member = true;
-		update_retry(update);
-	} else if (result->error != SYNOD_OK || result->result_count != 2) {
+	if (result->error != SYNOD_OK || result->result_count != 2) {
 		update_finish(update, result->error != SYNOD_OK ? result->error : SYNOD_BAD_MESSAGE,
 		              result->message);
 	} else {
@@ -179,8 +173,6 @@ read_record(struct update *update)
 	const struct synod_transaction transaction = {.then_operations = operations,
 	                                              .then_count = 2};
 
-	if (update->has_old_member)
-		return synod_get(update->synod, update->path, &options, NULL);
 	return synod_read_txn(update->synod, &transaction, &options, NULL);
 }
 

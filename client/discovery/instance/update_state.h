@@ -49,7 +49,6 @@ struct update {
 	unsigned attempts;
 	unsigned lost_leases; /* attempts that failed with SYNOD_NO_LEASE */
 	bool had_conflict;    /* in the previous attempt */
-	bool has_old_member;  /* one that lacks read-only transactions or REGISTER */
 	bool skips_grants;    /* there is no room for a lease, and only failures are reported */
 	uint64_t revision;    /* of the last read */
 	struct update_attempt attempt;

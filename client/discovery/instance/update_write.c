@@ -178,17 +178,24 @@ send_register(struct update *update)
 	return error;
 }
 
-/* ---- operations of every release ---- */
+/* ---- writes that change no check node ---- */
 
-/* Create the record in one transaction after FIRST, which carries the update's conditions. */
+/* Create the service and the record in one transaction.  The first operation carries the update's
+ * conditions. */
 static int
-send_create_after(struct update *update, struct synod_operation first,
-                  struct synod_write_options first_options)
+send_with_service(struct update *update)
 {
-	struct synod_write_options options = write_options(update);
-	const struct synod_write_options life = {.kind = options.kind, .lease = options.lease};
-	struct synod_operation operations[] = {
-		first,
+	const struct synod_write_options record = write_options(update);
+	const struct synod_write_options life = {.kind = record.kind, .lease = record.lease};
+	const struct synod_write_options service = {
+		.conditions = record.conditions,
+		.condition_count = record.condition_count,
+		.make_parents = true,
+		.kind = SYNOD_SERVICE,
+		.brake_percent = update->options.brake_percent,
+	};
+	const struct synod_operation operations[] = {
+		{.op = SYNOD_OP_CREATE, .path = update->service_path, .write = &service},
 		{.op = SYNOD_OP_CREATE,
 	         .path = update->path,
 	         .data = update->attempt.after.bytes,
@@ -197,32 +204,9 @@ send_create_after(struct update *update, struct synod_operation first,
 	};
 	const struct synod_transaction transaction = {.then_operations = operations,
 	                                              .then_count = 2};
+	const struct synod_write_options options = {.call = record.call};
 
-	first_options.conditions = options.conditions;
-	first_options.condition_count = options.condition_count;
-	operations[0].write = &first_options;
-	options = (struct synod_write_options){.call = options.call};
 	return synod_txn(update->synod, &transaction, &options, NULL);
-}
-
-static int
-send_with_service(struct update *update)
-{
-	return send_create_after(
-		update,
-		(struct synod_operation){.op = SYNOD_OP_CREATE, .path = update->service_path},
-		(struct synod_write_options){.make_parents = true,
-	                                     .kind = SYNOD_SERVICE,
-	                                     .brake_percent = update->options.brake_percent});
-}
-
-/* A PUT cannot make an owned node persistent. */
-static int
-send_replacement(struct update *update)
-{
-	return send_create_after(
-		update, (struct synod_operation){.op = SYNOD_OP_DELETE, .path = update->path},
-		(struct synod_write_options){0});
 }
 
 static int
@@ -238,7 +222,7 @@ send_record(struct update *update)
 		return synod_create(update->synod, update->path, text->bytes, text->size, &options,
 		                    NULL);
 	if (changes_owner(attempt) && options.lease == 0)
-		return update->has_old_member ? send_replacement(update) : send_register(update);
+		return send_register(update);
 	if (changes_owner(attempt))
 		return synod_put(update->synod, update->path, text->bytes, text->size, &options,
 		                 NULL);
@@ -265,10 +249,6 @@ should_retry(struct update *update, int error)
 	update->had_conflict = error == SYNOD_CONFLICT;
 	if (update_can_skip_grants(update, error)) {
 		update->skips_grants = true;
-		return true;
-	}
-	if (error == SYNOD_UNSUPPORTED && !update->has_old_member && !changes_check_nodes(update)) {
-		update->has_old_member = true;
 		return true;
 	}
 	if (error == SYNOD_NO_LEASE)
@@ -298,10 +278,6 @@ on_written(void *context, const struct synod_result *result)
 	if (result->failed_index >= 0 && (size_t)result->failed_index < result->result_count &&
 	    message == NULL)
 		message = result->results[result->failed_index].message;
-	if (error == SYNOD_UNSUPPORTED)
-		message = "the ensemble runs checks only once every member has version 0.3.0: "
-			  "upgrade the remaining members, and run `synod upgrade finalize` if the "
-			  "feature level is held";
 	if (error == SYNOD_OK) {
 		update->revision = result->revision;
 		update_revoke_unused(update);

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# `synod status` shows each member's version and names those that are down: in an ensemble of three releases, with a
+# `synod status` shows each member's version and names those that are down: in an ensemble of two releases, with a
 # learner, under another spelling of an address, and without a quorum.
 set -eu
-ENSEMBLE_SECURE=no # 0.1.0 has neither TLS nor access control
+ENSEMBLE_SECURE=no # the members are also given by other names than their certificates have
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh
 # shellcheck source=tests/support/skip.sh
@@ -12,9 +12,9 @@ ENSEMBLE_STEADY=no
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
-{ released_build 0.1.0 && released_build 0.2.0; } || skip "the git history does not contain the releases"
+released_build "$LATEST_RELEASE" || skip "the git history does not contain release $LATEST_RELEASE"
 
-current=$SYNOD_BIN
+old=$LATEST_RELEASE
 version=$(synod --version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1)
 
 # shows CODE ROWS DOWN [OPTION...]: ROWS is NAME=VERSION for each row, with - for no response; DOWN is the list below.
@@ -34,31 +34,29 @@ expect() {
 	(until_true shows "$@") || fail "not '$2' but $(cat "$out/table")"
 }
 
-SYNOD_BIN=${RELEASED_BIN[0.1.0]} ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[$old]} ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
-member_stop b
-SYNOD_BIN=${RELEASED_BIN[0.2.0]} member_start b
 member_stop c
-expect 0 'a=0.1.0 b=0.2.0 c=-' c
+expect 0 "a=$old b=$old c=-" c
 member_start c
-expect 0 "a=0.1.0 b=0.2.0 c=$version" ''
+expect 0 "a=$old b=$old c=$version" ''
 [ "$(head -n 1 "$out/table" | xargs)" = \
 	'NAME ROLE LEADER BALLOT REVISION APPLIED LAG HASH DB JOURNAL FSYNC-P99 CLIENTS SESSIONS UPTIME STALL VERSION' ]
 { synod doctor --json || true; } | jq -e 'any(.findings[]; .check == "versions") and all(.findings[]; .check != "roles")'
 
-echo "without a quorum, a member of 0.1.0 knows the names"
+echo "without a quorum, a member knows the names"
 member_kill b
 member_kill c
-expect 7 'a=0.1.0 b=- c=-' 'b, c'
+expect 7 "a=$old b=- c=-" 'b, c'
 echo "a member that was given by another name, or not at all"
 # b has a second row if the client has learnt its address in time.
-UNIQUE=yes expect 7 'a=0.1.0 b=- c=-' 'b, c' -e "${MEMBER_CLIENTS[a]},localhost:${MEMBER_CLIENTS[b]##*:}"
+UNIQUE=yes expect 7 "a=$old b=- c=-" 'b, c' -e "${MEMBER_CLIENTS[a]},localhost:${MEMBER_CLIENTS[b]##*:}"
 
 echo "a learner that listens on every address, and one that has not joined yet"
 member_stop a
 for name in a b c; do
-	SYNOD_BIN=$current member_start "$name"
+	member_start "$name"
 done
 ensemble_agrees 60
 until_true synod member add e "127.0.0.1:$(free_port)" --learner

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The examples do what their comments say, with three members.  released.sh also runs this with the examples of 0.1.0,
-# so some patterns accept their wording too.
+# The examples do what their comments say, with three members.  released.sh also runs this with the examples of the
+# latest release.
 # test: suite=gate-asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
@@ -65,7 +65,7 @@ expect bob 'bob leads'
 run carol "$SYNOD_BIN/examples/election" carol
 carol=$pid
 kill -TERM "$bob"
-expect bob 'is no longer the leader\|does not lead any more'
+expect bob 'is no longer the leader'
 expect carol 'carol leads'
 kill -TERM "$carol"
 wait "$bob" "$carol"
@@ -79,7 +79,7 @@ expect config '/example/config/colour = blue'
 expect config '/example/config/sizes/large = 12'
 expect config '/example/config/colour = green'
 "$SYNOD_BIN/synod" delete /example/config/colour >/dev/null
-expect config '/example/config/colour \(was deleted\|is gone\)'
+expect config '/example/config/colour was deleted'
 kill -TERM "$pid"
 wait "$pid"
 
@@ -89,15 +89,15 @@ one=$pid
 expect one '/example/group/one'
 run two "$SYNOD_BIN/examples/membership" two
 two=$pid
-expect one '\(joined\|came\): /example/group/two'
+expect one 'joined: /example/group/two'
 expect two '/example/group/one'
 run three "$SYNOD_BIN/examples/membership" three
 three=$pid
-expect one '\(joined\|came\): /example/group/three'
+expect one 'joined: /example/group/three'
 kill -TERM "$two"
-expect one '\(left\|went\): /example/group/two (closed)'
+expect one 'left: /example/group/two (closed)'
 kill -KILL "$three"
-expect one '\(left\|went\): /example/group/three (expired)'
+expect one 'left: /example/group/three (expired)'
 kill -TERM "$one"
 wait "$one" "$two"
 
@@ -120,22 +120,19 @@ expect caller "hello from $(sed -n 's/.*-//p' "$out/server3")"
 kill -TERM "$server2"
 wait "$server2"
 
-# The first release had no such example.
-if [ -x "$SYNOD_BIN/examples/workers" ]; then
-	echo "workers: threads that wait end on a signal, and no job is lost or done twice"
-	run workers1 "$SYNOD_BIN/examples/workers" 4 40
-	workers1=$pid
-	expect workers1 'worker [0-9]*: job'
-	kill -TERM "$workers1"
-	wait "$workers1"
-	[ "$(grep -c 'ends: CANCELLED$' "$out/workers1")" = 4 ]
-	run workers2 "$SYNOD_BIN/examples/workers" 4 1 # its own job comes last
-	workers2=$pid
-	expect workers2 'worker [0-9]*: job 1$'
-	kill -TERM "$workers2"
-	wait "$workers2"
-	[ "$(cat "$out/workers1" "$out/workers2" | sed -n 's/.*: job //p' | sort -n | tr '\n' ' ')" = "1 $(seq -s ' ' 40) " ]
-fi
+echo "workers: threads that wait end on a signal, and no job is lost or done twice"
+run workers1 "$SYNOD_BIN/examples/workers" 4 40
+workers1=$pid
+expect workers1 'worker [0-9]*: job'
+kill -TERM "$workers1"
+wait "$workers1"
+[ "$(grep -c 'ends: CANCELLED$' "$out/workers1")" = 4 ]
+run workers2 "$SYNOD_BIN/examples/workers" 4 1 # its own job comes last
+workers2=$pid
+expect workers2 'worker [0-9]*: job 1$'
+kill -TERM "$workers2"
+wait "$workers2"
+[ "$(cat "$out/workers1" "$out/workers2" | sed -n 's/.*: job //p' | sort -n | tr '\n' ' ')" = "1 $(seq -s ' ' 40) " ]
 
 echo "together: tasks are done while the leader dies"
 run worker1 "$SYNOD_BIN/examples/together" worker1

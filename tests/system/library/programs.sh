@@ -9,9 +9,6 @@ pkg-config --exists libuv || skip_without libuv libuv1-dev
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
-ENSEMBLE_SECURE=no # one of the programs uses the library of 0.1.0, which has no TLS
-# shellcheck source=tests/support/released.sh
-. tests/support/released.sh
 programs=$SYNOD_BIN/programs
 mkdir -p "$programs"
 
@@ -24,14 +21,6 @@ build() {
 		"$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN" -ldl
 }
 
-old=
-if released_build 0.1.0; then
-	old=$programs/old
-	"$CC" -std=c11 -D_GNU_SOURCE -w -pthread -I. -I"${RELEASED_BIN[0.1.0]}/include" -o "$old" tests/system/library/programs/workers.c \
-		"${RELEASED_BIN[0.1.0]}/libsynod.so.0" -Wl,-rpath,"${RELEASED_BIN[0.1.0]}"
-else
-	skip_part "the history does not contain release 0.1.0"
-fi
 c="$CC -std=c11 -D_GNU_SOURCE"
 building=()
 for name in event_loop prefork workers signals once many_handles; do
@@ -79,7 +68,6 @@ run libuv "$programs/libuv"
 run prefork "$programs/prefork"
 run plugin "$programs/plugin_host" "$programs/plugin.so"
 run workers "$programs/workers" workers
-[ -z "$old" ] || run old "$old" old
 run signals "$programs/signals"
 run once bash -euc every_moment
 run many_handles "$programs/many_handles"

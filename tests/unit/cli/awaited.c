@@ -89,15 +89,6 @@ waits_for_access_control_but_not_for_other_problems(void **state)
 	assert_awaits("member b: " ACCESS_PENDING);
 }
 
-static void
-members_of_the_first_release_are_voters(void **state)
-{
-	(void)state;
-	members.member_count = 2;
-	listed[0].standing = listed[0].aim = listed[1].standing = listed[1].aim = 0;
-	assert_awaits("");
-}
-
 int
 main(void)
 {
@@ -106,7 +97,6 @@ main(void)
 		cmocka_unit_test_setup(waits_for_a_list_that_matches_the_status, begin),
 		cmocka_unit_test_setup(waits_for_a_member_below_the_floor, begin),
 		cmocka_unit_test_setup(waits_for_access_control_but_not_for_other_problems, begin),
-		cmocka_unit_test_setup(members_of_the_first_release_are_voters, begin),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -157,7 +157,6 @@ each_trouble_of_a_member_is_found(void **state)
 	end(NULL);
 	begin(NULL);
 	members[2].clock_ms = NOW_S * UINT64_C(1000) + 900; /* perhaps it only took long */
-	members[1].clock_ms = 0;
 	diagnose();
 	assert_int_equal(diagnosis.wrong_count, 0);
 	end(NULL);

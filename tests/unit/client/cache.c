@@ -422,7 +422,7 @@ the_memory_limit_holds_for_changes_states_and_walks(void **state)
 {
 	tear_down(state);
 	open_cache(1, (struct synod_cache_options){.bytes_max = 500});
-	world.is_old = true;
+	world.watches_all = true;
 	write_one(11, "x");
 	world_settle();
 	assert_in_range(status_now().bytes, 400, 500);
@@ -579,7 +579,7 @@ every_snapshot_is_the_state_of_its_revision(void **state)
 		tear_down(state);
 		open_cache(seed, (struct synod_cache_options){0});
 		world.is_too_large = seed % 2 == 0;
-		world.is_old = seed % 5 == 0;
+		world.watches_all = seed % 5 == 0;
 		while (world.revision < 120) {
 			step_at_random();
 			if (draw(16) > 0)

@@ -142,26 +142,6 @@ another_member_begins_anew_when_the_first_one_lost_the_copy(void **state)
 }
 
 static void
-members_that_know_no_backups_are_told_of(void **state)
-{
-	(void)state;
-	fault(0, FAKE_ANSWER, SYNOD_UNSUPPORTED, NULL);
-	fault(1, FAKE_ANSWER, SYNOD_UNSUPPORTED, NULL);
-	assert_int_equal(fetch(write_file), SYNOD_UNSUPPORTED);
-}
-
-static void
-an_older_member_is_no_reason_to_give_up(void **state)
-{
-	(void)state;
-	fault(0, FAKE_ANSWER, SYNOD_RETRY, NULL);
-	fault(1, FAKE_ANSWER, SYNOD_UNSUPPORTED, NULL);
-	give(0, 0, 0, 0, "abcdefgh");
-	assert_int_equal(fetch(write_file), SYNOD_OK);
-	assert_string_equal(file, "abcdefgh");
-}
-
-static void
 who_cannot_write_ends_it(void **state)
 {
 	(void)state;
@@ -191,8 +171,6 @@ main(void)
 		TEST(a_broken_connection_is_made_again),
 		TEST(pieces_are_requested_ahead_and_wrong_guesses_dropped),
 		TEST(another_member_begins_anew_when_the_first_one_lost_the_copy),
-		TEST(members_that_know_no_backups_are_told_of),
-		TEST(an_older_member_is_no_reason_to_give_up),
 		TEST(who_cannot_write_ends_it),
 		TEST(pieces_that_make_no_sense_are_refused),
 	};

@@ -76,11 +76,11 @@ static struct {
 	struct synod_watch watch;
 	struct fake_read reads[READS_MAX];
 	unsigned read_count;
-	unsigned lists;    /* served */
-	int refusal;       /* of watches */
-	int problem;       /* of synod_problem() */
-	bool is_too_large; /* a watch cannot deliver a state */
-	bool is_old;       /* the member has no read transactions, and there is no UNWATCHED */
+	unsigned lists;           /* served */
+	int refusal;              /* of watches */
+	int problem;              /* of synod_problem() */
+	bool is_too_large;        /* a watch cannot deliver a state */
+	bool watches_all;         /* there is no UNWATCHED */
 	bool is_unwatched_hidden; /* the user has since lost the read permission for UNWATCHED */
 	unsigned depth;           /* of callbacks */
 } world;
@@ -237,7 +237,7 @@ world_send_state(bool is_cut)
 		return;
 	}
 	event.nodes = nodes;
-	if (!world.is_old && world.states[world.revision][0].created != 0)
+	if (!world.watches_all && world.states[world.revision][0].created != 0)
 		nodes[event.node_count++] = (struct synod_node){.path = UNWATCHED};
 	for (unsigned node = 0; node < PATHS; node++) {
 		if (world.states[world.revision][node].created == 0)
@@ -297,7 +297,7 @@ fill_listing(const struct fake_read *read, struct synod_result *result)
 		if (!result->more)
 			result->children[result->child_count++] = child;
 	}
-	if (!world.is_old && read->node == 0 && !result->more)
+	if (!world.watches_all && read->node == 0 && !result->more)
 		result->children[result->child_count++] = (struct synod_node){.path = "unwatched"};
 	world.lists++;
 }
@@ -308,8 +308,8 @@ fill_permissions(const struct fake_read *read, struct synod_result *result)
 {
 	static struct synod_result results[64];
 
-	if (world.is_old || read->access_count > 64) {
-		result->error = world.is_old ? SYNOD_UNSUPPORTED : SYNOD_TOO_LARGE;
+	if (read->access_count > 64) {
+		result->error = SYNOD_TOO_LARGE;
 		return;
 	}
 	for (size_t i = 0; i < read->access_count; i++)

@@ -1,4 +1,4 @@
-/* What an idle client sends to current and to released members, in virtual time. */
+/* What an idle client sends, in virtual time. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +7,6 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "server/namespace/level.h"
 #include "shared/base/error.h"
 #include "tests/support/fake_client.h"
 
@@ -32,14 +31,13 @@ ignore(void *context, struct synod_watch *watch, const struct synod_event *event
 }
 
 static void
-open_watcher(unsigned level, bool has_session)
+open_watcher(bool has_session)
 {
 	const struct synod_watch_options options = {.on_event = ignore};
 	struct synod_watch *watch;
 	struct reply reply;
 
 	setting = setting_new(1);
-	fake_member_set_level(setting->members[0], level);
 	setting_open(setting, 1, SESSION_TIMEOUT_DEFAULT_MS);
 	assert_int_equal(synod_watch_open(setting->synod, "/a", &options, &watch), SYNOD_OK);
 	if (has_session) {
@@ -63,7 +61,7 @@ static void
 a_watcher_with_a_session_sends_only_keepalives(void **state)
 {
 	(void)state;
-	open_watcher(LEVEL_NEWEST, true);
+	open_watcher(true);
 	assert_int_equal(pings_in_a_minute(), 0);
 	assert_in_range(fake_member_keepalives(setting->members[0]), 18, 19);
 }
@@ -75,7 +73,7 @@ a_late_keepalive_needs_no_ping(void **state)
 	uint64_t before;
 
 	(void)state;
-	open_watcher(LEVEL_NEWEST, true);
+	open_watcher(true);
 	session = setting->synod->session;
 	fake_world_run_for(setting->world, 1000);
 	before = session->uplink.ping_number;
@@ -91,7 +89,7 @@ static void
 a_watcher_without_a_session_pings_a_quiet_member(void **state)
 {
 	(void)state;
-	open_watcher(LEVEL_NEWEST, false);
+	open_watcher(false);
 	assert_in_range(pings_in_a_minute(), 16, 18);
 }
 
@@ -102,7 +100,7 @@ a_watcher_without_a_session_pings_a_member_that_keeps_sending(void **state)
 	uint64_t before;
 
 	(void)state;
-	open_watcher(LEVEL_NEWEST, false);
+	open_watcher(false);
 	before = setting->synod->session->uplink.ping_number;
 	for (unsigned ms = 0; ms < MINUTE_MS; ms += 1000) {
 		fake_member_tell_ended(setting->members[0], 999);
@@ -112,20 +110,12 @@ a_watcher_without_a_session_pings_a_member_that_keeps_sending(void **state)
 }
 
 static void
-a_watcher_pings_a_released_member_every_two_seconds(void **state)
-{
-	(void)state;
-	open_watcher(1, true);
-	assert_in_range(pings_in_a_minute(), 29, 31);
-}
-
-static void
 keepalives_leave_on_boundaries_of_the_wall_clock_and_never_later(void **state)
 {
 	unsigned seen = 0;
 
 	(void)state;
-	open_watcher(LEVEL_NEWEST, true);
+	open_watcher(true);
 	for (unsigned ms = 0; ms < 2 * SESSION_TIMEOUT_DEFAULT_MS; ms++) {
 		fake_world_run_for(setting->world, 1);
 		assert_true(synod_session_remaining_ms(setting->synod) > 5650);
@@ -137,27 +127,14 @@ keepalives_leave_on_boundaries_of_the_wall_clock_and_never_later(void **state)
 	assert_true(seen >= 6);
 }
 
-static unsigned
-keepalives_without_answers(unsigned level)
-{
-	open_watcher(level, true);
-	fake_member_set_keepalive(setting->members[0], false, SYNOD_OK);
-	fake_world_run_for(setting->world, 5000);
-	return fake_member_keepalives(setting->members[0]);
-}
-
 static void
 an_unanswered_keepalive_is_not_repeated_early(void **state)
 {
 	(void)state;
-	assert_int_equal(keepalives_without_answers(LEVEL_NEWEST), 2);
-}
-
-static void
-an_unanswered_keepalive_is_repeated_early_at_a_released_member(void **state)
-{
-	(void)state;
-	assert_int_equal(keepalives_without_answers(1), 6);
+	open_watcher(true);
+	fake_member_set_keepalive(setting->members[0], false, SYNOD_OK);
+	fake_world_run_for(setting->world, 5000);
+	assert_int_equal(fake_member_keepalives(setting->members[0]), 2);
 }
 
 int
@@ -169,10 +146,8 @@ main(void)
 		TEST(a_late_keepalive_needs_no_ping),
 		TEST(a_watcher_without_a_session_pings_a_quiet_member),
 		TEST(a_watcher_without_a_session_pings_a_member_that_keeps_sending),
-		TEST(a_watcher_pings_a_released_member_every_two_seconds),
 		TEST(keepalives_leave_on_boundaries_of_the_wall_clock_and_never_later),
 		TEST(an_unanswered_keepalive_is_not_repeated_early),
-		TEST(an_unanswered_keepalive_is_repeated_early_at_a_released_member),
 	};
 
 	alarm(120);

@@ -965,24 +965,13 @@ try_only_does_not_queue_behind_a_request_without_a_lease(void **state)
 }
 
 static void
-a_member_of_the_first_release_gets_no_contender_with_a_lease(void **state)
-{
-	struct synod_lock *first = ask_twice();
-
-	(void)state;
-	fake.is_first_release = true;
-	fake_finish(1, &(struct synod_result){.id = 9, .ttl_ms = 10000});
-	assert_contends_after(first, 3);
-}
-
-static void
 a_request_whose_lease_cannot_contend_waits_for_the_session(void **state)
 {
 	struct synod_lock *first = ask_twice();
 
 	(void)state;
 	fake_finish(1, &(struct synod_result){.id = 9, .ttl_ms = 10000});
-	answer(2, SYNOD_UNSUPPORTED, 0);
+	answer(2, SYNOD_NO_LEASE, 0);
 	assert_contends_after(first, 4);
 }
 
@@ -1035,7 +1024,6 @@ main(void)
 		TEST(the_contender_of_a_lease_waits_for_a_watch_of_its_own),
 		TEST(a_request_that_gets_no_lease_waits_for_the_session),
 		TEST(try_only_does_not_queue_behind_a_request_without_a_lease),
-		TEST(a_member_of_the_first_release_gets_no_contender_with_a_lease),
 		TEST(a_request_whose_lease_cannot_contend_waits_for_the_session),
 	};
 

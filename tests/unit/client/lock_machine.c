@@ -207,7 +207,7 @@ execute(void)
 		else
 			world.contender = ABSENT;
 	} else if (fault(6)) {
-		write->response.error = below(2) == 0 ? SYNOD_UNSUPPORTED : SYNOD_DENIED;
+		write->response.error = below(2) == 0 ? SYNOD_NO_LEASE : SYNOD_DENIED;
 	} else if (write->action == LOCK_GRANT_LEASE) {
 		write->response.lease = LEASE;
 	} else {

@@ -209,19 +209,16 @@ after_a_denial_only_the_denied_lock_is_lost(void **state)
 }
 
 static void
-a_lock_survives_a_failover_to_an_earlier_release(void **state)
+a_lock_survives_a_failover_to_a_member_that_refuses_the_watch(void **state)
 {
 	struct synod_lock *lock = acquire("/a", CREATED);
 
 	(void)state;
 	send_change(600, CHANGE_DELETED, "/other");
-	fake_member_set_level(setting->members[0], 4);
-	refuse_watch(SYNOD_UNSUPPORTED);
+	refuse_watch(SYNOD_DENIED);
 	reconnect();
 	assert_int_equal(watch_of("/a/1")->from, 601);
 	assert_int_equal(synod_lock_token(lock), CREATED);
-	acquire("/b", CREATED);
-	assert_null(watch_of("/"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -236,7 +233,7 @@ main(void)
 		TEST(a_state_grants_keeps_and_deletes),
 		TEST(an_interrupted_state_leaves_no_gap),
 		TEST(after_a_denial_only_the_denied_lock_is_lost),
-		TEST(a_lock_survives_a_failover_to_an_earlier_release),
+		TEST(a_lock_survives_a_failover_to_a_member_that_refuses_the_watch),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -198,19 +198,6 @@ a_member_that_cannot_tell_now_is_left_for_another(void **state)
 	assert_int_equal(fake_member_requests(setting->members[1], OP_LOGIN), 1);
 }
 
-/* An ensemble whose members are not all new is open. */
-static void
-a_member_of_before_lets_everybody_in(void **state)
-{
-	struct reply reply;
-
-	(void)state;
-	refuse_logins(0, 1, SYNOD_UNSUPPORTED);
-	setting_open(setting, 1, TIMEOUT_MS);
-	setting_put(setting, "/a", 0, &reply);
-	assert_int_equal(setting_await(setting, &reply, 1000), SYNOD_OK);
-}
-
 static void
 queue_logins_forever(unsigned member)
 {
@@ -286,7 +273,6 @@ main(void)
 		TEST(a_watch_ends_when_its_user_can_no_longer_log_in),
 		TEST(write_that_the_log_refused_for_its_login_has_a_known_outcome),
 		TEST(a_member_that_cannot_tell_now_is_left_for_another),
-		TEST(a_member_of_before_lets_everybody_in),
 		TEST(a_silent_member_is_left_while_it_thinks_about_a_login),
 		TEST(a_member_has_time_to_think_about_a_login),
 		TEST(what_contradicts_itself_opens_no_handle),

@@ -84,27 +84,25 @@ pack_log(uint64_t first, unsigned ordinal, unsigned count, unsigned per_revision
 	pack_bool(&packed, more);
 }
 
-/* As a member before 0.4.0 answers: whole revisions, as many as LIMIT allows, at least one.  There
- * are REVISIONS of them from 10 on, with PER_REVISION changes each. */
+/* Respond with at most PAGE_MAX changes of a log that has REVISIONS revisions from 10 on, with
+ * PER_REVISION changes each. */
 static bool
 answer_as_a_member(unsigned revisions, unsigned per_revision, unsigned page_max)
 {
 	struct operation operation = ask();
 	uint64_t first = operation.from > 10 ? operation.from : 10;
-	uint64_t limit = operation.limit > 0 ? operation.limit : page_max;
-	unsigned left = first < 10 + revisions ? (unsigned)(10 + revisions - first) : 0;
-	unsigned count = (unsigned)(limit / per_revision);
+	unsigned ordinal = (unsigned)operation.position - 1;
+	unsigned left = (unsigned)(10 + revisions - first) * per_revision - ordinal;
+	unsigned count = left < page_max ? left : page_max;
 
-	if (count == 0)
-		count = 1;
-	if (count > left)
-		count = left;
-	pack_log(first, 0, count * per_revision, per_revision, count < left);
+	if (operation.limit > 0 && operation.limit < count)
+		count = (unsigned)operation.limit;
+	pack_log(first, ordinal, count, per_revision, count < left);
 	return answer(SYNOD_OK, 5000);
 }
 
 static void
-goes_on_with_a_log_after_the_last_whole_revision(void **state)
+continues_a_log_after_the_last_change(void **state)
 {
 	const struct synod_read_options options = {.from = 10};
 	const struct synod_result *result;
@@ -123,7 +121,7 @@ goes_on_with_a_log_after_the_last_whole_revision(void **state)
 }
 
 static void
-continues_inside_a_revision_also_after_failover_to_an_old_member(void **state)
+starts_and_continues_inside_a_revision(void **state)
 {
 	const struct synod_read_options options = {.from = 10, .from_ordinal = 2};
 	const struct synod_result *result;
@@ -154,7 +152,7 @@ cuts_a_log_at_a_limit_that_lies_within_a_revision(void **state)
 
 	(void)state;
 	pages = pages_new(OP_LOG, "/a", &options);
-	while (answer_as_a_member(150, 7, 1000))
+	while (answer_as_a_member(150, 7, 300))
 		;
 	result = &pages->outcome->result;
 	assert_int_equal(result->error, SYNOD_OK);
@@ -208,8 +206,7 @@ does_not_ask_for_ever(void **state)
 	pack_log(10, 0, 2, 2, true);
 	assert_true(answer(SYNOD_OK, 50));
 	ask();
-	assert_true(answer(SYNOD_OK, 50)); /* an old member repeats the revision */
-	assert_int_equal(ask().from, 11);
+	pack_log(11, 0, 0, 2, true);
 	assert_false(answer(SYNOD_OK, 50));
 	assert_int_equal(pages->outcome->result.error, SYNOD_BAD_MESSAGE);
 }
@@ -331,8 +328,8 @@ main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
-		TEST(goes_on_with_a_log_after_the_last_whole_revision),
-		TEST(continues_inside_a_revision_also_after_failover_to_an_old_member),
+		TEST(continues_a_log_after_the_last_change),
+		TEST(starts_and_continues_inside_a_revision),
 		TEST(cuts_a_log_at_a_limit_that_lies_within_a_revision),
 		TEST(leaves_out_what_was_changed_after_the_first_page),
 		TEST(cuts_a_log_at_the_limit),

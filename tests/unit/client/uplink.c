@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "shared/base/error.h"
+#include "shared/protocol/level.h"
 #include "tests/support/fake_client.h"
 
 static struct setting *setting;
@@ -207,6 +208,22 @@ checks_the_version_that_a_member_offers(void **state)
 	fake_member_set_greeting(setting->members[0], FAKE_GREETS_LATER_VERSION, 0);
 	setting_open(setting, 1, 0);
 	assert_int_equal(get(5000, &reply), SYNOD_WRONG_PROTOCOL);
+}
+
+static void
+refuses_a_member_that_does_not_know_the_lowest_served_level(void **state)
+{
+	struct reply reply;
+
+	(void)state;
+	fake_member_set_level(setting->members[0], LEVEL_FLOOR - 1);
+	setting_open(setting, 1, 0);
+	assert_int_equal(get(5000, &reply), SYNOD_WRONG_PROTOCOL);
+	assert_non_null(strstr(reply.message, "the member is older than 0.8.0: upgrade it"));
+	assert_int_equal(fake_member_requests(setting->members[0], OP_GET), 0);
+	fake_member_set_level(setting->members[0], LEVEL_FLOOR);
+	fake_world_run_for(setting->world, 5000);
+	assert_int_equal(get(5000, &reply), SYNOD_OK);
 }
 
 static void
@@ -447,34 +464,20 @@ ignore(void *context, struct synod_watch *watch, const struct synod_event *event
 
 /* Whoever waits for events alone must not be deaf for a quarter of a minute. */
 static void
-assert_watcher_notices_silence(unsigned ping_ms)
+notices_sooner_where_it_listens_for_events(void **state)
 {
 	struct synod_watch_options options = {.on_event = ignore};
 	struct synod_watch *watch;
 
+	(void)state;
 	setting_open(setting, 1, 0);
 	assert_int_equal(synod_watch_open(setting->synod, "/a", &options, &watch), SYNOD_OK);
 	fake_world_run_for(setting->world, 60000);
 	assert_int_equal(setting->state_count, 1);
 	fake_member_set_mute(setting->members[0], true);
-	fake_world_run_for(setting->world, ping_ms + 3000);
+	fake_world_run_for(setting->world, UPLINK_QUIET_MS + 3000);
 	assert_true(setting->state_count > 1);
 	assert_int_equal(setting->states[1], SYNOD_SUSPENDED);
-}
-
-static void
-notices_sooner_where_it_listens_for_events(void **state)
-{
-	(void)state;
-	assert_watcher_notices_silence(UPLINK_QUIET_MS);
-}
-
-static void
-watcher_notices_a_silent_member_of_level_1(void **state)
-{
-	(void)state;
-	fake_member_set_level(setting->members[0], 1);
-	assert_watcher_notices_silence(UPLINK_LISTEN_MS);
 }
 
 static struct synod_watch *
@@ -507,15 +510,6 @@ leaves_a_member_that_answers_but_is_cut_off_from_the_others(void **state)
 	assert_int_equal(fake_member_connections(setting->members[1 - first]), 1);
 	fake_world_run_for(setting->world, 60000);
 	assert_int_equal(fake_member_connections(setting->members[first]), 1);
-}
-
-/* That member reports a lost leader only in response to a PING. */
-static void
-watcher_leaves_a_cut_off_member_of_level_1(void **state)
-{
-	for (unsigned i = 0; i < 2; i++)
-		fake_member_set_level(setting->members[i], 1);
-	leaves_a_member_that_answers_but_is_cut_off_from_the_others(state);
 }
 
 /* As one does whose disk is full.  An election would be over soon, so this one is asked first. */
@@ -554,13 +548,11 @@ does_not_wander_when_no_member_has_a_quorum(void **state)
 }
 
 static void
-stays_with_a_member_of_before_that_does_not_say(void **state)
+stays_with_a_member_whose_pong_lacks_the_optional_fields(void **state)
 {
 	(void)state;
-	for (unsigned i = 0; i < 2; i++) {
-		fake_member_set_level(setting->members[i], 0);
+	for (unsigned i = 0; i < 2; i++)
 		fake_member_set_away(setting->members[i], UINT64_MAX);
-	}
 	open_with_watch(2);
 	fake_world_run_for(setting->world, 60000);
 	assert_int_equal(setting->state_count, 1);
@@ -1083,6 +1075,7 @@ main(void)
 		TEST(clears_the_problem_of_a_busy_connection_when_the_leader_returns),
 		TEST(says_at_once_when_no_member_speaks_its_protocol),
 		TEST(checks_the_version_that_a_member_offers),
+		TEST(refuses_a_member_that_does_not_know_the_lowest_served_level),
 		TEST(uses_the_member_that_does_speak_its_protocol),
 		TEST(does_not_mix_two_clusters),
 		TEST(follows_an_address_of_the_user_to_an_ensemble_that_was_set_up_anew),
@@ -1097,12 +1090,10 @@ main(void)
 		TEST(waits_for_a_slow_member_that_answers_pings),
 		TEST(notices_on_an_idle_connection_that_the_member_is_gone),
 		TEST(notices_sooner_where_it_listens_for_events),
-		TEST(watcher_notices_a_silent_member_of_level_1),
 		TEST(leaves_a_member_that_answers_but_is_cut_off_from_the_others),
-		TEST(watcher_leaves_a_cut_off_member_of_level_1),
 		TEST(leaves_at_once_who_refuses_reads_and_does_not_follow),
 		TEST(does_not_wander_when_no_member_has_a_quorum),
-		TEST(stays_with_a_member_of_before_that_does_not_say),
+		TEST(stays_with_a_member_whose_pong_lacks_the_optional_fields),
 		TEST(loses_no_time_of_its_session_with_a_member_that_is_gone),
 		TEST(keeps_its_session_if_the_next_member_is_gone_too),
 		TEST(keeps_a_lease_although_its_member_is_gone),

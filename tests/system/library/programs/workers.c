@@ -1,5 +1,4 @@
-/* A pool of threads that share one handle, and a lock beside; also with the library of the first
- * release. */
+/* A pool of threads that share one handle, and a lock beside. */
 #include <pthread.h>
 
 #include "tests/support/program.h"
