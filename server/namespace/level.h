@@ -17,7 +17,10 @@
  * An operator can hold the level (shared/protocol/upgrade_hold.h), so an ensemble may
  * run this version at the level of the previous release for a long time and then go
  * back.  Nothing that a member stores at that level may be unreadable for that release.
- * Lower levels are only replayed: tests/data/journals fixes their results.
+ *
+ * Below LEVEL_FLOOR a member serves nothing, and a leader proposes the floor at once,
+ * despite a hold or an absent voter.  Old journals are still applied at their own
+ * levels, so their rules stay: tests/data/journals has the results that they must give.
  *
  * Whatever depends on the level asks for a rule of namespace->level when the command is applied.
  * One level is enough for all that is new in a release.

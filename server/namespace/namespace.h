@@ -155,8 +155,6 @@ int namespace_read_bulk(struct namespace *namespace, const struct requester *cal
  * session), SYNOD_WRONG_SECRET or SYNOD_DENIED (it is not USER's), in *ERROR. */
 int namespace_attach(struct namespace *namespace, uint64_t session, struct slice secret_hash,
                      struct slice user, int *error, struct buffer *result);
-/* After that has succeeded: return true if the token that opened SESSION has ended. */
-bool namespace_session_has_lost_token(struct namespace *namespace, uint64_t session);
 
 /*
  * Who may do what, see shared/protocol/access.h.  Commands are judged as they are applied, by the
@@ -182,8 +180,6 @@ int namespace_secret(struct namespace *namespace, struct slice path, struct slic
  * command may compare this time with a clock.  Returns SYNOD_OK, or a fault.
  */
 int namespace_token_expiry(struct namespace *namespace, struct slice path, uint64_t *expires_ms);
-/* Return the login that opened the session ID; empty if there is none. */
-struct slice namespace_session_login(struct namespace *namespace, uint64_t id);
 /*
  * Does LOGIN (struct access_login) still hold?  *WHY: NULL, or why not.  That may change only when
  * namespace_logins_changed() does: the last slot in which a secret came, changed or went, or a

@@ -1,5 +1,5 @@
 /* Recognizes the writes that are unsafe below feature level 3. */
-#include "server/namespace/screen.h"
+#include "tests/property/screen.h"
 
 #include "shared/base/error.h"
 #include "shared/protocol/kv_key.h"
