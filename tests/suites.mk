@@ -48,7 +48,7 @@ SLOW_TESTS  = $(call tests_with,run=early)
 THREADED    = $(patsubst tests/%.c,%,$(shell grep -l pthread_create tests/unit/*/*.c))
 
 tests_in          = $(filter-out $(call tests_with,omit=$(1)),$(TESTS_OF_release))
-TESTS_OF_release  = synod-exhaustive $(IN_PROCESS) $(SYSTEM_TESTS) tests/sim/check.sh tests/property/released.sh
+TESTS_OF_release  = synod-exhaustive $(IN_PROCESS) $(SYSTEM_TESTS) tests/sim/check.sh tests/property/released.sh tests/replay/rules.sh
 TESTS_OF_asan     = $(call tests_in,asan)
 TESTS_OF_tsan     = $(sort $(call tests_in,tsan) $(THREADED))
 TESTS_OF_coverage = $(call tests_in,coverage)
