@@ -181,7 +181,7 @@ func encodeLogin(c credentials) ([]byte, error) {
 		return nil, errors.New("a user is set without a password")
 	}
 	if keyFile != "" {
-		text, err := readText(keyFile)
+		text, err := readText(keyFile, maxTextFile)
 		if err != nil {
 			return nil, err
 		}
@@ -189,6 +189,14 @@ func encodeLogin(c credentials) ([]byte, error) {
 		key = []byte(strings.TrimSuffix(line, "\r"))
 	}
 	return wire.Array(4).StrOrNil(user).Bin(secret).Bin(key).Nil(), nil
+}
+
+func readPEM(name string) ([]byte, error) {
+	text, err := readText(name, maxPEMFile)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read a file in PEM format: %w", err)
+	}
+	return []byte(text), nil
 }
 
 // readTLS returns nil for plain TCP.
@@ -199,7 +207,7 @@ func readTLS(c credentials) (*tls.Config, *tls.Certificate, error) {
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if authority != "" {
-		text, err := os.ReadFile(authority)
+		text, err := readPEM(authority)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -211,7 +219,15 @@ func readTLS(c credentials) (*tls.Config, *tls.Certificate, error) {
 	if certificate == "" {
 		return config, nil, nil
 	}
-	pair, err := tls.LoadX509KeyPair(certificate, orDefault(c["key"], certificate))
+	chain, err := readPEM(certificate)
+	if err != nil {
+		return nil, nil, err
+	}
+	key, err := readPEM(orDefault(c["key"], certificate))
+	if err != nil {
+		return nil, nil, err
+	}
+	pair, err := tls.X509KeyPair(chain, key)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", certificate, err)
 	}

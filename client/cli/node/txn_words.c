@@ -13,8 +13,6 @@ void
 words_init(struct words *words, struct txn_script *script, const char *text, size_t size)
 {
 	*words = (struct words){.script = script, .text = text, .size = size, .line = 1};
-	words->has_cr_line_ends =
-		text_has_cr_line_ends((struct slice){(const uint8_t *)text, size});
 	words->scratch = must_calloc(size + 1, 1);
 }
 
@@ -140,6 +138,16 @@ note_punctuation(const struct words *words, const struct word *word)
 		script->punctuation_line = words->line;
 }
 
+/* Check the text from START to the present position.  Inside quotes, any byte is data. */
+static int
+check_unquoted(struct words *words, size_t start)
+{
+	const char *problem = text_check(
+		(struct slice){(const uint8_t *)words->text + start, words->position - start});
+
+	return problem != NULL ? words_mistake(words, "%s", problem) : 0;
+}
+
 static int
 read_word(struct words *words, struct word *word)
 {
@@ -152,6 +160,8 @@ read_word(struct words *words, struct word *word)
 	} else {
 		while (!ends_word(peek(words, 0)))
 			words->scratch[size++] = words->text[words->position++];
+		if (check_unquoted(words, words->position - size) != 0)
+			return -1;
 	}
 	word->text = txn_script_keep(words->script, size + 1);
 	memcpy(word->text, words->scratch, size);
@@ -203,21 +213,14 @@ add_word(struct words *words, bool *ended)
 	return 0;
 }
 
-/* Inside quotes a CR is data in any file. */
-static bool
-ends_line(const struct words *words, char letter)
-{
-	return letter == '\n' || (letter == '\r' && words->has_cr_line_ends);
-}
-
 static int
 skip_comment(struct words *words)
 {
-	struct slice comment = {(const uint8_t *)words->text + words->position, 0};
+	size_t start = words->position;
 
-	for (; !ends_line(words, peek(words, 0)); words->position++)
-		comment.size++;
-	return text_has_inner_cr(comment) ? words_mistake(words, TEXT_MIXED_LINE_ENDS) : 0;
+	while (peek(words, 0) != '\n')
+		words->position++;
+	return check_unquoted(words, start);
 }
 
 int
@@ -231,11 +234,13 @@ words_read_statement(struct words *words)
 	while (!at_end(words) && !ended) {
 		char letter = peek(words, 0);
 
-		if (ends_line(words, letter)) {
+		if (letter == '\n') {
 			if (words->count > 0)
 				break; /* still on this line, for messages */
 			words->line++;
 			words->position++;
+		} else if (letter == '\r' && !is_rest_blank(words, 1) && peek(words, 1) != '\0') {
+			return words_mistake(words, TEXT_BARE_CR);
 		} else if (is_space(letter)) {
 			words->position++;
 		} else if (letter == '#') {

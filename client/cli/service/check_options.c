@@ -9,6 +9,7 @@
 #include "client/cli/util/units.h"
 #include "client/record/record.h"
 #include "shared/base/duration.h"
+#include "shared/base/text.h"
 
 #define DEFINITION_FILE_MAX (256U << 10)
 
@@ -171,7 +172,9 @@ read_file(const struct cli *cli, const char *path, struct check_options *options
 	size = fread(bytes, 1, DEFINITION_FILE_MAX + 1, file);
 	system_error = ferror(file) ? errno : 0;
 	fclose(file);
-	if (system_error == 0 && size <= DEFINITION_FILE_MAX)
+	if (text_is_utf16_or_binary((struct slice){bytes, size}))
+		snprintf(why, sizeof why, TEXT_NOT_UTF8);
+	else if (system_error == 0 && size <= DEFINITION_FILE_MAX)
 		check_definition_decode((struct slice){bytes, size}, &definition, why);
 	free(bytes);
 	if (system_error != 0)

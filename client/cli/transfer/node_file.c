@@ -10,6 +10,7 @@
 #include "client/cli/util/show.h"
 #include "client/cli/util/units.h"
 #include "client/record/usable.h"
+#include "shared/base/text.h"
 
 #define LINE_SIZE_MAX 80
 #define FORMAT_LINE   "format 2"
@@ -115,6 +116,7 @@ take_text(const char *text, size_t size, struct synod_stat *stat, struct synod_a
 {
 	char line[LINE_SIZE_MAX];
 	size_t start = sizeof "acl:" - 1;
+	const char *problem = text_check((struct slice){(const uint8_t *)text, size});
 
 	if (size >= start && memcmp(text, "acl:", start) == 0) {
 		while (start < size && text[start] == ' ')
@@ -122,6 +124,8 @@ take_text(const char *text, size_t size, struct synod_stat *stat, struct synod_a
 		return acl_list_add(acl,
 		                    (struct slice){(const uint8_t *)text + start, size - start});
 	}
+	if (problem != NULL)
+		return problem;
 	if (size >= sizeof line)
 		return "a line is too long";
 	memcpy(line, text, size);

@@ -110,27 +110,25 @@ read_secret_file(struct zk_import *import, const char *file,
                  int (*parse)(struct zk_import *import, const char *file, const char *text))
 {
 	FILE *in = fopen(file, "re");
-	struct buffer text = BUFFER_EMPTY;
-	unsigned line = 0;
 	int code;
 
 	if (in == NULL)
 		return cli_fail_system(file, errno);
 	uint8_t *bytes = must_calloc(1, AUTH_FILE_SIZE_MAX);
 	size_t size = fread(bytes, 1, AUTH_FILE_SIZE_MAX, in);
+	struct slice text = text_without_mark((struct slice){bytes, size});
+	const char *problem = text_check(text);
 
 	if (ferror(in)) {
 		code = cli_fail_system(file, errno);
-	} else if (size == AUTH_FILE_SIZE_MAX ||
-	           text_decode((struct slice){bytes, size}, &text, &line) != SYNOD_OK) {
-		code = cli_refuse(file, SYNOD_BAD_CONFIG, "not a text file of less than 64 KiB",
+	} else if (size == AUTH_FILE_SIZE_MAX || problem != NULL) {
+		code = cli_refuse(file, SYNOD_BAD_CONFIG,
+		                  problem != NULL ? problem : "not a text file of less than 64 KiB",
 		                  "put USER:PASSWORD on a line of its own");
 	} else {
-		buffer_append(&text, "", 1);
-		code = parse(import, file, must(text.failed ? NULL : text.bytes));
+		code = parse(import, file, (const char *)text.bytes);
 	}
 	fclose(in);
-	buffer_fini(&text);
 	free(bytes);
 	return code;
 }

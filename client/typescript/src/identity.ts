@@ -1,7 +1,6 @@
 // What a client presents to a member. The files are read again for each connection.
 
 import { X509Certificate } from 'node:crypto';
-import fs from 'node:fs';
 import path from 'node:path';
 import * as tls from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
@@ -64,17 +63,24 @@ function tlsOptions(ca: string | undefined, certificate: Certificate): tls.Conne
   return { secureContext: tls.createSecureContext({ ca, ...certificate, minVersion: 'TLSv1.2' }) };
 }
 
+function readPem(name: string): string {
+  let text;
+  try {
+    text = readText(name, 4 << 20);
+  } catch (cause) {
+    throw new Error(`cannot read a file in PEM format: ${toError(cause).message}`, { cause });
+  }
+  if (!text.includes('-----BEGIN')) throw new Error(`${name} is not in PEM format`);
+  return text;
+}
+
 function readTls({
   authority,
   certificate,
   key = certificate,
 }: Credentials): Pick<Identity, 'tls' | 'ca' | 'certificate'> {
   if (!authority && !certificate) return { certificate: {} };
-  const [ca, cert, privateKey] = [authority, certificate, certificate && key].map((name) => {
-    const text = name && fs.readFileSync(name, 'utf8');
-    if (name && !text?.includes('-----BEGIN')) throw new Error(`${name} is not in PEM format`);
-    return text;
-  });
+  const [ca, cert, privateKey] = [authority, certificate, certificate && key].map((name) => name && readPem(name));
   try {
     if (ca) new X509Certificate(ca); // createSecureContext ignores a CA that it cannot parse
     const own = { cert, key: privateKey };

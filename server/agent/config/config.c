@@ -187,6 +187,8 @@ merge_contents(struct config_reader *reader, const char *path, struct slice cont
 	reader->path = path;
 	if (file != NULL)
 		schema_merge(reader, file);
+	else if (error.line == 0)
+		config_reader_fail(reader, "%.400s: %s", path, error.text);
 	else
 		config_reader_fail(reader, "%.400s:%u: %s", path, error.line, error.text);
 	hcl_free(file);

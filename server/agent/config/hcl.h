@@ -39,7 +39,7 @@ struct hcl_value {
 };
 
 struct hcl_error {
-	unsigned line;
+	unsigned line;    /* 0: the whole file */
 	const char *text; /* static: it never quotes the file, which may hold tokens */
 };
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "shared/base/check.h"
+#include "shared/base/text.h"
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
@@ -31,6 +32,8 @@ rejoin_secret_parse(struct slice text, uint8_t key[REJOIN_KEY_SIZE])
 {
 	struct slice secret = trim(text);
 
+	if (text.size > 0 && memchr(text.bytes, 0, text.size) != NULL)
+		return TEXT_NOT_UTF8;
 	if (secret.size < REJOIN_SECRET_MIN || text.size > REJOIN_SECRET_MAX)
 		return "the secret must have 16 to 1024 bytes";
 	for (size_t i = 0; i < secret.size; i++)

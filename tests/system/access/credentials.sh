@@ -31,9 +31,9 @@ client 'synod: access key: ' '1iaccess_key = none'
 client 'use access.key from the data directory' '1iaccess_key = none'
 client 'changed: the credentials file has no settings' '/=/d'
 
-# Files with CR line ends work: the client gets as far as the member, which is not running.
+# Files with CRLF line ends work: the client gets as far as the member, which is not running.
 cp -r "$base/e/admin" "$base/cr"
-for file in "$base"/cr/*; do tr '\n' '\r' <"$base/e/admin/${file##*/}" >"$file"; done
+for file in "$base"/cr/*; do sed -i 's/$/\r/' "$file"; done
 says 'connection refused' "$base/cr/credentials" '' synod --credentials "$base/cr/credentials" --timeout 1 get /
 grep -qF "$(sed -n 's/^endpoints = //p' "$base/e/admin/credentials")" "$base/said"
 
@@ -43,7 +43,7 @@ ln -s "$base/linked.crt" "$base/e/a/members.crt"
 ! synod cert renew authority --dir "$base/e" | grep -v '/\(members\|clients\).crt$' || fail "unexpected output"
 [ -L "$base/e/a/members.crt" ]
 cmp "$base/linked.crt" "$base/e/authority/members.crt"
-! cmp -s "$base/linked.crt" <(tr '\r' '\n' <"$base/cr/members.crt") || fail "the CA was not renewed"
+! cmp -s "$base/linked.crt" <(tr -d '\r' <"$base/cr/members.crt") || fail "the CA was not renewed"
 [ "$("$SYNOD_BIN/synodd" -n -f "$base/e/a/synod.conf" 2>&1 | grep -c 'reject this member')" = 0 ]
 synod cert ls --dir "$base/e" | grep '^authority/clients  *authority '
 synod cert renew --dir "$base/e" 2>&1 | grep 'nothing to renew'

@@ -139,8 +139,7 @@ an_invalid_line_is_named_without_its_secret(void **state)
 	assert_refused(SASL_TABLE_SECRETS, ":hunter2", "line 1: a name");
 	assert_refused(SASL_TABLE_SECRETS, "user_a=\"hunter2:x\"", "line 1: a name");
 	assert_refused(SASL_TABLE_SECRETS, "a:hunter2\nb:c\na:d", "line 3: an earlier line");
-	assert_refused(SASL_TABLE_SECRETS, "# all\ra:hunter2\r",
-	               "line 1: a line ends in a bare CR");
+	assert_refused(SASL_TABLE_SECRETS, "# all\ra:hunter2\r", "a line ends in a bare CR");
 	assert_refused(SASL_TABLE_USERS, "a:*", "not a valid user name");
 	assert_refused(SASL_TABLE_USERS, "a:anonymous", "not a valid user name");
 	assert_refused(SASL_TABLE_USERS, "a:b/1", "not a valid user name");

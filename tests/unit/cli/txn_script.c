@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "client/cli/node/txn_script.h"
+#include "shared/base/text.h"
 
 static void
 parse(struct txn_script *script, const char *text)
@@ -227,18 +228,17 @@ survives_every_beginning_of_a_script(void **state)
 }
 
 static void
-cr_ends_lines_unless_line_ends_are_mixed(void **state)
+cr_is_data_only_inside_quotes(void **state)
 {
 	struct txn_script script;
 
 	(void)state;
-	parse(&script, "# comment\rput /a 1 # one\rput /b \"x\ry\"\r");
+	parse(&script, "# comment\r\nput /a 1 # one\r\nput /b \"x\ry\"\r");
 	assert_int_equal(script.transaction.then_count, 2);
 	assert_string_equal(script.transaction.then_operations[1].data, "x\ry");
 	txn_script_fini(&script);
-	assert_refused("put /a 1\r\rput b\r", 3, "invalid path 'b': a path must start with '/'");
-	assert_refused("put /a 1\n# comment\rput /b 2\n", 2,
-	               "the file mixes CR and LF line endings: save it with LF or CRLF only");
+	assert_refused("put /a \"1\"\r\r put /b 2\r", 1, TEXT_BARE_CR);
+	assert_refused("put /a 1\n# comment\rput /b 2\n", 2, TEXT_BARE_CR);
 }
 
 static void
@@ -265,7 +265,7 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(cr_ends_lines_unless_line_ends_are_mixed),
+		cmocka_unit_test(cr_is_data_only_inside_quotes),
 		cmocka_unit_test(reads_conditions_and_both_branches),
 		cmocka_unit_test(reads_everything_from_one_line),
 		cmocka_unit_test(needs_no_then_without_conditions),

@@ -58,7 +58,7 @@ says_which_line_is_wrong(void **state)
 	assert_int_equal(SYNOD_BAD_CONFIG,
 	                 credentials_parse((struct slice){(const uint8_t *)"key=\0", 6}, "",
 	                                   &credentials, why));
-	assert_non_null(strstr(why, "NUL byte"));
+	assert_non_null(strstr(why, "UTF-16 or binary"));
 	memset(text, 'x', 5999);
 	memcpy(text, "key=", 4);
 	assert_refused(text, "the value is too long");
@@ -128,15 +128,13 @@ password_and_existing_path_are_taken_literally(void **state)
 }
 
 static void
-cr_ends_lines_unless_line_ends_are_mixed(void **state)
+bare_cr_is_refused(void **state)
 {
 	(void)state;
-	assert_int_equal(SYNOD_OK, parse("# comment\rendpoints = a:1\rpassword = p\r\n"));
-	assert_string_equal("a:1", credentials.endpoints);
+	assert_refused("# comment\rendpoints = a:1\r", "a line ends in a bare CR");
+	assert_refused("user = u\npassword = p\rkey = k\n", "a line ends in a bare CR");
+	assert_int_equal(SYNOD_OK, parse("\xef\xbb\xbfuser = u\r\npassword = p\r"));
 	assert_string_equal("p", credentials.password);
-	assert_refused("# comment\r\rkey\r", "line 3: missing '='");
-	assert_refused("# comment\rendpoints = a:1\nkey = k\n", "line 1: the file mixes CR and LF");
-	assert_refused("user = u\nendpoints = a:1\rkey = k\n", "line 2: the file mixes CR and LF");
 }
 
 int
@@ -146,7 +144,7 @@ main(void)
 		cmocka_unit_test(paths_begin_where_the_file_is),
 		cmocka_unit_test(quotes_and_comments_are_not_part_of_a_value),
 		cmocka_unit_test(password_and_existing_path_are_taken_literally),
-		cmocka_unit_test(cr_ends_lines_unless_line_ends_are_mixed),
+		cmocka_unit_test(bare_cr_is_refused),
 		cmocka_unit_test(says_which_line_is_wrong),
 		cmocka_unit_test(the_environment_names_a_file_and_what_counts_over_it),
 	};
