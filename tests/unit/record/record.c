@@ -144,6 +144,7 @@ what_the_parser_would_let_pass_is_malformed(void **state)
 	                       "the record: contains control characters, or is nested too deeply");
 	assert_malformed("{" PLAIN ",\"zone\":\"a\\u0000b\"}",
 	                 "the record: contains control characters, or is nested too deeply");
+	assert_malformed("{" PLAIN ",\"zone\":\"C:\\users\"}", "the record: not valid JSON");
 	assert_malformed("{" PLAIN ",\"zone\":\"a\nb\"}",
 	                 "the record: contains control characters, or is nested too deeply");
 	assert_malformed("{" PLAIN ",\"zone\":\"a\\nb\"}", "zone: contains control characters");
