@@ -91,6 +91,7 @@ start(struct call *call, const struct call_options *options, call_done *done, vo
 	assert_null(call->done);
 	*call = (struct call){.has_key = options->fields != NULL, .done = done, .context = context};
 	snprintf(call->target, TEXT_SIZE, "%s", options->target);
+	assert_true(head_decode(call->target, false));
 	snprintf(call->credentials, TEXT_SIZE, "%s",
 	         options->credentials != NULL ? options->credentials : "");
 	memcpy(call->body, options->body.bytes, options->body.size);
@@ -131,12 +132,6 @@ char *
 call_credentials(const char *token)
 {
 	return strdup(token);
-}
-
-void
-call_escape(struct buffer *target, const char *text)
-{
-	text_add(target, slice_of(text));
 }
 
 char *

@@ -59,7 +59,4 @@ enum agent_contact agent_contact(const struct agent *agent);
 /* Return the allocated credentials for TOKEN, or NULL if it has a control character. */
 char *call_credentials(const char *token);
 
-/* Append TEXT to a target, percent-encoded. */
-void call_escape(struct buffer *target, const char *text);
-
 #endif

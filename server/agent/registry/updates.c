@@ -6,6 +6,7 @@
 
 #include "server/agent/registry/state.h"
 #include "server/base/log.h"
+#include "server/gateway/http/percent.h"
 #include "shared/base/json_writer.h"
 
 #define RETRY_DOUBLINGS 6
@@ -274,9 +275,9 @@ start_maintenance(struct registry *registry, const struct entry *entry)
 	struct buffer target = {0};
 
 	text_format(&target, "/v1/agent/%s", is_host ? "maintenance" : "service/maintenance/");
-	call_escape(&target, is_host ? "" : entry->id);
+	percent_encode(&target, slice_of(is_host ? "" : entry->id), "");
 	text_format(&target, "?enable=%s", reason != NULL ? "true&reason=" : "false");
-	call_escape(&target, reason != NULL ? reason : "");
+	percent_encode(&target, slice_of(reason != NULL ? reason : ""), "");
 	registry_call(registry, (const char *)target.bytes, entry->credentials, false, slice_of(""),
 	              on_maintained);
 	buffer_fini(&target);
@@ -356,7 +357,7 @@ start_report(struct registry *registry, struct entry *entry, const struct check_
 	struct buffer target = {0};
 
 	text_format(&target, REPORT_PATH);
-	call_escape(&target, entry->id);
+	percent_encode(&target, slice_of(entry->id), "");
 	json_open(&body, NULL, '{');
 	json_string(&body, "Status", synod_health_name(current->status));
 	json_string(&body, "Output", current->output);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/gateway/http/percent.h"
 #include "server/gateway/http/router.h"
 #include "server/gateway/http/shedding.h"
 #include "shared/base/check.h"
@@ -141,19 +142,11 @@ append_link(struct buffer *page, const char *location)
 static void
 send_redirect(struct exchange *exchange, const char *path)
 {
-	static const char unescaped[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-					"0123456789-._~$&+,/:;=@";
 	struct slice target = exchange->head.target;
 	const uint8_t *query = memchr(target.bytes, '?', target.size);
 	struct buffer location = BUFFER_EMPTY, page = BUFFER_EMPTY;
 
-	for (const char *at = path; *at != '\0'; at++) {
-		char text[4] = {*at};
-
-		if (strchr(unescaped, *at) == NULL)
-			snprintf(text, sizeof text, "%%%02X", (unsigned char)*at);
-		buffer_append(&location, text, strlen(text));
-	}
+	percent_encode(&location, slice_of(path), "-._~$&+,/:;=@");
 	if (query != NULL)
 		buffer_append(&location, query, target.size - (size_t)(query - target.bytes));
 	buffer_append(&location, "", 1);

@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/gateway/http/percent.h"
+
 static const struct {
 	const char *name;
 	enum method method;
@@ -363,33 +365,15 @@ head_read_response(struct slice bytes, struct head *head)
 	return read_framing(head, &why) == 0 ? (unsigned)status : 0;
 }
 
-static int
-digit_of(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c |= 0x20;
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 bool
 head_decode(char *text, bool is_parameter)
 {
-	char *out = text;
+	size_t size = strlen(text);
+	bool is_valid;
 
-	for (const char *in = text; *in != '\0'; in++) {
-		int high = *in == '%' ? digit_of(in[1]) : 0;
-		int low = *in == '%' && high >= 0 ? digit_of(in[2]) : 0;
-
-		if (high < 0 || low < 0 || (*in == '%' && high == 0 && low == 0))
-			return false;
-		if (*in == '%') {
-			*out++ = (char)(high * 16 + low);
-			in += 2;
-		} else {
-			*out++ = *in == '+' && is_parameter ? ' ' : *in;
-		}
-	}
-	*out = '\0';
-	return true;
+	for (char *plus = text; is_parameter && (plus = strchr(plus, '+')) != NULL;)
+		*plus = ' ';
+	is_valid = percent_decode(text, &size);
+	text[size] = '\0';
+	return is_valid && strlen(text) == size;
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/gateway/http/percent.h"
 #include "server/gateway/rest/etags.h"
 #include "server/gateway/rest/idempotency.h"
 #include "server/gateway/rest/rest.h"
@@ -227,19 +228,7 @@ add_location(struct exchange *exchange, const char *path)
 	struct buffer text = BUFFER_EMPTY;
 
 	buffer_append(&text, "/v1/tree", 8);
-	for (const char *c = path; *c != '\0'; c++) {
-		char escape[4];
-
-		if (strchr("/-._~", *c) != NULL || (*c >= '0' && *c <= '9') ||
-		    ((*c | 0x20) >= 'a' && (*c | 0x20) <= 'z' && (*c & 0x80) == 0)) {
-			buffer_append(&text, c, 1);
-			continue;
-		}
-		snprintf(escape, sizeof escape, "%%%02X", (uint8_t)*c);
-		buffer_append(&text, escape, 3);
-	}
-	buffer_append(&text, "", 1);
-	CHECK(!text.failed);
+	percent_encode(&text, slice_of(path), "/-._~");
 	exchange_field(exchange, "Location", (const char *)text.bytes);
 	buffer_fini(&text);
 }

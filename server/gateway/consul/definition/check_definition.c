@@ -1,7 +1,6 @@
 /* Parses definitions of checks. */
 #include <ctype.h>
 #include <netdb.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +10,7 @@
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/consul/definition/fields.h"
 #include "server/gateway/consul_format/typed_objects.h"
+#include "server/gateway/http/percent.h"
 #include "shared/base/array.h"
 #include "shared/base/error.h"
 #include "shared/protocol/legacy_limits.h"
@@ -118,17 +118,10 @@ static char *
 basic_credentials(const char *text, size_t size)
 {
 	char *plain = check_malloc(size + 1), *encoded, *header;
-	size_t length = 0;
+	size_t length = size;
 
-	for (size_t i = 0; i < size; i++) {
-		if (text[i] == '%' && size - i > 2 &&
-		    sodium_hex2bin((uint8_t *)&plain[length], 1, text + i + 1, 2, NULL, NULL,
-		                   NULL) == 0)
-			i += 2;
-		else
-			plain[length] = text[i];
-		length++;
-	}
+	memcpy(plain, text, size);
+	percent_decode(plain, &length);
 	if (memchr(text, ':', size) == NULL)
 		plain[length++] = ':';
 	encoded = consul_base64_encode(plain, length);
@@ -184,7 +177,7 @@ normalize_target(const struct synod_check_definition *definition)
 {
 	const char *text = definition->target, *host = text, *rest = text + strlen(text);
 	const char *separator = strstr(text, "://");
-	char *target = check_malloc(3 * strlen(text) + sizeof "localhost"), *end = target;
+	struct buffer target = BUFFER_EMPTY;
 
 	if (definition->kind == SYNOD_CHECK_HTTP && separator != NULL) {
 		host = separator + 3;
@@ -195,16 +188,17 @@ normalize_target(const struct synod_check_definition *definition)
 	}
 	for (; *text != '\0'; text++) {
 		if (text == host && *text == ':')
-			end = stpcpy(end, "localhost");
+			buffer_append(&target, "localhost", 9);
 		if (text >= rest && (*text == ' ' || (uint8_t)*text >= 0x80))
-			end += sprintf(end, "%%%02X", (uint8_t)*text);
+			percent_encode(&target, (struct slice){(const uint8_t *)text, 1}, "");
 		else
-			*end++ = *text;
+			buffer_append(&target, text, 1);
 	}
-	*end = '\0';
+	buffer_append(&target, (char[sizeof ":65535"]){0}, sizeof ":65535"); /* space for a port */
+	CHECK(!target.failed);
 	if (definition->kind == SYNOD_CHECK_TCP)
-		resolve_port(strrchr(target, ':'));
-	return target;
+		resolve_port(strrchr((char *)target.bytes, ':'));
+	return (char *)target.bytes;
 }
 
 static void

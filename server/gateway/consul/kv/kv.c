@@ -1,13 +1,13 @@
 /* /v1/kv: get, put and delete of a key, or of the keys that start with a prefix. */
 #include "server/gateway/consul/kv/kv.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/gateway/consul/blocking_query.h"
+#include "server/gateway/http/percent.h"
 #include "shared/base/check.h"
 #include "shared/protocol/protocol.h"
 
@@ -164,14 +164,12 @@ parse_number(struct exchange *exchange, const char *name, uint64_t *number)
 static void
 append_escaped(struct buffer *out, const char *text)
 {
-	for (; *text != '\0'; text++) {
-		unsigned char byte = (unsigned char)*text;
-		char escape[4] = {*text == ' ' ? '+' : *text};
+	size_t at = out->size;
 
-		if (byte >= 0x80 || (!isalnum(byte) && strchr("-_.~ ", byte) == NULL))
-			snprintf(escape, sizeof escape, "%%%02X", byte);
-		buffer_append(out, escape, strlen(escape));
-	}
+	percent_encode(out, slice_of(text), "-._~ ");
+	for (; at < out->size; at++)
+		if (out->bytes[at] == ' ')
+			out->bytes[at] = '+';
 }
 
 /* If the request has more than one of the parameters NAMES, respond and return true. */
