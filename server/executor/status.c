@@ -2,6 +2,7 @@
  * namespace's half of SESSIONS. */
 #include "server/executor/status.h"
 
+#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -152,8 +153,7 @@ status_encode(struct buffer *out, const struct status_half *half, struct namespa
 	tell_round_trips(half, &status.round_trip_us);
 	snprintf(hash_text, sizeof hash_text, "%016llx%016llx", (unsigned long long)hash.high,
 	         (unsigned long long)hash.low);
-	for (size_t i = 0; i < CLUSTER_ID_SIZE; i++)
-		snprintf(cluster_text + 2 * i, 3, "%02x", half->cluster_id[i]);
+	sodium_bin2hex(cluster_text, sizeof cluster_text, half->cluster_id, CLUSTER_ID_SIZE);
 	status.state_hash = slice_of(hash_text);
 	status.cluster_id = slice_of(cluster_text);
 	tell_stalls(half->stalls, &status.stalls);
