@@ -17,6 +17,7 @@
 #include "shared/base/check.h"
 #include "shared/base/duration.h"
 #include "shared/base/error.h"
+#include "shared/base/number.h"
 #include "shared/net/endpoints.h"
 #include "shared/net/naming.h"
 
@@ -158,7 +159,8 @@ set_number(const struct setting *setting, uint64_t *field, const char *value, co
 	bool is_duration = is_ms || strcmp(setting->argument, "SECONDS") == 0;
 	bool is_valid = is_duration
 	                        ? duration_parse_whole(value, is_ms ? 1 : DURATION_SECOND, field)
-	                        : value_number(value, is_size, field) == SYNOD_OK;
+	                : is_size ? number_parse_size(value, field)
+	                          : number_parse(value, field);
 	const char *units = is_duration ? " (or the same time with a unit, as in 2s or 5m)" : "";
 
 	if (is_valid && *field >= setting->least && *field <= setting->most)

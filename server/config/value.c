@@ -1,4 +1,4 @@
-/* The grammar of names, addresses, numbers and lists of peers. */
+/* The grammar of names, addresses and lists of peers. */
 #include "server/config/value.h"
 
 #include <stdio.h>
@@ -39,31 +39,6 @@ value_is_digest(const char *text)
 
 	return colon != NULL && colon != text && strspn(colon + 1, base64) == letters &&
 	       strcmp(colon + 1 + letters, "=") == 0;
-}
-
-int
-value_number(const char *text, bool is_size, uint64_t *number)
-{
-	size_t digits = strspn(text, "0123456789");
-	unsigned shift = 0;
-	uint64_t value = 0;
-
-	if (digits == 0 || digits > 18) /* 18 digits cannot overflow */
-		return SYNOD_BAD_CONFIG;
-	for (size_t i = 0; i < digits; i++)
-		value = value * 10 + (uint64_t)(text[i] - '0');
-	text += digits;
-	if (is_size && *text) {
-		const char *unit = strchr("KMG", *text++);
-
-		if (!unit)
-			return SYNOD_BAD_CONFIG;
-		shift = 10 * (unsigned)(unit - "KMG" + 1);
-	}
-	if (*text || value > UINT64_MAX >> shift)
-		return SYNOD_BAD_CONFIG;
-	*number = value << shift;
-	return SYNOD_OK;
 }
 
 /* ---- peers ---- */

@@ -19,9 +19,6 @@ const char *value_user(const char *text); /* a name that a user can have */
 /* Is TEXT a name, a colon and a SHA-1 hash in base64? */
 bool value_is_digest(const char *text);
 
-/* Decimal digits; with IS_SIZE also one of K, M, G behind them.  SYNOD_OK or SYNOD_BAD_CONFIG. */
-int value_number(const char *text, bool is_size, uint64_t *number);
-
 /*
  * "NAME=HOST:PORT,..." into MEMBERS (PAXOS_VOTERS_MAX of them), sorted by name,
  * ids from 1.  SYNOD_OK, or SYNOD_BAD_CONFIG with words in WHY (VALUE_WHY_SIZE).

@@ -12,6 +12,7 @@
 #include "client/json/ensemble.h"
 #include "shared/base/duration.h"
 #include "shared/base/error.h"
+#include "shared/base/number.h"
 
 #define LOOK_MS 1000
 
@@ -27,7 +28,7 @@ static const struct owner_kind sessions = {"session", false};
 static int
 parse_id(const struct cli *cli, const struct owner_kind *kind, uint64_t *id)
 {
-	if (!parse_count(cli->words[0], id) || *id == 0)
+	if (!number_parse(cli->words[0], id) || *id == 0)
 		return cli_usage(cli, "'%s' is not a valid %s id", cli->words[0], kind->name);
 	return 0;
 }

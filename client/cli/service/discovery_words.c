@@ -6,8 +6,8 @@
 
 #include "client/cli/util/memory.h"
 #include "client/cli/util/suggest.h"
-#include "client/cli/util/units.h"
 #include "client/record/usable.h"
+#include "shared/base/number.h"
 
 #define WORD_SHOWN_MAX 80
 
@@ -164,7 +164,7 @@ parse_percent(const char *text, unsigned *percent)
 	if (size >= sizeof digits || (text[size] == '%' && text[size + 1] != '\0'))
 		return false;
 	memcpy(digits, text, size);
-	if (!parse_count(digits, &number) || number < 1 || number > 100)
+	if (!number_parse(digits, &number) || number < 1 || number > 100)
 		return false;
 	*percent = (unsigned)number;
 	return true;

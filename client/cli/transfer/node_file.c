@@ -8,8 +8,8 @@
 #include "client/cli/util/acl_list.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
-#include "client/cli/util/units.h"
 #include "client/record/usable.h"
+#include "shared/base/number.h"
 #include "shared/base/text.h"
 
 #define LINE_SIZE_MAX 80
@@ -108,7 +108,7 @@ take_line(char *line, struct synod_stat *stat)
 		number = &stat->sequence;
 	else if (strcmp(line, "brake_percent") == 0)
 		number = &stat->mode;
-	return number && !parse_count(value, number) ? "invalid number" : NULL;
+	return number && !number_parse(value, number) ? "invalid number" : NULL;
 }
 
 static const char *

@@ -1,4 +1,4 @@
-/* Reads and prints sizes, counts and times. */
+/* Prints sizes, counts and times. */
 #include "client/cli/util/units.h"
 
 #include <inttypes.h>
@@ -6,55 +6,6 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
-
-/* The number at the start of TEXT; returns what follows it, or NULL if there is none that fits. */
-static const char *
-digits(const char *text, uint64_t *number)
-{
-	uint64_t value = 0;
-
-	if (*text < '0' || *text > '9')
-		return NULL;
-	for (; *text >= '0' && *text <= '9'; text++) {
-		uint64_t digit = (uint64_t)(*text - '0');
-
-		if (value > (UINT64_MAX - digit) / 10)
-			return NULL;
-		value = value * 10 + digit;
-	}
-	*number = value;
-	return text;
-}
-
-bool
-parse_count(const char *text, uint64_t *number)
-{
-	const char *end = digits(text, number);
-
-	return end && *end == '\0';
-}
-
-bool
-parse_size(const char *text, uint64_t *bytes)
-{
-	const char *end = digits(text, bytes);
-	unsigned shift = 0;
-
-	if (!end)
-		return false;
-	if (*end == 'k' || *end == 'K')
-		shift = 10;
-	else if (*end == 'm' || *end == 'M')
-		shift = 20;
-	else if (*end == 'g' || *end == 'G')
-		shift = 30;
-	if (shift)
-		end++;
-	if (*end != '\0' || *bytes > UINT64_MAX >> shift)
-		return false;
-	*bytes <<= shift;
-	return true;
-}
 
 const char *
 format_size(char *text, uint64_t bytes)

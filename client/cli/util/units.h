@@ -7,12 +7,6 @@
 
 #define UNIT_TEXT_SIZE 40
 
-/* Digits only, no sign, no space; false if it is anything else or does not fit. */
-bool parse_count(const char *text, uint64_t *number);
-
-/* A count of bytes, of KiB with k or K, of MiB with m or M, or of GiB with g or G. */
-bool parse_size(const char *text, uint64_t *bytes);
-
 /* What an error message expects instead of an invalid duration. */
 #define SECONDS_SYNTAX "a number of seconds or a duration such as 500ms, 5m or 2h"
 

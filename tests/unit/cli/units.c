@@ -9,6 +9,7 @@
 
 #include "client/cli/util/units.h"
 #include "shared/base/duration.h"
+#include "shared/base/number.h"
 
 static void
 reads_whole_numbers_and_nothing_else(void **state)
@@ -18,10 +19,10 @@ reads_whole_numbers_and_nothing_else(void **state)
 	uint64_t number;
 
 	(void)state;
-	assert_true(parse_count("0", &number) && number == 0);
-	assert_true(parse_count("18446744073709551615", &number) && number == UINT64_MAX);
+	assert_true(number_parse("0", &number) && number == 0);
+	assert_true(number_parse("18446744073709551615", &number) && number == UINT64_MAX);
 	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
-		assert_false(parse_count(bad[i], &number));
+		assert_false(number_parse(bad[i], &number));
 }
 
 static void
@@ -30,13 +31,13 @@ reads_sizes_with_units(void **state)
 	uint64_t bytes;
 
 	(void)state;
-	assert_true(parse_size("256", &bytes) && bytes == 256);
-	assert_true(parse_size("64k", &bytes) && bytes == 65536);
-	assert_true(parse_size("1M", &bytes) && bytes == 1048576);
-	assert_true(parse_size("2G", &bytes) && bytes == UINT64_C(2) << 30);
-	assert_false(parse_size("1MB", &bytes));
-	assert_false(parse_size("k", &bytes));
-	assert_false(parse_size("18446744073709551615k", &bytes));
+	assert_true(number_parse_size("256", &bytes) && bytes == 256);
+	assert_true(number_parse_size("64k", &bytes) && bytes == 65536);
+	assert_true(number_parse_size("1M", &bytes) && bytes == 1048576);
+	assert_true(number_parse_size("2G", &bytes) && bytes == UINT64_C(2) << 30);
+	assert_false(number_parse_size("1MB", &bytes));
+	assert_false(number_parse_size("k", &bytes));
+	assert_false(number_parse_size("18446744073709551615k", &bytes));
 }
 
 static void
