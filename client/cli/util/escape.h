@@ -27,7 +27,7 @@ char *escape_line(const char *text);
  * by the caller.  "-" without quotes for absent data (NULL). */
 char *escape_preview(const void *data, size_t size, size_t width);
 
-/* Characters (code points) of UTF-8 TEXT; every byte that is none counts as one. */
-size_t character_count(const char *text);
+/* Return the number of terminal columns that TEXT fills. */
+size_t display_width(const char *text);
 
 #endif

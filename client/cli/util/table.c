@@ -72,7 +72,7 @@ cell(const struct table *table, size_t row, size_t column)
 static void
 print_cell(FILE *out, const char *text, size_t width, bool is_number, bool is_last)
 {
-	int padding = (int)(width - character_count(text));
+	int padding = (int)(width - display_width(text));
 
 	if (is_number)
 		fprintf(out, "%*s", padding, "");
@@ -93,10 +93,10 @@ ends_row(const struct table *table, size_t row, size_t column)
 static size_t
 column_width(const struct table *table, size_t row_count, size_t column)
 {
-	size_t width = character_count(table->columns[column].title);
+	size_t width = display_width(table->columns[column].title);
 
 	for (size_t row = 0; row < row_count; row++) {
-		size_t count = character_count(cell(table, row, column));
+		size_t count = display_width(cell(table, row, column));
 
 		if (count > width && !ends_row(table, row, column))
 			width = count;

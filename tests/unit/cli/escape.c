@@ -115,7 +115,9 @@ static void
 counts_characters(void **state)
 {
 	(void)state;
-	assert_int_equal(character_count("grün\xff"), 5);
+	assert_int_equal(display_width("grün\xff"), 5);
+	assert_int_equal(display_width("\u8a2d\u5b9a"), 4);
+	assert_int_equal(display_width("e\u0301"), 1);
 }
 
 int
