@@ -126,6 +126,16 @@ def rest_transactions():
 
 
 @case
+def fractional_ttls_are_exact():
+    ADMIN.ok("PUT", "/v1/tree/ttl-query?ttl=32.3", "x")
+    ADMIN.ok("POST", "/v1/txn", {"then": [{"op": "create", "path": "/ttl-txn", "ttl": 32.3}]})
+    for name in ("ttl-query", "ttl-txn"):
+        equal(ADMIN.ok("GET", f"/v1/tree/{name}?stat")["stat"]["ttl_ms"], 32300, name)
+    for text in ("5m", "1e3", ".5", "1.2.3", "", "9" * 30):
+        equal(ADMIN.status("POST", "/v1/leases?ttl=" + text), 400, text)
+
+
+@case
 def consul_invalid_registrations():
     for fields, message in (
             ({"Name": ""}, "Missing service name"),
