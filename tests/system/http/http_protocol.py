@@ -1,6 +1,7 @@
 """Check a member's HTTP server against RFC 9110 and RFC 9112, and then stop the member."""
 import email.utils
 import json
+import re
 import os
 import signal
 import socket
@@ -54,6 +55,24 @@ def streams_of_one_change_get_what_each_has_asked_for():
             event = json.loads(stream.receive_until(b"]}\n\n").partition(b"data: ")[2].splitlines()[0])
             received.append([change.get("data") for change in event["changes"] if change["path"] != "/shared"])
     assert received == [["a"], ["a"], [None], ["b"], ["a", "b"], ["a"]], received
+    wait_until(lambda: watch_count() == 0, "the streams are closed")
+
+
+@case
+def a_stream_can_be_resumed_before_its_first_change():
+    written = ADMIN.ok("PUT", "/v1/tree/resumed", "old")["revision"]
+
+    def first_id(query):
+        with ADMIN.connect() as stream:
+            stream.send(web.format_request("GET", "/v1/watch/resumed" + query))
+            return int(re.search(rb"id: (\d+)", stream.receive_until(b"\n\n"))[1])
+
+    assert first_id(f"?from={written}") == written - 1
+    seen = first_id("")
+    ADMIN.ok("PUT", "/v1/tree/resumed", "between")
+    with ADMIN.connect() as stream:
+        stream.send(f"GET /v1/watch/resumed?data HTTP/1.1\r\nHost: localhost\r\nLast-Event-ID: {seen}\r\n\r\n".encode())
+        assert b'"data":"between"' in stream.receive_until(b"]}\n\n")
     wait_until(lambda: watch_count() == 0, "the streams are closed")
 
 
