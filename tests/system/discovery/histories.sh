@@ -4,7 +4,7 @@
 #
 # HISTORY_SEEDS="1 2 3" selects the histories, and HISTORY_CYCLES their length.  Each seed runs two at once, on separate
 # ensembles: the second is short, because its Consul registrations fall silent only 30 s after their proxy's last heartbeat.
-# test: suite=nightly run=alone
+# test: suite=nightly run=alone needs=go-modules
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

@@ -3,7 +3,7 @@
 #
 #     FAULTS=REGEX     selects rows, such as "frozen|flooding.*leader"
 #     FAULTS_JOBS=N    rows that run at the same time, each with its own ensemble
-# test: suite=nightly subject=daemon run=alone
+# test: suite=nightly subject=daemon run=alone needs=go-modules
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

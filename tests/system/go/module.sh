@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks client/go with gofmt, go vet and go test -race, against this build's members.  GO_TESTS=REGEX selects tests.
-# test: run=early
+# test: run=early needs=go-modules
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -14,9 +14,9 @@ check_sources() {
 	found=$(gofmt -l . ../../tests/system/go ../../tests/bench ../../tests/applications ../../tests/conformance)
 	[ -z "$found" ] || fail "run gofmt -w on: $found"
 	go vet ./...
-	go vet -tags purego ./internal/wire
 	go vet ../../tests/conformance/adapters/go/*.go
-	[ "$(go list -m all)" = "$GO_MODULE" ] || fail "the module may use only the standard library"
+	found=$(go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}' ./... | sort -u | xargs)
+	[ "$found" = 'github.com/klauspost/cpuid/v2 github.com/zeebo/xxh3' ] || fail "docs/using/go.md names other dependencies than $found"
 	[ -z "$(CGO_ENABLED=1 go list -f '{{join .CgoFiles ""}}' ./...)" ] || fail "the module must not use cgo"
 	# The files for other systems, with this system's standard library.  `make check-go-platforms` cross-compiles.
 	GOOS=windows go list -f '{{join .GoFiles " "}}' . | xargs go vet

@@ -12,7 +12,7 @@ $(NEWEST_GO)/complete:
 .PHONY: go-modules
 go-modules: deps-all
 	-$(Q)export GOPATH=$(abspath $(B)/../go-cache/path) GOMODCACHE= GOFLAGS=-modcacherw; \
-		(cd client/go/synodgrpc && go mod download); \
+		(cd client/go && go mod download); (cd client/go/synodgrpc && go mod download); \
 		mkdir -p $(B)/go-outside && cp tests/system/go/outside/go.* $(B)/go-outside && cd $(B)/go-outside && \
 		go mod download && go get "$$(go list -m google.golang.org/grpc | tr ' ' @)"
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Every tour of examples/README.md finds the ensemble of `make demo KEEP=1`, and two copies of Spring's share their work.
-# test: suite=nightly needs=java,spring-tour,typescript-tour
+# test: suite=nightly needs=go-modules,java,spring-tour,typescript-tour
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

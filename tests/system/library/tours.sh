@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The tours in examples/ do what they print, with TLS and access control.  harness/demo_tours.sh adds Spring's, and the demo.
-# test: needs=java,typescript-tour
+# test: needs=go-modules,java,typescript-tour
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

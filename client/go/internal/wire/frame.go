@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/zeebo/xxh3"
 )
 
 // The types of frames.
@@ -37,7 +39,7 @@ const (
 var ErrMalformed = errors.New("malformed frame")
 
 func checksum(header, body []byte) uint32 {
-	return uint32(xxh3(body, xxh3(header[:12], 0)))
+	return uint32(xxh3.HashSeed(body, xxh3.Hash(header[:12])))
 }
 
 // AppendFrame appends a frame whose body is the concatenation of parts.

@@ -1,21 +1,6 @@
 package wire
 
-import (
-	"math/rand"
-	"testing"
-)
-
-func TestBothAccumulatorsAgree(t *testing.T) {
-	data := make([]byte, blockSize+1)
-	rand.New(rand.NewSource(1)).Read(data)
-	var fast, portable [8]uint64
-	for size := range data {
-		accumulate(&fast, data[len(data)-size:], secret)
-		if accumulatePortably(&portable, data[len(data)-size:], secret); fast != portable {
-			t.Fatalf("they differ for %d bytes", size)
-		}
-	}
-}
+import "testing"
 
 func TestAnEnteredArrayMayBeLongerShorterOrMissing(t *testing.T) {
 	f := Decode(Array(4).Array(3).Uint(1).Uint(2).Array(1).Str("new").Array(1).Uint(3).Nil().Array(2).Uint(1 << 40).Uint(300))
