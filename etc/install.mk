@@ -60,8 +60,8 @@ UNITS      := synodd.service synod-agent.service synod-backup.service synod-back
 FILL_PATHS  = sed -e 's|@BINDIR@|$(BINDIR)|' -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' \
                   -e 's|@DOCDIR@|$(DOCDIR)|' -e 's|@USERSDIR@|$(USERSDIR)|'
 
-# Also what an earlier version installed, which was the single file synod.py, and what Python has compiled.
-REMOVE_PYTHON = rm -rf $(addprefix $(DESTDIR)$(PYTHONDIR)/,synod synod.py __pycache__/synod.*.pyc)
+# The whole folder, because it also has what Python has compiled, and may have modules that only an earlier version had.
+REMOVE_PYTHON = rm -rf $(DESTDIR)$(PYTHONDIR)/synod
 
 .PHONY: install-library
 install-library: libraries ## install only the library, its headers and its man pages

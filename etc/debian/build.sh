@@ -153,7 +153,5 @@ package synod net "$curl" "coordination and service discovery - command-line cli
 This package contains the synod command, its shell completions and the manual." "${rest[@]}"
 field synod "$sasl"
 field synod "Suggests: synod-server, sqlite3"
-# The servers of these releases depend on the command's exact version, but work with this one.
-field synod "Provides: synod (= 0.3.0), synod (= 0.4.0)"
 
 for name in libsynod-dev "$library" python3-synod synod-agent synod-server synod; do finish "$name"; done

@@ -29,10 +29,9 @@ quietly "$MAKE_PROGRAM" "${options[@]}" install
 
 modules=$(dirname "$(find "$root" -path '*-packages/synod')")
 echo "settings of mine" >"$root/etc/synod.conf"
-touch "$modules/synod.py" "$modules/synod/obsolete.py"
+touch "$modules/synod/obsolete.py"
 quietly "$MAKE_PROGRAM" "${options[@]}" install
 diff -r -x __pycache__ -x _native client/python/synod "$modules/synod"
-[ ! -e "$modules/synod.py" ] || { echo "install left the module of an earlier version"; exit 1; }
 diff -r -x __pycache__ -x node_modules -x README.md examples "$root/share/doc/synod/examples"
 grep -qF '](../using/go.md)' "$root/share/doc/synod/examples/README.md" || fail "the installed examples do not lead to the manual"
 grep -qF '](../examples/README.md)' "$root/share/doc/synod/using/libraries.md" || fail "the installed manual does not lead to the examples"

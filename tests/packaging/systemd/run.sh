@@ -281,9 +281,9 @@ upgrade_packages() {
 	step "upgrading only the command keeps the server, and an invalid configuration keeps it running"
 	on "$B" systemctl enable --now synod-backup.timer
 	process=$(property "$B" synodd MainPID)
-	# Record both packages with the version and the dependency of 0.4.0.
-	on "$B" sed -i -E '/^Package: synod(-server)?$/,/^$/{ s/^Version: .*/Version: 0.4.0/; /^Provides/d
-		s/synod \(>= [^)]*/synod (= 0.4.0/ }' /var/lib/dpkg/status
+	# Record both packages with the version and the dependency of the latest release.
+	on "$B" sed -i -E "/^Package: synod(-server)?\$/,/^\$/{ s/^Version: .*/Version: $LATEST_RELEASE/
+		s/synod \(>= [^)]*/synod (>= $LATEST_RELEASE/ }" /var/lib/dpkg/status
 	on "$B" sh -c 'apt-get -y install ./synod_*.deb && echo "unknown = 1" >>/etc/synod.conf'
 	fails follow "$B" upgrades 'Rolling upgrade' <<<y
 	eventually prints '^synodd: .*unknown setting' journal "$B" err
