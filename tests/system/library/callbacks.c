@@ -2,7 +2,7 @@
  * Callbacks that close what their caller is still using.  The handle runs in the test's own loop,
  * so each order of events is fixed.  The address sanitizer finds the failures.
  */
-/* test: suite=check */
+/* test: suite=check,gate-asan */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A follower's disk is put back to an earlier state while the leader it had is away and the third member
-# was restarted: that one must know better, though the follower never told it anything.
+# A follower's disk is rolled back to an earlier copy while the leader is down.  The third member must detect that, although
+# it has restarted, and has learned the follower's high-water mark only through the leader.
 set -u
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
@@ -8,7 +8,7 @@ ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 
-# member_ends NAME: by itself, with status 1.
+# member_ends NAME: waits until the member exits by itself, with status 1.
 member_ends() {
 	local status=0
 	until_true eval "! member_runs $1"
@@ -17,8 +17,8 @@ member_ends() {
 	[ "$status" = 1 ] || fail "$1 ended with status $status"
 }
 
-# has_written_news NAME: its file of what disks have held is another than last time, under writes.
-has_written_news() {
+# has_saved_marks NAME: makes a write, and is true if the member's file of high-water marks differs from the copy "before".
+has_saved_marks() {
 	synod put /key value >/dev/null
 	! cmp -s "$ENSEMBLE_DIR/$1/pledges" "$ENSEMBLE_DIR/before"
 }
@@ -36,10 +36,10 @@ member_stop "$older" || fail "$older did not stop"
 cp -r "$ENSEMBLE_DIR/$older" "$ENSEMBLE_DIR/copy"
 member_start "$older"
 ensemble_agrees 30 || fail "$older did not come back"
-# The first news may have been on their way before that.
+# The first updates of the file may have marks that were sent before the copy was made.
 for _ in 1 2 3; do
 	cp "$ENSEMBLE_DIR/$third/pledges" "$ENSEMBLE_DIR/before"
-	until_true has_written_news "$third"
+	until_true has_saved_marks "$third"
 done
 synod put /key last >/dev/null || fail "no write"
 
@@ -56,13 +56,13 @@ grep -q "stopping: $reason.*DAMAGE" "$ENSEMBLE_DIR/$older.log" ||
 	fail "no reason: $(tail -n 3 "$ENSEMBLE_DIR/$older.log")"
 exits 7 synod status >/dev/null # one member is no quorum
 
-# Once it was told, nobody need be there to tell it again.
+# The member has recorded the rollback, so the next start fails before it contacts another member.
 member_start "$older"
 member_ends "$older"
 grep -q "cannot start: $reason" "$ENSEMBLE_DIR/$older.log" ||
 	fail "it started again: $(tail -n 3 "$ENSEMBLE_DIR/$older.log")"
 
-# The others go on without it, and with it once it has the newest copy.
+# The other two continue without it.  It returns once its newest data directory is back.
 member_start "$leader"
 until_true synod status
 [ "$(synod get /key)" = last ] || fail "the last value is lost"
