@@ -130,5 +130,5 @@ releases: deps-build
 
 # The Java and TypeScript libraries of the latest release, which need the network.
 .PHONY: released-clients
-released-clients: releases deps-java
+released-clients: deps-build deps-java
 	$(Q)B=$(B) bash -c '. tests/support/released.sh; ! released_build $$LATEST_RELEASE || released_make $$LATEST_RELEASE go-modules java-client typescript-client'

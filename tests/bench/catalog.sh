@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measure catalog, health and DNS requests on one member with many instances: `make bench-catalog`.
 #
-#   BENCH_INSTANCES  a multiple of 100 (100000)     SYNOD_BIN  the build, which may be of release 0.2.0
+#   BENCH_INSTANCES  a multiple of 100 (100000)     SYNOD_BIN  the build
 set -eu
 cd "$(dirname "$0")/../.."
 : "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_INSTANCES:=100000}"

@@ -30,7 +30,7 @@ bench-partial-faults: deps-all shared-library ## measure the longest wait of oth
 bench-wide-area: ## measure writes between distant members (BENCH_ROUND_TRIP_MS, BENCH_SECONDS)
 bench-sessions: shared-library ## measure idle sessions, and their survival of a failover (BENCH_SESSIONS)
 bench-memory: ## measure resident memory with 10,000 connections of each kind (BENCH_KINDS, BENCH_TLS, BENCH_FILL)
-bench-transfers: shared-library ## compare large transfers through a slow link, and a bystander, with 0.5.0 and 0.6.0 (BENCH_POINTS, BENCH_RELEASES, BENCH_LIBRARY)
+bench-transfers: shared-library ## compare large transfers through a slow link, and a bystander, with the latest release (BENCH_POINTS, BENCH_RELEASES, BENCH_LIBRARY)
 bench-compare: ## compare this build with the programs in BASELINE=DIR (BENCH_SECONDS, BENCH_RUNS)
 bench-operations: ## measure pauses under heavy loads, restart, backup and a new member (BENCH_PARTS, BENCH_NODES)
 bench-replay: ## measure small requests while a member catches up on large values (REPLAY_MB)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Clients that hold locks move large data through one limited link, with this build and with earlier releases in turn.
+# Clients that hold locks move large data through one limited link, with this build and with the latest release in turn.
 # Each line ends with a local bystander's longest wait, during the transfers and before them.
 #
 # BENCH_POINTS: KIND:CLIENTS:MEGABYTES:MEGABITS[:router]..., see tests/system/daemon/transfers.py.
@@ -17,7 +17,7 @@ points=(
 	uploads:{1:1:2,30:2:20}:router
 )
 for point in ${BENCH_POINTS:-${points[*]}}; do
-	for release in ${BENCH_RELEASES:-0.5.0 0.6.0 current}; do
+	for release in ${BENCH_RELEASES:-$LATEST_RELEASE current}; do
 		library=${BENCH_LIBRARY:-$release}
 		for needed in "$release" "$library"; do
 			[ "$needed" = current ] || released_build "$needed"

@@ -43,7 +43,6 @@ class FrameRelay(Relay):
         target_tls = ssl.create_default_context(cafile=ensemble.authority)
         target_tls.load_cert_chain(ensemble.pki(user, f"{user}.crt"), ensemble.pki(user, f"{user}.key"))
         super().__init__(*ensemble.endpoints.split(","), host=ENSEMBLE_HOST, tls=tls, target_tls=target_tls)
-        self.has_lock_watch = False  # the latest member knows the watch flag LOCKS
         self.pending: tuple[bytes, Callable[[int, bytes], bytes]] | None = None
 
     def replace_once(self, marker: bytes, replacement: Callable[[int, bytes], bytes]) -> None:
@@ -57,8 +56,6 @@ class FrameRelay(Relay):
     async def _copy_responses(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer):
             async for kind, body in read_frames(reader):
-                if kind == HELLO:
-                    self.has_lock_watch = body[-2] >= 5  # its feature level
                 encode = frame
                 if self.pending is not None and self.pending[0] in body:
                     encode, self.pending = self.pending[1], None

@@ -114,8 +114,6 @@ def test_a_revoked_permission_ends_only_its_locks(program: Program, ensemble: Cl
 
 def test_a_grant_that_overtakes_the_response_is_noticed(program: Program, ensemble: Cluster) -> None:
     locker, delayed = Locker(program, ensemble), bytearray()
-    if not locker.relay.has_lock_watch:
-        pytest.skip("an earlier member sends no event before the response")
     locker.relay.replace_once(b"/job/", lambda *response: delayed.extend(frame(*response)) or b"")
     holder, waiter = locker.queue("a/job")
     until(lambda: delayed, "the response is delayed")

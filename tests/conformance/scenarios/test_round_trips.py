@@ -4,7 +4,7 @@ from typing import Callable, Optional
 
 import pytest
 
-from cluster import RELEASED_MEMBERS, Cluster
+from cluster import Cluster
 from harness import STEADY
 from program import Program, until
 from protocol import Remote
@@ -48,8 +48,7 @@ def test_a_program_connects_registers_and_resolves_in_four_round_trips(program: 
             registration = register(client, program, service=name)
             client.resolve(service=name).has(instances=["one"])
             of_client, of_member = relay.packets
-            member_exceeds = not RELEASED_MEMBERS and (of_member > 7 or relay.handshake_packets > 1)
-            if member_exceeds or of_client > 5 or relay.sent.count("PING") > 1:
+            if of_member > 7 or relay.handshake_packets > 1 or of_client > 5 or relay.sent.count("PING") > 1:
                 return f"{of_client} and {of_member} packets, {relay.handshake_packets} for the handshake"
         assert ensemble.admin.stat(f"/services/{name}").stat.kind == SERVICE_KIND
         registration.until(active=True)
@@ -59,15 +58,11 @@ def test_a_program_connects_registers_and_resolves_in_four_round_trips(program: 
 
 
 def test_a_free_lock_takes_one_round_trip(program: Program, ensemble: Cluster) -> None:
-    """With an earlier member it takes two."""
     def steps(relay: RoundTripRelay, name: str) -> None:
         client, locks = connect_with_session(program, relay), []
         for number in range(3):
             path = f"{program.path}/{name}-{number}"
-            round_trips = [["ACQUIRE"] if locks else ["WATCH /", "ACQUIRE"]]
-            if not relay.has_lock_watch:
-                round_trips = [["ACQUIRE"], [f"WATCH {path}/0000000000"]]
-            with relay.allowing(*round_trips):
+            with relay.allowing(["ACQUIRE"] if locks else ["WATCH /", "ACQUIRE"]):
                 locks.append(client.lock(path=path))
         for lock in locks:
             with relay.allowing(["RELEASE"]):
@@ -75,7 +70,7 @@ def test_a_free_lock_takes_one_round_trip(program: Program, ensemble: Cluster) -
 
     relay = on_one_connection(program, ensemble, steps)
     assert relay.writes == ["SESSION_OPEN", "PUT"] + ["ACQUIRE"] * 3 + ["RELEASE"] * 3
-    assert not relay.has_lock_watch or [name for name in relay.sent if "WATCH" in name] == ["WATCH /"]
+    assert [name for name in relay.sent if "WATCH" in name] == ["WATCH /"]
 
 
 def test_an_idle_client_with_a_default_session_sends_only_keepalives(program: Program, ensemble: Cluster) -> None:

@@ -1,7 +1,5 @@
 """Watches report each change once and in order, or else a state."""
 
-import os
-
 import pytest
 
 import synod
@@ -62,8 +60,7 @@ def test_the_early_pieces_of_a_refused_watch_are_dropped(program: Program, ensem
     relay = program.cleanup.enter_context(RefusingRelay(ensemble))
     watch = program.connect(endpoints=relay.address).watch(path=program.path, scope="node", initial=True)
     assert state_of(watch.next()) == {program.path: "once"}
-    if not os.environ.get("RELEASED_MEMBERS") and not os.environ.get("RELEASED_ADAPTERS"):
-        assert relay.has_refused == (program.library in ("go", "java", "typescript"))
+    assert relay.has_refused == (program.library in ("go", "java", "typescript"))
 
 
 def test_a_watch_has_no_gap_when_members_fail(program: Program, ensemble: Cluster) -> None:

@@ -19,9 +19,8 @@ clients=()
 trap 'rm -rf "$out"' EXIT
 "${CC:-cc}" -D_GNU_SOURCE -shared -fPIC -o "$out/hang.so" tests/preload/hang.c -ldl
 programs=("$SYNOD_BIN")
-version=$(tested_releases 0.2.0)
-if released_build "$version"; then
-	programs+=("${RELEASED_BIN[$version]}")
+if released_build "$LATEST_RELEASE"; then
+	programs+=("${RELEASED_BIN[$LATEST_RELEASE]}")
 else
 	skip_part "the history has no earlier release"
 fi
@@ -52,7 +51,7 @@ waits_for_lock() {
 	synod locks | grep -q waits
 }
 
-# Start clients that are given member c alone: a watch of each release, a lock waiter and an HTTP stream.
+# Start clients that are given member c alone: a watch of this and of the latest release, a lock waiter and an HTTP stream.
 connect_to_c() {
 	local i
 	clients=()

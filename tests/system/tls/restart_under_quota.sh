@@ -3,7 +3,7 @@
 # those of the other members never pass their deadline.  The clients are of the latest release: upgraded members must be enough.
 #
 #   CLIENTS (2000)
-# test: suite=nightly run=alone subject=daemon omit=asan needs=releases
+# test: suite=nightly run=alone subject=daemon omit=asan
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
