@@ -22,7 +22,7 @@ token_grows() {
 }
 
 raise() {
-	SYNOD_LIBRARY=$current/libsynod.so.1 PYTHONPATH=client/python "${SYNOD_PYTHON[@]}" -B -c "import synod
+	SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=$sources/client/python "${SYNOD_PYTHON[@]}" -B -c "import synod
 with synod.Client() as client: client.raise_revision($1)"
 	token_grows "a raise to $1"
 }
@@ -41,8 +41,7 @@ restore() {
 	token_grows "the restore of $1.db"
 }
 
-current=$SYNOD_BIN highest=0
-SYNOD_BIN=${RELEASED_BIN[0.3.0]}
+SYNOD_BIN=${RELEASED_BIN[0.3.0]} sources=$RELEASES/0.3.0 highest=0
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 member_kill c
@@ -54,10 +53,13 @@ raise $((1 << 52))
 synod -q backup "$ENSEMBLE_DIR/high.db"
 restore high
 
+SYNOD_BIN=$ENSEMBLE_BIN sources=.
+for name in a b; do member_kill "$name"; done
+for name in a b; do member_start "$name"; done
+until_true synod put /upgraded yes
+token_grows "the upgrade"
+
 # The two versions derive different revisions from one backup, so their restores must not form one ensemble.
-SYNOD_BIN=$current
-member_kill a
-member_start a
 restore_member c high
 until_true has "$ENSEMBLE_DIR/c.log" WRONG_CLUSTER
 member_kill c

@@ -210,7 +210,7 @@ elif have_namespaces "a read-only /tmp" --mount; then
 	pid=$!
 	SYNOD_ENDPOINTS=$(address "$place/f.log")
 	head -c 1000000 /dev/zero >"$place/much"
-	for i in {1..70}; do synod put -q "/much-$i" <"$place/much"; done
+	for i in {1..70}; do "${RELEASED_BIN[0.1.0]}/synod" put -q "/much-$i" <"$place/much"; done
 	kill -TERM "$pid"
 	wait "$pid"
 	synodd --data "$place/old" --name a "${own[@]}" 2>"$place/h.log" & # the feature level rises

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Addresses change while a member of 0.2.0 holds the feature level back.  They are recorded after the upgrade.
+# The members of 0.2.0 are stopped, and this version starts on their data at new addresses.
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
@@ -17,26 +17,14 @@ released_build 0.2.0 || skip "the git history does not contain 0.2.0"
 
 set -x
 place a=127.0.0.1 b=127.0.0.2 c=127.0.0.3
-SYNOD_BIN=${RELEASED_BIN[0.2.0]} restart a b c
+SYNOD_BIN=${RELEASED_BIN[0.2.0]}
+restart a b c
 ensemble_serves a b c
 synod -q --timeout 60 put /key one
 for name in a b c; do serves "$name" one; done
 
+SYNOD_BIN=$ENSEMBLE_BIN
 place a=127.0.1.1 b=127.0.1.2 c=127.0.1.3
-restart a b
-SYNOD_BIN=${RELEASED_BIN[0.2.0]} member_start c --listen 127.0.1.3:7401
-synod -q --timeout 60 put /key two
-serves c two
-until_true logs a 'not recorded yet: that needs feature level 2'
-is_listed a=127.0.0.1 b=127.0.0.2 c=127.0.0.3
-
-# Level 1 records an address on request.
-synod -q --timeout 60 member move a 127.0.1.1:7401
-until_true logs a 'now has the new address of member a'
-
-# The membership has changed since the founding, and c has no record of its earlier peers: it needs a move as well.
-member_stop c
-synod -q --timeout 60 member move c 127.0.1.3:7401
-member_start c --listen 127.0.1.3:7401
+restart a b c
+for name in a b c; do serves "$name" one; done
 until_true is_listed a=127.0.1.1 b=127.0.1.2 c=127.0.1.3
-serves c two

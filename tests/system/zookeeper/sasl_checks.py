@@ -377,10 +377,4 @@ def the_current_ticket_logs_in(address):
     assert outcome(address, kerberos()) == wire.OK
 
 
-@check
-def create_with_acl(address, path, name, expected):
-    error = wire.Client(address).call(wire.create(path, b"private", acl=((wire.ALL, "sasl", name),))).error
-    assert error == int(expected), error
-
-
 CHECKS[sys.argv[1]](*sys.argv[2:])

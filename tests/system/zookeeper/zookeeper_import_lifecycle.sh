@@ -1,19 +1,14 @@
 #!/usr/bin/env bash
-# An import needs feature level 3 to preserve a Stat, which then survives a restart, a snapshot and a restore.
+# An import preserves a Stat, which then survives a restart, a snapshot and a restore.
 # The source is the ZooKeeper port of another member; zookeeper_import.sh imports from a real ZooKeeper.
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
-# shellcheck source=tests/support/released.sh
-. tests/support/released.sh
-# shellcheck source=tests/support/skip.sh
-. tests/support/skip.sh
-released_build 0.3.0 || skip "the git history does not contain 0.3.0"
 
 MEMBER_OPTIONS=(--journal-keep 1M --segment-bytes 1M)
-SYNOD_BIN=${RELEASED_BIN[0.3.0]} ensemble_start a
+ensemble_start a
 out=$ENSEMBLE_DIR
 export SYNOD_ENDPOINTS=$ENDPOINTS XDG_STATE_HOME=$out/state
 
@@ -25,23 +20,11 @@ for path in /app/config /app/config /app/queue/job; do
 done
 import=(import --from-zookeeper "$source_port" /app)
 
-is_inexact() {
-	exits 1 synod "${import[@]}" >"$out/summary"
-	has "$out/summary" 'not preserved: version, .*pzxid in 4 nodes: this needs feature level 3'
-}
-
 is_exact_at() {
 	"$SYNOD_BIN/synod" -e "${MEMBER_CLIENTS[$1]}" "${import[@]}" --compare | grep ': verified$'
 }
 
-is_inexact
-setup_synod upgrade hold
-member_stop a
-member_start a
-until_true setup_synod put /ready yes
-is_inexact
-setup_synod upgrade finalize
-until_true synod "${import[@]}"
+synod "${import[@]}"
 
 # A new member needs a snapshot once the start of the Paxos log is gone, on disk and in memory.
 for i in {1..8}; do
@@ -55,8 +38,7 @@ member_join b "$(setup_synod -q member add b "127.0.0.1:$(free_port)" --learner)
 until_true has "$out/b.log" 'now using the snapshot from member'
 until_true is_exact_at b
 
-# The command line of 0.3.0 recomputes the state hash of its backups without knowing the zxids.
-"${RELEASED_BIN[0.3.0]}/synod" backup "$out/backup.db"
+synod backup "$out/backup.db"
 member_kill a
 member_kill b
 rm -r "${out:?}/a"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# With zookeeper_user, a SASL session moves between members of 0.6.0 and current ones, and survives a rollback.
+# With zookeeper_user, a SASL session that 0.6.0 opened survives the upgrade, and moves between members like a new one.
 # test: suite=nightly
 set -eu
 # shellcheck source=tests/support/sasl_member.sh
@@ -7,22 +7,17 @@ set -eu
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh
 released_build 0.6.0 || skip "the git history does not contain 0.6.0"
-ENSEMBLE_ZOOKEEPER=yes
+ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_STEADY=no
 echo kafka:kafka >"$SASL_DIR/users"
 MEMBER_OPTIONS=(--zookeeper-tls off --zookeeper-user monitor --zookeeper-sasl-users "$SASL_DIR/users"
 	--zookeeper-sasl-secrets "$SASL_DIR/secrets" --zookeeper-timeout-max-ms 600000)
-SYNOD_BIN=${RELEASED_BIN[0.6.0]} ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.6.0]}
+ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 synod create /apps
 ensemble_user kafka read,write,create,delete /apps
 ensemble_user monitor read /apps
 
-# replace MEMBER DIRECTORY
-replace() {
-	member_stop "$1"
-	SYNOD_BIN=$2 member_start "$1"
-	ensemble_agrees 120
-}
 visit() { until_true check the_saved_session_continues "$1" "${MEMBER_ZOOKEEPER[$2]}"; }
 owner_cannot_end() {
 	! as_user monitor synod -e "${MEMBER_CLIENTS[$2]}" session end "$(cut -d' ' -f1 "$SASL_DIR/$1.session")" 2>"$SASL_DIR/error" ||
@@ -31,18 +26,11 @@ owner_cannot_end() {
 }
 
 set -x
-synod upgrade hold
 visit old b
-[ "$(ensemble_leader)" != b ] || synod member transfer c
-replace b "$SYNOD_BIN"
-visit old b
-visit new b
-visit new c
-visit new b
-until_true eval 'synod member transfer b; ensemble_elects b'
+ensemble_upgrade
+for name in b c b; do
+	visit old "$name"
+	visit new "$name"
+done
 owner_cannot_end old b
 owner_cannot_end new c
-synod member transfer c
-replace b "${RELEASED_BIN[0.6.0]}"
-visit old b
-visit new a
