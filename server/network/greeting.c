@@ -120,9 +120,8 @@ check_library(const struct hello *hello, char *why)
 	if (hello->software.size < at + 2 || memcmp(software, prefix, at) != 0 ||
 	    software[at] < '1' || software[at] > '7' || software[at + 1] != '.')
 		return SYNOD_OK;
-	snprintf(why, GREETING_WHY_MAX,
-	         "libsynod 0.%c is too old for this member: upgrade this program's library, or its "
-	         "synod package, to 0.9.0 or later",
+	/* Those libraries cut off a longer message. */
+	snprintf(why, GREETING_WHY_MAX, "libsynod 0.%c is too old: upgrade it to 0.9.0 or later",
 	         software[at]);
 	return SYNOD_WRONG_PROTOCOL;
 }

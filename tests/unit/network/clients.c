@@ -643,7 +643,7 @@ refuses_libsynod_before_0_8_and_says_what_to_do(void **state)
 	hello.software = slice_of("libsynod 0.1.0");
 	refuse_hello(&hello, SYNOD_WRONG_PROTOCOL, "libsynod 0.1 is too old");
 	hello.software = slice_of("libsynod 0.7.0");
-	refuse_hello(&hello, SYNOD_WRONG_PROTOCOL, "upgrade this program's library");
+	refuse_hello(&hello, SYNOD_WRONG_PROTOCOL, "upgrade it to 0.9.0");
 }
 
 static void
