@@ -142,12 +142,16 @@ inspect(const struct search *search, const char *pid)
 }
 
 /* A member in another container, or under another name, is not found among the processes. */
-static bool
-may_be_locked(const char *path)
+bool
+port_owner_may_run(const char *data)
 {
-	int file = open(path, O_RDONLY | O_CLOEXEC);
-	bool is_locked = file < 0 ? errno == EACCES : flock(file, LOCK_SH | LOCK_NB) != 0;
+	char path[PATH_MAX + sizeof "/lock"];
+	bool is_locked;
+	int file;
 
+	snprintf(path, sizeof path, "%s/lock", data);
+	file = open(path, O_RDONLY | O_CLOEXEC);
+	is_locked = file < 0 ? errno == EACCES : flock(file, LOCK_SH | LOCK_NB) != 0;
 	if (file >= 0)
 		close(file);
 	return is_locked;
@@ -180,7 +184,7 @@ port_owner_of(const char *data, const char *protocol, const char *host, unsigned
 		return process.sockets != 0 && (search.conflicts & ~process.sockets) == 0
 		               ? PORT_OF_MEMBER
 		               : PORT_NOT_OF_MEMBER;
-	if (search.socket_count > 0 && (is_in_doubt || may_be_locked(lock)))
+	if (search.socket_count > 0 && (is_in_doubt || port_owner_may_run(data)))
 		return PORT_OF_UNKNOWN;
 	return PORT_NOT_OF_MEMBER;
 }
