@@ -8,7 +8,7 @@ set -eu
 . tests/support/cli.sh
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
-until_true synod acl set / world:anyone:cdrwa # feature level 2
+synod acl set / world:anyone:cdrwa
 ensemble_user ann read,write,create,delete,lock,watch /
 export SYNOD_CREDENTIALS=$ENSEMBLE_PKI/ann/credentials
 out=$ENSEMBLE_DIR/out

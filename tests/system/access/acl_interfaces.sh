@@ -27,7 +27,7 @@ for secure in no yes; do
 		. tests/support/cli.sh
 		ensemble_start a
 		export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI
-		until_true synod acl set / world:anyone:cdrwa # feature level 2
+		synod acl set / world:anyone:cdrwa
 		[ "$secure" = no ] || ensemble_user ann read,write,create,delete,lock,watch /
 		member_join l "$(synod -q --timeout 60 member add l "127.0.0.1:$(free_port)" --learner)"
 		learner_serves

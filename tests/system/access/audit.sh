@@ -39,7 +39,7 @@ if SYNOD_CREDENTIALS='' SYNOD_AUTHORITY=$place/admin/members.crt synod -e "$addr
 until_true noted a '"action":"login"' '"result":"UNTRUSTED"' '"reason":"'
 
 # Each member writes down what it is asked, whoever leads, and nobody else does.
-until_true synod put -pq /synod/access/users/before x # the feature level has risen
+synod put -pq /synod/access/users/before x
 for name in a b c; do
 	address=${members##*,"$name"=}
 	synod -e "${address%%,*}" put -pq "/synod/access/users/$name" "do not write this"

@@ -42,7 +42,6 @@ joins() {
 
 ensemble_start a b c || fail "no ensemble"
 export SYNOD_ENDPOINTS=$ENDPOINTS
-until_true synod member list # and then the level has risen
 
 # ---- coming ----
 

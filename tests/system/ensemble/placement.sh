@@ -17,7 +17,7 @@ SYNOD_MOVES=never refuses 2 "invalid moves 'never'" get /
 
 synod user add ann --file <(echo 'correct horse')
 synod access grant ann read,watch /app
-until_true env SYNOD_DIGEST=ann:secret "$SYNOD_BIN/synod" create --acl auth::cdrwa /app # feature level 2
+SYNOD_DIGEST=ann:secret synod create --acl auth::cdrwa /app
 cp "$ENSEMBLE_PKI/admin/credentials" "$ENSEMBLE_PKI/admin/eastern"
 echo 'site = east' >>"$ENSEMBLE_PKI/admin/eastern"
 

@@ -25,7 +25,7 @@ says() {
 }
 
 is_at_newest_level() {
-	synod status --json | jq -e '[.members[] | select(.level >= 3 and .level == .level_supported)] | length == 3' >/dev/null
+	synod status --json | jq -e '[.members[] | select(.level == .level_supported)] | length == 3' >/dev/null
 }
 
 # nothing_is_lost NAME: as that member itself has it.
