@@ -21,7 +21,6 @@ write_response(const cJSON *session)
 
 	session_check_ids(session, ids);
 	CHECK(session_lease_ttl_ms(session) >= session_ttl_ms(session));
-	CHECK(session_lock_delay_ms(session) <= 60000);
 	session_write(&writer, session, &(struct synod_stat){.owner = 1});
 	plain = cJSON_ParseWithLength((const char *)writer.text.bytes, writer.text.size);
 	json_indent(&writer.text);

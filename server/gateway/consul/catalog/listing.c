@@ -6,9 +6,9 @@
 
 #include "shared/base/check.h"
 
-bool
-consul_read_filter(struct exchange *exchange, enum filter_subject subject,
-                   struct consul_filter **filter)
+/* Compile ?filter=, or store NULL if there is none.  If it is invalid, respond and return false. */
+static bool
+read_filter(struct exchange *exchange, enum filter_subject subject, struct consul_filter **filter)
 {
 	const char *text = exchange_parameter(exchange, "filter");
 	char reason[FILTER_ERROR_SIZE];
@@ -62,7 +62,7 @@ consul_listing_new(struct exchange *exchange, enum listing_kind kind)
 		consul_respond_error(exchange, 400, "Invalid value for ?passing");
 		return NULL;
 	}
-	if (!consul_read_filter(exchange, consul_listing_subject(kind), &filter))
+	if (!read_filter(exchange, consul_listing_subject(kind), &filter))
 		return NULL;
 	listing = check_malloc(sizeof *listing);
 	*listing = (struct consul_listing){

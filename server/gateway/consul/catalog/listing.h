@@ -40,10 +40,6 @@ struct consul_listing {
 	size_t given_count;
 };
 
-/* Compile ?filter=, or store NULL if there is none.  If it is invalid, respond and return false. */
-bool consul_read_filter(struct exchange *exchange, enum filter_subject subject,
-                        struct consul_filter **filter);
-
 /* Read the parameters of EXCHANGE.  If one is invalid, respond and return NULL. */
 struct consul_listing *consul_listing_new(struct exchange *exchange, enum listing_kind kind);
 void consul_listing_free(struct consul_listing *listing);

@@ -15,7 +15,6 @@
 #define TTL_MAX_NS            (86400 * NS_PER_S)
 
 #define LOCK_DELAY_DEFAULT_NS (15 * NS_PER_S)
-#define APPLIED_DELAY_MAX_MS  60000
 /* A longer delay is reported as this one, because cJSON would print it with an exponent. */
 #define LOCK_DELAY_SHOWN_MAX_NS 999999999999999.0
 
@@ -290,14 +289,6 @@ lock_delay_ns(const cJSON *session)
 	double delay_ns = cJSON_GetNumberValue(cJSON_GetObjectItem(session, "LockDelay"));
 
 	return delay_ns >= 0 && delay_ns <= LOCK_DELAY_SHOWN_MAX_NS ? (uint64_t)delay_ns : 0;
-}
-
-uint64_t
-session_lock_delay_ms(const cJSON *session)
-{
-	uint64_t delay_ms = lock_delay_ns(session) / NS_PER_MS;
-
-	return delay_ms < APPLIED_DELAY_MAX_MS ? delay_ms : APPLIED_DELAY_MAX_MS;
 }
 
 static const char *

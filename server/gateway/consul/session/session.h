@@ -76,8 +76,6 @@ void session_write(struct json_writer *writer, const cJSON *session, const struc
 uint64_t session_ttl_ms(const cJSON *session);
 /* Return the TTL of the lease.  renewals.c renews that of a session without a TTL. */
 uint64_t session_lease_ttl_ms(const cJSON *session);
-/* Return the lock delay in effect. */
-uint64_t session_lock_delay_ms(const cJSON *session);
 
 /* Store the IDs of the checks that SESSION names, without SERF_CHECK, and return their number. */
 size_t session_check_ids(const cJSON *session, const char *ids[SESSION_CHECKS_MAX]);
