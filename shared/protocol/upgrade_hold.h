@@ -9,17 +9,9 @@
 #define SHARED_PROTOCOL_UPGRADE_HOLD_H
 
 #include "shared/protocol/access.h"
-#include "shared/protocol/level.h"
 
 #define UPGRADE_HOLD_NAME         "upgrade-hold" /* both paths end with it */
 #define UPGRADE_HOLD_PATH         ACCESS_PATH "/" UPGRADE_HOLD_NAME
 #define UPGRADE_HOLD_LEVEL_0_PATH "/synod-" UPGRADE_HOLD_NAME
-
-static inline const char *
-upgrade_hold_path(uint64_t level)
-{
-	return level_has(level, RULE_RESERVED_WRITES) ? UPGRADE_HOLD_PATH
-	                                              : UPGRADE_HOLD_LEVEL_0_PATH;
-}
 
 #endif

@@ -335,6 +335,11 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 		add(diagnosis, member->name, "health", NEXT_CRASH_LOOP, "%s", member->problem);
 	else if (member->problem && strstr(member->problem, "state hash mismatch") != NULL)
 		add(diagnosis, member->name, "health", NEXT_HASH_MISMATCH, "%s", member->problem);
+	else if (member->problem && strstr(member->problem, "serves nothing until") != NULL)
+		add(diagnosis, member->name, "health",
+		    verdict->leader ? "run `synod upgrade finalize`, or upgrade the leader too"
+		                    : "run this version on a majority of the members",
+		    "%.*s", (int)strcspn(member->problem, ":"), member->problem);
 	else if (dns_action != NULL)
 		add(diagnosis, member->name, "roles", dns_action, "%.*s",
 		    (int)strcspn(member->problem, ";"), member->problem);

@@ -5,12 +5,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "client/cli/cluster/status.h"
 #include "client/cli/util/confirm.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "shared/base/error.h"
+#include "shared/protocol/level.h"
 #include "shared/protocol/upgrade_hold.h"
 
 #define HINT_TIMEOUT_MS 1000
@@ -22,40 +24,51 @@
 struct upgrade {
 	uint64_t level;  /* the highest that a member has applied */
 	uint64_t lowest; /* the lowest */
-	uint64_t target; /* the highest that a member supports; 0: all are older than 0.3.0 */
+	uint64_t target; /* the highest that a member supports, but LEVEL_FLOOR comes first */
 	uint64_t revision;
 	bool is_held;
+	bool rises_to_floor; /* it is below, and is raised despite a hold or an absent member */
 	char blockers[BLOCKERS_SIZE]; /* "b is down, c is too old"; empty: none */
 };
 
 /* ---- the state ---- */
 
-/* The newest version knows best what the others lack, and among equals the leader decides. */
 static bool
-is_better_witness(const struct synod_member_status *member, const struct synod_member_status *than)
+is_leader(const struct synod_member_status *member)
+{
+	return strcmp(member->role, "leader") == 0;
+}
+
+/* The newest version knows best what the others lack, and among equals the leader decides.  Below
+ * the floor, the leader's version decides what happens. */
+static bool
+is_better_witness(const struct synod_member_status *member, const struct synod_member_status *than,
+                  uint64_t level)
 {
 	if (than == NULL)
 		return true;
+	if (level < LEVEL_FLOOR && is_leader(member) != is_leader(than))
+		return is_leader(member);
 	if (member->details->level_supported != than->details->level_supported)
 		return member->details->level_supported > than->details->level_supported;
-	if (strcmp(than->role, "leader") == 0)
-		return false;
-	return strcmp(member->role, "leader") == 0 || member->applied > than->applied;
+	return !is_leader(than) && (is_leader(member) || member->applied > than->applied);
 }
 
-/* Members before 0.3.0 do not report blockers. */
 static void
-name_old_members(const struct synod_status *status, char blockers[BLOCKERS_SIZE])
+read_progress(const struct synod_status *status, struct upgrade *upgrade)
 {
-	size_t used = 0;
-
-	for (size_t i = 0; i < status->member_count && used < BLOCKERS_SIZE; i++) {
+	*upgrade = (struct upgrade){.lowest = UINT64_MAX};
+	for (size_t i = 0; i < status->member_count; i++) {
 		const struct synod_member_status *member = &status->members[i];
 
-		used += (size_t)snprintf(blockers + used, BLOCKERS_SIZE - used, "%s%s %s",
-		                         used > 0 ? ", " : "",
-		                         member->error ? member->endpoint : member->name,
-		                         member->error ? "does not respond" : "is too old");
+		if (member->error)
+			continue;
+		upgrade->level = MAX(upgrade->level, member->level);
+		upgrade->lowest = MIN(upgrade->lowest, member->level);
+		if (member->revision < upgrade->revision)
+			continue;
+		upgrade->revision = member->revision;
+		upgrade->is_held = member->details->level_held != 0;
 	}
 }
 
@@ -64,28 +77,25 @@ upgrade_of(const struct synod_status *status, struct upgrade *upgrade)
 {
 	const struct synod_member_status *witness = NULL;
 
-	*upgrade = (struct upgrade){.lowest = UINT64_MAX};
+	read_progress(status, upgrade);
 	for (size_t i = 0; i < status->member_count; i++) {
 		const struct synod_member_status *member = &status->members[i];
 
-		if (member->error || member->details == NULL)
-			continue;
-		if (member->level > upgrade->level)
-			upgrade->level = member->level;
-		if (member->level < upgrade->lowest)
-			upgrade->lowest = member->level;
-		if (member->revision > upgrade->revision)
-			upgrade->revision = member->revision;
-		if (is_better_witness(member, witness))
+		if (!member->error && is_better_witness(member, witness, upgrade->level))
 			witness = member;
 	}
-	if (witness == NULL || witness->details->level_supported == 0) {
-		name_old_members(status, upgrade->blockers);
-		return;
-	}
-	upgrade->target = witness->details->level_supported;
-	upgrade->is_held = witness->details->level_held != 0;
-	snprintf(upgrade->blockers, BLOCKERS_SIZE, "%s", witness->details->level_blockers);
+	upgrade->target = witness != NULL ? witness->details->level_supported : LEVEL_FLOOR;
+	upgrade->rises_to_floor = upgrade->level < LEVEL_FLOOR && upgrade->target > LEVEL_FLOOR;
+	if (upgrade->rises_to_floor)
+		upgrade->target = LEVEL_FLOOR;
+	else if (witness != NULL)
+		snprintf(upgrade->blockers, BLOCKERS_SIZE, "%s", witness->details->level_blockers);
+}
+
+static bool
+needs_attention(const struct upgrade *upgrade)
+{
+	return upgrade->is_held || upgrade->target < LEVEL_FLOOR;
 }
 
 /* Return a sentence about UPGRADE.  The caller frees it. */
@@ -94,6 +104,15 @@ describe(const struct upgrade *upgrade)
 {
 	const char *held = upgrade->is_held ? "held" : "not held";
 
+	if (upgrade->target < LEVEL_FLOOR)
+		return must_format("feature level %" PRIu64 " is too old for this version, and so "
+		                   "are the members",
+		                   upgrade->level);
+	if (upgrade->rises_to_floor)
+		return must_format("feature level %" PRIu64 " rises to %d as soon as this version "
+		                   "leads%s",
+		                   upgrade->level, LEVEL_FLOOR,
+		                   upgrade->is_held ? "; the hold then applies to that level" : "");
 	if (upgrade->target <= upgrade->level)
 		return must_format("feature level %" PRIu64 " is %s; no member that responded "
 		                   "supports a higher one",
@@ -124,8 +143,25 @@ upgrade_print_summary(const struct synod_status *status)
 	struct upgrade upgrade;
 
 	upgrade_of(status, &upgrade);
-	if (upgrade.is_held || (upgrade.target > upgrade.level && upgrade.blockers[0] != '\0'))
+	if (needs_attention(&upgrade) ||
+	    (upgrade.target > upgrade.level && upgrade.blockers[0] != '\0'))
 		print_sentence(&upgrade);
+}
+
+static const char *
+advice_for(const struct upgrade *upgrade)
+{
+	if (upgrade->target < LEVEL_FLOOR)
+		return "stop all members, and start them with this version: see "
+		       "operating/upgrades.md in the manual";
+	if (upgrade->rises_to_floor)
+		return "run this version on a majority of the members";
+	if (upgrade->level < LEVEL_FLOOR)
+		return "this version serves nothing at that level: run `synod upgrade finalize` "
+		       "before you upgrade a member, then `synod upgrade hold` to allow a rollback";
+	return "new features stay off during a hold: run `synod upgrade finalize` when every "
+	       "member "
+	       "is upgraded and you no longer need to roll back";
 }
 
 void
@@ -135,13 +171,10 @@ upgrade_diagnose(struct diagnosis *diagnosis, const struct synod_status *status)
 	char *text;
 
 	upgrade_of(status, &upgrade);
-	if (!upgrade.is_held)
+	if (!needs_attention(&upgrade))
 		return;
 	text = describe(&upgrade);
-	diagnosis_advise(diagnosis, "ensemble", "upgrade",
-	                 "new features stay off during a hold: run `synod upgrade finalize` when "
-	                 "every member is upgraded and you no longer need to roll back",
-	                 text);
+	diagnosis_advise(diagnosis, "ensemble", "upgrade", advice_for(&upgrade), text);
 	free(text);
 }
 
@@ -157,6 +190,9 @@ upgrade_hint(const struct cli *cli)
 	synod_status_free(status);
 	if (!upgrade.is_held || upgrade.target <= upgrade.level)
 		return NULL;
+	if (upgrade.level < LEVEL_FLOOR)
+		return "the feature level is held below the lowest that this version supports: run "
+		       "`synod upgrade finalize`";
 	return "the feature level is held: upgrade every member, then run `synod upgrade "
 	       "finalize`, after which no rollback is possible";
 }
@@ -207,8 +243,9 @@ await_members(struct cli *cli, uint64_t revision, uint64_t level, struct upgrade
 	}
 }
 
-/* Old members do not report the hold, so read its node.  A user who may not read it gets what the
- * members report, unless NEEDS_ADMIN. */
+/* Read the current state.  A member's status may be stale, so a linearizable read comes first.  It
+ * also waits until the members serve.  A refusal has a revision too, and counts unless NEEDS_ADMIN.
+ */
 static int
 look(struct cli *cli, bool needs_admin, struct upgrade *upgrade)
 {
@@ -217,11 +254,12 @@ look(struct cli *cli, bool needs_admin, struct upgrade *upgrade)
 
 	if (code != 0)
 		return code;
-	error = synod_stat(cli->synod, upgrade_hold_path(upgrade->level), NULL, &result);
-	if (error == SYNOD_OK || error == SYNOD_NOT_FOUND)
-		upgrade->is_held = error == SYNOD_OK && result->node.stat.kind == SYNOD_PERSISTENT;
-	else if (error != SYNOD_DENIED || needs_admin || upgrade->target == 0)
+	error = synod_stat(cli->synod, UPGRADE_HOLD_PATH, NULL, &result);
+	if (error != SYNOD_OK && error != SYNOD_NOT_FOUND && (error != SYNOD_DENIED || needs_admin))
 		code = cli_fail(cli, "upgrade", error, result);
+	else if (result != NULL &&
+	         (result->revision > upgrade->revision || upgrade->rises_to_floor))
+		code = await_members(cli, result->revision, 0, upgrade);
 	synod_result_free(result);
 	return code;
 }
@@ -252,13 +290,13 @@ command_upgrade_status(struct cli *cli)
 	return code != 0 ? code : report(cli, &upgrade);
 }
 
-/* Write the node that holds LEVEL, and read the level at which that has happened into UPGRADE. */
+/* Write the node of the hold, and read the level at which that has happened into UPGRADE. */
 static int
-place_hold(struct cli *cli, uint64_t level, struct upgrade *upgrade)
+place_hold(struct cli *cli, struct upgrade *upgrade)
 {
 	const struct synod_write_options options = {.make_parents = true};
 	struct synod_result *result = NULL;
-	int error = synod_put(cli->synod, upgrade_hold_path(level), HOLD_DATA, sizeof HOLD_DATA - 1,
+	int error = synod_put(cli->synod, UPGRADE_HOLD_PATH, HOLD_DATA, sizeof HOLD_DATA - 1,
 	                      &options, &result);
 	int code = error != SYNOD_OK ? cli_fail(cli, "upgrade hold", error, result)
 	                             : await_members(cli, result->revision, 0, upgrade);
@@ -272,12 +310,16 @@ command_upgrade_hold(struct cli *cli)
 {
 	struct upgrade upgrade;
 	uint64_t level;
-	int code = ask_members(cli, &upgrade);
+	int code = look(cli, true, &upgrade);
 
 	if (code != 0)
 		return code;
 	level = upgrade.level;
-	code = place_hold(cli, level, &upgrade);
+	if (level < LEVEL_FLOOR)
+		return cli_refuse("upgrade hold", SYNOD_CONFLICT,
+		                  "a feature level below 7 cannot be held: this version raises it",
+		                  "run `synod upgrade finalize`, and then hold level 7");
+	code = place_hold(cli, &upgrade);
 	if (code != 0)
 		return code;
 	if (upgrade.level != level)
@@ -285,18 +327,17 @@ command_upgrade_hold(struct cli *cli)
 		                  "the feature level rose before the hold took effect",
 		                  "the earlier version can no longer be a member; `synod upgrade` "
 		                  "shows the level");
-	upgrade.is_held = true;
 	return report(cli, &upgrade);
 }
 
-/* Also delete a hold of level 0, which a restore leaves behind. */
+/* Delete both nodes that can be a hold.  Level 0 refuses all writes below /synod. */
 static int
 remove_hold(struct cli *cli, uint64_t level)
 {
 	static const char *const paths[] = {UPGRADE_HOLD_LEVEL_0_PATH, UPGRADE_HOLD_PATH};
 	int code = 0;
 
-	for (int i = level_has(level, RULE_RESERVED_WRITES); i >= 0 && code == 0; i--) {
+	for (int i = level > 0; i >= 0 && code == 0; i--) {
 		struct synod_result *result = NULL;
 		int error = synod_delete(cli->synod, paths[i], NULL, &result);
 
@@ -311,7 +352,7 @@ int
 command_upgrade_release(struct cli *cli)
 {
 	struct upgrade upgrade;
-	int code = ask_members(cli, &upgrade);
+	int code = look(cli, true, &upgrade);
 
 	if (code == 0)
 		code = remove_hold(cli, upgrade.level);
@@ -340,7 +381,7 @@ command_upgrade_finalize(struct cli *cli)
 
 	if (code != 0)
 		return code;
-	if (!upgrade.is_held && upgrade.target != 0 && upgrade.level >= upgrade.target)
+	if (!upgrade.is_held && upgrade.level >= upgrade.target)
 		return report(cli, &upgrade);
 	if (upgrade.blockers[0] != '\0')
 		return refuse_to_finalize(&upgrade);

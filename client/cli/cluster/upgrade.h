@@ -5,10 +5,10 @@
 #include "client/cli/cli.h"
 #include "client/cli/cluster/diagnosis.h"
 
-/* Print a line if the feature level is held, or is below what a member supports. */
+/* Print a line if the feature level is held or too old, or is below what a member supports. */
 void upgrade_print_summary(const struct synod_status *status);
 
-/* Append a note if the feature level is held. */
+/* Append a note if the feature level is held, or the members are too old for this version. */
 void upgrade_diagnose(struct diagnosis *diagnosis, const struct synod_status *status);
 
 /* Return what to do about a feature that the ensemble has refused, if it reports that its level is

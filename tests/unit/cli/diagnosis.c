@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "client/cli/cluster/diagnosis.h"
+#include "client/cli/cluster/upgrade.h"
 #include "shared/base/error.h"
 
 #define NOW_S 1800000000
@@ -338,6 +339,43 @@ busy_members_are_no_missing_quorum(void **state)
 	assert_string_equal(diagnosis.findings[0].check, "quorum");
 }
 
+/* The leader supports the level LEADERS, and the other members OTHERS. */
+static void
+assert_upgrade_note(unsigned level, unsigned leaders, unsigned others, const char *found,
+                    const char *advice)
+{
+	struct synod_member_details details[3];
+	struct diagnosis notes = {0};
+
+	for (unsigned i = 0; i < 3; i++) {
+		details[i] = (struct synod_member_details){
+			.level_supported = i == 0 ? leaders : others,
+			.level_held = 1,
+			.level_blockers = i > 0 && others > leaders ? "c is too old" : "",
+		};
+		members[i].level = level;
+		members[i].details = &details[i];
+	}
+	upgrade_diagnose(&notes, &status);
+	assert_int_equal(notes.count, 1);
+	assert_non_null(strstr(notes.findings[0].found, found));
+	assert_non_null(strstr(notes.findings[0].advice, advice));
+	diagnosis_fini(&notes);
+	begin(NULL);
+}
+
+static void
+the_advice_for_a_hold_depends_on_its_level_and_the_leader(void **state)
+{
+	(void)state;
+	assert_upgrade_note(7, 7, 8, "level 8 needs every member: c is too old",
+	                    "when every member is upgraded");
+	assert_upgrade_note(3, 7, 7, "every member supports level 7", "before you upgrade");
+	assert_upgrade_note(3, 7, 8, "every member supports level 7", "before you upgrade");
+	assert_upgrade_note(3, 8, 7, "the hold then applies to that level", "on a majority");
+	assert_upgrade_note(6, 6, 6, "too old for this version", "stop all members");
+}
+
 int
 main(void)
 {
@@ -356,6 +394,8 @@ main(void)
 		cmocka_unit_test_setup_teardown(troubles_of_the_machine_are_found, begin, end),
 		cmocka_unit_test_setup_teardown(a_preferred_site_needs_a_voter_and_the_leader,
 	                                        begin, end),
+		cmocka_unit_test_setup_teardown(
+			the_advice_for_a_hold_depends_on_its_level_and_the_leader, begin, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
