@@ -184,7 +184,6 @@ no_more_is_written_down_than_is_kept(void **state)
 	fixture_close(&fixture);
 }
 
-/* Members of 0.1.0 go on with what this version has added, and never fill it. */
 static void
 a_database_of_the_first_release_gets_what_it_lacks(void **state)
 {
