@@ -436,7 +436,8 @@ end_slow_disk(struct drills *drills)
 		world_fail(world, "failover", "%s was deposed, although no quorum has faster disks",
 		           drills->leader->name);
 	world->statistics.drill_slow_disks++;
-	restart_killed(drills);
+	/* A slow write that has begun must not reach into the next drill. */
+	after(drills, drills->sync_us, restart_killed);
 }
 
 /* A write in progress, two promises and the first entry take six syncs, and a rival two more. */
