@@ -22,7 +22,9 @@ printed '^feature level [0-9]+ is not held'
 
 older='Upgrading from a release before 0.9.0'
 run_on 'a b c' "$older"
-tar -tzf machines/a/var/lib/synod-before-upgrade.tar.gz ./namespace.db >/dev/null
+copy=machines/a/var/lib/synod-before-upgrade.tar.gz
+tar -tzf "$copy" ./namespace.db >/dev/null
+expect '^600$' stat -c %a "$copy"
 run_on 'a b c' "$older"
 run "$older"
 synod -q backup --verify after-upgrade.db
