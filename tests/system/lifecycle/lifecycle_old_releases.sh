@@ -12,6 +12,7 @@ if [ -z "${RELEASE:-}" ]; then
 	for version in "${RELEASED_VERSIONS[@]}"; do
 		released_build "$version" || skip "the git history does not contain $version"
 	done
+	# shellcheck disable=SC2016 # the inner shell expands $0
 	printf '%s\n' "${RELEASED_VERSIONS[@]}" | head -n -1 | xargs -P 2 -I {} \
 		bash -o pipefail -c 'RELEASE={} bash "$0" 2>&1 | sed "s/^/{}: /"' "$0"
 	exit
