@@ -20,7 +20,7 @@ none 'these rows of tests/defaults.txt match no test' \
 	'$(foreach row,$(shell grep -o "^[a-z][^ ]*" tests/defaults.txt),$(if $(filter $(row)%,$(TESTS_OF_release)),,$(row)))'
 none 'the gate has no system test in these folders' '$(filter-out $(dir $(GATE)),$(sort $(dir $(SYSTEM_SCRIPTS))))'
 none 'the gate must have these tests' '$(filter-out $(GATE),$(IN_PROCESS) tests/sim/check.sh $(addprefix tests/system/,\
-	upgrade/released_data.sh lifecycle/lifecycle_upgrade.sh \
+	upgrade/released_data.sh upgrade/released_ensembles.sh lifecycle/lifecycle_upgrade.sh \
 	upgrade/rollback.sh discovery/host_drain_lookups.sh conformance/basics.sh go/module.sh java/unit.sh typescript/unit.sh))'
 
 # A misspelt group would hide its targets.

@@ -16,22 +16,7 @@ unset SYNOD_SETUP_CLI
 released_build "$DATA_VERSION" || fail "the git history does not contain $DATA_VERSION"
 
 level=${RELEASED_LEVEL[$DATA_VERSION]} out=$ENSEMBLE_DIR/out
-export SYNOD_CLIENT_NAME=generator # the default has the name of this host
 mkdir "$out"
-clients=()
-trap 'kill_own TERM "${clients[@]}"; ensemble_cleanup' EXIT
-
-# start_client COMMAND ARGUMENT...: its session outlasts any test.
-start_client() {
-	"$SYNOD_BIN/synod" -q --timeout 5 "$1" --session-timeout 3600 "${@:2}" >>"$ENSEMBLE_DIR/clients.log" 2>&1 &
-	clients+=($!)
-}
-
-# each_level PREFIX: calls PREFIX_0 up to the function for the release's level.
-each_level() {
-	local number
-	for number in $(seq 0 "$level"); do "$1_$number"; done
-}
 
 # archive NAME FILE
 archive() {

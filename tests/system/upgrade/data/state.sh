@@ -1,11 +1,26 @@
-# The state in tests/data, and the queries that read it: sourced by generate.sh.
+# The state in tests/data, and the queries that read it: sourced by the generators.
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # the variables belong to generate.sh and member.sh
+# shellcheck disable=SC2154 # the variables belong to the generator and to member.sh
 #
 # write_level_N stores what became possible at that feature level, and queries_level_N prints the queries for it.
 # Nothing may expire by the calendar, and a query must give the same result when it is repeated.
 
 WEEK_S=604800
+export SYNOD_CLIENT_NAME=generator # the default has the name of this host
+clients=()
+trap 'kill_own TERM "${clients[@]}"; ensemble_cleanup' EXIT
+
+# start_client COMMAND ARGUMENT...: its session outlasts any test.
+start_client() {
+	"$SYNOD_BIN/synod" -q --timeout 5 "$1" --session-timeout 3600 "${@:2}" >>"$ENSEMBLE_DIR/clients.log" 2>&1 &
+	clients+=($!)
+}
+
+# each_level PREFIX: calls PREFIX_0 up to the function for $level.
+each_level() {
+	local number
+	for number in $(seq 0 "$level"); do "$1_$number"; done
+}
 
 write_level_0() {
 	local value

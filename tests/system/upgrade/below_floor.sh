@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# A member of this version serves nothing beside a majority of 0.9.0 that holds level 1, and says why.  It serves once that
+# majority has finalized.
+# test: subject=ensemble needs=releases
+set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
+# shellcheck source=tests/system/upgrade/data/three_members.sh
+. tests/system/upgrade/data/three_members.sh
+released_build 0.9.0 || skip "the git history does not contain 0.9.0"
+
+old=${RELEASED_BIN[0.9.0]} sample=tests/data/ensembles/0.9.0-level-1-held out=$ENSEMBLE_DIR
+REASON='serves nothing until the ensemble reaches feature level 7.*synod upgrade finalize'
+
+# responds STATUS PATH [PATTERN]: at the gateway of member c.  The body goes to $out/body.
+responds() {
+	# shellcheck disable=SC2053 # the status is a pattern
+	[[ "$(curl -sS --noproxy '*' -H "Authorization: Bearer $SYNOD_TOKEN" -o "$out/body" -w '%{http_code}' \
+		"http://${MEMBER_HTTP[c]}$2")" == $1 ]] && has "$out/body" "${3:-}"
+}
+
+at_c() {
+	synod -e "${MEMBER_CLIENTS[c]}" "$@"
+}
+
+# The long election timeouts keep the leadership with 0.9.0: this version would raise the level.
+unpack_ensemble "$sample.tar.xz"
+SYNOD_BIN=$old start_members a b
+until_true "$old/synod" put /beside 'written by 0.9.0'
+start_members c
+until_true responds 503 /readyz "$REASON"
+
+responds 503 '/readyz?read' "$REASON" || fail "/readyz?read: $(cat "$out/body")"
+responds 200 /livez || fail "the member is not alive"
+exits 1 synod status --wait 1 >"$out/status" 2>&1
+has "$out/status" "$REASON" || fail "status does not say why: $(cat "$out/status")"
+for consistency in linearizable local; do
+	exits 7 at_c --timeout 1 get /app/second --consistency "$consistency" 2>/dev/null
+done
+exits 7 at_c --timeout 1 put /refused value 2>/dev/null
+# Each of these waits for 10 s.
+requests=()
+for path in /v1/tree/app/second '/v1/kv/kv/flagged?stale' '/v1/health/service/db?stale'; do
+	responds '50[03]' "$path" &
+	requests+=($!)
+done
+for request in "${requests[@]}"; do
+	wait "$request" || fail "the gateway serves data"
+done
+levels_are 1 a b c || fail "the level has risen under a leader of 0.9.0"
+
+synod -q upgrade finalize
+synod status --wait 60 >/dev/null
+until_true responds 200 /readyz
+responds 200 '/readyz?read' || fail "/readyz?read: $(cat "$out/body")"
+levels_are 7 a b c || fail "the level is not 7: $(synod upgrade)"
+[ "$(at_c get /beside --consistency local)" = 'written by 0.9.0' ] || fail "the member lacks a write"
+exits 3 at_c get /refused 2>/dev/null
+answers_at c compare "$sample.answers"
+until_true eval 'synod status | grep "state hashes of 3 agree"'
