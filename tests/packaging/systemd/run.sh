@@ -16,6 +16,9 @@ cd "$(dirname "$0")/../../.."
 . tests/support/skip.sh
 # shellcheck source=tests/packaging/systemd/hosts.sh
 . tests/packaging/systemd/hosts.sh
+B=$PACKAGES # the releases are built beside it
+# shellcheck source=tests/support/released.sh
+. tests/support/released.sh
 
 if ! hosts_are_isolated; then
 	need_tool /lib/systemd/systemd systemd
@@ -23,6 +26,7 @@ if ! hosts_are_isolated; then
 	need_tool curl curl
 	need_tool ping iputils-ping
 	need_tool dig bind9-dnsutils
+	released_build "$LATEST_RELEASE" || true # its step reports that
 	hosts_isolate bash "$SCRIPT" "$PACKAGES"
 fi
 
@@ -389,6 +393,83 @@ watchdog_and_recovery() {
 	prints '^success$' property "$A" synodd Result
 }
 
+# The next steps run the three members of a stored ensemble on the administrator's machine.  Only a is the package's.
+HELD_SAMPLE=tests/data/ensembles/0.9.0-level-1-held.tar.xz
+HELD_PEERS=a=127.0.0.1:7401,b=127.0.0.1:7431,c=127.0.0.1:7441
+
+with_token() {
+	on "$ADMIN" env "SYNOD_TOKEN=$(on "$ADMIN" cat held/token)" "$@"
+}
+
+# start_others PROGRAM
+start_others() {
+	local member
+	for member in b:7430 c:7440; do
+		on "$ADMIN" systemd-run -u "member-${member%:*}" -p Type=notify "$1" --name "${member%:*}" \
+			--data "/root/held/${member%:*}" --peers "$HELD_PEERS" --clients "127.0.0.1:${member#*:}" --http off
+	done
+}
+
+restart_with_release() {
+	on "$ADMIN" sh -c 'install released/synodd /usr/sbin/synodd && systemctl restart synodd'
+	with_token released/synod status --wait 60
+}
+
+start_held_ensemble() {
+	on "$ADMIN" sh -c 'rm -rf held /var/lib/synod && mkdir held && tar -xJ -C held' <"$HELD_SAMPLE"
+	on "$ADMIN" sh -c 'mv held/a /var/lib/synod && chown -R synod: /var/lib/synod'
+	start_others /root/released/synodd
+	restart_with_release
+}
+
+runs_release() {
+	on "$ADMIN" cmp -s released/synodd "/proc/$(property "$ADMIN" synodd MainPID)/exe"
+}
+
+package_keeps_release() {
+	local output
+	! output=$(on "$ADMIN" sh -c 'dpkg -i synod-server_*.deb 2>&1') || fail "the package was installed: $output"
+	prints 'is at feature level 1' echo "$output"
+	prints 'synod upgrade finalize' echo "$output"
+	runs_release
+	with_token synod put /served yes
+}
+
+# package_restarts COMMAND
+package_restarts() {
+	on "$ADMIN" sh -c "$1"
+	with_token synod status --wait 60
+	fails runs_release
+	prints '^yes$' with_token synod get /served
+}
+
+upgrade_from_release() {
+	[ -x "${RELEASED_BIN[$LATEST_RELEASE]}/synodd" ] ||
+		{ skip_part "$LATEST_RELEASE is not in this repository's history" >&3; return; }
+	step "the package does not restart a member that is held below level 7, until the upgrade is finalized"
+	install -D -t "$(host_root "$ADMIN")/root/released" "${RELEASED_BIN[$LATEST_RELEASE]}"/synod{,d}
+	on "$ADMIN" sh -c "cp /etc/synod.conf default.conf && printf 'name = a\npeers = \"$HELD_PEERS\"\n' >>/etc/synod.conf"
+	start_held_ensemble
+	package_keeps_release
+	eventually with_token synod upgrade finalize
+	package_restarts 'dpkg --configure synod-server'
+
+	step "a hold at level 7 does not prevent the restart"
+	with_token synod upgrade hold
+	restart_with_release
+	package_restarts 'dpkg -i synod-server_*.deb'
+	on "$ADMIN" systemctl stop synodd member-b member-c
+
+	step "a stopped ensemble is upgraded from a lower level"
+	start_held_ensemble
+	package_keeps_release
+	on "$ADMIN" sh -c 'systemctl stop synodd member-b member-c && dpkg --configure synod-server'
+	prints '^inactive$' property "$ADMIN" synodd ActiveState
+	start_others /usr/sbin/synodd
+	package_restarts 'systemctl start synodd'
+	on "$ADMIN" sh -c 'systemctl stop synodd member-b member-c && cp default.conf /etc/synod.conf'
+}
+
 # That unit had a dynamic user, whose data systemd keeps in /var/lib/private.
 start_old_unit() {
 	git show c0e265d:etc/systemd/synodd.service | sed 's,@SBINDIR@,/usr/sbin,; s,@SYSCONFDIR@,/etc,' |
@@ -446,5 +527,6 @@ upgrade_packages
 scheduled_backups
 restore
 watchdog_and_recovery
+upgrade_from_release
 upgrade_from_dynamic_user
 step passed
