@@ -330,22 +330,30 @@ command_upgrade_hold(struct cli *cli)
 	return report(cli, &upgrade);
 }
 
-/* Delete both nodes that can be a hold.  Level 0 refuses all writes below /synod. */
+/* Level 0 refuses to delete even a missing node below /synod, so look first. */
 static int
-remove_hold(struct cli *cli, uint64_t level)
+delete_if_present(struct cli *cli, const char *path)
 {
-	static const char *const paths[] = {UPGRADE_HOLD_LEVEL_0_PATH, UPGRADE_HOLD_PATH};
-	int code = 0;
+	struct synod_result *result = NULL;
+	int code = 0, error = synod_stat(cli->synod, path, NULL, &result);
 
-	for (int i = level > 0; i >= 0 && code == 0; i--) {
-		struct synod_result *result = NULL;
-		int error = synod_delete(cli->synod, paths[i], NULL, &result);
-
-		if (error != SYNOD_OK && error != SYNOD_NOT_FOUND)
-			code = cli_fail(cli, "upgrade", error, result);
+	if (error == SYNOD_OK) {
 		synod_result_free(result);
+		result = NULL;
+		error = synod_delete(cli->synod, path, NULL, &result);
 	}
+	if (error != SYNOD_OK && error != SYNOD_NOT_FOUND)
+		code = cli_fail(cli, "upgrade", error, result);
+	synod_result_free(result);
 	return code;
+}
+
+static int
+remove_hold(struct cli *cli)
+{
+	int code = delete_if_present(cli, UPGRADE_HOLD_PATH);
+
+	return code != 0 ? code : delete_if_present(cli, UPGRADE_HOLD_LEVEL_0_PATH);
 }
 
 int
@@ -355,7 +363,7 @@ command_upgrade_release(struct cli *cli)
 	int code = look(cli, true, &upgrade);
 
 	if (code == 0)
-		code = remove_hold(cli, upgrade.level);
+		code = remove_hold(cli);
 	return code != 0 ? code : command_upgrade_status(cli);
 }
 
@@ -385,7 +393,7 @@ command_upgrade_finalize(struct cli *cli)
 		return report(cli, &upgrade);
 	if (upgrade.blockers[0] != '\0')
 		return refuse_to_finalize(&upgrade);
-	code = remove_hold(cli, upgrade.level);
+	code = remove_hold(cli);
 	if (code == 0)
 		code = await_members(cli, 0, upgrade.target, &upgrade);
 	upgrade.is_held = false;
