@@ -99,10 +99,8 @@ bool access_login_read(struct slice text, struct access_login *login);
 /* Append the path of the node that has the secret. */
 void access_login_path(struct buffer *out, const struct access_login *login);
 
-/*
- * The text of SYNOD_DENIED for an anonymous client.  Clients of 0.1.0 know neither that error nor
- * logins, but they show the text.  Sessions store it: see server/namespace/legacy_texts.def.
- */
+/* The text of SYNOD_DENIED for an anonymous client.  Old journals store it: see
+ * server/namespace/legacy_texts.def. */
 #define ACCESS_LOG_IN "access control is enabled: log in first"
 
 /* May a user or a role have this name?  It is one component of a path, none of the words above, and

@@ -31,6 +31,7 @@ start_members c
 until_true responds 503 /readyz "$REASON"
 
 responds 503 '/readyz?read' "$REASON" || fail "/readyz?read: $(cat "$out/body")"
+has "$out/c.log" "$REASON" || fail "the log does not say why"
 responds 200 /livez || fail "the member is not alive"
 exits 1 synod status --wait 1 >"$out/status" 2>&1
 has "$out/status" "$REASON" || fail "status does not say why: $(cat "$out/status")"

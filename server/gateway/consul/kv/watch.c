@@ -17,9 +17,8 @@ set_watch(struct watch_spec *spec, size_t which, const struct kv_text *path, enu
 		spec->path[which] = check_strdup(path->bytes);
 }
 
-/* Folder keys of 0.2.0 are metadata nodes.  And below feature level 2, only metadata changes when a
- * session's end releases a key.  Neither concerns keys with a long segment, but those can be in
- * either layout. */
+/* Folder keys of 0.2.0 are metadata nodes.  That does not concern keys with a long segment,
+ * but those can be in either layout. */
 static void
 watch_subtrees(struct watch_spec *spec, const struct kv_range *range, const struct kv_text *top)
 {
