@@ -5,13 +5,14 @@
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
-: "${SYNOD_BIN:?names the directory of synodd, synod and libsynod.so}" "${CC:=cc}"
+: "${SYNOD_BIN:?names the directory of synodd, synod and libsynod.so}" "${CC:=cc}" "${CXX:=c++}"
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 # shellcheck source=tests/support/sanitizer.sh
 . tests/support/sanitizer.sh
+need_tool "$CXX" g++
 ! is_sanitized || skip "it tests source and binary compatibility; examples.sh runs the examples under sanitizers"
 released_build "$LATEST_RELEASE" || skip "the git history does not contain $LATEST_RELEASE"
 work=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
@@ -21,14 +22,15 @@ declare -A mixtures=()
 # run_examples NAME HEADERS CLIENT SERVER: the last three are build directories.  The examples of the release are
 # compiled and linked with HEADERS, and run with the library and the command of CLIENT.
 run_examples() {
-	local bin=$work/$1 headers=$2 client=$3 server=$4 source name
+	local bin=$work/$1 headers=$2 client=$3 server=$4 source name compiler
 	mkdir -p "$bin/examples"
 	# This libsynod.so.1 is for today's Python module.
 	ln -s "$server/synodd" "$client/synod" "$SYNOD_BIN/libsynod.so.1" "$bin"
-	for source in "$RELEASES/$LATEST_RELEASE"/examples/c/*.c; do
-		name=${source##*/}
-		"$CC" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pthread -I"$headers/include" \
-			-o "$bin/examples/${name%.c}" "$source" "$headers/libsynod.so" -Wl,-rpath,"$client"
+	for source in "$RELEASES/$LATEST_RELEASE"/examples/{c/*.c,cpp/workers.cc}; do
+		name=${source##*/} compiler=("$CC" -std=c11)
+		[[ $name == *.c ]] || compiler=("$CXX" -std=c++17)
+		"${compiler[@]}" -D_GNU_SOURCE -Wall -Wextra -Werror -pthread -I"$headers/include" \
+			-o "$bin/examples/${name%.*}" "$source" "$headers/libsynod.so" -Wl,-rpath,"$client"
 	done
 	ldd "$bin/examples/quickstart" | grep -q "$client/libsynod.so" || fail "the examples load another library"
 	SYNOD_BIN=$bin bash tests/system/library/examples.sh

@@ -12,4 +12,9 @@ class Difference(NamedTuple):
     earlier: dict[str, str]  # the release's latest response to each request
 
 
-RULES: list[Callable[[Difference], bool]] = []
+def shorter_hint_of_bad_paths(difference: Difference) -> bool:
+    return difference.new == difference.old.replace(
+        " (1024 bytes and 32 components of 255 bytes until every member runs 0.3.0)", "")
+
+
+RULES: list[Callable[[Difference], bool]] = [shorter_hint_of_bad_paths]
