@@ -5,6 +5,8 @@ set -eu
 ENSEMBLE_SECURE=no ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_HOST=10.77.0.1
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
 here=${BASH_SOURCE[0]%/*}
 
 ip link set lo up
@@ -30,9 +32,11 @@ MEMBER_ZOOKEEPER[a]=$ENSEMBLE_HOST:2181
 export SYNOD_ENDPOINTS=$ENDPOINTS HELD_THREADS=$ENSEMBLE_DIR/held
 # These threads rewrite records at times of their own.
 mkdir "$HELD_THREADS"
-touch "$HELD_THREADS"/{checker,consul-nodes,consul-migrate}
+touch "$HELD_THREADS"/{checker,consul-nodes}
 member_start a --segment-bytes 1M --space-reserve-bytes 0
 ensemble_serves a
+# The migration of old registrations finds none, and ends.  Until then, 0.9.0 passes some requests to its older handlers.
+until_true eval "! cat /proc/${MEMBER_PID[a]}/task/*/comm | grep -x consul-migrate"
 python3 -B "$here/rounds.py" "$programs/library" "$1" || {
 	tail -n 20 "$ENSEMBLE_DIR/a.log"
 	exit 1
