@@ -2,8 +2,8 @@
 # Life-cycle matrix: each release before the latest is stopped, and this version starts on its data while the clients keep
 # their sessions.  The rest of the state is then added, and the backups of both versions are restored.
 #
-#     RELEASE=0.3.0    only this one
-# test: suite=nightly run=alone
+#     RELEASE=0.3.0    only this one; all together are too slow for ASan
+# test: suite=nightly run=alone omit=asan
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh
