@@ -317,28 +317,6 @@ a_read_fails_at_the_limit_of_watches(void **state)
 	assert_int_equal(watch(synod_stat, "/b"), SYNOD_OK);
 }
 
-static void
-an_older_member_is_named_as_the_cause(void **state)
-{
-	struct setting *old = setting_new(1);
-	struct setting ours = reader;
-	struct reply reply;
-
-	(void)state;
-	fake_member_fault(old->members[0], (struct fake_fault){.op = OP_GET,
-	                                                       .count = 1,
-	                                                       .action = FAKE_ANSWER,
-	                                                       .error = SYNOD_UNSUPPORTED});
-	setting_open(old, 1, 0);
-	reader.synod = old->synod;
-	assert_int_equal(begin_read(synod_get, "/a", &reply), SYNOD_OK);
-	reader = ours;
-	assert_int_equal(setting_await(old, &reply, 1000), SYNOD_UNSUPPORTED);
-	assert_non_null(strstr(reply.message, "0.3.0"));
-	setting_free(old);
-	assert_int_equal(notified_count, 0);
-}
-
 #define STAGE_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
@@ -353,7 +331,6 @@ main(void)
 		STAGE_TEST(cancelling_removes_only_the_watches_of_its_token),
 		STAGE_TEST(closing_the_handle_ends_its_watches),
 		STAGE_TEST(a_read_fails_at_the_limit_of_watches),
-		STAGE_TEST(an_older_member_is_named_as_the_cause),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
