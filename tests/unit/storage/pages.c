@@ -287,6 +287,27 @@ a_page_in_the_place_of_another_is_damage(void **state)
 	assert_int_equal(try("SELECT sum(length(data)) FROM t"), SQLITE_CORRUPT);
 }
 
+/* As when a small database of an earlier release gets today's tables. */
+static void
+a_new_root_page_beyond_the_end_of_the_file_is_no_damage(void **state)
+{
+	char sql[1200];
+
+	(void)state;
+	run("CREATE TABLE t(id INTEGER PRIMARY KEY)");
+	assert_int_equal(database_commit(database), SYNOD_OK);
+	assert_int_equal(database_protect(database), SYNOD_OK);
+	assert_int_equal(reopen(), SYNOD_OK);
+	/* The schema grows by pages, and the following roots take their places. */
+	for (unsigned i = 0; i < 20; i++) {
+		snprintf(sql, sizeof sql, "CREATE TABLE t%u(id %1000s)", i, "INTEGER");
+		run(sql);
+	}
+	assert_int_equal(database_commit(database), SYNOD_OK);
+	assert_int_equal(reopen(), SYNOD_OK);
+	run("SELECT * FROM t19");
+}
+
 static void
 pages_that_were_cut_off_are_damage(void **state)
 {
@@ -867,6 +888,7 @@ main(void)
 		TEST(a_changed_checksum_is_damage_too),
 		TEST(a_changed_header_is_found_at_the_start),
 		TEST(a_page_in_the_place_of_another_is_damage),
+		TEST(a_new_root_page_beyond_the_end_of_the_file_is_no_damage),
 		TEST(pages_that_were_cut_off_are_damage),
 		TEST(damage_in_the_log_reaches_neither_readers_nor_the_database),
 		TEST(a_log_that_lost_frames_after_a_checkpoint_is_damage),
