@@ -136,8 +136,11 @@ take_text(const char *text, size_t size, struct synod_stat *stat, struct synod_a
 const char *
 node_file_parse(const char *text, size_t size, struct synod_stat *stat, struct synod_acl *acl)
 {
+	struct slice rest = text_without_mark((struct slice){(const uint8_t *)text, size});
 	const char *problem = NULL;
 
+	text = (const char *)rest.bytes;
+	size = rest.size;
 	*stat = (struct synod_stat){0};
 	while (size > 0 && !problem) {
 		const char *end = memchr(text, '\n', size);

@@ -50,6 +50,11 @@ refuses_both 'put /a 1' input synod txn input
 refuses_both 'correct horse' input synod acl digest ann --file input
 refuses_both 'ann:secret' input synod import --from-zookeeper "$ENDPOINTS" --source-auth input
 refuses_both 'kind: container' node/.synod-node synod import . /imported
+mkdir -p marked/node
+printf '\xef\xbb\xbfkind: container\r\n' >marked/node/.synod-node
+touch marked/node/child
+synod -q import marked /marked
+synod stat /marked/node | grep -q container || fail "a byte order mark hides the first line of .synod-node"
 refuses_utf16 '{"kind": "ttl", "ttl_ms": 5000}' input synod service add web --address 127.0.0.1 --port 80 --check @input
 
 agent=(synod-agent --join "$ENDPOINTS" --data agent --http 127.0.0.1:0 --dns 127.0.0.1:0)
