@@ -45,7 +45,7 @@ uplink_read_hello(const struct frame *frame, struct hello *hello, const char **w
 	*why = frame->type != FRAME_HELLO ? HANDSHAKE_MISSING : NULL;
 	if (error != SYNOD_OK || hello->level >= LEVEL_FLOOR)
 		return error;
-	*why = "the member is older than 0.8.0: upgrade it";
+	*why = "the member is older than 0.8.0: upgrade the ensemble";
 	return SYNOD_WRONG_PROTOCOL;
 }
 

@@ -248,8 +248,8 @@ validate_running_level(struct validation *validation)
 		return true;
 	return validation_fail(
 		validation, SYNOD_NOT_READY,
-		"either run synod 0.9.0 on every member and `synod upgrade finalize` first, "
-		"or stop all members and then start them with this version, which cannot be undone",
+		"while all members run 0.9.0, run `synod upgrade finalize` and `synod upgrade "
+		"hold`; or stop all members and start them with this version, which is final",
 		"the running member is at feature level %u, but a rolling upgrade to this version "
 		"needs level %u",
 		validation->identity.level, LEVEL_FLOOR);

@@ -141,7 +141,7 @@ export class Connection {
       this.member = hello.bigint();
       // Such a member would ignore some arguments.
       if (hello.skip(4).number() < LEVEL_MIN)
-        throw new SynodError('WRONG_PROTOCOL', 'the member is older than 0.8.0: upgrade it');
+        throw new SynodError('WRONG_PROTOCOL', 'the member is older than 0.8.0: upgrade the ensemble');
       const pong = (await this.#expect(scope, Frame.PONG)).skip(1);
       [this.awayMs, this.membership] = [pong.number(), pong.bigint()];
     } catch (error) {

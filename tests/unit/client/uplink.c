@@ -219,7 +219,8 @@ refuses_a_member_that_does_not_know_the_lowest_served_level(void **state)
 	fake_member_set_level(setting->members[0], LEVEL_FLOOR - 1);
 	setting_open(setting, 1, 0);
 	assert_int_equal(get(5000, &reply), SYNOD_WRONG_PROTOCOL);
-	assert_non_null(strstr(reply.message, "the member is older than 0.8.0: upgrade it"));
+	assert_non_null(
+		strstr(reply.message, "the member is older than 0.8.0: upgrade the ensemble"));
 	assert_int_equal(fake_member_requests(setting->members[0], OP_GET), 0);
 	fake_member_set_level(setting->members[0], LEVEL_FLOOR);
 	fake_world_run_for(setting->world, 5000);

@@ -82,7 +82,7 @@ final class Handshake {
             throw ErrorCode.WRONG_PROTOCOL.error();
         }
         if (hello.number(9) < LEVEL_MIN) { // such a member would ignore some arguments
-            throw ErrorCode.WRONG_PROTOCOL.error("the member is older than 0.8.0: upgrade it");
+            throw ErrorCode.WRONG_PROTOCOL.error("the member is older than 0.8.0: upgrade the ensemble");
         }
     }
 
