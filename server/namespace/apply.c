@@ -278,8 +278,9 @@ static void
 set_clocks(struct namespace *namespace, const struct command *command)
 {
 	namespace->wall_ms = command->wall_ms;
-	if (command->uptime_ms > namespace->uptime_ms)
+	if (command->uptime_ms > namespace->uptime_ms) {
 		namespace->uptime_ms = command->uptime_ms;
+	}
 }
 
 int

@@ -378,6 +378,16 @@ flip_bit(const char *name, uint64_t offset)
 	file->ops->close(file);
 }
 
+static void
+cut_file(const char *name, uint64_t size)
+{
+	struct disk_file *file;
+
+	assert_int_equal(disk->ops->open(disk, name, 0, &file), SYNOD_OK);
+	assert_int_equal(file->ops->truncate(file, size), SYNOD_OK);
+	file->ops->close(file);
+}
+
 /* WHICH is SQLITE_FCNTL_FILE_POINTER or SQLITE_FCNTL_JOURNAL_POINTER. */
 static int
 read_range(int which, int offset, int size)
@@ -417,7 +427,8 @@ a_partial_read_verifies_the_whole_page(void **state)
 	close_database();
 	assert_int_equal(open_database(), SYNOD_OK);
 	check_partial_reads(SQLITE_FCNTL_FILE_POINTER, path, 100 * PAGES_SIZE, PAGES_SIZE);
-	assert_int_equal(read_range(SQLITE_FCNTL_FILE_POINTER, 2 * VALUE_BYTES, 10),
+	cut_file(path, 90 * PAGES_SIZE);
+	assert_int_equal(read_range(SQLITE_FCNTL_FILE_POINTER, 95 * PAGES_SIZE + 4, 10),
 	                 SQLITE_CORRUPT);
 }
 
