@@ -70,6 +70,9 @@ exits 1 check_configuration
 has "$error" 'it has no rule'
 printf 'RULE:[1:$1]\0s/a/b/\n' >"$file"
 exits 1 check_configuration
+has "$error" 'the file is UTF-16 or binary'
+printf 'RULE:[1:$1]\001s/a/b/\n' >"$file"
+exits 1 check_configuration
 has "$error" 'line 1: use only printable'
 file=yes
 exits 2 check_configuration
