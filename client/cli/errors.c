@@ -51,6 +51,15 @@ cli_usage(const struct cli *cli, const char *format, ...)
 	return EXIT_USAGE;
 }
 
+int
+cli_check_wildcard(const struct cli *cli, const char *name)
+{
+	if (strchr(name, '*') == NULL || cli->options.given[OPTION_FORCE])
+		return 0;
+	return cli_usage(cli, "'*' in %s is not a wildcard; if it is part of the name, add --force",
+	                 name);
+}
+
 /* The library rejects an invalid path without a message, so repeat its check here. */
 static void
 explain_path(const struct cli *cli, const char *subject, char *why, size_t size)

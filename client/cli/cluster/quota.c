@@ -252,6 +252,8 @@ begin_change(struct cli *cli, bool is_set)
 		return cli_usage(cli, "a limit is missing: give --nodes, --bytes or both");
 	if (!is_set && (has_limits || options->given[OPTION_SOFT]))
 		return cli_usage(cli, "remove deletes the whole quota and takes no limits");
+	if (is_set && cli_check_wildcard(cli, cli->words[0]) != 0)
+		return EXIT_USAGE;
 	return cli_open(cli);
 }
 

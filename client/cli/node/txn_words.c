@@ -123,19 +123,26 @@ read_quoted(struct words *words, size_t *size)
 	return 0;
 }
 
-static void
-note_punctuation(const struct words *words, const struct word *word)
+/* The quotes and separators of other languages would become part of a path or value. */
+static int
+check_punctuation(struct words *words, const struct word *word)
 {
 	static const char *const quotes[] = {"'",      "`",      "$'",     "\\\"",   "\u2018",
 	                                     "\u2019", "\u201c", "\u201d", "\u201e", "\u00ab"};
-	struct txn_script *script = words->script;
 	char last = word->text[word->size - 1];
 
-	for (size_t i = 0; i < sizeof quotes / sizeof *quotes && script->quote_line == 0; i++)
+	for (size_t i = 0; i < sizeof quotes / sizeof *quotes; i++)
 		if (strncmp(word->text, quotes[i], strlen(quotes[i])) == 0)
-			script->quote_line = words->line;
-	if ((last == ';' || last == ',' || last == '\\') && script->punctuation_line == 0)
-		script->punctuation_line = words->line;
+			return words_mistake(words,
+			                     "only plain double quotes enclose text; put a word "
+			                     "that begins with another quote inside them");
+	if (last != ';' && last != ',' && last != '\\')
+		return 0;
+	return words_mistake(
+		words,
+		"a word ends with '%c': end a statement with a newline or ' ;', or put "
+		"the word in double quotes",
+		last);
 }
 
 /* Check the text from START to the present position.  Inside quotes, any byte is data. */
@@ -166,9 +173,7 @@ read_word(struct words *words, struct word *word)
 	word->text = txn_script_keep(words->script, size + 1);
 	memcpy(word->text, words->scratch, size);
 	word->size = size;
-	if (!word->is_quoted && size > 0)
-		note_punctuation(words, word);
-	return 0;
+	return !word->is_quoted && size > 0 ? check_punctuation(words, word) : 0;
 }
 
 bool
@@ -229,7 +234,6 @@ words_read_statement(struct words *words)
 	bool ended = false;
 
 	words->count = 0;
-	words->has_comment = false;
 	words->may_end_in_value = false;
 	while (!at_end(words) && !ended) {
 		char letter = peek(words, 0);
@@ -244,10 +248,8 @@ words_read_statement(struct words *words)
 		} else if (is_space(letter)) {
 			words->position++;
 		} else if (letter == '#') {
-			words->has_comment = words->count > 0;
-			words->may_end_in_value =
-				words->has_comment &&
-				(!is_space(peek(words, 1)) || is_rest_blank(words, 1));
+			words->may_end_in_value = words->count > 0 && (!is_space(peek(words, 1)) ||
+			                                               is_rest_blank(words, 1));
 			if (skip_comment(words) != 0)
 				return -1;
 		} else if (letter == ';' && ends_word(peek(words, 1))) {

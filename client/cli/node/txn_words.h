@@ -20,7 +20,6 @@ struct words {
 	size_t size;
 	size_t position;
 	size_t line;
-	bool has_comment;      /* after the statement, on its line */
 	bool may_end_in_value; /* the comment or keyword after the statement looks like a value */
 	char *scratch;         /* as large as TEXT: no word can be larger */
 	struct word words[WORDS_MAX]; /* of the present statement */

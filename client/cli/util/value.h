@@ -13,7 +13,7 @@ struct value {
 
 enum value_default {
 	VALUE_ABSENT,    /* without a word the node has no data */
-	VALUE_FROM_PIPE, /* without a word read standard input, unless that is a terminal */
+	VALUE_FROM_PIPE, /* without a word read standard input, unless a terminal or empty */
 };
 
 /* Fill VALUE from --file, from WORD ("-": standard input; NULL: none given), or as NONE says.

@@ -68,7 +68,9 @@ refuses "expected USER" synod access grant ann / admin
 refuses "unknown permission" synod access grant ann everything /
 synod access grant ann admin /
 prints "no such user or role" synod access grant wbe read /app
-prints "is not a wildcard" synod access grant ann none '/app/secret-*'
+refuses "is not a wildcard" synod access grant ann none '/app/secret-*'
+refuses "is not a wildcard" synod access grant 'web-*' none /app
+synod access grant --force ann none '/app/secret-*'
 synod access revoke ann '/app/secret-*'
 synod access revoke wbe /app
 synod role add readers вера

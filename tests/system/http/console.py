@@ -365,7 +365,6 @@ def rules_and_quotas_are_changed():
     browser.fill("Path", "/reports-*")
     browser.key("Enter")
     news("is not a wildcard")
-    synod("access", "revoke", "bob", "/reports-*")
     show("#/quotas?search=/reports", "No quota matches")
     browser.fill("Path", "/reports")
     browser.fill("Data limit", "1.5M")

@@ -160,10 +160,6 @@ says_where_and_what_is_wrong(void **state)
 	assert_refused("\nput /a two words", 2,
 	               "unexpected word 'words'; text that contains spaces must be quoted");
 	assert_refused("get /a -r", 1, "unexpected word '-r'");
-	assert_refused("put /a b; get /a", 1,
-	               "unexpected word 'get'; put spaces around a ';' that ends a statement");
-	assert_refused("get /a; get /b", 1,
-	               "unexpected word 'get'; put spaces around a ';' that ends a statement");
 	assert_refused("get -r /a", 1, "get does not take '-r'");
 	assert_refused("delete", 1, "delete needs a path");
 	assert_refused("put /a \"open\nget /b", 1, "missing closing quote on this line");
@@ -254,10 +250,31 @@ a_value_is_not_mistaken_for_a_comment_or_a_keyword(void **state)
 		assert_refused(ambiguous[i], 1,
 		               "ambiguous value: quote a value that begins with '#' or is 'else', "
 		               "or end the statement with ' ;'");
-	parse(&script, "#a\ncreate /a\ncreate /b # b\nput /c ; #c\nget /d #d\nput /e \"#e\" #e");
+	parse(&script, "#a\ncreate /a\ncreate /b # b\ncreate /c ; #c\nget /d #d\nput /e \"#e\" #e");
 	assert_int_equal(script.transaction.then_count, 5);
 	assert_string_equal(script.transaction.then_operations[4].data, "#e");
-	assert_int_equal(script.comment_line, 3);
+	txn_script_fini(&script);
+}
+
+static void
+a_value_is_erased_only_on_request(void **state)
+{
+	static const char *const omitted[] = {"put /a", "put /a # the new one",
+	                                      "put -p /a ; put /b 1",
+	                                      "if /a exists then put /a else get /a"};
+	struct txn_script script;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof omitted / sizeof *omitted; i++)
+		assert_refused(
+			omitted[i], 1,
+			"put needs a value: write \"\" for an empty one, or put --no-data PATH");
+	assert_refused("put --no-data /a 1", 1, "unexpected word '1'");
+	assert_refused("get --no-data /a", 1, "get does not take '--no-data'");
+	parse(&script, "put -p --no-data /a # none\nset --no-data /b");
+	assert_true(script.transaction.then_operations[0].write->make_parents);
+	assert_null(script.transaction.then_operations[0].data);
+	assert_null(script.transaction.then_operations[1].data);
 	txn_script_fini(&script);
 }
 
@@ -266,6 +283,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(cr_is_data_only_inside_quotes),
+		cmocka_unit_test(a_value_is_erased_only_on_request),
 		cmocka_unit_test(reads_conditions_and_both_branches),
 		cmocka_unit_test(reads_everything_from_one_line),
 		cmocka_unit_test(needs_no_then_without_conditions),

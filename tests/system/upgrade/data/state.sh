@@ -289,13 +289,13 @@ put_each() {
 # Ends with a large subtree delete and, from level 2 on, the scattered writes to 10,000 nodes that fill the write buffer.
 write_before_kill() {
 	local first
-	synod -q txn <<<'put /bulk ; put /doomed'
+	synod -q txn <<<'create /bulk ; create /doomed'
 	for first in {1..1500..125}; do put_each /doomed x "$first" $((first + 124)); done
 	if [ "$level" -ge 2 ]; then
 		for first in {1..10000..1000}; do put_each /bulk "$(printf %0100d 0)" "$first" $((first + 999)); done
 		for first in {1..20}; do put_each /bulk "$(printf %0100d 1)" "$first" 40 10000; done
 	fi
-	synod -q txn <<<'delete -r /doomed ; put /doomed ; put /doomed/00007 new'
+	synod -q txn <<<'delete -r /doomed ; create /doomed ; put /doomed/00007 new'
 }
 
 queries_killed() {

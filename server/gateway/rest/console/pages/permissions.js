@@ -67,16 +67,15 @@ function grantSection() {
   const path = pathInput();
   const boxes = RIGHTS.map((right) => make("input", { type: "checkbox", value: right, checked: right === "read" }));
   const grant = async () => {
+    if ((subject.value + path.value).includes("*"))
+      throw new Error('"*" is not a wildcard. If it is part of the name, use synod access grant --force.');
     const rights = boxes.filter((box) => box.checked).map((box) => box.value);
     await request(apiUrl("/v1/rules", path.value), {
       method: "PUT",
       query: { subject: subject.value },
       body: JSON.stringify({ rights }),
     });
-    const done = `${subject.value} now has ${rights.join(", ") || "no permission"} at ${joinPath(path.value)}.`;
-    return (subject.value + path.value).includes("*")
-      ? { warning: `${done} "*" is not a wildcard: the rule applies only to exactly this name.` }
-      : done;
+    return `${subject.value} now has ${rights.join(", ") || "no permission"} at ${joinPath(path.value)}.`;
   };
   return section(
     "Set a rule",
