@@ -10,6 +10,7 @@ IN_PROCESS      := tests/property/check.sh tests/replay/check.sh $(UNIT_TESTS:%=
 
 # What `needs=NAME` builds or installs.
 TARGETS_FOR_abi                   = $(B)/abi/interface.so
+TARGETS_FOR_consul-exporter       = $(BUILD)/programs/go/consul_exporter
 TARGETS_FOR_crashing-server       = $(B)/synodd-crashing
 TARGETS_FOR_curator               = deps-curator
 TARGETS_FOR_firewall              = deps-all

@@ -45,6 +45,10 @@ CONSUL_TEMPLATE := $(dir $(GO_CLIENT))consul-template
 $(CONSUL_TEMPLATE): $(GO_PREFIX)/complete
 	$(Q)PATH=$(GO_PREFIX)/bin:$$PATH CGO_ENABLED=0 GOBIN=$(@D) go install -gcflags='all=-N -l' github.com/hashicorp/consul-template@v0.41.1
 
+$(BUILD)/programs/go/consul_exporter: $(GO_PREFIX)/complete
+	$(Q)PATH=$(GO_PREFIX)/bin:$$PATH CGO_ENABLED=0 GOBIN=$(abspath $(@D)) go install -gcflags='all=-N -l' \
+		github.com/prometheus/consul_exporter/cmd/consul_exporter@v0.13.0
+
 NEEDED_BY_agents  := deps-patroni deps-spring $(SPRING_JAR) $(CONSUL_TEMPLATE) $(B)/synod-agent
 NEEDED_BY_agent_faults := deps-patroni
 NEEDED_BY_patroni := deps-patroni

@@ -1,5 +1,6 @@
 """The driver of the agent_liveness scripts.  The faults last for fixed times, because the rules are about times."""
 import contextlib
+import http.client
 import itertools
 import os
 import pathlib
@@ -15,7 +16,7 @@ from agent import response_of
 from driver import PHASE, case, run
 from machines import (HostAgent, followers, frozen, get, heartbeat_checks, leader, members,
                       no_silence, partition, passing, serve, set_firewall, stack, start_members, wait_for_members)
-from waiting import wait_until
+from waiting import retry, wait_until
 
 
 def names(*agents):
@@ -24,6 +25,11 @@ def names(*agents):
 
 def wait_for(service, *agents):
     wait_until(lambda: passing(service) == names(*agents), lambda: f"{service} is on {passing(service)}", pause_s=0.2)
+
+
+def serf_health(path, node):
+    return [check["Status"] for check in get("/v1/health/" + path)
+            if (check["Node"], check["CheckID"]) == (node, "serfHealth")]
 
 
 def crash_after_a_stop(service, stopped, crashed):
@@ -68,6 +74,10 @@ def a_crashed_host_leaves_lookups_but_keeps_its_sessions_and_its_name():
     serve("web", [AGENTS[0], stopped, crashed])
     crash_after_a_stop("web", stopped, crashed)
     assert heartbeat_checks("@nodes")["/services/@nodes/" + crashed.name]["status"] == "passing"
+    for path in "state/any", "node/" + crashed.name:
+        assert serf_health(path, crashed.name) == ["critical"], path
+    assert serf_health("state/passing", crashed.name) == []
+    assert serf_health("state/any", AGENTS[0].name) == serf_health("state/any", "a") == ["passing"]
     crashed.host.restore()
     crashed.start()
     wait_until(lambda: crashed.name in passing("web"), "the host returns")
@@ -83,6 +93,33 @@ def programs_that_stop_reporting_are_not_kept():
     wait_until(lambda: all(check["Status"] == "critical" for check in get("/v1/health/checks/job")),
                lambda: str(get("/v1/health/checks/job")))
     wait_for("job")
+
+
+# ---- exporter ----
+
+@case("exporter")
+def consul_exporter_scrapes_while_a_host_crashes():
+    def scrape():
+        with AGENTS[0].host.entered(), contextlib.closing(http.client.HTTPConnection("127.0.0.1", 9107)) as connection:
+            status, _, text = web.exchange(connection, "GET", "/metrics")
+        assert status == 200, text
+        return text.decode()
+
+    def shows(agent, status):
+        return f'consul_health_node_status{{check="serfHealth",node="{agent.name}",status="{status}"}} 1' in scrape()
+
+    def is_node_silent():
+        return heartbeat_checks("@nodes")["/services/@nodes/" + crashed.name]["status"] == "critical"
+
+    crashed = HostAgent()
+    serve("web", [AGENTS[0], crashed])
+    AGENTS[0].host.start(os.environ["CONSUL_EXPORTER"], "--web.listen-address=127.0.0.1:9107", "--consul.timeout=60s",
+                         "--consul.server=127.0.0.1:8500", env={"CONSUL_HTTP_TOKEN": AGENTS[0].token})
+    wait_until(lambda: retry(lambda: shows(crashed, "passing"), ConnectionError))
+    crashed.crash()
+    wait_until(lambda: shows(crashed, "critical"), pause_s=0.5)
+    wait_until(lambda: scrape() and is_node_silent(), pause_s=1)
+    assert shows(crashed, "critical") and shows(AGENTS[0], "passing")
 
 
 # ---- faults ----
