@@ -1,12 +1,13 @@
 /* Stores the entries of a directory tree in batches: reads their nodes, and writes what differs. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "client/cli/node/expiry.h"
 #include "client/cli/node/node_state.h"
+#include "client/cli/transfer/export_losses.h"
 #include "client/cli/transfer/import.h"
 #include "client/cli/util/acl_list.h"
 #include "client/cli/util/memory.h"
-#include "client/record/instance_record.h"
 #include "shared/protocol/check_nodes.h"
 
 struct import_write {
@@ -183,23 +184,24 @@ start_write(struct import_write *write)
 
 /* ---- results ---- */
 
-/* Definitions can hold credentials, so `synod export` cannot read them. */
+/* A record that replaces an instance in this ensemble keeps the definitions of that instance. */
 static void
-warn_of_missing_definitions(struct import *import, const struct import_entry *entry)
+check_definitions(struct import *import, const struct import_entry *entry)
 {
-	struct instance_record *record;
-	bool has_probes = false;
+	size_t probes = export_count_probes(entry->path, (struct slice){entry->bytes, entry->size});
+	struct synod_result *result = NULL;
+	char *path;
 
-	if (!check_is_record_path(slice_of(entry->path)))
+	if (probes == 0)
 		return;
-	record = must(instance_record_new(0));
-	instance_record_decode(record, (struct slice){entry->bytes, entry->size}, NULL);
-	for (size_t i = 0; i < record->check_count; i++)
-		has_probes |= check_kind_is_probe(record->checks[i].kind);
-	instance_record_free(record);
-	if (has_probes && ++import->without_definitions <= IMPORT_PROBLEMS_NAMED)
+	path = must_format(CHECK_NODES_PATH "%s", entry->path + strlen(SERVICES_PATH));
+	if ((synod_stat(import->cli->synod, path, NULL, &result) != SYNOD_OK ||
+	     result->node.stat.children < probes) &&
+	    ++import->without_definitions <= IMPORT_PROBLEMS_NAMED)
 		cli_warn(entry->path, "an export has no definitions of HTTP, TCP and gRPC checks: "
 		                      "register the instance again");
+	synod_result_free(result);
+	free(path);
 }
 
 /* Make the batch's nodes persistent if they would expire against their entries, or warn of them. */
@@ -233,10 +235,8 @@ finish(struct import *import, struct import_write *write)
 	if (!write->has_failed && !write->entry.is_placeholder) {
 		import->nodes++;
 		import->bytes += write->entry.size;
-		if (is_unchanged(write))
-			import->unchanged++;
-		else
-			warn_of_missing_definitions(import, &write->entry);
+		import->unchanged += is_unchanged(write);
+		check_definitions(import, &write->entry);
 	}
 	node_state_fini(&write->kept);
 	import_entry_fini(&write->entry);

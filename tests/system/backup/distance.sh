@@ -12,10 +12,10 @@ export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
 PYTHONPATH=tests/support python3 -B tests/system/backup/distance.py "$SYNOD_BIN/synod" "$ENDPOINTS" "$out"
 
-# An export says that it omits Consul's flags.
+# An export fails if it omits Consul's flags.
 member_curl a admin '/v1/kv/plain/key' -f -o /dev/null -X PUT -d value
 member_curl a admin '/v1/kv/flagged/deep/key?flags=7' -f -o /dev/null -X PUT -d value
 synod export /plain "$out/plain" 2>"$out/said"
 [ ! -s "$out/said" ] || fail "a needless warning: $(cat "$out/said")"
-synod export /flagged "$out/flagged" 2>"$out/said"
+exits 1 synod export /flagged "$out/flagged" 2>"$out/said"
 has "$out/said" 'flags of 1 key are not exported.*consul kv export' || fail "no warning: $(cat "$out/said")"

@@ -1,0 +1,14 @@
+/* What an export cannot hold: Consul's flags, and the definitions of health checks. */
+#ifndef CLIENT_CLI_EXPORT_LOSSES_H
+#define CLIENT_CLI_EXPORT_LOSSES_H
+
+#include "client/cli/cli.h"
+#include "shared/base/buffer.h"
+
+/* Return the number of checks that need a definition, if DATA at PATH is an instance's record. */
+size_t export_count_probes(const char *path, struct slice data);
+
+/* Return 0, or an exit code after a message if keys at or below PATH have Consul flags. */
+int export_check_flags(struct cli *cli, const char *path, const struct synod_read_options *read);
+
+#endif
