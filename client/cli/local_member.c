@@ -31,17 +31,17 @@ is_set(const char *variable)
 	return value != NULL && value[0] != '\0';
 }
 
+const char *const identity_variables[] = {
+	"SYNOD_AUTHORITY", "SYNOD_CERTIFICATE", "SYNOD_KEY",        "SYNOD_USER", "SYNOD_PASSWORD",
+	"SYNOD_TOKEN",     "SYNOD_DIGEST",      "SYNOD_ACCESS_KEY", NULL,
+};
+
 static bool
 has_identity(const struct options *options)
 {
-	static const char *const variables[] = {
-		"SYNOD_AUTHORITY", "SYNOD_CERTIFICATE", "SYNOD_KEY",    "SYNOD_USER",
-		"SYNOD_PASSWORD",  "SYNOD_TOKEN",       "SYNOD_DIGEST", "SYNOD_ACCESS_KEY",
-	};
-
 	/* An empty value counts, so that a failed $(cat token) does not give full access. */
-	for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
-		if (getenv(variables[i]) != NULL)
+	for (const char *const *name = identity_variables; *name != NULL; name++)
+		if (getenv(*name) != NULL)
 			return true;
 	return options->given[OPTION_USER] || options->given[OPTION_ACCESS_KEY];
 }
@@ -182,5 +182,5 @@ local_member_find(struct options *options)
 const char *
 local_member_address(void)
 {
-	return is_found ? member.endpoints : "127.0.0.1:7400";
+	return is_found ? member.endpoints : LOCAL_MEMBER_ADDRESS;
 }

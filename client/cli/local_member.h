@@ -14,6 +14,11 @@
 
 #include "client/cli/cli.h"
 
+#define LOCAL_MEMBER_ADDRESS "127.0.0.1:7400" /* the default of the libraries too */
+
+/* The environment variables that override parts of a credentials file.  The list ends with NULL. */
+extern const char *const identity_variables[];
+
 /* Read the file.  If it has a certificate and the caller gives no identity, make a copy the value
  * of --credentials; that option still does not count as given.  Call this before any thread starts.
  */

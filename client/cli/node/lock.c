@@ -246,8 +246,7 @@ start(struct hold *hold)
 	                    clock_wall_ms(clock_real()) + synod_lock_remaining_ms(hold->lock)),
 		NULL,
 	};
-	int error =
-		child_start(&hold->child, hold->cli->words + 1, (const char *const *)variables, -1);
+	int error = child_start(&hold->child, hold->cli, hold->cli->words + 1, variables, -1);
 
 	for (size_t i = 0; variables[i]; i++)
 		free(variables[i]);

@@ -156,7 +156,8 @@ command_watch(struct cli *cli)
 		follow.left = options->number[OPTION_LIMIT];
 	if (cli->word_count > 1) {
 		follow.has_command = true;
-		watch_command_init(&follow.command, cli->words + 1, cli->words[0], how.initial);
+		watch_command_init(&follow.command, cli, how.initial);
+		cli_synod_options(cli); /* prompts for a password while we are in the foreground */
 		child_prepare(CHILD_IN_JOB);
 	}
 	code = cli_open(cli);
@@ -169,5 +170,5 @@ command_watch(struct cli *cli)
 	synod_watch_close(watch);
 	snapshot_fini(&follow.state);
 	watch_command_fini(&follow.command);
-	return code;
+	return code == 0 && follow.command.has_failed ? EXIT_ERROR : code;
 }

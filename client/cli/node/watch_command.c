@@ -63,11 +63,11 @@ forget(struct watch_command *command, const char *path)
 }
 
 void
-watch_command_init(struct watch_command *command, char **words, const char *path, bool is_initial)
+watch_command_init(struct watch_command *command, const struct cli *cli, bool is_initial)
 {
-	*command = (struct watch_command){.words = words};
+	*command = (struct watch_command){.cli = cli, .words = cli->words + 1};
 	if (!is_initial)
-		learn(command, path);
+		learn(command, cli->words[0]);
 }
 
 void
@@ -117,8 +117,7 @@ run(struct watch_command *command, const struct synod_change *change, const char
 	int input = input_of(change->data, change->size);
 	struct child child;
 	int error = input < 0 ? errno
-	                      : child_start(&child, command->words, (const char *const *)variables,
-	                                    input);
+	                      : child_start(&child, command->cli, command->words, variables, input);
 	int code = 0;
 
 	if (error) {
@@ -127,6 +126,7 @@ run(struct watch_command *command, const struct synod_change *change, const char
 		int status = child_wait(&child);
 
 		command->signal = child.signal;
+		command->has_failed |= status != 0;
 		if (status != 0 && child.signal == 0)
 			cli_warn(change->path,
 			         "%s failed with exit status %d for revision %" PRIu64

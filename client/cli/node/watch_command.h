@@ -12,16 +12,17 @@
 #include "client/synod.h"
 
 struct watch_command {
-	char **words;  /* what is run */
-	int signal;    /* that has come for it and ends the watch; 0: none */
-	void *known;   /* paths of nodes that are there, as far as we were told */
-	uint64_t pass; /* counts the states */
+	const struct cli *cli;
+	char **words;    /* what is run */
+	bool has_failed; /* at least once */
+	int signal;      /* that has come for it and ends the watch; 0: none */
+	void *known;     /* paths of nodes that are there, as far as we were told */
+	uint64_t pass;   /* counts the states */
 };
 
-/* To be ended with watch_command_fini().  PATH, which is watched, counts as known unless its state
- * is told first (IS_INITIAL). */
-void watch_command_init(struct watch_command *command, char **words, const char *path,
-                        bool is_initial);
+/* To be ended with watch_command_fini().  The words of CLI are the watched path and the command.
+ * The path counts as known unless its state is told first (IS_INITIAL). */
+void watch_command_init(struct watch_command *command, const struct cli *cli, bool is_initial);
 void watch_command_fini(struct watch_command *command);
 
 /* Run it for CHANGE, and wait for its end.  Returns 0, or an exit code when it cannot be run. */

@@ -11,15 +11,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/cli/cli.h"
+#include "client/cli/process/environment.h"
 #include "client/cli/process/front.h"
 #include "client/cli/process/offspring.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/outlet.h"
 #include "client/cli/util/signals.h"
-
-extern char **environ;
 
 /* The longest that REMAINING_MS is not asked again: keepalives are answered meanwhile. */
 #define LOOK_MS 100
@@ -44,47 +42,6 @@ child_prepare(enum child_place where)
 }
 
 /* ---- starting ---- */
-
-/* Do both set the same variable? */
-static bool
-is_same_variable(const char *a, const char *b)
-{
-	size_t size = strcspn(a, "=");
-
-	return strncmp(a, b, size + 1) == 0;
-}
-
-static bool
-is_replaced(const char *variable, const char *const *variables)
-{
-	for (; *variables != NULL; variables++) {
-		if (is_same_variable(*variables, variable))
-			return true;
-	}
-	return false;
-}
-
-/* Ours with VARIABLES; the array is to be freed.  (setenv() is not for programs with threads.) */
-static char **
-environment_with(const char *const *variables)
-{
-	size_t count = 1, used = 0;
-	char **result;
-
-	for (char **own = environ; *own != NULL; own++)
-		count++;
-	for (const char *const *more = variables; *more != NULL; more++)
-		count++;
-	result = must(malloc(count * sizeof *result));
-	for (char **own = environ; *own != NULL; own++) {
-		if (!is_replaced(*own, variables))
-			result[used++] = *own;
-	}
-	for (; *variables != NULL; variables++)
-		result[used++] = (char *)*variables;
-	result[used] = NULL;
-	return result;
-}
 
 /*
  * In the new process, which shares nothing with our threads: only what is safe after fork().
@@ -146,14 +103,15 @@ start(struct child *child, char **words, char **environment, int input)
 }
 
 int
-child_start(struct child *child, char **words, const char *const *variables, int input)
+child_start(struct child *child, const struct cli *cli, char **words, char *const *variables,
+            int input)
 {
-	char **environment = environment_with(variables);
+	char **environment = environment_for_command(cli, variables);
 	int error;
 
 	*child = (struct child){.place = place};
 	error = start(child, words, environment, input);
-	free(environment);
+	environment_free(environment);
 	if (error != 0)
 		return error;
 	/* A group of outside, as that of who has made a sandbox around us, has the number 0 here:

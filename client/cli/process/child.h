@@ -43,11 +43,13 @@ struct child {
 void child_prepare(enum child_place place);
 
 /*
- * Start WORDS (ended by NULL), looked up in $PATH, with our environment in which VARIABLES
- * ("NAME=value", ended by NULL) are set, at the PLACE of child_prepare().  INPUT (may be -1)
- * becomes its standard input.  Returns 0 or an errno.
+ * Start WORDS (ended by NULL), looked up in $PATH, at the PLACE of child_prepare().  See
+ * environment.h for CLI and VARIABLES.  INPUT (may be -1) becomes its standard input.  Returns 0 or
+ * an errno.
  */
-int child_start(struct child *child, char **words, const char *const *variables, int input);
+struct cli;
+int child_start(struct child *child, const struct cli *cli, char **words, char *const *variables,
+                int input);
 
 /* Wait until the child exits.  Returns its exit code, or 128 + the signal that ended it. */
 int child_wait(struct child *child);

@@ -154,18 +154,6 @@ pause_ms(const struct run *run)
 	return left_ms < LOOK_MS ? (unsigned)left_ms : LOOK_MS;
 }
 
-/* The command may work in another directory.  NULL: it finds what we have found. */
-static char *
-credentials_for_command(const struct cli *cli)
-{
-	const char *file = cli->options.text[OPTION_CREDENTIALS];
-	char *whole = file ? realpath(file, NULL) : NULL;
-	char *variable = file ? must_format("SYNOD_CREDENTIALS=%s", whole ? whole : file) : NULL;
-
-	free(whole);
-	return variable;
-}
-
 static int
 start(struct run *run)
 {
@@ -174,15 +162,13 @@ start(struct run *run)
 		must_format("SYNOD_SERVICE=%s", run->offer.service),
 		must_format("SYNOD_INSTANCE=%s", synod_service_id(upkeep->service)),
 		must_format("SYNOD_ENDPOINTS=%s", cli_endpoints(run->cli)),
-		credentials_for_command(run->cli),
 		NULL,
 	};
 	/* An interrupt that is typed must come to us, for the draining, so the terminal stays ours.
 	 * Who reads from a terminal that is not its own is stopped: then it is better there is
 	 * none. */
 	int input = isatty(STDIN_FILENO) ? open("/dev/null", O_RDONLY | O_CLOEXEC) : -1;
-	int error =
-		child_start(&run->child, run->cli->words, (const char *const *)variables, input);
+	int error = child_start(&run->child, run->cli, run->cli->words, variables, input);
 
 	if (input >= 0)
 		close(input);

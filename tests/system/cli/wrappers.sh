@@ -183,15 +183,39 @@ stopped_process_of_the_caller_gets_no_hangup() {
 	done
 }
 
+commands_inherit_the_connection() {
+	local members=$SYNOD_ENDPOINTS
+	local whoami='cd /; "$SYNOD_BIN/synod" --json access check / | jq -r .user'
+	for kind in lock elect run watch; do
+		use "$kind"
+		[ "$(SYNOD_ENDPOINTS=127.0.0.1:1 "${wrapper[0]}" -e "$members" "${wrapper[@]:1}" printenv SYNOD_ENDPOINTS)" = "$members" ]
+		echo "endpoints = $members" >file
+		[ -z "${SYNOD_CREDENTIALS:-}" ] || sed -n "s,^\(authority\|certificate\|key\) = ,&${SYNOD_CREDENTIALS%/*}/,p" "$SYNOD_CREDENTIALS" >>file
+		[ "$(SYNOD_ENDPOINTS='' SYNOD_TOKEN=other "${wrapper[0]}" --credentials file "${wrapper[@]:1}" sh -c "$whoami")" = "$(sh -c "$whoami")" ]
+		[ "$(SYNOD_TOKEN=other SYNOD_PASSWORD='correct horse' "${wrapper[0]}" --user ann "${wrapper[@]:1}" sh -c "$whoami")" = ann ]
+	done
+	# A command that has its own credentials file keeps the endpoints in it.
+	use lock
+	(unset SYNOD_ENDPOINTS && exits 1 "${wrapper[0]}" --credentials "$OLDPWD/file" "${wrapper[@]:1}" printenv SYNOD_ENDPOINTS)
+}
+
+failed_handler_is_no_success() {
+	use watch
+	exits 1 "${wrapper[@]}" false
+	"${wrapper[@]}" true
+}
+
 SYNOD_BIN=$(realpath "$SYNOD_BIN")
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
 base=$ENSEMBLE_DIR
 revision=$(synod put /watched 1 | awk '{ print $2 }')
+synod user add ann --file <(echo 'correct horse')
+synod access grant ann all /
 parts_start compressor_finishes_under_the_lock worker_completes_its_shutdown reload_reaches_only_the_command \
 	killed_descendants_are_reported interrupted_descendants_are_no_success lost_lock_stops_all_descendants \
 	lost_lock_stops_all_threads threads_of_descendants_are_killed stopped_threads_keep_the_lock \
-	stopped_process_of_the_caller_gets_no_hangup
+	stopped_process_of_the_caller_gets_no_hangup commands_inherit_the_connection failed_handler_is_no_success
 parts_wait || fail "see above"
 
 # A member that does not respond is not a holder.
