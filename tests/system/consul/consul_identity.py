@@ -6,7 +6,6 @@ import contextlib
 import http.client
 import json
 import os
-import socket
 import subprocess
 import tempfile
 from pathlib import Path
@@ -182,11 +181,13 @@ def containers_belong_to_their_machine(cluster: Cluster) -> None:
     second.put("check/fail/service:own")
     assert cluster.reader.instances("own?passing") == [("a", CONTAINER), ("b", CONTAINER)]
     for client, status in (first, "passing"), (second, "critical"):
-        checks = client.get("agent/checks")
-        assert checks["service:own"]["Status"] == status and "_superseded" not in checks
+        assert client.get("agent/checks")["service:own"]["Status"] == status
     first.put("service/deregister/own")
     first.put("service/deregister/own", status=404)
     assert cluster.reader.instances("own") == [("a", NEIGHBOUR), ("b", CONTAINER)]
+    for address in NEIGHBOUR, "172.17.0.99":
+        first.register("foreign", Address=address)
+    assert cluster.reader.addresses("foreign") == ["172.17.0.99"]
 
     add_bridge(a, "br0", "172.30.0.1", "172.30.0.2")
     assert Client(a, a.address, "172.30.0.2").node()[0] == "172.30.0.2", "other bridges can lead to other machines"
@@ -220,39 +221,29 @@ def a_client_owns_what_publishes_its_address(cluster: Cluster) -> None:
 
 
 @case
-def different_addresses_do_not_replace_each_other(cluster: Cluster) -> None:
-    """One source registers for two machines, as a NAT does."""
-    nat, first, second = cluster.reader, cluster.spare.address, cluster.hosts["b"].address
-    with cluster.spare.entered():
-        listener = resources.enter_context(socket.create_server((first, PORT)))
+def an_id_has_one_address_on_a_node(cluster: Cluster) -> None:
+    script, first, second = cluster.reader, cluster.spare.address, cluster.hosts["b"].address
+    for number, client in enumerate((script, script._replace(has_proxy=True), Client(cluster.hosts["a"]))):
+        for address in first, second, first:
+            client.register(f"moved{number}", Address=address)
+            assert script.addresses(f"moved{number}") == [address]
+    Client(cluster.hosts["a"]).register("moved0", Address=second)
+    assert sorted(script.addresses("moved0")) == sorted((first, second)), "another node has its own instance"
 
-    def superseded(name: str) -> list[dict[str, Any]]:
-        return [{"Address": entry["Service"]["Address"], **check} for entry in nat.get("health/service/" + name)
-                for check in entry["Checks"] if check["CheckID"] == "_superseded"]
 
-    for name, addresses in ("shared", (first, second)), ("moved", (first, second)), ("back", (second, first, second)):
-        for address in addresses:
-            nat.register(name, Address=address)
-        assert [check["Address"] for check in superseded(name)] == [first]
-    wait_until(lambda: superseded("shared")[0]["Output"], "the members have checked the first machine")
-    for path, count in (("", 2), ("check/fail/service:shared", 0), ("check/pass/service:shared", 2),
-                        ("service/maintenance/shared?enable=true", 0), ("service/maintenance/shared?enable=false", 2)):
-        if path:
-            nat.put(path)
-        assert len(nat.instances("shared?passing")) == count, path
-    assert nat.get("agent/services")["shared"]["Address"] == nat.get("agent/service/shared")["Address"] == second
-    nat.put("service/deregister/shared")
-    assert not nat.instances("shared")
-
-    listener.close()
-    wait_until(lambda: nat.addresses("moved?passing") == [second], "the former address is out of use")
-
-    for number, (client, port) in enumerate(((nat._replace(has_proxy=True), PORT), (Client(cluster.hosts["a"]), PORT),
-                                             (nat, 0))):
-        for address in first, second:
-            client.register(f"replaced{number}", Address=address, Port=port)
-        assert nat.addresses(f"replaced{number}") == [second]
-
+@case
+def a_superseded_instance_of_an_earlier_release_goes_with_its_id(cluster: Cluster) -> None:
+    script, first, second = cluster.reader, cluster.spare.address, cluster.hosts["b"].address
+    for action, left in (lambda: script.register("pair", Address=second), [second]), \
+                        (lambda: script.put("service/deregister/pair"), []):
+        script.register("pair", Address=first, Check={"CheckID": "_superseded", **TTL})
+        name, = (child["name"] for child in script.get("tree/services/pair/")["children"])
+        record = script.get("tree/services/pair/" + name)
+        script.register("pair", Address=second)
+        assert script.ask("PUT", "tree/services/pair/copy-of-" + name, record)[0] == 201
+        assert script.addresses("pair") == sorted((first, second))
+        action()
+        assert script.addresses("pair") == left
 
 @case
 def a_stopped_member_leaves_its_address(cluster: Cluster) -> None:
@@ -280,11 +271,6 @@ def a_stopped_member_leaves_its_address(cluster: Cluster) -> None:
     for name in "early", "late":
         heir.put("check/pass/service:" + name)
         assert reader.instances(name + "?passing") == [(old.address, old.address)]
-
-
-@case
-def the_former_address_is_deregistered(cluster: Cluster) -> None:
-    wait_until(lambda: len(cluster.reader.instances("moved")) == 1, "the former address is deregistered", 300)
 
 
 with contextlib.ExitStack() as resources:

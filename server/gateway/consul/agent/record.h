@@ -11,7 +11,7 @@
 #include "server/gateway/consul/definition/definition.h"
 #include "server/gateway/consul_format/record_format.h"
 
-/* See inference/supersession.c. */
+/* Up to release 0.9.0, an instance stayed with this check when its ID got another address. */
 #define SUPERSEDED_CHECK_ID "_superseded"
 
 #define NO_RESULT_OUTPUT    "the agent has not reported a result since it was silent"

@@ -1,5 +1,5 @@
 /* Matches a client with instances by the addresses that they publish. */
-#include "server/gateway/consul/inference/addresses.h"
+#include "server/gateway/consul/inference/inference.h"
 
 #include <string.h>
 
@@ -47,13 +47,21 @@ is_at_client(const struct agent_client *client, const struct catalog_instance *i
 	return is_same_ip(address, client->ip) || has_lan_address(instance, client->ip);
 }
 
-bool
-inference_is_of_other_container(const struct agent_client *client,
-                                const struct catalog_instance *instance)
+/* Return true if CLIENT is a container, and INSTANCE publishes the address of another one.  They
+ * share a host, but not such an instance. */
+static bool
+is_of_other_container(const struct agent_client *client, const struct catalog_instance *instance)
 {
 	return client->is_container && !instance->is_node &&
 	       strcmp(instance->instance.address, client->ip) != 0 &&
 	       member_hosts_is_container(instance->instance.address);
+}
+
+bool
+inference_keeps_apart(const struct agent_request *request, const struct catalog_instance *instance)
+{
+	return is_of_other_container(&request->client, instance) &&
+	       strcmp(agent_new_address(request), request->client.ip) == 0;
 }
 
 unsigned
@@ -62,7 +70,7 @@ inference_rank(const struct agent_client *client, const struct catalog_instance 
 {
 	unsigned rank = is_own ? RANK_OWN : RANK_PUBLISHED;
 
-	if (is_own ? inference_is_of_other_container(client, instance)
+	if (is_own ? is_of_other_container(client, instance)
 	           : !is_at_client(client, instance))
 		return 0;
 	if (agent_check_of(instance, SUPERSEDED_CHECK_ID) == NULL)

@@ -47,7 +47,7 @@ bool inference_has_shared_maintenance(const struct catalog_instance *record);
 enum {
 	RANK_BEGAN_HERE = 1 << 0, /* earlier releases kept equal IDs apart by the member */
 	RANK_SOURCE = 1 << 1,     /* it publishes the address of the client's container */
-	RANK_CURRENT = 1 << 2,    /* it is not superseded */
+	RANK_CURRENT = 1 << 2,    /* it lacks SUPERSEDED_CHECK_ID */
 	RANK_SAME_ENDPOINT = 1 << 3,
 	RANK_SAME_SERVICE = 1 << 4,
 	RANK_PUBLISHED = 1 << 5, /* another host registered it at the client's address */
@@ -70,19 +70,9 @@ bool inference_is_same_machine(const struct agent_client *client,
  * registered from another source address, refuse the request and return true. */
 bool inference_refuse_other_node(struct agent_request *request);
 
-/* ---- several hosts with one address (supersession.c) ---- */
-
 /* Return true if the registration request->service must not replace the client's own INSTANCE,
- * which may be that of another machine or container. */
+ * because two containers each publish their own address. */
 bool inference_keeps_apart(const struct agent_request *request,
                            const struct catalog_instance *instance);
-
-/* Add a check to the instances that it supersedes.  OLD is the one that it replaces, or NULL. */
-void inference_plan_supersession(struct agent_request *request, const struct catalog_instance *old);
-
-/* Call FOUND for the instances that CURRENT has superseded.  A request cannot say which of them it
- * means, so it acts on all. */
-void inference_each_superseded(struct agent_request *request,
-                               const struct catalog_instance *current, agent_found *found);
 
 #endif

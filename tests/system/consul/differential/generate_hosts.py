@@ -28,20 +28,8 @@ class Spread(Generator):
 
 
 class Hosts(Spread, Catalog):
-    def keep_address(self, host: int, step: Step) -> Step:
-        """Give each ID of a host its first Address; see the rule new-address."""
-        if step.route != "agent/service/register":
-            return step
-        body = {name.lower(): value for name, value in step.body.items()}
-        return step._replace(body={**body, "address": self.addresses.setdefault((host, body["id"]),
-                                                                                body.get("address", ""))})
-
-    def on(self, host: int, steps: Iterable[Step]) -> list[Step]:
-        return super().on(host, [self.keep_address(host, step) for step in steps])
-
     def begin(self) -> Steps:
         super().begin()
-        self.addresses: dict[tuple[int, str], str] = {}
         same_file = list(self.register())
         for host in self.sample(HOSTS, 3):
             yield from self.on(host, same_file)
@@ -71,10 +59,11 @@ class HostAddresses(Hosts):
     """Consul's agent serves its host from any address.  Here containers on the members' host send any request, and
     each other host publishes a second address, from which it then manages those services."""
 
-    def keep_address(self, host: int, step: Step) -> Step:
-        for name in (*self.ids, "renamed"):
-            self.addresses[host, name] = (ENSEMBLE_HOST, *SECOND_ADDRESSES)[host]
-        return super().keep_address(host, step)
+    def publish(self, host: int, step: Step) -> Step:
+        if step.route != "agent/service/register":
+            return step
+        body = {name.lower(): value for name, value in step.body.items()}
+        return step._replace(body={**body, "address": (ENSEMBLE_HOST, *SECOND_ADDRESSES)[host]})
 
     def source(self, host: int, step: Step) -> str:
         if host == 0:
@@ -84,7 +73,7 @@ class HostAddresses(Hosts):
         return self.maybe(0.7, SECOND_ADDRESSES[host - 1]) if is_about_service else ""
 
     def on(self, host: int, steps: Iterable[Step]) -> list[Step]:
-        return [step._replace(source=self.source(host, step)) for step in super().on(host, steps)]
+        return [self.publish(host, step)._replace(source=self.source(host, step)) for step in super().on(host, steps)]
 
     ACTIONS = ((10, Agent.register), (3, Agent.register_check), (10, Agent.report), (8, Agent.maintain),
                (8, Agent.deregister), (4, Agent.change_node), (10, Agent.read_agent), (4, Hosts.read_node))

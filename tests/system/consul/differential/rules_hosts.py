@@ -2,7 +2,7 @@
 
 import re
 
-from agents import HOST_NODES, SECOND_ADDRESSES
+from agents import HOST_NODES
 from compare import ABSENT, Difference
 from rules import RPC_ERROR, rule
 
@@ -43,10 +43,3 @@ def rpc_error(d: Difference) -> bool:
 def id_of_other_host(d: Difference) -> bool:
     match = re.fullmatch(r"/v1/agent/(service|check)/deregister/(.*)", d.step.path)
     return bool(match) and d.pair("status") == (200, 404) and d.reference.is_registered(match[1], match[2])
-
-
-@rule(*('PUT /v1/agent/service/register {"body": {"Name": "moved", "Address": "%s", "Port": 80}, "host": 1}' % address
-        for address in (HOST_NODES[0], SECOND_ADDRESSES[0])), "GET /v1/catalog/service/moved")
-def new_address(d: Difference) -> bool:
-    return d.step.path == "/v1/catalog/service/moved" and \
-        {entry["ServiceAddress"] for entry in d.synod_response.body} == {HOST_NODES[0], SECOND_ADDRESSES[0]}
