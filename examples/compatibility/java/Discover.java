@@ -13,7 +13,7 @@ import org.apache.curator.framework.recipes.cache.CuratorCacheListener;
 
 /**
  * Prints the healthy instances of a service whenever they change.  It reads the records itself, because Curator's
- * ServiceCache also returns unhealthy and drained instances.
+ * ServiceCache also returns disabled instances, and those whose session has expired.
  *
  * <pre>java Discover 127.0.0.1:2181 web</pre>
  */

@@ -224,6 +224,18 @@ zookeeper_callers_see_both_drains_in_their_own_fields(void **state)
 }
 
 static void
+zookeeper_callers_omit_critical_and_starting_instances(void **state)
+{
+	(void)state;
+	assert_shown(AT ",\"state\":\"critical\"}",
+	             AT ",\"state\":\"critical\",\"enabled\":false}");
+	assert_shown(AT ",\"state\":\"starting\"" SPRING("null"),
+	             AT ",\"state\":\"starting\",\"enabled\":false" SPRING("{" OUT_OF_SERVICE "}"));
+	/* A kept instance has this state too. */
+	assert_shown(AT ",\"state\":\"warning\",\"checks\":[" EXPIRED("ttl") "]}", NULL);
+}
+
+static void
 curator_sees_a_drained_instance_as_disabled(void **state)
 {
 	(void)state;
@@ -359,6 +371,7 @@ main(void)
 		cmocka_unit_test(the_first_of_equally_failing_hosts_is_named),
 		cmocka_unit_test(removing_the_check_restores_the_record),
 		cmocka_unit_test(the_state_machine_writes_the_check_that_the_leader_removes),
+		cmocka_unit_test(zookeeper_callers_omit_critical_and_starting_instances),
 		cmocka_unit_test(zookeeper_callers_see_both_drains_in_their_own_fields),
 		cmocka_unit_test(curator_sees_a_drained_instance_as_disabled),
 		cmocka_unit_test(standby_has_no_reason_to_take_the_record),

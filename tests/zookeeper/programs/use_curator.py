@@ -51,6 +51,7 @@ def share_services(server, recipes):
     until("the REST API lists them", lambda: plain.encode() in fetch(f"http://{server.http}/v1/services/web")[1])
     until("Curator sees the native instance", lambda: "@10.0.0.1:70" in recipes.ask("query web").split())
     provide_through_drains(recipes, plain)
+    provide_through_failures(recipes)
 
 
 def provide_through_drains(recipes, plain):
@@ -63,6 +64,17 @@ def provide_through_drains(recipes, plain):
         run("synod", kind, "undrain", *names)
     until("the provider has them again", lambda: recipes.ask("provide web") == "70 80 null")
     run("synod", "delete", "-r", "/services/@nodes")
+
+
+def provide_through_failures(recipes):
+    run("synod", "service", "add", "web", "--address", "10.0.0.1", "--port", "71", "--id", "checked",
+        "--check", "external")
+    until("Curator sees the starting instance", lambda: "@10.0.0.1:71" in recipes.ask("query web").split())
+    assert recipes.ask("provide web") == "70 80 null"
+    for status, ports in ("passing", "70 71"), ("critical", "70"), ("warning", "70 71"):
+        run("synod", "service", "report", "web", "checked", status)
+        until(f"the provider follows the status {status}", lambda: recipes.ask("provide web") == ports + " 80 null")
+    run("synod", "service", "remove", "web", "checked")
 
 
 def test(server):

@@ -29,8 +29,12 @@ def call_native_instance(server: Server, caller: Caller) -> None:
     """Its record has no payload of Spring."""
     pathlib.Path("port").write_text(str(NATIVE))
     start("native", sys.executable, "-m", "http.server", "--bind", NATIVE_ADDRESS, str(NATIVE))
-    run("synod", "service", "add", "shop", "--id=native", f"--address={NATIVE_ADDRESS}", f"--port={NATIVE}")
-    caller.expect([FIRST, LATE, NATIVE], "with a native instance")
+    run("synod", "service", "add", "shop", "--id=native", f"--address={NATIVE_ADDRESS}", f"--port={NATIVE}",
+        "--check=external")
+    caller.expect([FIRST, LATE], "while the native instance is starting")
+    for status, ports in ("warning", [NATIVE]), ("critical", []), ("passing", [NATIVE]):
+        run("synod", "service", "report", "shop", "native", status)
+        caller.expect([FIRST, LATE, *ports], f"while the native instance is {status}")
     run("synod", "service", "drain", "shop", "native")
     caller.expect([FIRST, LATE], "while the native instance is drained")
     run("synod", "service", "undrain", "shop", "native")
