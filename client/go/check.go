@@ -11,14 +11,17 @@ import (
 	"time"
 )
 
-// ErrWarning, or an error that wraps it, makes a [Check] report Warning instead of failing.
+const maxChecks = 8
+
+// ErrWarning, or an error that wraps it, makes a [Check] report Warning instead of failing. Every
+// reader of the service can see the text of such an error.
 var ErrWarning = errors.New("warning")
 
 // A Check is a health check that the instance's own process runs. Its first result counts at once,
 // but a warning leaves the instance Starting until the check has passed.
 type Check struct {
-	// Run returns nil if the instance is healthy, and must return when ctx ends. Every reader of the
-	// service can see the text of its error.
+	// Run returns nil if the instance is healthy, and must return when ctx ends. Its error may contain
+	// secrets, so it is logged instead of published.
 	Run func(ctx context.Context) error
 
 	Interval time.Duration // between runs; 10 s by default
@@ -30,7 +33,19 @@ type Check struct {
 	invalid error // why the target can never pass
 }
 
+// A privateError is the failure of the program's own function.
+type privateError struct{ error }
+
 func (check Check) applyRegister(r *Registration) {
+	if run := check.Run; run != nil && check.kind == "" {
+		check.Run = func(ctx context.Context) error {
+			err := run(ctx)
+			if err != nil && !errors.Is(err, ErrWarning) {
+				return privateError{err}
+			}
+			return err
+		}
+	}
 	check.Interval, check.Timeout = orDefault(check.Interval, 10*time.Second), orDefault(check.Timeout, 2*time.Second)
 	check.Rise, check.Fall = orDefault(check.Rise, 1), orDefault(check.Fall, 3)
 	result := failure{ID: fmt.Sprint("check-", len(r.checkers)+1), Kind: orDefault(check.kind, "function"), Status: Starting}
@@ -61,7 +76,9 @@ func HTTPCheck(target string) Check {
 			response, err = client.Do(request)
 		}
 		if withURL := new(url.Error); errors.As(err, &withURL) {
-			err = withURL.Err // the URL may contain a secret
+			// The URL may contain a secret, and so may the part of a response that an error quotes.
+			text, _, _ := strings.Cut(withURL.Err.Error(), ` "`)
+			err = errors.New(text)
 		}
 		if err != nil {
 			return err
@@ -104,7 +121,8 @@ type failure struct {
 type checker struct {
 	Check
 	result    failure
-	streak    int // consecutive results that contradict the status
+	reason    string // the output, or the private error behind it
+	streak    int    // consecutive results that contradict the status
 	published time.Time
 	hasPassed bool
 }
@@ -141,7 +159,7 @@ func (k *checker) run(ctx context.Context, report func(error)) {
 	}
 }
 
-// take counts a result, and reports whether the record must be written.
+// take counts a result, and reports whether the status or its reason has changed.
 func (k *checker) take(err error) bool {
 	const reasonInterval = 10 * time.Second
 	status, output, threshold := Passing, "", k.Rise
@@ -159,9 +177,12 @@ func (k *checker) take(err error) bool {
 	k.hasPassed = k.hasPassed || status == Passing
 	if k.streak = 0; status != k.result.Status {
 		k.result.Status, k.result.Since = status, time.Now().UnixMilli()
-	} else if output == k.result.Output || time.Since(k.published) < reasonInterval {
+	} else if output == k.reason || time.Since(k.published) < reasonInterval {
 		return false
 	}
-	k.result.Output, k.published = output, time.Now()
+	k.result.Output, k.reason, k.published = output, output, time.Now()
+	if errors.As(err, new(privateError)) {
+		k.result.Output = "the check function failed"
+	}
 	return true
 }

@@ -196,9 +196,13 @@ func TestFailedCheckIsLogged(t *testing.T) {
 	var isLogged atomic.Bool
 	config := member.Config()
 	config.Logf = func(format string, args ...any) {
-		isLogged.CompareAndSwap(false, strings.Contains(fmt.Sprintf(format, args...), "check-1 is critical"))
+		isLogged.CompareAndSwap(false, strings.Contains(fmt.Sprintf(format, args...), "check-1 is critical: EOF"))
 	}
 	check := synod.Check{Run: func(context.Context) error { return io.EOF }}
-	must(dial(t, config).Register(ctx, newPath()[1:], synod.Instance{Port: 80}, check))
+	c, path := dial(t, config), newPath()
+	must(c.Register(ctx, path[1:], synod.Instance{ID: "a", Port: 80}, check))
 	eventually(t, isLogged.Load)
+	eventually(t, func() bool {
+		return strings.Contains(string(must(c.Get(ctx, "/services"+path+"/a")).Data), `"output":"the check function failed"`)
+	})
 }

@@ -53,7 +53,7 @@ func (r *Registration) wanted() record {
 	isOwnDrain := r.isSelfDrained && !r.isOperatorDrained
 	wanted.sharing = sharing{HasStandby: r.isShared, IsOwnDrain: isOwnDrain, IsExpected: isOwnDrain && r.isShared}
 	for _, k := range r.checkers {
-		if status := k.result.Status; status == Warning || status == Critical {
+		if status := k.result.Status; (status == Warning || status == Critical) && len(wanted.failures) < maxChecks {
 			wanted.failures = append(wanted.failures, k.result)
 		}
 		if r.instance.Health.takesTraffic() && healthRank[k.health()] > healthRank[wanted.Health] {

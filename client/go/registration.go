@@ -2,6 +2,7 @@ package synod
 
 import (
 	"context"
+	"errors"
 	"sync"
 )
 
@@ -20,6 +21,7 @@ type Registration struct {
 
 	// The client's mu guards these.
 	id, path          string // set once the address is known
+	derivedAddress    string // replaces a missing or wildcard address
 	instance          Instance
 	checkers          []*checker
 	maintenance       string
@@ -73,12 +75,15 @@ func (r *Registration) prepare(service string, in Instance) (err error) {
 		return err
 	}
 	for i, k := range r.checkers {
-		if i >= 8 || k.Run == nil || k.Interval < 0 || k.Timeout < 0 || k.Rise < 0 || k.Fall < 0 {
+		if i >= maxChecks || k.Run == nil || k.Interval < 0 || k.Timeout < 0 || k.Rise < 0 || k.Fall < 0 {
 			return errorf(ErrBadArgument, "there may be 8 checks, each with a function and without negative numbers")
 		}
 		if k.invalid != nil {
 			return k.invalid
 		}
+	}
+	if in.lacksAddress() {
+		r.checkers = append(r.checkers, r.newAddressChecker())
 	}
 	return r.setInstance(in)
 }
@@ -100,7 +105,7 @@ func (r *Registration) claimPath(ctx context.Context) (err error) {
 	defer c.unlock()
 	in := r.instance
 	if in.lacksAddress() {
-		in.Address = first.Address
+		in.Address, r.derivedAddress = first.Address, first.Address
 	}
 	in.ID = in.completeID()
 	path := r.servicePath + "/" + in.ID
@@ -150,14 +155,17 @@ func (r *Registration) name() (name string) {
 func (r *Registration) wrap(op string, err error) error { return opError(op, r.name(), err) }
 
 func (r *Registration) report(ctx context.Context, k *checker, err error) {
-	old := k.result.Status // only this goroutine changes it
+	hasChanged, logf := false, r.client.logf
 	r.client.locked(func() {
-		if ctx.Err() == nil && k.take(err) {
+		if hasChanged = ctx.Err() == nil && k.take(err); hasChanged {
 			r.wake.notify()
 		}
 	})
-	if k.result.Status != old && err != nil {
-		r.client.logf("synod: %s: %s is %s: %v", r.name(), k.result.ID, k.result.Status, err)
+	if errors.As(err, new(privateError)) || err == errAddressLost {
+		logf = r.client.warnf
+	}
+	if hasChanged && err != nil { // only this goroutine changes the result
+		logf("synod: %s: %s is %s: %v", r.name(), k.result.ID, k.result.Status, err)
 	}
 }
 

@@ -1,6 +1,7 @@
 /* Asks the kernel for a route by connecting a datagram socket, which sends nothing. */
 #include "shared/net/source_address.h"
 
+#include <errno.h>
 #include <netdb.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -47,4 +48,24 @@ bool
 source_address_is_loopback(const char *address)
 {
 	return strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0;
+}
+
+bool
+source_address_is_lost(const char *address)
+{
+	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
+	struct addrinfo *found;
+	bool is_lost = false;
+	int fd;
+
+	if (getaddrinfo(address, NULL, &hints, &found) != 0)
+		return false;
+	fd = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd >= 0) {
+		is_lost =
+			bind(fd, found->ai_addr, found->ai_addrlen) != 0 && errno == EADDRNOTAVAIL;
+		close(fd);
+	}
+	freeaddrinfo(found);
+	return is_lost;
 }

@@ -12,4 +12,7 @@ bool source_address(const char *endpoint, int family, char address[SOURCE_ADDRES
 
 bool source_address_is_loopback(const char *address);
 
+/* Return true if this host certainly lacks the numeric ADDRESS.  It does not block. */
+bool source_address_is_lost(const char *address);
+
 #endif

@@ -13,12 +13,9 @@ run 'Checks run by the ensemble'
 printed '^jobs-1 +ttl +ttl +warning .* disk 91% full$'
 expect '127.0.0.1:8080' synod resolve site --wait 60
 
-# The table of check results: until a check has passed, the instance stays starting after a warning or a failure.
-synod register warns --port 1 --check cmd:false >/dev/null 2>&1 &
-synod register fails --port 1 --check 'cmd:false || exit 2' >/dev/null 2>&1 &
-eventually prints 'exit code 1' curl -fsS 'localhost:7480/v1/services/warns?all'
-exits 3 synod resolve warns
-eventually prints 'exit code 2' curl -fsS 'localhost:7480/v1/services/fails?all'
+# The table of check results: until a check has passed, the instance stays starting.
+synod register fails --port 1 --check cmd:false >/dev/null 2>&1 &
+eventually prints 'exit code 1' curl -fsS 'localhost:7480/v1/services/fails?all'
 expect starting synod resolve fails --health starting
 exits 3 synod resolve fails
 

@@ -199,7 +199,7 @@ def test_local_checks_of_every_kind(client, name, caplog):
                   synod.LocalCheck("http", "http://127.0.0.1:%d/" % closed.getsockname()[1], timeout=WAIT)]
         with client.register(name, ADDRESS, PORT, checks=checks,
                              on_check=lambda _, check, health, why: results.update({check.kind: health})):
-            until(lambda: results == {"tcp": "passing", "command": "warning", "http": "critical"})
+            until(lambda: results == {"tcp": "passing", "command": "critical", "http": "critical"})
             await_state(client, name, "critical")
     with client.register(name, ADDRESS, PORT, checks=[synod.LocalCheck("function", function, **FAST)],
                          on_check=lambda _, check, health, why: results.update(why=why)):

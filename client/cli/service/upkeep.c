@@ -10,8 +10,10 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/signals.h"
+#include "client/discovery/register/address_check.h"
 #include "client/record/record.h"
 #include "shared/base/error.h"
+#include "shared/net/wildcard.h"
 
 /* How long leaving may take while the ensemble is away, unless --timeout says otherwise. */
 #define HINT_SIZE     200
@@ -83,6 +85,7 @@ int
 upkeep_init(struct upkeep *upkeep, struct cli *cli, struct offer *offer, bool has_command)
 {
 	struct synod_service_options options = offer->options;
+	bool is_derived = offer->is_local || address_is_wildcard(options.instance.address);
 	int code, error;
 
 	*upkeep = (struct upkeep){
@@ -112,7 +115,8 @@ upkeep_init(struct upkeep *upkeep, struct cli *cli, struct offer *offer, bool ha
 	if (error)
 		return fail_register(upkeep, error);
 	upkeep->subject = must_format("%s/%s", offer->service, synod_service_id(upkeep->service));
-	return 0;
+	error = is_derived ? registration_check_address(upkeep->service) : SYNOD_OK;
+	return error ? fail_register(upkeep, error) : 0;
 }
 
 void
@@ -324,6 +328,23 @@ tell_verdicts(struct upkeep *upkeep)
 	}
 }
 
+static void
+report_address(struct upkeep *upkeep)
+{
+	const char *address = upkeep->offer->options.instance.address;
+
+	if (upkeep->has_lost_address == registration_has_lost_address(upkeep->service))
+		return;
+	upkeep->has_lost_address = !upkeep->has_lost_address;
+	if (upkeep->has_lost_address)
+		cli_warn(upkeep->subject,
+		         "critical: this host no longer has the address %s\n"
+		         "  restart this process to register the new address",
+		         address);
+	else
+		cli_warn(upkeep->subject, "this host has the address %s again", address);
+}
+
 /* ---- looking ---- */
 
 void
@@ -374,6 +395,7 @@ upkeep_look(struct upkeep *upkeep)
 	if (upkeep->has_begun && has_passed && !upkeep->is_ready)
 		become_ready(upkeep);
 	tell_verdicts(upkeep);
+	report_address(upkeep);
 	if (is_news)
 		tell_news(upkeep, status, error);
 	tell_away(upkeep, error);

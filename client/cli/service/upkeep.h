@@ -42,6 +42,7 @@ struct upkeep {
 	bool was_warned; /* that the ensemble is away */
 	bool has_begun;
 	bool is_ready;
+	bool has_lost_address;
 	uint64_t since_ns;
 };
 

@@ -11,6 +11,8 @@
 #ifndef CLIENT_DISCOVERY_CHECK_H
 #define CLIENT_DISCOVERY_CHECK_H
 
+#include <string.h>
+
 #include "client/discovery.h"
 
 #define CHECKS_MAX               8
@@ -18,6 +20,13 @@
 
 /* SYNOD_OK, or BAD_ARGUMENT with WHY (128 bytes): kind, target, times (100 ms to a day), counts. */
 int check_validate(const struct synod_check *check, char *why);
+
+/* The reason of a command is its status, and then a colon and the first line of its output. */
+static inline size_t
+check_command_status_size(const char *why)
+{
+	return strcspn(why, ":");
+}
 
 struct checks;
 

@@ -230,7 +230,7 @@ judge(struct check_run *run, struct command *command)
 	check_run_say(run, "exit code %d%s%s", code, colon, line);
 	if (code == EXIT_SUCCESS)
 		return SYNOD_PASSING;
-	return code == EXIT_WARNING ? SYNOD_WARNING : SYNOD_CRITICAL;
+	return code == EXIT_WARNING && run->is_consul_script ? SYNOD_WARNING : SYNOD_CRITICAL;
 }
 
 enum synod_health

@@ -21,6 +21,7 @@ struct check_run {
 	int stop_fd;              /* readable once the check is to stop */
 	struct http_client *http; /* of HTTP checks; aborted to stop them */
 	uint64_t deadline_ms;
+	bool is_consul_script; /* exit status 1 is a warning */
 	char why[CHECK_WHY_SIZE];
 	/* Optional: receives everything that a command writes. */
 	void (*on_output)(struct check_run *run, const char *bytes, size_t size);

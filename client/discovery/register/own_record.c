@@ -74,6 +74,8 @@ undrained_health(const struct own_record *own)
 
 	if (worst != SYNOD_PASSING && worst != SYNOD_WARNING)
 		return worst;
+	if (own->reasons.address_lost_ms != 0)
+		return SYNOD_CRITICAL;
 	if (own->checks_run != (1U << own->check_count) - 1)
 		return SYNOD_STARTING;
 	for (size_t i = 0; i < own->check_count; i++) {
@@ -180,8 +182,7 @@ own_record_write(struct own_record *own, struct sharing sharing, uint64_t now_ms
 	own->written_health = undrained_health(own);
 	if (record.instance.health != own->written_health)
 		append_undrained_state(text, own->written_health);
-	if (own->check_count > 0)
-		reasons_write(&own->reasons, text, now_ms);
+	reasons_write(&own->reasons, text, now_ms);
 	sharing_append(text, sharing);
 	own->is_dirty = false;
 	if (text->failed)

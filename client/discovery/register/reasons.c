@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "client/record/failures.h"
 #include "client/record/json_text.h"
@@ -16,6 +17,8 @@ reasons_take(struct reasons *reasons, size_t check, enum synod_health status, co
 	struct check_reason *reason = &reasons->checks[check];
 	struct slice output = json_text_prefix(why, sizeof reason->output - 1);
 
+	if (reason->kind == SYNOD_CHECK_COMMAND)
+		output.size = MIN(output.size, check_command_status_size(why));
 	if (status != reason->status) {
 		reason->status = status;
 		reason->since_ms = wall_ms;
@@ -60,6 +63,17 @@ reasons_write(struct reasons *reasons, struct buffer *text, uint64_t now_ms)
 			.since_ms = reason->since_ms,
 		};
 	}
+	if (reasons->address_lost_ms != 0 && !reasons->is_refused && count < CHECKS_MAX)
+		failures[count++] = (struct synod_check_result){
+			.id = "address",
+			.name = "",
+			.notes = "",
+			.output = "the host no longer has this address",
+			.kind = SYNOD_CHECK_FUNCTION,
+			.status = SYNOD_CRITICAL,
+			.source = SYNOD_SOURCE_SELF,
+			.since_ms = reasons->address_lost_ms,
+		};
 	record_failures_append(text, failures, count);
 	reasons->has_changed = false;
 	reasons->written_ms = now_ms;

@@ -21,12 +21,15 @@ struct reasons {
 		uint64_t since_ms; /* Unix time */
 		char output[CHECK_REASON_SIZE];
 	} checks[CHECKS_MAX];
-	bool has_changed; /* since the last write */
-	bool is_refused;  /* a write lacked space: leave them out until a status changes */
+	uint64_t
+		address_lost_ms; /* Unix time since when the host lacks the derived address, or 0 */
+	bool has_changed;        /* since the last write */
+	bool is_refused;         /* a write lacked space: leave them out until a status changes */
 	uint64_t written_ms;
 };
 
-/* Take the latest STATUS of CHECK, which it had at the Unix time WALL_MS. */
+/* Take the latest STATUS of CHECK, which it had at the Unix time WALL_MS.  A command's output may
+ * contain secrets, so it is omitted from WHY. */
 void reasons_take(struct reasons *reasons, size_t check, enum synod_health status, const char *why,
                   uint64_t wall_ms);
 

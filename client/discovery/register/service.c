@@ -104,6 +104,7 @@ service_new(struct synod *synod, const char *name, const struct synod_service_op
 	service->synod = synod;
 	service->options = *options;
 	service->generation = process_generation();
+	service->has_wildcard = address_is_wildcard(options->instance.address);
 	service->accepts_ipv6 =
 		record.lacks_address && wildcard_accepts_ipv6(options->instance.address);
 	snprintf(service->name, sizeof service->name, "%s", name);

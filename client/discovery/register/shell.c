@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/discovery/register/address_check.h"
 #include "client/internal/recipe_support.h"
 #include "shared/base/clock.h"
 
@@ -174,6 +175,7 @@ perform(struct synod_service *service, struct registration_actions *actions)
 	if (actions->finish) {
 		registration_table_remove(service);
 		close_watch(service);
+		registration_stop_address_check(service);
 		synod_hook_remove(service->departure_hook);
 		synod_hook_remove(service->hook);
 	}
@@ -371,6 +373,8 @@ registration_attach(struct synod_service *service)
 
 	if (error == SYNOD_OK)
 		error = registration_add_hook(service, lifecycle, &service->hook);
+	if (error == SYNOD_OK && service->has_wildcard)
+		error = registration_check_address(service);
 	if (error == SYNOD_OK)
 		error = registration_table_add(service, &predecessor);
 	if (predecessor != NULL)

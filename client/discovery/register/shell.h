@@ -35,6 +35,7 @@ struct synod_service {
 	struct synod_service_options options; /* its instance and checks may have been freed */
 	char name[RECORD_NAME_MAX + 1];
 	char first_id[RECORD_NAME_MAX + 1];
+	bool has_wildcard;   /* its address is derived */
 	bool accepts_ipv6;   /* in place of its wildcard address */
 	unsigned generation; /* process_generation() of the process that registered */
 	void (*on_freed)(void *context);
@@ -54,6 +55,7 @@ struct synod_service {
 	struct registration_actions actions; /* not yet performed */
 	enum shell_state state;
 	struct synod_watch *watch;
+	struct synod_hook *address_hook; /* of address_check.c, or NULL */
 	struct synod_service *successor; /* waits until this one is detached */
 	void (*on_ended)(void *context, int error);
 	struct {

@@ -31,7 +31,7 @@ class LocalCheck(NamedTuple):
 
     LocalCheck("http", "http://127.0.0.1:8080/health")   status 2xx passes, 429 warns
     LocalCheck("tcp", "127.0.0.1:5432")                  the connection is accepted
-    LocalCheck("command", "test -w /data")               exit status 0 passes, 1 warns
+    LocalCheck("command", "test -w /data")               exit status 0 passes
     LocalCheck("function", pool.ping)                    True or None passes; False or an exception fails
 
     A function may also return "passing", "warning" or "critical".  synod.Client calls it in a thread of its own.

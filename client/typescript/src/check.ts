@@ -9,7 +9,10 @@ import { type Health, takesTraffic } from './instance';
 import { serviceNames, startTls } from './names';
 import { Notifier, Scope } from './scope';
 
-/** A check passes unless it throws or returns `false` or a warning. Every reader of the service can see the message. */
+/**
+ * A check passes unless it throws or returns `false` or a warning. Every reader of the service can see a warning. An
+ * exception may contain secrets, so it is logged instead.
+ */
 export type CheckOutcome = void | boolean | { warning: string };
 
 /** The first result counts at once, but a warning leaves the instance `starting` until the check has passed. */
@@ -39,6 +42,12 @@ export interface CheckResult {
 
 type Probe = (scope: Scope, signal: AbortSignal) => CheckOutcome | Promise<CheckOutcome>;
 
+/** A failure of a function that the library reports itself, and that readers of the service may therefore see. */
+export class PublicFailure extends Error {}
+
+type Outcome = [status: Health, message: string, isPrivate?: boolean];
+
+export const MAX_CHECKS = 8;
 const REASON_INTERVAL_MS = 10_000; // between writes that change only a check's message
 const MAX_REDIRECTS = 5;
 
@@ -85,6 +94,8 @@ function chooseProbe(check: Check): [key: string, Probe] {
 
 export class Checker {
   result: CheckResult;
+  /** The output, or the private message behind it. */
+  reason = '';
   readonly #probe: Probe;
   readonly #settings;
   /** The consecutive results that contradict the status. */
@@ -92,7 +103,7 @@ export class Checker {
   #publishedAt = 0;
   #hasPassed = false;
 
-  constructor(check: Check, index: number) {
+  constructor(check: Check, id: string, status: Health = 'starting') {
     const [key, probe] = chooseProbe(check);
     const { intervalMs = 10_000, timeoutMs = 2000, rise = 1, fall = 3 } = check;
     this.#settings = { intervalMs, timeoutMs, rise, fall };
@@ -101,13 +112,7 @@ export class Checker {
       throw badArgument('the numbers of a check must be positive');
     }
     this.#probe = probe;
-    this.result = {
-      id: `check-${index + 1}`,
-      kind: key === 'run' ? 'function' : key,
-      status: 'starting',
-      output: '',
-      since_ms: 0,
-    };
+    this.result = { id, kind: key === 'run' ? 'function' : key, status, output: '', since_ms: 0 };
   }
 
   /** What the check's status means for the instance. */
@@ -115,13 +120,13 @@ export class Checker {
     return this.result.status === 'warning' && !this.#hasPassed ? 'starting' : this.result.status;
   }
 
-  /** Calls `onChange` whenever the record must be written. A run that overstays keeps failing, and is not repeated. */
+  /** Calls `onChange` whenever the result has changed. A run that overstays keeps failing, and is not repeated. */
   async run(life: Scope, onChange: () => void): Promise<void> {
     const { intervalMs, timeoutMs } = this.#settings;
-    const report = (status: Health, output: string) => !life.error && this.#take(status, output) && onChange();
+    const report = (...outcome: Outcome) => !life.error && this.#take(...outcome) && onChange();
     for (let pause = 0; await life.sleep(pause); pause = intervalMs) {
       const [scope, finished] = [new Scope(life, timeoutMs), new Notifier()];
-      let outcome: [Health, string] | undefined;
+      let outcome: Outcome | undefined;
       void this.#runOnce(scope).then((result) => {
         outcome = result;
         finished.notify();
@@ -134,7 +139,7 @@ export class Checker {
     }
   }
 
-  async #runOnce(scope: Scope): Promise<[Health, string]> {
+  async #runOnce(scope: Scope): Promise<Outcome> {
     const controller = new AbortController();
     scope.add(() => controller.abort(scope.error));
     try {
@@ -144,21 +149,24 @@ export class Checker {
         ? ['warning', `${outcome.warning}`]
         : ['passing', ''];
     } catch (error) {
-      return ['critical', toError(error).message];
+      const isPrivate = this.result.kind === 'function' && !(error instanceof PublicFailure);
+      return ['critical', toError(error).message, isPrivate];
     }
   }
 
-  /** Counts a result, and reports whether the record must be written. */
-  #take(status: Health, message: string): boolean {
+  /** Counts a result, and reports whether the status or its reason has changed. */
+  #take(...[status, message, isPrivate]: Outcome): boolean {
     const old = this.result;
-    const output = message.slice(0, 127).replaceAll('\0', ' ').toWellFormed();
+    const reason = message.slice(0, 127).replaceAll('\0', ' ').toWellFormed();
     const threshold = status === 'critical' ? this.#settings.fall : this.#settings.rise;
     if (old.status !== 'starting' && takesTraffic(old.status) !== takesTraffic(status) && ++this.#streak < threshold)
       return false;
     this.#streak = 0;
     this.#hasPassed ||= status === 'passing';
-    if (status === old.status && (output === old.output || now() - this.#publishedAt < REASON_INTERVAL_MS))
+    if (status === old.status && (reason === this.reason || now() - this.#publishedAt < REASON_INTERVAL_MS))
       return false;
+    const output = isPrivate ? 'the check function failed' : reason;
+    this.reason = reason;
     this.result = { ...old, status, output, since_ms: status === old.status ? old.since_ms : Date.now() };
     this.#publishedAt = now();
     return true;

@@ -1,8 +1,9 @@
 // Makes an instance's record match its registration, by the rules of "Registering" in docs/internals/protocol.md.
 
+import { addressChecker } from './address-check';
 import { badArgument } from './arguments';
 import { Call, FILLER, Flag, Op } from './call';
-import type { Checker } from './check';
+import { type Checker, MAX_CHECKS } from './check';
 import { type Condition, encodeConditions } from './condition';
 import type { Core } from './core';
 import { about, ignoring, is, isOutage, SynodError, toError } from './errors';
@@ -37,6 +38,8 @@ export class Publisher {
   readonly #life: Scope;
   readonly #waker = new Notifier();
   #isWoken = false;
+  /** It replaces a missing or wildcard address. */
+  #derived = '';
   #stream?: Stream;
   /** The latest successful write. */
   #written?: { session: SessionState; data?: string; revision: bigint };
@@ -49,6 +52,8 @@ export class Publisher {
   ) {
     this.setInstance(observer.instance);
     this.#life = new Scope(core.life);
+    if (lacksAddress(observer.instance))
+      checkers.push(addressChecker(() => (observer.instance.address === this.#derived ? this.#derived : '')));
   }
 
   get isPublished(): boolean {
@@ -100,8 +105,10 @@ export class Publisher {
     return this.done.promise;
   }
 
-  #onCheck({ result: { id, status, output } }: Checker): void {
-    if (output) this.core.settings.log(`${this.path || this.servicePath}: ${id} is ${status}: ${output}`);
+  #onCheck({ result: { id, status, output }, reason }: Checker): void {
+    const { log, warn } = this.core.settings;
+    const line = `${this.path || this.servicePath}: ${id} is ${status}: ${reason}`;
+    if (reason) (reason !== output || id === 'address' ? warn : log)(line);
     this.notify();
   }
 
@@ -157,7 +164,8 @@ export class Publisher {
       undrained: drained.isSet && !isSelfDrained ? worst : undefined,
       failures: this.checkers
         .map(({ result }) => result)
-        .filter(({ status }) => status === 'warning' || status === 'critical'),
+        .filter(({ status }) => status === 'warning' || status === 'critical')
+        .slice(0, MAX_CHECKS),
     };
   }
 
@@ -166,6 +174,7 @@ export class Publisher {
     const { core, observer } = this;
     const local = lacksAddress(observer.instance) ? await localAddress(core, scope, observer.instance.address) : '';
     const instance = { ...observer.instance, ...(lacksAddress(observer.instance) && { address: local }) };
+    if (lacksAddress(observer.instance)) this.#derived = local;
     instance.id ||= defaultId(instance);
     const path = `${this.servicePath}/${instance.id}`;
     if (core.registered.has(path)) throw new SynodError('EXISTS', `this client has already registered ${instance.id}`);

@@ -1,7 +1,7 @@
 // Registrations as programs see them.
 
 import { badArgument, type CallOptions, checkKeys, type CleanupOptions } from './arguments';
-import { type Check, Checker } from './check';
+import { type Check, Checker, MAX_CHECKS } from './check';
 import type { Core } from './core';
 import { about, ignoring, SynodError } from './errors';
 import { completeInstance, type Instance, type InstanceFields, servicePath } from './instance';
@@ -40,8 +40,8 @@ export class Registration implements AsyncDisposable {
   static async start(core: Core, scope: Scope, service: string, fields: InstanceFields, options: RegisterOptions) {
     const { checks = [], standby = true, background } = options;
     checkKeys(fields, ['id'], MUTABLE_KEYS);
-    if (!(checks.length <= 8)) throw badArgument('checks must be an array of at most 8');
-    const checkers = checks.map((check, index) => new Checker(check, index));
+    if (!(checks.length <= MAX_CHECKS)) throw badArgument(`checks must be an array of at most ${MAX_CHECKS}`);
+    const checkers = checks.map((check, index) => new Checker(check, `check-${index + 1}`));
     const observer = new Observer(completeInstance(fields), standby);
     const publisher = new Publisher(core, servicePath(service), observer, checkers);
     await publisher.start(scope, background);

@@ -83,7 +83,7 @@ test('checks pass, warn, fail and time out', async (t) => {
   }
   for (const [next, pattern] of [
     [() => false, /"critical".*returned false/],
-    [() => Promise.reject(new Error('no database')), /"critical".*no database/],
+    [() => Promise.reject(new Error('no database')), /"critical".*"output":"the check function failed"/],
     [() => new Promise<void>(() => {}), /"critical".*no result within 50 ms/],
   ] as const) {
     await passes();

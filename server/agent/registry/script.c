@@ -136,6 +136,7 @@ script_start(struct event_loop *loop, const cJSON *arguments, uint64_t timeout_m
 		.check.timeout_ms = (unsigned)timeout_ms,
 		.run = {.check = &script->check,
 	                .deadline_ms = clock_now_ms(clock_real()) + timeout_ms,
+	                .is_consul_script = true,
 	                .on_output = keep_tail},
 		.outcome = PROBE_NOT_RUN,
 	};

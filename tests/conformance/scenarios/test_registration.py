@@ -53,6 +53,27 @@ def test_a_check_decides_the_health(program: Program, ensemble: Cluster) -> None
     until(lambda: record(ensemble, program)["state"] == "critical", "the check fails")
 
 
+def test_an_instance_is_critical_while_its_host_lacks_the_derived_address(program: Program, ensemble: Cluster) -> None:
+    def ip(command: str) -> None:
+        program.host.check_output("ip", *command.split())
+
+    address, client = "10.78.0.2", program.connect()
+    resolver = client.resolve(service=program.name)
+    ip(f"address add {address} dev eth0")
+    ip(f"route add 10.77.0.0/25 dev eth0 src {address}")  # the open connection keeps its source
+    register(client, program, address="0.0.0.0")
+    register(client, program, address=address, instance="given")
+    ip("route delete 10.77.0.0/25")
+    assert record(ensemble, program)["address"] == address
+    ip(f"address delete {address}/32 dev eth0")
+    until(lambda: record(ensemble, program)["state"] == "critical", "the loss is published")
+    assert [check["id"] for check in record(ensemble, program)["failed_checks"]] == ["address"]
+    resolver.until(instances=["given"])  # a given address may be that of another host
+    ip(f"address add {address} dev eth0")
+    until(lambda: record(ensemble, program)["state"] == "passing", "the instance recovers")
+    assert record(ensemble, program)["address"] == address
+
+
 def test_a_refused_registration_fails(program: Program) -> None:
     with fails(synod.Denied):
         register(program.connect(credentials=program.add_user()), program, service="forbidden")

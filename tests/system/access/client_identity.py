@@ -148,13 +148,13 @@ def an_instance_says_why_its_own_check_fails():
             os.rename(directory + "/new", directory + "/code")
 
         exit_with("0")
-        check = f"cmd:cd {directory}; echo >>runs; echo run $(wc -l <runs); exit $(cat code)"
+        check = f"cmd:cd {directory}; echo >>runs; code=$(cat code); exit $((code ? 20 + $(wc -l <runs) % 10 : 0))"
         with running("register", "own", "--id", "one", "--port", "80", "--check", check, "--check-interval", "0.1",
                      "--fall", "1", user="admin"):
             assert instance_in("passing")["checks"] == []
             exit_with("2")
             first, = instance_in("critical")["checks"]
-            assert (first["kind"], first["source"]) == ("command", "self") and "run " in first["output"], first
+            assert (first["kind"], first["source"]) == ("command", "self"), first
             shown = subprocess.run(["synod", "service", "show", "own"], env=environment("admin"), check=True,
                                    capture_output=True, text=True)
             assert re.search(r"one: check-1 \(command\) has been critical since \d{4}-\S+: exit code 2", shown.stderr)

@@ -145,16 +145,12 @@ unread_log() {
 	pid=$!
 	until_true synod resolve unread-log
 	touch "$out/ill"
-	until_true test_warning
+	until_true synod resolve unread-log --health critical
 	rm "$out/ill"
 	until_true synod resolve unread-log
 	kill -TERM "$pid"
 	ends 143 "$pid"
 	exec {fifo}<&-
-}
-
-test_warning() {
-	synod services | grep -q '^unread-log  *1  *0  *1 '
 }
 
 # As process 1 of a container it collects orphans, and ends when it is told to.

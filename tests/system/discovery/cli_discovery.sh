@@ -95,7 +95,7 @@ unread() {
 	pid=$!
 	# The messages are too many for the pipe, but changes go on.
 	for _ in {1..15}; do
-		until_true is warning unread a
+		until_true is critical unread a
 		until_true is passing unread a
 	done
 	cat <&"$fifo" >/dev/null &
@@ -107,7 +107,7 @@ unread() {
 
 # Starting until it passes, critical when it fails, passing when it is well again.
 checking() {
-	spawn run run --timeout 60 --service checking --port 1 --id a --check "cmd:test -e '$out/ready' || exit 2" \
+	spawn run run --timeout 60 --service checking --port 1 --id a --check "cmd:test -e '$out/ready'" \
 		--check "tcp:${SYNOD_ENDPOINTS%%,*}" --check-interval 0.1 --fall 2 -- sleep 100
 	until_true is starting checking a
 	until_true has "$out/run" 'critical: '

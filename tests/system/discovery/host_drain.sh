@@ -77,7 +77,14 @@ for n in 1 2 3; do
 	programs+=($!)
 	until_true has "$out/shared-$n" registered
 done
-register slow 2 --check "cmd:test ! -e $out/warn"
+port=$(free_port)
+python3 -c 'import http.server, os, sys
+class Target(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response_only(429 if os.path.exists(sys.argv[2]) else 200)
+        self.end_headers()
+http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Target).serve_forever()' "$port" "$out/warn" &
+register slow 2 --check "http://127.0.0.1:$port/" --check-timeout 600
 until_true record slow/2 '.state == "passing"'
 touch "$out/warn"
 until_true returns 23 "${all[@]}"
@@ -97,7 +104,7 @@ synod -q quota remove /services
 [ "$(stat_of native/2 owner),$(stat_of curator/127.0.0.2 owner)" = "$owners" ]
 record curator/127.0.0.2 '.enabled == false'
 synod host list | grep -E '^127.0.0.2 +127.0.0.2 +draining +6 +kernel upgrade$'
-synod service show slow 2>&1 | grep 'exit code 1'
+synod service show slow 2>&1 | grep 'HTTP 429'
 get health/state/critical | jq -e 'all(.CheckID != "_host") and any(.CheckID == "_node_maintenance" and .Notes == "kernel upgrade")'
 get health/service/consul-web | jq -e '[.[].Checks[].CheckID] == ["_node_maintenance"]'
 shared_version=$(stat_of shared/127.0.0.2 version)

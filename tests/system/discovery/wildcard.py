@@ -5,7 +5,7 @@ import subprocess
 
 import synod
 from driver import DNS, HTTP, PHASE as PART, case, run
-from hosts import ENSEMBLE_HOST, Host
+from hosts import ENSEMBLE_HOST, Host, run_ip
 from web import Client, wait_until
 
 CLI = os.environ["SYNOD_BIN"] + "/synod"
@@ -40,6 +40,23 @@ def check_registrations(client: synod.Client, web: Client, own: str) -> None:
 def another_host_registers(web: Client) -> None:
     with Host(11) as host, host.entered(), synod.Client() as client:
         check_registrations(client, web, host.address)
+
+
+@case("remote")
+def the_command_follows_a_lost_address(web: Client) -> None:
+    def states() -> dict[int, str]:
+        return {row["port"]: row["state"] for row in web.ok("GET", "/v1/services/moved?all")["instances"]}
+
+    with Host(12) as host:
+        programs = [host.start(CLI, "register", "moved", "--port", str(port), "--session-timeout", "600", *options,
+                               stderr=subprocess.PIPE, text=True)
+                    for port, options in enumerate(([], ["--address", "0.0.0.0"], ["--address", host.address]), 1)]
+        wait_until(lambda: web.status("GET", "/v1/services/moved") == 200 and len(states()) == 3)
+        for old, new, state in (12, 13, "critical"), (13, 12, "passing"):
+            with host.entered():
+                run_ip(f"address delete 10.77.0.{old}/24 dev eth0", f"address add 10.77.0.{new}/24 dev eth0")
+            wait_until(lambda: states() == {1: state, 2: state, 3: "passing"})
+        assert any(f"no longer has the address {host.address}" in line for line in programs[0].stderr)
 
 
 @case("local")

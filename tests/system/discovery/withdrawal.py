@@ -13,6 +13,7 @@ from waiting import wait_until
 
 ADMIN = web.Client(HTTP["a"], "admin")
 READY = DIRECTORY / "ready"
+LOG = DIRECTORY / "register.log"
 
 
 def instance(service: str) -> Dict[str, Any]:
@@ -33,9 +34,11 @@ def stored(service: str) -> Dict[str, Any]:
 
 @contextlib.contextmanager
 def program(service: str) -> Iterator[None]:
-    """Register an instance whose check passes while READY exists, and otherwise warns."""
-    with subprocess.Popen(["synod", "register", service, "--id", "one", "--port", "80", "--check-interval", "0.1",
-                           "--check-timeout", "600", "--check", f"cmd:test -e '{READY}'"]) as process:
+    """Register an instance whose check passes while READY exists, and otherwise exits with 1."""
+    with LOG.open("w") as log, subprocess.Popen(
+            ["synod", "register", service, "--id", "one", "--port", "80", "--check-interval", "0.1",
+             "--check-timeout", "600", "--check", f"cmd:echo hunter$((1 + 1)); test -e '{READY}'"],
+            stderr=log) as process:
         try:
             yield
         finally:
@@ -43,13 +46,22 @@ def program(service: str) -> Iterator[None]:
 
 
 @case
-def a_command_must_pass_once() -> None:
-    with program("command"):
-        await_state("command", "starting", "exit code 1")
+def a_failing_command_withdraws_the_instance_and_keeps_its_output_local() -> None:
+    path = "/services/command/one"
+
+    def await_both(state: str, output: str, enabled: bool) -> None:
+        await_state("command", state, output)
+        client.ok(wire.sync(path))
+        assert json.loads(client.ok(wire.get_data(path))[0]).get("enabled", True) == enabled
+        assert "enabled" not in stored("command") and "hunter2" not in json.dumps(stored("command"))
+
+    with program("command"), connect() as client:
+        await_both("starting", "exit code 1", enabled=False)
         READY.touch()
-        await_state("command", "passing")
+        await_both("passing", "", enabled=True)
         READY.unlink()
-        await_state("command", "warning")
+        await_both("critical", "exit code 1", enabled=False)
+        wait_until(lambda: "critical: exit code 1: hunter2" in LOG.read_text(), "the output is logged")
 
 
 class Target(http.server.BaseHTTPRequestHandler):
@@ -96,7 +108,7 @@ def a_program_follows_a_drain() -> None:
         wait_until(lambda: instance("native").get("owner") not in (None, 0, session), "it registers again")
         assert instance("native")["state"] == "draining"
         synod("-q", "service", "undrain", "native", "one")
-        await_state("native", "warning")
+        await_state("native", "critical")
         READY.touch()
         await_state("native", "passing")
 

@@ -182,10 +182,10 @@ def instances_say_why_they_fail():
 
 def an_instance_of_a_program_is_drained_and_becomes_suspect():
     program = subprocess.Popen(["synod", "register", "own", "--id", "one", "--address", "10.0.0.1", "--port", "80",
-                                "--check", "cmd:echo slow disk; exit 1", "--session-timeout", "2",
+                                "--check", "cmd:exit 1", "--session-timeout", "2",
                                 "--client-name", MARKUP], stderr=subprocess.DEVNULL)
     try:
-        show("#/services/own/one", "This instance is starting", "slow disk", MARKUP, "Client address")
+        show("#/services/own/one", "This instance is starting", "exit code 1", MARKUP, "Client address")
         picture("own-check")
         browser.press("Drain")
         browser.see("Drained: ")

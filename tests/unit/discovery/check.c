@@ -649,7 +649,7 @@ a_command_judges_by_its_exit_code_and_its_first_line(void **state)
 	} cases[] = {
 		{"true", SYNOD_PASSING, "exit code 0"},
 		{"echo all is well; echo more", SYNOD_PASSING, "exit code 0: all is well"},
-		{"echo look at this >&2; exit 1", SYNOD_WARNING, "exit code 1: look at this"},
+		{"echo look at this >&2; exit 1", SYNOD_CRITICAL, "exit code 1: look at this"},
 		{"printf '\\n\\nat last'; exit 2", SYNOD_CRITICAL, "exit code 2: at last"},
 		{"exit 127", SYNOD_CRITICAL, "exit code 127"},
 		{"exit 255", SYNOD_CRITICAL, "exit code 255"},
@@ -704,7 +704,7 @@ a_flood_of_output_does_not_stop_a_command(void **state)
 		command_verdict("echo first; head -c 1000000 /dev/zero; echo last; exit 1");
 
 	(void)state;
-	assert_int_equal(verdict.health, SYNOD_WARNING);
+	assert_int_equal(verdict.health, SYNOD_CRITICAL);
 	assert_string_equal(verdict.why, "exit code 1: first");
 }
 
@@ -747,15 +747,15 @@ a_command_sees_a_clean_process(void **state)
 static void
 the_exit_code_comes_through_when_the_program_ignores_its_children(void **state)
 {
-	struct verdict passing, warning;
+	struct verdict passing, failing;
 
 	(void)state;
 	signal(SIGCHLD, SIG_IGN);
 	passing = command_verdict("exit 0");
-	warning = command_verdict("exit 1");
+	failing = command_verdict("exit 1");
 	signal(SIGCHLD, SIG_DFL);
 	assert_int_equal(passing.health, SYNOD_PASSING);
-	assert_int_equal(warning.health, SYNOD_WARNING);
+	assert_int_equal(failing.health, SYNOD_CRITICAL);
 }
 
 static void
@@ -768,7 +768,7 @@ other_children_of_the_program_are_left_to_it(void **state)
 	if (pid == 0)
 		_exit(7);
 	assert_true(pid > 0);
-	assert_int_equal(command_verdict("exit 1").health, SYNOD_WARNING);
+	assert_int_equal(command_verdict("exit 1").health, SYNOD_CRITICAL);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_int_equal(WEXITSTATUS(status), 7);
 	/* And the check's own are all reaped. */
@@ -884,7 +884,7 @@ what_a_command_leaves_behind_is_killed(void **state)
 	(void)state;
 	scratch_open(&scratch);
 	snprintf(command, sizeof command, "sleep 100 & echo $! >%s; exit 1", scratch.file);
-	assert_int_equal(command_verdict(command).health, SYNOD_WARNING);
+	assert_int_equal(command_verdict(command).health, SYNOD_CRITICAL);
 	pid = read_pid(scratch.file);
 	assert_true(wait_until(process_is_gone, &pid));
 	scratch_close(&scratch);

@@ -39,7 +39,7 @@ a_new_reason_waits_and_keeps_the_time_of_the_status(void **state)
 	assert_false(reasons.has_changed);
 	reasons_take(&reasons, 1, SYNOD_CRITICAL, "first", 200);
 	record_release(publish(&reasons, CRITICAL_RECORD, 50000, &size));
-	reasons_take(&reasons, 1, SYNOD_CRITICAL, "first", 300);
+	reasons_take(&reasons, 1, SYNOD_CRITICAL, "first: only the command's output differs", 300);
 	assert_false(reasons.has_changed);
 	reasons_take(&reasons, 1, SYNOD_CRITICAL, "second", 400);
 	assert_true(reasons.has_changed);

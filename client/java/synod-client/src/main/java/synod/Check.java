@@ -21,8 +21,8 @@ public final class Check extends RegisterOption {
     @FunctionalInterface
     public interface Probe {
         /**
-         * Returns if the instance is healthy. It runs on a thread of its own, which is interrupted at the timeout. Every
-         * reader of the service can see the message of its exception.
+         * Returns if the instance is healthy. It runs on a thread of its own, which is interrupted at the timeout. Its
+         * exception may contain secrets, so it is logged instead of published, unless it is a {@link Warning}.
          */
         void run() throws Exception;
     }

@@ -6,10 +6,20 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.concurrent.TimeoutException;
 
 /** Runs one check of a registration. A run that overstays its timeout keeps failing, and is not started a second time. */
 final class Checker {
+    /** A failure of a function that the library reports itself, and that readers of the service may therefore see. */
+    static final class PublicFailure extends Exception {
+        private static final long serialVersionUID = 1;
+
+        PublicFailure(String message) {
+            super(message);
+        }
+    }
+
+    static final int MAX_CHECKS = 8;
+
     private static final long REASON_INTERVAL = 10 * SECOND; // between writes that change only the output
 
     private final Core core;
@@ -21,8 +31,11 @@ final class Checker {
     private boolean isOverdue;
     private boolean isStopped;
 
-    private Health status = Health.STARTING;
+    private Health status;
     private String output = "";
+    /** The output, or the private message behind it. */
+    private String reason = "";
+
     private long sinceMillis;
     private long publishedAt;
     /** Consecutive results that contradict the status. */
@@ -30,10 +43,11 @@ final class Checker {
 
     private boolean hasPassed;
 
-    Checker(Core core, Check check, String id, Publisher publisher) {
+    Checker(Core core, Check check, String id, Health status, Publisher publisher) {
         this.core = core;
         this.check = check;
         this.id = id;
+        this.status = status;
         this.publisher = publisher;
     }
 
@@ -43,13 +57,20 @@ final class Checker {
     }
 
     void addFailure(List<Map<String, Object>> failures) {
-        if (status == Health.WARNING || status == Health.CRITICAL) {
+        if ((status == Health.WARNING || status == Health.CRITICAL) && failures.size() < MAX_CHECKS) {
             failures.add(new TreeMap<>(Map.of(
                     "id", id, "kind", check.kind, "status", status.text, "output", output, "since_ms", sinceMillis)));
         }
     }
 
+    /** Does nothing if it has been started. */
     void start() {
+        if (job == null) {
+            run();
+        }
+    }
+
+    private void run() {
         isOverdue = false;
         schedule(check.timeout, this::onOverdue);
         job = Job.start(
@@ -62,7 +83,7 @@ final class Checker {
                     if (!isStopped && !isOverdue) {
                         take(failure);
                     }
-                    schedule(check.interval, this::start);
+                    schedule(check.interval, this::run);
                 });
     }
 
@@ -82,7 +103,7 @@ final class Checker {
     private void onOverdue() {
         isOverdue = true;
         job.interrupt();
-        take(new TimeoutException("no result within " + Clock.toMillis(check.timeout) + " ms"));
+        take(new PublicFailure("no result within " + Clock.toMillis(check.timeout) + " ms"));
         schedule(check.interval, this::onOverdue);
     }
 
@@ -102,13 +123,16 @@ final class Checker {
         if (result != status) {
             status = result;
             sinceMillis = System.currentTimeMillis();
-            if (failure != null) {
-                core.threads.warn(publisher.name() + ": " + id + " is " + status.text + ": " + text);
-            }
-        } else if (text.equals(output) || Clock.now() - publishedAt < REASON_INTERVAL) {
+        } else if (text.equals(reason) || Clock.now() - publishedAt < REASON_INTERVAL) {
             return;
         }
-        output = text;
+        if (failure != null) {
+            core.threads.warn(publisher.name() + ": " + id + " is " + status.text + ": " + text);
+        }
+        boolean isPrivate =
+                result == Health.CRITICAL && check.kind.equals("function") && !(failure instanceof PublicFailure);
+        output = isPrivate ? "the check function failed" : text;
+        reason = text;
         publishedAt = Clock.now();
         publisher.wake();
     }

@@ -10,7 +10,6 @@ import java.util.function.Function;
 final class Publisher {
     static final long HANDOVER_LIMIT = SECOND; // for which a departing owner waits for a standby
 
-    private static final int MAX_CHECKS = 8;
     private static final int RESERVE = 100; // bytes for a longer state, and for the field "sharing"
 
     final String servicePath;
@@ -50,11 +49,11 @@ final class Publisher {
         changed = new Signal(core);
         for (RegisterOption option : options) {
             if (option instanceof Check check) {
-                checkers.add(new Checker(core, check, "check-" + (checkers.size() + 1), this));
+                checkers.add(new Checker(core, check, "check-" + (checkers.size() + 1), Health.STARTING, this));
             }
         }
-        if (checkers.size() > MAX_CHECKS) {
-            throw ErrorCode.BAD_ARGUMENT.error("an instance has at most " + MAX_CHECKS + " checks");
+        if (checkers.size() > Checker.MAX_CHECKS) {
+            throw ErrorCode.BAD_ARGUMENT.error("an instance has at most " + Checker.MAX_CHECKS + " checks");
         }
         setInstance(instance);
         life = new Scope(core);
@@ -107,7 +106,11 @@ final class Publisher {
             if (core.publishers.containsKey(path)) {
                 throw ErrorCode.EXISTS.error("this client has already registered " + instance.id());
             }
+            boolean isDerived = seen.instance.lacksAddress();
             setInstance(instance);
+            if (isDerived) {
+                AddressCheck.start(core, this, checkers);
+            }
             reconciler = new Reconciler(core, this, path);
             core.publishers.put(path, this);
             return null;

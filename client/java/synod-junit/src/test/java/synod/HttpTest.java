@@ -278,4 +278,13 @@ class HttpTest {
         }
         assertTrue(new String(client.get("/services/web/a").data(), UTF_8).contains("HTTP 503"));
     }
+
+    @Test
+    void theExceptionOfAFunctionIsNotPublished(SynodClient client) {
+        Check check = Check.of(() -> {
+            throw new IOException("no driver for jdbc:x://db?password=hunter2");
+        });
+        client.register("web", Instance.onPort(80).withId("a"), check);
+        until(() -> new String(client.get("/services/web/a").data(), UTF_8).contains("\"the check function failed\""));
+    }
 }

@@ -156,7 +156,7 @@ class SpringCloudTest {
             until(() -> shop.instances().isEmpty());
             String record =
                     new String(admin.get("/services/shop/" + instance.id()).data());
-            assertTrue(record.contains("readiness group reports HTTP 503"), record);
+            assertTrue(record.contains("the check function failed"), record);
             Files.createDirectory(disk);
             until(() -> !shop.instances().isEmpty());
         }
