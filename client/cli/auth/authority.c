@@ -211,7 +211,8 @@ authority_write_file(const char *path, const void *bytes, size_t size)
 		code = cli_refuse(path, SYNOD_EXISTS, "not a regular file",
 		                  "remove it, or point the link to a regular file");
 	} else {
-		fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+		unlink(draft); /* others may be able to read an earlier one */
+		fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 		if (fd < 0 || write(fd, bytes, size) != (ssize_t)size || fsync(fd) != 0 ||
 		    rename(draft, target) != 0)
 			code = cli_fail_system(path, errno != 0 ? errno : EIO);
@@ -369,14 +370,14 @@ issue(const char *directory, const struct tls_order *order, const char *path)
 		code = cli_refuse(order->name, error, why,
 		                  "certificates must be issued in the directory that `synod init` "
 		                  "created, by the user that owns it; see --dir");
-	if (code == 0)
-		issued_record(directory, certificate_path); /* an earlier release kept no copy */
+	if (code == 0) /* an earlier release kept no copy */
+		code = issued_record(directory, certificate_path);
 	if (code == 0 && order->key == NULL)
 		code = authority_write_file(key_path, key.bytes, key.size);
 	if (code == 0)
 		code = authority_write_file(certificate_path, certificate.bytes, certificate.size);
 	if (code == 0)
-		issued_record(directory, certificate_path);
+		code = issued_record(directory, certificate_path);
 	if (key.size > 0)
 		explicit_bzero(key.bytes, key.size);
 	buffer_fini(&certificate);

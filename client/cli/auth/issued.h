@@ -26,8 +26,8 @@ struct issued_list {
 void issued_format_fingerprint(const uint8_t fingerprint[TLS_FINGERPRINT_SIZE],
                                char text[ISSUED_HEX_SIZE]);
 
-/* Keep a copy of the certificate in FILE, if it has one.  A failure causes only a warning. */
-void issued_record(const char *directory, const char *file);
+/* Keep a copy of the certificate in FILE, if it has one.  Returns 0 or an exit code. */
+int issued_record(const char *directory, const char *file);
 
 /* Read all certificates, each once.  They are sorted by name; within a name the one in use comes
  * first, then the newest.  Returns 0, or an exit code after a message.  Call issued_fini() in any

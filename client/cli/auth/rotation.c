@@ -313,8 +313,9 @@ create_cas(struct rotation *rotation)
 		char *old = stored_path(rotation, "old", i, ".crt");
 		char *stem = stored_path(rotation, "new", i, "");
 
-		issued_record(rotation->directory, active);
-		code = authority_copy_file(active, old);
+		code = issued_record(rotation->directory, active);
+		if (code == 0)
+			code = authority_copy_file(active, old);
 		if (code == 0)
 			code = authority_create_ca(rotation->directory, authority_cas[i],
 			                           mark | 1U << 31, stem);

@@ -90,19 +90,36 @@ is_still_part(const struct writing *writing)
 }
 
 static int
-open_part(struct writing *writing)
+lock_part(struct writing *writing, int flags)
 {
-	writing->part = must_format("%s" PART, writing->target.path);
-	unfinished = writing->part; /* which owns the name, also after a failure */
-	writing->file = open(writing->part, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	writing->file = open(writing->part, O_RDWR | O_CREAT | O_CLOEXEC | flags, 0600);
 	if (writing->file < 0)
 		return fail_to_write(writing->part, errno);
 	if (flock(writing->file, LOCK_EX | LOCK_NB) != 0 || !is_still_part(writing))
 		return cli_refuse(writing->part, SYNOD_LOCKED,
 		                  "another `synod backup` is writing this file",
 		                  "wait for it to finish, or choose another file name");
-	set_signals(writing);
-	return ftruncate(writing->file, 0) == 0 ? 0 : fail_to_write(writing->part, errno);
+	return 0;
+}
+
+/* A file that was there is replaced, because other users may be able to read it. */
+static int
+open_part(struct writing *writing)
+{
+	int code;
+
+	writing->part = must_format("%s" PART, writing->target.path);
+	unfinished = writing->part; /* which owns the name, also after a failure */
+	code = lock_part(writing, O_NOFOLLOW);
+	if (code != 0)
+		return code;
+	if (unlink(writing->part) != 0)
+		return fail_to_write(writing->part, errno);
+	close(writing->file);
+	code = lock_part(writing, O_EXCL);
+	if (code == 0)
+		set_signals(writing);
+	return code;
 }
 
 static int
@@ -353,7 +370,7 @@ write_backup(struct writing *writing)
 		       &facts, progress_seconds(&writing->progress));
 	if (code == 0 && writing->keep > 0)
 		code = backup_series_prune(writing->cli, writing->name, writing->target.path,
-		                           facts.revision, writing->keep);
+		                           &facts, writing->keep);
 	return code; /* the name of the part stays for the signals */
 }
 

@@ -61,6 +61,21 @@ refuses 1 'to a directory' backup --force "$out/empty"
 TMPDIR=$out/missing refuses 1 'set TMPDIR' backup "$out/stdout"
 [ -z "$(ls -A "$out/tmp")" ] || fail "temporary files stay: $(ls -A "$out/tmp")"
 
+# A partial file that others can read does not become the backup.
+install -m 644 /dev/null "$out/private.part"
+ln "$out/private.part" "$out/readable"
+synod -q backup "$out/private"
+[ "$(stat -c %a "$out/private") $(stat -c %s "$out/readable")" = '600 0' ] || fail "others can read the backup"
+
+# Nor does one become a key.  No certificate is issued without the copy that `cert ls` needs.
+synod -q cert issue --dir "$ENSEMBLE_PKI" keeper >/dev/null
+install -m 644 /dev/null "$ENSEMBLE_PKI/keeper/keeper.key.new"
+synod -q cert issue --dir "$ENSEMBLE_PKI" --force keeper >/dev/null
+[ "$(stat -c %a "$ENSEMBLE_PKI/keeper/keeper.key")" = 600 ] || fail "others can read the key"
+rm -r "$ENSEMBLE_PKI/authority/issued"
+touch "$ENSEMBLE_PKI/authority/issued"
+exits 1 synod -q cert issue --dir "$ENSEMBLE_PKI" --force keeper
+
 # The write-ahead log still has pages that lie beyond the end of the shrunk database.
 head -c 1000000 /dev/urandom >"$out/value"
 for i in {1..22}; do
