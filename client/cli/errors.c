@@ -17,7 +17,17 @@
 
 #define REVISION_TIMEOUT_MS 1000
 
-/* Escapes the message, which may contain text from other clients. */
+static size_t
+count_newlines(const char *text)
+{
+	size_t count = 0;
+
+	for (; *text != '\0'; text++)
+		count += *text == '\n';
+	return count;
+}
+
+/* Escapes the message, which may contain text from other clients.  Only FORMAT may break a line. */
 __attribute__((format(printf, 2, 0))) static void
 print_message(FILE *out, const char *format, va_list arguments)
 {
@@ -25,7 +35,10 @@ print_message(FILE *out, const char *format, va_list arguments)
 	int size = vasprintf(&text, format, arguments);
 
 	must(size < 0 ? NULL : text);
-	escape_print(out, text, (size_t)size, ESCAPE_TEXT);
+	escape_print(out, text, (size_t)size,
+	             strchr(format, '\n') != NULL && count_newlines(text) == count_newlines(format)
+	                     ? ESCAPE_TEXT
+	                     : ESCAPE_LINE);
 	free(text);
 }
 

@@ -48,9 +48,13 @@ expiry_warn(const char *path, const struct synod_stat *stat)
 	else if (stat->owner != 0)
 		snprintf(when, sizeof when, "with %s %" PRIu64,
 		         stat->kind == SYNOD_LEASED ? "lease" : "session", stat->owner);
-	cli_warn(path, "the node keeps its lifetime, and expires %s%s", when,
-	         obstacle(stat) == NULL ? "\n  to keep it, use put or import with --persistent"
-	                                : "");
+	if (obstacle(stat) != NULL)
+		cli_warn(path, "the node keeps its lifetime, and expires %s", when);
+	else
+		cli_warn(path,
+		         "the node keeps its lifetime, and expires %s\n"
+		         "  to keep it, use put or import with --persistent",
+		         when);
 }
 
 /* ---- making nodes persistent ---- */

@@ -341,9 +341,10 @@ print_notes(const struct view *view)
 		cli_print_name(view->records[i].why);
 		putchar('\n');
 	}
-	for (size_t i = view->list->child_count; i > view->tally.counts.instances; i--)
-		printf("%s is deregistered, and returns if its check passes again\n",
-		       view->records[i - 1].record->instance.id);
+	for (size_t i = view->list->child_count; i > view->tally.counts.instances; i--) {
+		cli_print_name(view->records[i - 1].record->instance.id);
+		puts(" is deregistered, and returns if its check passes again");
+	}
 }
 
 static void

@@ -77,8 +77,10 @@ written_files_add(struct written_files *files, const char *path, const char *lin
 {
 	files->count++;
 	json_string(&files->json, NULL, path);
-	if (!files->cli->json)
-		puts(line);
+	if (!files->cli->json) {
+		cli_print_name(line);
+		putchar('\n');
+	}
 }
 
 int

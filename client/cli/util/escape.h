@@ -20,7 +20,8 @@ enum escape_style {
  */
 void escape_print(FILE *out, const void *data, size_t size, enum escape_style style);
 
-/* TEXT as ESCAPE_LINE: to be freed by the caller. */
+/* TEXT in STYLE, or as ESCAPE_LINE: to be freed by the caller. */
+char *escape_copy(const char *text, enum escape_style style);
 char *escape_line(const char *text);
 
 /* The same as ESCAPE_QUOTED, in quotes, at most WIDTH characters of it and then "...": to be freed

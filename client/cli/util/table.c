@@ -193,20 +193,18 @@ print_cells(const struct table *table, FILE *out, size_t width, const char *bold
 	}
 }
 
-/* Names and reasons come from others: a terminal must not act on them. */
+/* Names and reasons come from others, and even a pipe may lead to a terminal. */
 void
 table_print(const struct table *table, FILE *out, const char *bold, const char *plain)
 {
+	bool is_terminal = isatty(fileno(out));
 	struct table shown;
 
-	if (!isatty(fileno(out))) {
-		print_cells(table, out, SIZE_MAX, bold, plain);
-		return;
-	}
 	table_init(&shown, table->columns, table->column_count);
 	for (size_t i = 0; i < table->cell_count; i++)
-		table_add_owned(&shown, escape_line(table->cells[i]));
-	print_cells(&shown, out, terminal_columns(out), bold, plain);
+		table_add_owned(&shown, escape_copy(table->cells[i],
+		                                    is_terminal ? ESCAPE_LINE : ESCAPE_FIELD));
+	print_cells(&shown, out, is_terminal ? terminal_columns(out) : SIZE_MAX, bold, plain);
 	table_fini(&shown);
 }
 

@@ -100,6 +100,10 @@ refuses "DENIED" "${vera[@]}" backup "$out/backup"
 token=$("${as_ann[@]}" user token вера "for her laptop")
 [ "$(SYNOD_TOKEN=$token synod get /app/config)" = blue ]
 prints "for her laptop" "${as_ann[@]}" user tokens
+# Text stays text in a pipe, and cannot add a line to a table or a message.
+"${as_ann[@]}" user token ann $'a\e[2Jb\nc' >/dev/null
+"${as_ann[@]}" user tokens | grep -qF 'a\x1b[2Jb\nc'
+{ synod $'a\nb' 2>&1 || true; } | grep -qF "'a\\nb'"
 
 # The same over HTTP.
 [ "$(status /v1/tree/app/config)" = 401 ]
