@@ -1,4 +1,4 @@
-/* Looks an instance up by its own ID, and then by its ID in Consul's API. */
+/* Reads the records in which client/record/instance_id.h looks an instance up. */
 #include "client/cli/service/instance_lookup.h"
 
 #include <stdlib.h>
@@ -6,7 +6,8 @@
 
 #include "client/cli/service/offer.h"
 #include "client/cli/util/memory.h"
-#include "client/record/check_result.h"
+#include "client/record/instance_id.h"
+#include "shared/protocol/hosts.h"
 
 struct decoded_record
 must_decode(const struct synod_node *node)
@@ -16,19 +17,6 @@ must_decode(const struct synod_node *node)
 	if (!record_decode_node(node->path, node, &decoded))
 		must(NULL);
 	return decoded;
-}
-
-static bool
-has_consul_id(const struct synod_node *node, const char *word)
-{
-	struct decoded_record decoded = must_decode(node);
-	const char *id = nonempty_or(decoded.consul.id, NULL);
-	bool is_match = decoded.is_well_formed && id != NULL && strcmp(id, word) == 0 &&
-	                !instance_is_dormant(&decoded.record->instance) &&
-	                record_name_can_exist(node->path);
-
-	decoded_record_fini(&decoded);
-	return is_match;
 }
 
 /* Return the number of instances with this Consul ID, and store the ID of the last. */
@@ -41,14 +29,9 @@ search(struct cli *cli, const char *service, const char *word, char id[INSTANCE_
 	size_t count = 0;
 
 	record_path(path, service, NULL);
-	if (synod_list(cli->synod, path, &options, &list) == SYNOD_OK) {
-		for (size_t i = 0; i < list->child_count; i++) {
-			if (!has_consul_id(&list->children[i], word))
-				continue;
-			snprintf(id, INSTANCE_ID_SIZE, "%s", list->children[i].path);
-			count++;
-		}
-	}
+	if (synod_list(cli->synod, path, &options, &list) == SYNOD_OK &&
+	    !instance_id_find(list, word, id, &count))
+		must(NULL);
 	synod_result_free(list);
 	return count;
 }

@@ -2,7 +2,7 @@
 #ifndef SERVER_GATEWAY_CATALOG_HOSTS_H
 #define SERVER_GATEWAY_CATALOG_HOSTS_H
 
-#include "client/record/host_check.h"
+#include "client/record/host_list.h"
 #include "server/base/member_hosts.h"
 #include "server/gateway/catalog/view.h"
 
@@ -30,5 +30,10 @@ bool catalog_host_check_is_due(const struct catalog_view *view,
  * return true.  The registrations of other agents at its addresses are visited too. */
 void catalog_each_on_host(const struct catalog_view *view, const char *name,
                           catalog_instance_visitor *visit, void *context);
+
+/* Add the hosts of the members to LIST; or add ENTRY, a listed instance. */
+void catalog_list_members(const struct catalog_view *view, struct host_list *list);
+void catalog_list_instance(const struct catalog_view *view, const struct catalog_instance *entry,
+                           struct host_list *list);
 
 #endif

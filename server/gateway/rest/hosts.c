@@ -9,9 +9,7 @@
 #include <strings.h>
 
 #include "client/json/instance.h"
-#include "client/record/host_list.h"
 #include "server/gateway/catalog/hosts.h"
-#include "server/gateway/catalog/members.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/rest/inventory_query.h"
 #include "server/gateway/rest/rest.h"
@@ -50,29 +48,9 @@ add_instance(void *context, const struct catalog_instance *entry)
 	struct host_page *page = context;
 
 	if (!entry->is_node && entry->is_listed &&
-	    catalog_permits_instance(page->base.grant, ACCESS_READ, entry)) {
-		struct host_node home;
-		const struct host_placement placement =
-			catalog_placement_of(page->base.document.view, entry, &home);
-
-		host_list_add_instance(&page->list, entry->service, entry->record, &placement,
-		                       entry->node_address, (struct slice){NULL, 0});
-	}
+	    catalog_permits_instance(page->base.grant, ACCESS_READ, entry))
+		catalog_list_instance(page->base.document.view, entry, &page->list);
 	return catalog_document_afford(&page->base.document, 1);
-}
-
-static void
-add_members(struct host_page *page)
-{
-	const struct catalog_members *members = catalog_view_members(page->base.document.view);
-
-	for (size_t i = 0; i < members->count; i++) {
-		struct host_node node;
-
-		if (member_hosts_find_member(members->rows[i].name, false, &node))
-			host_list_add(&page->list,
-			              (struct host_identity){node.name, node.address, true});
-	}
 }
 
 /* Returns false if the work must be repeated on the worker. */
@@ -82,7 +60,7 @@ build_list(struct host_page *page)
 	host_list_fini(&page->list);
 	page->host = NULL;
 	page->total = page->matching = 0;
-	add_members(page);
+	catalog_list_members(page->base.document.view, &page->list);
 	catalog_each_node(page->base.document.view, add_node, page);
 	catalog_each_instance(page->base.document.view, NULL, add_instance, page);
 	CHECK(!page->list.has_failed);
@@ -350,19 +328,12 @@ hosts_get(struct exchange *exchange)
 void
 host_get(struct exchange *exchange)
 {
+	const char *name = exchange->path + (exchange->path[0] == '/');
 	struct host_node node;
 
-	start(exchange, request_host(exchange, &node));
-}
-
-const char *
-request_host(const struct exchange *exchange, struct host_node *node)
-{
-	const char *name = exchange->path + (exchange->path[0] == '/');
-
-	if (!member_hosts_find_member(name, false, node))
-		member_hosts_find_strictly(name, node);
-	return strlen(name) < sizeof node->name ? node->name : name;
+	if (!member_hosts_find_member(name, false, &node))
+		member_hosts_find_strictly(name, &node);
+	start(exchange, strlen(name) < sizeof node.name ? node.name : name);
 }
 
 const char *

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/discovery/instance/instance_update.h"
+#include "client/record/instance_id.h"
 #include "client/record/json_access.h"
 #include "client/record/record.h"
 #include "server/gateway/http/json.h"
@@ -18,17 +19,24 @@
 
 #define INSTANCE_FIELDS "address port state weight zone version tags metadata checks"
 
-/* The parts of a request that the library copies, so they live only as long as the handler. */
+#define PATH_RULE                                                                                  \
+	"the path must end with SERVICE/ID; each has 1 to 63 letters, digits, '.', '_' or '-', "   \
+	"and begins with a letter or a digit"
+
+struct instance_request;
+
+typedef int instance_action(struct instance_request *request);
+
 struct instance_request {
 	struct exchange *exchange;
 	struct synod *synod;
-	char service[RECORD_NAME_MAX + 1], id[RECORD_NAME_MAX + 1];
+	instance_action *action;
+	char service[RECORD_NAME_MAX + 1], id[INSTANCE_ID_SIZE];
+	const char *word; /* the ID in the path, until it is looked up among Consul's; or NULL */
 	cJSON *body;
 	struct synod_update_options options;
 	char why[INSTANCE_WHY_SIZE + 32];
 };
-
-typedef int instance_action(struct instance_request *request);
 
 static int
 invalid(struct instance_request *request, const char *field, const char *problem)
@@ -48,6 +56,7 @@ copy_name(char name[RECORD_NAME_MAX + 1], const char *text, size_t size, bool is
 	return is_new ? record_name_is_valid(name) : record_name_can_exist(name);
 }
 
+/* An ID of Consul's API can be any text.  If no record can have it as its name, `id` stays "". */
 static int
 read_path(struct instance_request *request, bool is_new)
 {
@@ -55,12 +64,15 @@ read_path(struct instance_request *request, bool is_new)
 	const char *slash = strchr(service, '/');
 
 	if (slash != NULL &&
-	    copy_name(request->service, service, (size_t)(slash - service), is_new) &&
-	    copy_name(request->id, slash + 1, strlen(slash + 1), is_new))
-		return SYNOD_OK;
-	snprintf(request->why, sizeof request->why,
-	         "the path must end with SERVICE/ID; each has 1 to 63 letters, digits, '.', '_' or "
-	         "'-', and begins with a letter or a digit");
+	    copy_name(request->service, service, (size_t)(slash - service), is_new)) {
+		request->word = is_new ? NULL : slash + 1;
+		if (copy_name(request->id, slash + 1, strlen(slash + 1), is_new))
+			return SYNOD_OK;
+		request->id[0] = '\0';
+		if (!is_new && slash[1] != '\0')
+			return SYNOD_OK;
+	}
+	snprintf(request->why, sizeof request->why, PATH_RULE);
 	return SYNOD_BAD_PATH;
 }
 
@@ -77,26 +89,104 @@ read_string(struct instance_request *request, const char *field, const char **te
 }
 
 static void
+request_free(struct instance_request *request)
+{
+	cJSON_Delete(request->body);
+	free(request);
+}
+
+static void
+end_if_failed(struct instance_request *request, int error)
+{
+	if (error == SYNOD_OK)
+		return;
+	exchange_fail(request->exchange, error, request->why[0] != '\0' ? request->why : NULL);
+	request_free(request);
+}
+
+/* Without a match, the first error stands. */
+static void
+on_listed(void *context, const struct synod_result *result)
+{
+	struct instance_request *request = context;
+	int error = request->id[0] != '\0' ? SYNOD_NOT_FOUND : SYNOD_BAD_PATH;
+	size_t count = 0;
+
+	if (result->error == SYNOD_OK)
+		CHECK(instance_id_find(result, request->word, request->id, &count));
+	request->word = NULL;
+	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND &&
+	    result->error != SYNOD_DENIED) {
+		error = result->error;
+		request->why[0] = '\0';
+	} else if (count > 1) {
+		error = SYNOD_BAD_ARGUMENT;
+		snprintf(request->why, sizeof request->why,
+		         "%zu instances have this Consul ID: give the `id` that GET "
+		         "/v1/inventory/%s shows",
+		         count, request->service);
+	} else if (count == 1) {
+		request->why[0] = '\0';
+		error = request->action(request);
+	}
+	end_if_failed(request, error);
+}
+
+/* WHY is the reason for which the ID is not the name of a record. */
+static int
+search_consul_ids(struct instance_request *request, const char *why)
+{
+	const struct synod_read_options options = {
+		.call = {.done = on_listed, .context = request},
+		.with_stat = true,
+		.with_data = true,
+	};
+	char path[SERVICE_PATH_SIZE];
+
+	snprintf(request->why, sizeof request->why, "%s", why != NULL ? why : "");
+	record_path(path, request->service, NULL);
+	return synod_list(request->synod, path, &options, NULL);
+}
+
+static void
+on_updated(void *context, const struct synod_result *result)
+{
+	struct instance_request *request = context;
+
+	if (result->error == SYNOD_NOT_FOUND && request->word != NULL) {
+		end_if_failed(request, search_consul_ids(request, result->message));
+		return;
+	}
+	request_on_updated(request->exchange, result);
+	request_free(request);
+}
+
+static void
 handle(struct exchange *exchange, const char *fields, bool is_new, instance_action *action)
 {
-	struct instance_request request = {.exchange = exchange, .synod = exchange_synod(exchange)};
-	int error = read_path(&request, is_new);
+	struct instance_request *request = check_malloc(sizeof *request);
+	int error;
 
-	request.options = (struct synod_update_options){
-		.call = {.done = request_on_updated, .context = exchange},
-		.message = request.why,
-		.message_size = sizeof request.why,
+	*request = (struct instance_request){
+		.exchange = exchange,
+		.synod = exchange_synod(exchange),
+		.action = action,
+		.options = {.call = {.done = on_updated, .context = request},
+	                    .message = request->why,
+	                    .message_size = sizeof request->why},
 	};
+	error = read_path(request, is_new);
 	if (error == SYNOD_OK) {
-		request.body =
-			request_body_parse(exchange, fields, request.why, sizeof request.why);
-		error = request.body != NULL ? SYNOD_OK : SYNOD_BAD_ARGUMENT;
+		request->body =
+			request_body_parse(exchange, fields, request->why, sizeof request->why);
+		error = request->body != NULL ? SYNOD_OK : SYNOD_BAD_ARGUMENT;
 	}
+	if (error == SYNOD_OK && request->synod == NULL)
+		error = SYNOD_NO_MEMORY;
 	if (error == SYNOD_OK)
-		error = request.synod != NULL ? action(&request) : SYNOD_NO_MEMORY;
-	if (error != SYNOD_OK)
-		exchange_fail(exchange, error, request.why[0] != '\0' ? request.why : NULL);
-	cJSON_Delete(request.body);
+		error = request->id[0] != '\0' ? action(request)
+		                               : search_consul_ids(request, PATH_RULE);
+	end_if_failed(request, error);
 }
 
 /* ---- registration ---- */

@@ -61,12 +61,6 @@ void locks_tick(struct user_context *user);
 /* Check again whether the waiting drains have reached their hosts' instances. */
 void host_drains_tick(struct user_context *user);
 
-struct host_node;
-
-/* Find the NODE of the host that the path names.  Return its name, or the text of the path if that
- * is too long. */
-const char *request_host(const struct exchange *exchange, struct host_node *node);
-
 /* Return the node of the agent that has the address NAME, unless NAME has a record; or else NAME.
  */
 struct catalog_view;

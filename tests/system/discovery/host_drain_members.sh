@@ -51,6 +51,25 @@ restart() {
 	until_true synod -q put /ready yes
 }
 
+# change command|route drain|undrain HOST: prints the selected nodes.
+change() {
+	case $1:$2 in
+	command:*) synod host "$2" "$3" --json 2>/dev/null | jq -r 'map(.host) | sort | join(" ")' ;;
+	route:drain) drain a "$3" | head -n 1 | jq -r '.hosts | sort | join(" ")' ;;
+	route:undrain) drain a "$3" -X DELETE | head -n 1 | jq -r '.hosts | sort | join(" ")' ;;
+	esac
+}
+
+# catalog NODE ADDRESS SERVICE ID SERVICE_ADDRESS
+catalog() {
+	member_curl a admin /v1/catalog/register -f -X PUT -d "$(jq -n --args '$ARGS.positional as [$node, $at, $service, $id, $address] |
+		{Node: $node, Address: $at, Service: {Service: $service, ID: $id, Address: $address, Port: 80}}' "$@")"
+}
+
+listed() {
+	[ "$(synod -q resolve "$1" --json | jq -r 'map(.address) | sort | join(" ")')" = "$2" ]
+}
+
 ensemble_start a b c
 out=$ENSEMBLE_DIR
 export SYNOD_ENDPOINTS=10.0.0.1:7001,10.0.0.2:7002
@@ -81,6 +100,7 @@ add web late 10.5.0.3
 synod stat --json /services/web/late | jq -e '.stat | .created == .modified'
 returns web other
 [ "$(versions)" = "$(for version in $before; do echo $((version + 1)); done)" ] # the check names the new node
+[ "$(change route drain c)" = "$(change command drain c)" ]
 synod host undrain c | grep -x 'undrained 10.0.0.3: 3 instances'
 returns web 'clients late other peers'
 until_true eval '! synod ls /services/@nodes | grep -F @10.5.0.3'
@@ -103,6 +123,38 @@ synod -q put -p /services/unlisted/1 '{"address": "0.0.0.0", "port": 80, "consul
 synod get /services/unlisted/1 | jq -e '.state == "critical"'
 synod -q host undrain db.example
 synod get /services/unlisted/1 | jq -e '.state == "passing"'
+
+echo "Both interfaces drain the nodes that have an address, and each ends the other's drain."
+catalog db1 10.0.0.21 sql main 10.0.0.21
+catalog db2 10.0.0.21 sql main 10.0.1.21
+catalog db3 10.0.0.22 sql 'spare/the third' 10.0.0.22
+for pair in 'command route' 'route command'; do
+	[ "$(change "${pair% *}" drain 10.0.0.21)" = '10.0.0.21 db1 db2' ]
+	listed sql 10.0.0.22
+	[ "$(change "${pair#* }" undrain ::ffff:10.0.0.21)" = '10.0.0.21 db1 db2' ]
+	listed sql '10.0.0.21 10.0.0.22 10.0.1.21'
+	[ "$(change "${pair% *}" drain db2)" = db2 ]
+	listed sql '10.0.0.21 10.0.0.22'
+	[ "$(change "${pair#* }" undrain db2)" = db2 ]
+done
+
+echo "Both accept an ID of Consul's API, unless several instances have it."
+spare=sql/spare%2Fthe%20third
+member_curl a admin /v1/drains/$spare -f -X PUT
+listed sql '10.0.0.21 10.0.1.21'
+synod -q service undrain sql 'spare/the third'
+synod -q service drain sql 'spare/the third'
+member_curl a admin /v1/drains/$spare -f -X DELETE
+member_curl a admin /v1/services/sql/main -X DELETE | grep '2 instances have this Consul ID'
+refuses 2 '2 instances have this Consul ID' service remove sql main
+listed sql '10.0.0.21 10.0.0.22 10.0.1.21'
+member_curl a admin /v1/services/$spare -f -X DELETE
+synod -q host remove db2
+add sql main 10.0.0.23
+member_curl a admin /v1/services/sql/main -f -X DELETE
+listed sql 10.0.0.21
+member_curl a admin /v1/services/sql/main -f -X DELETE
+member_curl a admin /v1/services/sql/main -X DELETE -o /dev/null -w '%{http_code}' | grep -x 404
 
 echo "A reason that is cut is reported."
 reason=$(printf '%05000d' 0)
