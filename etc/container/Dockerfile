@@ -21,4 +21,5 @@ ENV PATH=/usr/bin:/bin
 USER 65532:65532
 VOLUME /data
 EXPOSE 7400 7401 7480
+# This refuses to start until the user adds --tls=off or the settings for TLS.
 CMD ["synodd", "--data=/data/member", "--clients=0.0.0.0:7400", "--http=0.0.0.0:7480"]

@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "shared/base/error.h"
+#include "shared/net/address.h"
+
 #define V4_OFFSET 12
 #define V4_BITS   (8 * V4_OFFSET)
 
@@ -49,6 +52,25 @@ ip_address_format(const struct ip_address *address, char *text)
 		inet_ntop(AF_INET, address->bytes + V4_OFFSET, text, IP_ADDRESS_TEXT_SIZE);
 	else
 		inet_ntop(AF_INET6, address->bytes, text, IP_ADDRESS_TEXT_SIZE);
+}
+
+bool
+ip_host_is_loopback(const char *host)
+{
+	struct ip_address ip;
+
+	if (!ip_address_parse(host, &ip))
+		return false;
+	return ip_address_is_v4(&ip) ? ip.bytes[V4_OFFSET] == IN_LOOPBACKNET
+	                             : memcmp(ip.bytes, &in6addr_loopback, sizeof ip.bytes) == 0;
+}
+
+bool
+ip_endpoint_is_loopback(const char *endpoint)
+{
+	struct address parts;
+
+	return address_parse(endpoint, &parts) == SYNOD_OK && ip_host_is_loopback(parts.host);
 }
 
 bool

@@ -32,6 +32,9 @@ struct ip_address ip_address_from_v4(const void *bytes);
 bool ip_address_is_v4(const struct ip_address *address);
 /* TEXT has IP_ADDRESS_TEXT_SIZE bytes. */
 void ip_address_format(const struct ip_address *address, char *text);
+/* These return false for a name.  ENDPOINT is "HOST:PORT" or "[HOST]:PORT". */
+bool ip_host_is_loopback(const char *host);
+bool ip_endpoint_is_loopback(const char *endpoint);
 
 bool ip_network_contains(const struct ip_network *network, const struct ip_address *address);
 

@@ -38,7 +38,9 @@ changed_settings_report(void)
 	for (size_t i = 0; i < SETTING_COUNT; i++) {
 		size_t used = strlen(text);
 
-		if (!setting_is_equal(&settings[i], running.config, &edited))
+		if (!setting_is_equal(&settings[i], running.config, &edited) ||
+		    (strcmp(settings[i].key, "tls") == 0 &&
+		     running.config->is_loopback_only != edited.is_loopback_only))
 			snprintf(text + used, sizeof text - used, "%s%s",
 			         used == 0 ? "changed settings need a restart: " : ", ",
 			         settings[i].key);

@@ -180,6 +180,8 @@ fill_options(const struct config *config, struct member_options *options)
 		.peers_are_default = !config->peers[0],
 		.is_local = interfaces_have_endpoint,
 		.listen = config->listen[0] ? config->listen : NULL,
+		.restricts_network = config->tls == CONFIG_TLS_ON,
+		.is_loopback_only = config->is_loopback_only && !config->listen[0],
 		.clients = config->clients,
 		.advertise = config->advertise[0] ? config->advertise : NULL,
 		.site = config->site,
@@ -298,6 +300,7 @@ room_for_clients(const struct config *config)
 struct invitation {
 	const struct config *config;
 	struct transport *transport;
+	struct validation validation; /* of the assigned peer address */
 	/* For rejoining. */
 	const struct member_options *options;
 	struct network *network;
@@ -305,10 +308,26 @@ struct invitation {
 	bool is_stopping;
 };
 
+/* After a refusal the place stays reserved for this disk, so the corrected command can take it. */
+static int
+check_place(struct invitation *invitation, struct configuration *configuration, char *why)
+{
+	const struct configured *self =
+		configuration->version != 0
+			? configuration_named(configuration, slice_of(invitation->config->name))
+			: NULL;
+
+	invitation->validation.config = invitation->config;
+	if (self == NULL || validate_assigned_address(&invitation->validation, self->address))
+		return SYNOD_OK;
+	memcpy(why, invitation->validation.why, MEMBER_WHY_SIZE);
+	return invitation->validation.error;
+}
+
 static int
 join(void *context, const uint8_t *disk_id, struct configuration *configuration, char *why)
 {
-	const struct invitation *invitation = context;
+	struct invitation *invitation = context;
 	const struct joining joining = {
 		.transport = invitation->transport,
 		.clock = clock_real(),
@@ -318,6 +337,7 @@ join(void *context, const uint8_t *disk_id, struct configuration *configuration,
 		.software = SOFTWARE,
 		.is_given_up = process_is_asked_to_stop,
 	};
+	int error;
 
 	if (joining.token == NULL) {
 		snprintf(why, MEMBER_WHY_SIZE,
@@ -327,7 +347,8 @@ join(void *context, const uint8_t *disk_id, struct configuration *configuration,
 		         invitation->config->data);
 		return SYNOD_WRONG_TOKEN;
 	}
-	return joining_ask(&joining, disk_id, configuration, why);
+	error = joining_ask(&joining, disk_id, configuration, why);
+	return error == SYNOD_OK ? check_place(invitation, configuration, why) : error;
 }
 
 /* ---- gateways ---- */
@@ -365,6 +386,7 @@ open_gateways(const struct config *config, const struct member *member, unsigned
 		.add_metrics = member != NULL ? add_zookeeper_metrics : NULL,
 		.metrics_context = member,
 		.has_access_control = &has_access_control,
+		.restricts_network = config->tls == CONFIG_TLS_ON,
 		.feature_level = &feature_level,
 		.awaits_access_control = &awaits_access_control,
 		.readiness = &readiness,
@@ -425,7 +447,7 @@ rejoin(void *context, const uint8_t *disk_id, struct configuration *configuratio
 		error = rejoin_wait(&waiting, disk_id, configuration, why);
 	gateways_close(&gateways);
 	readiness.state = READINESS_NO_LEADER;
-	return error;
+	return error == SYNOD_OK ? check_place(invitation, configuration, why) : error;
 }
 
 /* --prepare is the operator's way to found an ensemble whatever the others say. */
@@ -536,6 +558,10 @@ open_member(const struct invitation *invitation, struct member **member)
 
 	if (invitation->is_stopping)
 		return 0;
+	if (invitation->validation.error) {
+		fail_to_start(error, why, invitation->validation.hint);
+		return invitation->validation.status;
+	}
 	if (error)
 		return fail_to_start(error, why, hint_for_start(error, why, config));
 	if (first_start_finish(options, why))

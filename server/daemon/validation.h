@@ -35,6 +35,10 @@ struct validation {
 /* Return true if nothing is known to prevent a start. */
 bool validate(struct validation *validation);
 
+/* Return true if a member may listen at the peer ADDRESS that it learns when it joins.  This uses
+ * only the input `config`. */
+bool validate_assigned_address(struct validation *validation, const char *address);
+
 /* For the parts of the validation.  The first records a failure, and returns false. */
 bool validation_fail(struct validation *validation, int error, const char *hint, const char *format,
                      ...) __attribute__((format(printf, 4, 5)));

@@ -52,6 +52,7 @@ struct gateway_options {
 	uint64_t space_reserve_bytes;
 	unsigned connections_max; /* of the member; in-process connections count too */
 	bool has_audit_log;
+	bool restricts_network;  /* tls = on */
 	struct tallies *tallies; /* the member's metrics */
 	/* The metrics of all gateways, ending with NULL. */
 	const struct gateway_counters *const *counters;
@@ -72,6 +73,21 @@ gateway_has_rule(const struct gateway_options *options, enum level_rule rule)
 {
 	return options->feature_level == NULL ||
 	       level_has(atomic_load(options->feature_level), rule);
+}
+
+/* Return true if network clients without a certificate must be refused at present: see
+ * server/member/request/uncertified.h. */
+static inline bool
+gateway_refuses_uncertified(const struct gateway_options *options)
+{
+	return options->restricts_network && !atomic_load(options->has_access_control);
+}
+
+/* Return true if that refusal does not end by itself when the member has caught up. */
+static inline bool
+gateway_knows_access_mode(const struct gateway_options *options)
+{
+	return options->readiness == NULL || atomic_load(&options->readiness->knows_access_mode);
 }
 
 #define GATEWAY_COUNTERS_MAX 2

@@ -37,6 +37,7 @@
 #define ADDRESSES_FACT_COUNT 2
 
 struct member;
+struct operation;
 struct peer_facts;
 
 /* Find the edits, and create member->links from OPTIONS at the address that follows from them.
@@ -55,6 +56,10 @@ void addresses_on_members(struct member *member);
 /* On the leader: return false, and explain it in WHY, if a new member might dial a former address.
  */
 bool addresses_allow_join(const struct member *member, char *why, size_t size);
+
+/* On the leader: return false if CHANGE moves a running member to an address at which it would
+ * refuse to start. */
+bool addresses_allow_move(const struct member *member, const struct operation *change);
 
 /* Append the last ADDRESSES_FACT_COUNT fields of the FACTS for PEER to OUT. */
 void addresses_encode_facts(const struct member *member, uint64_t peer, struct buffer *out);

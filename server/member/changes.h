@@ -40,7 +40,8 @@ int changes_admit(struct member *member, const struct hello *hello, char *why);
 
 void changes_on_refused(struct member *member, uint64_t peer, int error);
 
-/* On the leader: return NOT_READY if REQUEST would leave too few working voters, else SYNOD_OK. */
+/* On the leader: return NOT_READY if REQUEST would leave too few working voters, BAD_CONFIG if it
+ * moves a member to an address that its settings forbid, else SYNOD_OK. */
 int changes_check(const struct member *member, const struct request *request);
 
 /* Return for how long this member has had no link with member ID; 0 if it does not know ID yet. */

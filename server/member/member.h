@@ -81,6 +81,7 @@ struct member_options {
 	/* Clients are not served while this is set; the member clears it (access_setup.h).  May be
 	 * NULL. */
 	atomic_bool *awaits_access_control;
+	bool restricts_network;  /* tls = on: request/uncertified.h */
 	struct tallies *tallies; /* request metrics; may be NULL */
 
 	/*
@@ -126,6 +127,7 @@ struct member_options {
 	/* Returns true if ADDRESS belongs to this machine.  May be NULL. */
 	bool (*is_local)(const char *address);
 
+	bool is_loopback_only; /* it would not start with any other peer address */
 	const char *listen;    /* NULL: this member's address among the peers */
 	const char *clients;   /* listen for applications */
 	const char *advertise; /* the address given to clients; NULL: the listening address */

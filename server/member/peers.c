@@ -247,7 +247,7 @@ send_facts(struct member *member, uint64_t peer)
 	unsigned self = member_index(member, member->identity.self);
 
 	buffer_clear(&member->scratch);
-	pack_array(&member->scratch, 7 + SITES_FACT_COUNT + ADDRESSES_FACT_COUNT);
+	pack_array(&member->scratch, 8 + SITES_FACT_COUNT + ADDRESSES_FACT_COUNT);
 	pack_string(&member->scratch, slice_of(member->membership.client_addresses[self]));
 	pack_string(&member->scratch, slice_of(addresses_reported(member)));
 	pack_bool(&member->scratch, watchdog_blocked_ms(member) > 0);
@@ -257,6 +257,7 @@ send_facts(struct member *member, uint64_t peer)
 	pack_string(&member->scratch, slice_of(member->membership.ips.peers));
 	pack_string(&member->scratch, slice_of(member->membership.ips.clients));
 	pack_string(&member->scratch, slice_of(member->membership.http));
+	pack_bool(&member->scratch, member->options.is_loopback_only);
 	links_send(member->links, peer, FRAME_FACTS, buffer_slice(&member->scratch));
 }
 
@@ -369,6 +370,7 @@ on_facts(struct member *member, uint64_t from, struct slice body)
 	    !decode_text(&fields, facts.ips.clients, sizeof facts.ips.clients) ||
 	    !decode_text(&fields, facts.http, sizeof facts.http))
 		return SYNOD_BAD_MESSAGE;
+	facts.is_loopback_only = fields_next(&fields) && cursor_bool(&cursor);
 	note_link(member, from, &facts);
 	needs_answer = addresses_on_facts(member, from, &facts);
 	if (strcmp(facts.site, sites_of(member, from)) != 0)

@@ -9,8 +9,31 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "server/base/ip_network.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
+#include "shared/net/wildcard.h"
+
+bool
+listening_resolve(const char *text, struct address *numeric)
+{
+	struct address_number number;
+	unsigned count = 0;
+
+	if (address_parse(text, numeric) != SYNOD_OK)
+		return false;
+	wildcard_fit_to_host(numeric);
+	return address_resolve(numeric, &number, 1, &count) == SYNOD_OK && count == 1 &&
+	       address_parse(number.text, numeric) == SYNOD_OK;
+}
+
+bool
+listening_is_beyond_loopback(const char *text)
+{
+	struct address numeric;
+
+	return listening_resolve(text, &numeric) && !ip_host_is_loopback(numeric.host);
+}
 
 /* The errno with which the system refuses to bind a socket to INFO, or 0. */
 static int

@@ -37,7 +37,8 @@ struct tls_options {
 	const char *certificate;
 	const char *key;
 	/* Those whom the certificates of others come from.  NULL: whoever connects need not show
-	 * one; who is dialled needs one that the system's authorities vouch for. */
+	 * one, and only a member's counts; who is dialled needs one that the system's authorities
+	 * vouch for. */
 	const char *authority;
 	/* Another one, of members.  NULL: members are not told from others.  With it the issuing CA
 	 * decides what a peer is: shared/tls/tls_authorities.h. */

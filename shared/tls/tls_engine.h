@@ -41,6 +41,7 @@ struct tls_verdict {
 	const struct address *host;
 	const char *peer, *self; /* for messages: "the member" and "this client" */
 	bool is_member;          /* it came from the authority of members */
+	bool is_optional;        /* any certificate but a member's then counts as none */
 	char *words; /* why it is not believed; to be freed; NULL: it is, or there is none */
 };
 

@@ -105,4 +105,7 @@ void transport_tls_remove_stream(struct tls_stream *stream);
 /* Close STREAM if it is still open after one to two times STREAM_FINISH_MS. */
 void transport_tls_limit_finish(struct tls_stream *stream);
 
+/* Locked, inside.  Return the peer's certificate, or NULL if it has none that counts. */
+X509 *tls_stream_certificate(const struct tls_stream *stream);
+
 #endif

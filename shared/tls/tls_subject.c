@@ -140,7 +140,7 @@ tls_client_subject(struct stream *stream, struct buffer *out)
 		return false;
 	pthread_mutex_lock(&tls->mutex);
 	if (tls->state == TLS_OPEN && !tls->verdict.is_member && tls_enter()) {
-		const X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
+		const X509 *certificate = tls_stream_certificate(tls);
 
 		if (certificate != NULL)
 			append_name(out, X509_get_subject_name(certificate));

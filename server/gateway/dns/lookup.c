@@ -143,6 +143,18 @@ awaits_access_control(const struct dns *dns)
 	       atomic_load(dns->options.awaits_access_control);
 }
 
+/* DNS has no certificates, so with tls = on only access control can admit other hosts. */
+static void
+refuse(struct dns_request *request)
+{
+	struct dns *dns = request->dns;
+	bool is_final = gateway_knows_access_mode(&dns->options);
+
+	dns_respond_with_error(&request->query, is_final ? LDNS_RCODE_REFUSED : LDNS_RCODE_SERVFAIL,
+	                       &dns->out);
+	finish_request(request);
+}
+
 void
 dns_handle_query(void *context, struct slice message, const struct dns_peer *peer)
 {
@@ -158,6 +170,8 @@ dns_handle_query(void *context, struct slice message, const struct dns_peer *pee
 		finish_request(request);
 	else if (is_shedding(dns) || awaits_access_control(dns))
 		respond(request, NULL);
+	else if (gateway_refuses_uncertified(&dns->options) && !dns_peer_is_loopback(peer))
+		refuse(request);
 	else
 		look_up(dns, request);
 }

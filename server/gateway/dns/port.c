@@ -1,8 +1,10 @@
 /* Opens, serves and closes the two sockets of a DNS port. */
 #include "server/gateway/dns/port.h"
 
+#include <netdb.h>
 #include <stdio.h>
 
+#include "server/base/ip_network.h"
 #include "shared/base/error.h"
 
 #define TICK_MS            1000
@@ -68,4 +70,19 @@ dns_port_send(struct dns_port *port, struct dns_peer *peer, struct slice respons
 		dns_udp_send(port, peer, response);
 	else
 		dns_tcp_send(peer->connection, response);
+}
+
+bool
+dns_peer_is_loopback(const struct dns_peer *peer)
+{
+	char text[NI_MAXHOST];
+	struct stream *stream;
+
+	if (peer->connection == NULL)
+		return getnameinfo((const struct sockaddr *)&peer->address, peer->address_size,
+		                   text, sizeof text, NULL, 0, NI_NUMERICHOST) == 0 &&
+		       ip_host_is_loopback(text);
+	stream = dns_tcp_stream(peer->connection);
+	stream->ops->peer_address(stream, text, sizeof text);
+	return ip_endpoint_is_loopback(text);
 }

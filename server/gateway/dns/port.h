@@ -50,6 +50,8 @@ int dns_port_turn(struct dns_port *port);
 
 void dns_port_send(struct dns_port *port, struct dns_peer *peer, struct slice response);
 
+bool dns_peer_is_loopback(const struct dns_peer *peer);
+
 /* ---- udp.c ---- */
 
 /* Bind the UDP socket.  Returns SYNOD_OK, SYNOD_BAD_ARGUMENT, SYNOD_IN_USE or SYNOD_IO. */
@@ -66,6 +68,8 @@ void dns_udp_send(struct dns_port *port, struct dns_peer *peer, struct slice res
 extern const struct listener_handler dns_tcp_handler;
 
 void dns_tcp_send(struct dns_connection *connection, struct slice response);
+
+struct stream *dns_tcp_stream(const struct dns_connection *connection);
 
 /* A pending lookup holds its connection, which is not freed before the release. */
 void dns_tcp_hold(struct dns_connection *connection);

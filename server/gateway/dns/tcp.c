@@ -101,6 +101,12 @@ dns_tcp_send(struct dns_connection *connection, struct slice response)
 	stream_flush(connection->stream);
 }
 
+struct stream *
+dns_tcp_stream(const struct dns_connection *connection)
+{
+	return connection->stream;
+}
+
 void
 dns_tcp_hold(struct dns_connection *connection)
 {

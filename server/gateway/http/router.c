@@ -12,6 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/base/ip_network.h"
 #include "server/gateway/http/api.h"
 #include "server/gateway/http/authentication.h"
 #include "server/gateway/http/connection.h"
@@ -56,24 +57,54 @@ needs_user(const struct exchange *exchange)
 	return !is_probe(exchange) && exchange->head.method != METHOD_OPTIONS;
 }
 
+/* The clients of an agent may be on any host, even if it connects over loopback. */
+bool
+router_awaits_access_control(const struct exchange *exchange)
+{
+	char ip[CLIENT_IP_SIZE];
+
+	if (!gateway_refuses_uncertified(&exchange->user->server->gateway) ||
+	    http_connection_certificate_name(exchange->connection)[0] != '\0')
+		return false;
+	exchange_client_ip(exchange, ip);
+	return !ip_host_is_loopback(ip) || head_count(&exchange->head, "x-synod-agent") > 0;
+}
+
+static void
+demand_certificate(struct exchange *exchange, const char *message)
+{
+	if (exchange->api == NULL || exchange->api->serve_without_certificate == NULL ||
+	    !exchange->api->serve_without_certificate(exchange))
+		exchange_refuse(exchange, 403, message,
+		                "create one with `synod cert issue NAME`, then use curl --cert "
+		                "NAME.crt --key NAME.key --cacert members.crt");
+}
+
+/* Returns false if EXCHANGE has been refused. */
+static bool
+check_certificate(struct exchange *exchange)
+{
+	const struct http_server *server = exchange->user->server;
+
+	if (server->tls.needs_certificate &&
+	    http_connection_certificate_name(exchange->connection)[0] == '\0')
+		demand_certificate(exchange, "this member requires a client certificate");
+	else if (!router_awaits_access_control(exchange))
+		return true;
+	else if (gateway_knows_access_mode(&server->gateway))
+		demand_certificate(exchange, UNCERTIFIED_REFUSAL);
+	else
+		exchange_fail(exchange, SYNOD_RETRY, readiness_text(READINESS_CATCHING_UP));
+	return false;
+}
+
 static bool
 is_allowed(struct exchange *exchange, bool is_trusted_host)
 {
-	struct http_server *server = exchange->user->server;
 	struct slice host = exchange->head.host;
 
-	if (server->tls.needs_certificate &&
-	    http_connection_certificate_name(exchange->connection)[0] == '\0' &&
-	    !is_probe(exchange)) {
-		if (exchange->api != NULL && exchange->api->serve_without_certificate != NULL &&
-		    exchange->api->serve_without_certificate(exchange))
-			return false;
-		exchange_refuse(exchange, 403, "this member requires a client certificate",
-		                "create one with `synod cert issue NAME`, then use curl --cert "
-		                "NAME.crt --key "
-		                "NAME.key --cacert members.crt");
+	if (!is_probe(exchange) && !check_certificate(exchange))
 		return false;
-	}
 	if (!is_trusted_host && !(needs_user(exchange) && authentication_has_token(exchange))) {
 		exchange_refuse(
 			exchange, 421, "the Host header is not a name of this member or agent",

@@ -10,6 +10,10 @@ struct http_server;
 
 void router_dispatch(struct exchange *exchange);
 
+/* Return true if the client of EXCHANGE, which has a connection, is refused until access control is
+ * enabled: server/member/request/uncertified.h. */
+bool router_awaits_access_control(const struct exchange *exchange);
+
 /* Does a route of API match PATH, with any method? */
 bool router_api_has(const struct http_api *api, const char *path);
 

@@ -3,6 +3,7 @@
 
 #include "server/gateway/http/api.h"
 #include "server/gateway/http/connection.h"
+#include "server/gateway/http/router.h"
 #include "server/gateway/http/server.h"
 
 #define OVERLOAD_WAIT_MS 5000 /* a request that fails sooner was refused, not delayed */
@@ -45,9 +46,10 @@ shedding_must_close(const struct http_connection *connection)
 
 	if (exchange == NULL || readiness == NULL)
 		return false;
-	if (atomic_load(&readiness->is_shedding))
-		return is_stream ||
-		       (connection->state == HTTP_HANDLING && exchange->on_gone != NULL);
+	if (!is_stream && (connection->state != HTTP_HANDLING || exchange->on_gone == NULL))
+		return false;
+	if (atomic_load(&readiness->is_shedding) || router_awaits_access_control(exchange))
+		return true;
 	state = atomic_load(&readiness->state);
 	if (!is_stream || (state != READINESS_NO_LEADER && state != READINESS_LAGGING))
 		return false;

@@ -11,7 +11,7 @@ struct http_server;
 /* Return true if EXCHANGE may be routed.  Otherwise it has been answered with 503. */
 bool shedding_admits(struct exchange *exchange);
 
-/* Return true if CONNECTION waits for events that this member cannot deliver. */
+/* Return true if CONNECTION waits for events that this member cannot or must not deliver. */
 bool shedding_must_close(const struct http_connection *connection);
 
 /* Sample the member's readiness.  Called once a second. */

@@ -5,6 +5,7 @@
 #include "server/base/advertised.h"
 #include "server/base/gateway_problem.h"
 #include "server/gateway/catalog/sender.h"
+#include "server/gateway/http/router.h"
 #include "server/gateway/http/server.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
@@ -199,15 +200,28 @@ probe_rollout(struct exchange *exchange)
 	}
 }
 
+/* Return why this member would refuse everything that the asking agent forwards, or NULL. */
+static const char *
+agent_refusal(const struct exchange *exchange)
+{
+	const struct http_server *server = exchange->user->server;
+
+	if (head_count(&exchange->head, AGENT_HEADER) == 0)
+		return NULL;
+	if (server->tls.needs_certificate)
+		return "agents have no client certificate: set tls_passwords = on\n";
+	if (router_awaits_access_control(exchange) && gateway_knows_access_mode(&server->gateway))
+		return "agents have no client certificate: run `synod access enable`\n";
+	return NULL;
+}
+
 void
 readyz_get(struct exchange *exchange)
 {
-	/* This member would refuse everything that the agent forwards. */
-	if (exchange->user->server->tls.needs_certificate &&
-	    head_count(&exchange->head, AGENT_HEADER) > 0)
-		exchange_answer(
-			exchange, 403, "text/plain; charset=utf-8",
-			slice_of("agents have no client certificate: set tls_passwords = on\n"));
+	const char *refusal = agent_refusal(exchange);
+
+	if (refusal != NULL)
+		exchange_answer(exchange, 403, "text/plain; charset=utf-8", slice_of(refusal));
 	else if (exchange_has(exchange, "rollout"))
 		probe_rollout(exchange);
 	else if (exchange_has(exchange, "read"))

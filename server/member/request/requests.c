@@ -12,6 +12,7 @@
 #include "server/member/request/read.h"
 #include "server/member/request/read_index.h"
 #include "server/member/request/secrets.h"
+#include "server/member/request/uncertified.h"
 #include "server/member/request/watch.h"
 #include "server/member/request/write.h"
 #include "server/member/session/keepalives.h"
@@ -155,6 +156,12 @@ on_login(void *owner, const struct client *client, int error, const char *why)
 	audit_login(owner, client, "", NULL, error, why);
 }
 
+static int
+check_uncertified(void *owner, const char **why)
+{
+	return uncertified_check(owner, why);
+}
+
 static void
 on_gone(void *owner, struct client *client)
 {
@@ -196,6 +203,7 @@ const struct clients_handler requests_handler = {
 	.on_keepalive = on_keepalive,
 	.on_upload = keepalives_on_upload,
 	.on_login = on_login,
+	.check_uncertified = check_uncertified,
 	.on_gone = on_gone,
 	.on_ping = placement_on_ping,
 	.away_ms = away_ms,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/request/uncertified.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/listener.h"
 #include "server/member/zookeeper/reports.h"
@@ -133,7 +134,8 @@ check_client(struct member *member, struct client *client, const struct command_
 	bool is_public = row->audience == FOR_EVERYONE || (row->audience == FOR_HEALTH_CHECKS &&
 	                                                   zookeeper_listener_maps_users(member));
 
-	if (refusal != NULL)
+	if (refusal != NULL || (row->audience != FOR_EVERYONE && client->is_uncertified &&
+	                        uncertified_check(member, &refusal) != SYNOD_OK))
 		return refusal;
 	if (row->audience == FOR_NOBODY)
 		return "it is not supported";

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/queue.h>
 
+#include "server/base/ip_network.h"
 #include "server/base/log.h"
 #include "server/network/client/throttle.h"
 #include "server/network/greeting.h"
@@ -277,6 +278,16 @@ clients_limits(const struct clients *clients)
 	return clients->limits;
 }
 
+/* A gateway in this process checks its own clients. */
+static bool
+is_from_network(struct stream *stream)
+{
+	char address[MEMBER_ADDRESS_MAX + 1];
+
+	stream->ops->peer_address(stream, address, sizeof address);
+	return !stream_is_in_process(stream) && !ip_endpoint_is_loopback(address);
+}
+
 /* Whom its certificate names; a name that no user can have says nothing. */
 static bool
 take_user(struct clients *clients, struct client *client)
@@ -284,6 +295,8 @@ take_user(struct clients *clients, struct client *client)
 	struct proof proof;
 
 	connection_proof(client->connection, &proof);
+	client->is_uncertified = !proof.is_member && proof.name[0] == '\0' &&
+	                         is_from_network(client->connection->stream);
 	if (proof.is_member)
 		snprintf(proof.name, sizeof proof.name, "%s", ACCESS_ENSEMBLE);
 	else if (!access_name_is_good(slice_of(proof.name), NULL))
@@ -335,6 +348,36 @@ tell_login(const struct entry *entry, int error, const char *why)
 		options->handler->on_login(options->owner, &entry->client, error, why);
 }
 
+/* Returns true if ENTRY has been refused. */
+static bool
+refuse_uncertified(struct entry *entry)
+{
+	const struct clients_options *options = &entry->clients->options;
+	const char *why = NULL;
+	int error;
+
+	if (!entry->client.is_uncertified || options->handler->check_uncertified == NULL)
+		return false;
+	error = options->handler->check_uncertified(options->owner, &why);
+	if (error == SYNOD_OK)
+		return false;
+	if (error != SYNOD_RETRY)
+		tell_login(entry, error, why);
+	refuse(entry, error, why);
+	return true;
+}
+
+/* A request in progress may be the one that has disabled access control, so it gets its response,
+ * and the next frame ends the connection.  A watch must not see what the rules have hidden. */
+void
+clients_review_uncertified(struct clients *clients)
+{
+	for (struct client *client = clients->first; client != NULL; client = client->next)
+		if (!client->is_gone && !client->connection->is_closing &&
+		    (client->in_progress == 0 || client->is_watching))
+			refuse_uncertified(entry_of(client));
+}
+
 static void
 on_input(struct connection *connection, size_t size, uint64_t now_ms)
 {
@@ -366,7 +409,9 @@ on_hello(struct entry *entry, const struct frame *frame)
 		refuse(entry, error, why);
 		return;
 	}
-	if (!take_user(clients, &entry->client))
+	/* A connection to the ZooKeeper port may still be a probe. */
+	if (!take_user(clients, &entry->client) ||
+	    (!entry->client.is_zookeeper && refuse_uncertified(entry)))
 		return;
 	leave_silence(entry);
 	if (entry->client.user[0] != '\0')
@@ -568,7 +613,7 @@ on_frame(struct connection *connection, const struct frame *frame)
 		on_hello(entry, frame);
 		return SYNOD_OK;
 	}
-	if (admission_end(entry->client.admission) != NULL ||
+	if (admission_end(entry->client.admission) != NULL || refuse_uncertified(entry) ||
 	    (frame->type != FRAME_REQUEST && refuse_anonymous_zookeeper(entry, 0)))
 		return SYNOD_OK;
 	switch (frame->type) {

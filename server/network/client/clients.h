@@ -68,6 +68,7 @@ struct client {
 	unsigned watch_count;          /* that they have taken; the member's */
 	bool is_gateway;               /* it has logged in with this member's key */
 	bool is_zookeeper;             /* it came to the ZooKeeper port */
+	bool is_uncertified;           /* it came from the network without a certificate */
 	bool is_logging_in;            /* and nothing else is taken; the member's */
 	/* See server/member/session/location.h. */
 	bool has_moved, is_locating;
@@ -98,6 +99,9 @@ struct clients_handler {
 	/* It has shown a certificate, and is CLIENT->user; or was refused for the one that it has,
 	 * or has not: ERROR, and WHY in words.  May be NULL. */
 	void (*on_login)(void *owner, const struct client *client, int error, const char *why);
+	/* Return SYNOD_OK if clients with `is_uncertified` are served, or else the error and *WHY
+	 * with which to refuse them.  NULL: they are. */
+	int (*check_uncertified)(void *owner, const char **why);
 	/* The connection of a client that had greeted is gone.  Its handle stays until in_progress
 	 * is 0; right after this call, if it is already. */
 	void (*on_gone)(void *owner, struct client *client);
@@ -175,6 +179,9 @@ bool clients_become(struct clients *clients, struct client *client, const char *
                     struct admission *admission);
 /* Some admissions have ended: refuse whom they had let in. */
 void clients_end_logins(struct clients *clients);
+
+/* Call when check_uncertified() has begun to refuse. */
+void clients_review_uncertified(struct clients *clients);
 
 /* Close every connection that is up, with ERROR and WHY.  New connections are still accepted. */
 void clients_refuse_all(struct clients *clients, int error, const char *why);

@@ -81,7 +81,8 @@ class Synod(System):
     def command(self, member: hosts.Host, directory: Path) -> list[str]:
         peers = ",".join(f"m{number}={each.address}:7401" for number, each in enumerate(self.members))
         return [str(PROGRAMS / "synodd"), "--name", f"m{self.members.index(member)}", "--data", str(directory),
-                "--peers", peers, "--clients", f"{member.address}:7400", "--zookeeper", f"{member.address}:2181"]
+                "--peers", peers, "--clients", f"{member.address}:7400", "--zookeeper", f"{member.address}:2181",
+                "--tls", "off"]
 
     def find_leader(self) -> hosts.Host | None:
         status = subprocess.run([PROGRAMS / "synod", "-e", self.endpoints(7400), "status", "--wait", "10", "--json"],

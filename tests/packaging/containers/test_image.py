@@ -8,9 +8,23 @@ from runtime import Container
 from support import SOURCE, attempt, code_blocks, run, until
 
 
-def test_default_command_serves_checks_health_and_keeps_its_data(image, network):
+def documented_command():
+    words = code_blocks("operating/containers.md")["The image", 0].replace("\\\n", "").splitlines()[1].split()
+    return words[words.index("synodd"):]
+
+
+def test_default_command_refuses_to_serve_without_tls(image, network):
+    assert documented_command() == [*image.command, "--tls=off"]
+    member = Container(image, "single", network.attach(), documented_command(),
+                       [(image.create_volume(), image.volume, False)])
+    refused = attempt(*member.exec_prefix(), *image.command, "--data=/data/other")
+    assert refused.returncode == 2 and "tls = off" in refused.stderr
+    assert member.stop() == 0
+
+
+def test_documented_command_serves_checks_health_and_keeps_its_data(image, network):
     mounts = [(image.create_volume(), image.volume, False)]
-    member = Container(image, "single", network.attach(), image.command, mounts)
+    member = Container(image, "single", network.attach(), documented_command(), mounts)
     synod = [*member.exec_prefix(), "synod"]
     run(*synod, "put", "/colour", "blue")
     status = run(*member.exec_prefix(), "cat", "/proc/1/status")
@@ -30,7 +44,7 @@ def test_default_command_serves_checks_health_and_keeps_its_data(image, network)
     assert agent.stop() == 0
     assert member.stop() == 0
 
-    member = Container(image, "single", network.attach(), image.command, mounts)
+    member = Container(image, "single", network.attach(), documented_command(), mounts)
     assert run("synod", "-e", member.address, "get", "/colour") == "blue"
     assert until(lambda: attempt("curl", "-fs", f"http://{member.address}:7480/v1/tree/colour").stdout) == "blue"
     assert member.stop() == 0

@@ -83,7 +83,7 @@ use_servers() {
 	mount --mkdir -t proc proc "$image/proc"
 	read -ra command < <(docker image inspect -f '{{.Config.User}} {{join .Config.Cmd " "}}' "synod:$version")
 	[ "${command[0]}" = 65532:65532 ]
-	chroot --userspec "${command[0]}" "$image" "${command[@]:1}" &
+	chroot --userspec "${command[0]}" "$image" "${command[@]:1}" --tls=off &
 	run_programs
 	kill $!
 	wait $!

@@ -426,11 +426,13 @@ runs_release() {
 	on "$ADMIN" cmp -s released/synodd "/proc/$(property "$ADMIN" synodd MainPID)/exe"
 }
 
+# package_keeps_release REASON REMEDY
 package_keeps_release() {
 	local output
 	! output=$(on "$ADMIN" sh -c 'dpkg -i synod-server_*.deb 2>&1') || fail "the package was installed: $output"
-	prints 'is at feature level 1' echo "$output"
-	prints 'synod upgrade finalize' echo "$output"
+	prints "$1" echo "$output"
+	prints "$2" echo "$output"
+	prints 'cannot restart until' echo "$output"
 	runs_release
 	with_token synod put /served yes
 }
@@ -450,7 +452,7 @@ upgrade_from_release() {
 	install -D -t "$(host_root "$ADMIN")/root/released" "${RELEASED_BIN[$LATEST_RELEASE]}"/synod{,d}
 	on "$ADMIN" sh -c "cp /etc/synod.conf default.conf && printf 'name = a\npeers = \"$HELD_PEERS\"\n' >>/etc/synod.conf"
 	start_held_ensemble
-	package_keeps_release
+	package_keeps_release 'is at feature level 1' 'synod upgrade finalize'
 	eventually with_token synod upgrade finalize
 	package_restarts 'dpkg --configure synod-server'
 
@@ -458,11 +460,17 @@ upgrade_from_release() {
 	with_token synod upgrade hold
 	restart_with_release
 	package_restarts 'dpkg -i synod-server_*.deb'
+
+	step "the package does not restart a member with a network address until tls is set"
+	on "$ADMIN" sh -c "echo 'http = $ADMIN:7480' >>/etc/synod.conf"
+	restart_with_release
+	package_keeps_release 'because tls is not set' 'tls = off'
+	package_restarts 'echo "tls = off" >>/etc/synod.conf && dpkg --configure synod-server'
 	on "$ADMIN" systemctl stop synodd member-b member-c
 
 	step "a stopped ensemble is upgraded from a lower level"
 	start_held_ensemble
-	package_keeps_release
+	package_keeps_release 'is at feature level 1' 'synod upgrade finalize'
 	on "$ADMIN" sh -c 'systemctl stop synodd member-b member-c && dpkg --configure synod-server'
 	prints '^inactive$' property "$ADMIN" synodd ActiveState
 	start_others /usr/sbin/synodd

@@ -102,7 +102,7 @@ class Cluster:
         self.processes[name] = self.hosts[name].start(
             "unshare", "--mount", "sh", "-ec",
             f"mount --bind {name}.hosts /etc/hosts; mount --bind nsswitch.conf /etc/nsswitch.conf; exec \"$@\"", "-",
-            "env", "RESOLV_MULTI=on", program, "--name", name, "--data", name,
+            "env", "RESOLV_MULTI=on", program, "--name", name, "--data", name, "--tls", "off",
             "--listen", "0.0.0.0:7401", "--clients", "0.0.0.0:7400", "--advertise", f"{name}.test:7400",
             "--http", f"[::]:{HTTP_PORT}", "--peers", "a=a.test:7401,b=b.test:7401,c=c.test:7401", cwd=self.directory)
 

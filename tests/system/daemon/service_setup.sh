@@ -138,7 +138,7 @@ member_stop a
 echo "--prepare starts over, and the backups of that empty ensemble do not displace the others"
 rm -r data
 synodd --data data --name a --listen 127.0.0.1:0 --clients 127.0.0.1:0 --prepare 2>output
-printf 'name = a\nowner = admin\n' >etc/synod.conf
+printf 'name = a\nowner = admin\ntls = off\n' >etc/synod.conf
 touch backups/synod-20200101T000000Z-r1000000.db
 start_service
 refused 1 'may have lost its data' synod backup --keep 1 backups

@@ -13,7 +13,7 @@ failure_context() { tail -n 5 "$out/said" "$out/a.log"; }
 clients=$(free_port) peer=$(free_port) http=$(free_port) dns=$(free_port) zookeeper=$(free_port)
 taken=$(free_port) taken_udp=$(free_port) spare=$(free_port)
 member=("$(realpath "$SYNOD_BIN/synodd")" --name a --data "$out/a" --peers "a=127.0.0.1:$peer" --clients "127.0.0.1:$clients"
-	--http "127.0.0.1:$http" --dns "127.0.0.1:$dns" --zookeeper "127.0.0.1:$zookeeper" --segment-bytes 1M)
+	--http "127.0.0.1:$http" --dns "127.0.0.1:$dns" --zookeeper "127.0.0.1:$zookeeper" --segment-bytes 1M --tls off)
 
 member_spawn stranger python3 -c 'import signal, socket, sys
 stream = socket.create_server(("127.0.0.1", int(sys.argv[1])))

@@ -36,6 +36,6 @@ at_client ip route replace 10.1.0.0/24 dev c1 src 10.9.0.1
 at_client ip neighbour add 10.1.0.1 dev c1 lladdr "$(ip -o link show m1 | grep -o 'ether [^ ]*' | cut -d' ' -f2)"
 ip route add 10.9.0.1/32 via 10.2.0.2
 
-"$SYNOD_BIN/synodd" --data "$work/data" --http off --dns 0.0.0.0:8600 2>"$work/log" &
+"$SYNOD_BIN/synodd" --data "$work/data" --tls off --http off --dns 0.0.0.0:8600 2>"$work/log" &
 until_true has "$work/log" "DNS on"
 at_client drill -p 8600 0a000001.addr.synod @10.1.0.1 | grep -q 'A.10.0.0.1$'

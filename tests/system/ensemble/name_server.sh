@@ -34,7 +34,7 @@ until_true test -e "$dns/queries"
 
 # Each part has its own zone and processes.
 begin() {
-	zone=$1 MEMBER_PID=() options=()
+	zone=$1 MEMBER_PID=() options=(--tls off)
 	ensemble_prepare
 	log=$ENSEMBLE_DIR
 	trap 'cp "$log"/*.log "$out"; ensemble_cleanup' EXIT
