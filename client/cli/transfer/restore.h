@@ -61,6 +61,7 @@ struct restore {
 	bool is_dry_run;
 	bool overwrites;
 	uint64_t revision; /* of the backup */
+	bool raises_revision;
 	uint64_t counter_gap;
 	void *deferred; /* implicit parents that no restored node needs yet; a tsearch() tree */
 	struct pipeline pipeline;

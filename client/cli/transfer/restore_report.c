@@ -144,9 +144,12 @@ print_summary(const struct restore *restore)
 
 	json_number(&json, "backup_revision", restore->revision);
 	json_bool(&json, "dry_run", restore->is_dry_run);
+	json_bool(&json, "raises_revision", restore->raises_revision);
 	for (int i = 0; i < RESTORE_ACTIONS; i++)
 		json_number(&json, actions[i].participle, restore->counts[i]);
 	if (confirm(restore->cli, &json, NULL)) {
+		if (restore->raises_revision)
+			puts("raise   the revision, so that fencing tokens exceed the backup's");
 		printf("%sbackup of revision %" PRIu64,
 		       restore->is_dry_run ? "dry run, nothing was written; " : "",
 		       restore->revision);

@@ -230,6 +230,32 @@ old_folder_key_returns() {
 	same "$(key old/)" '["new",0,null]'
 }
 
+# The backup's ensemble has access control, and the other one has none at first.
+another_ensemble_keeps_tokens_and_protection() {
+	local token other
+	other=127.0.0.1:$(free_port)
+	at_other() { env -u SYNOD_CREDENTIALS "$ENSEMBLE_SYNOD" -e "$other" "$@"; }
+	member_spawn other "$SYNOD_BIN/synodd" --data "$out/other" --name other --peers "other=127.0.0.1:$(free_port)" --clients "$other"
+	synod -q put -p /moved/secret x
+	token=$(synod lock /moved/lock -- printenv SYNOD_LOCK_TOKEN)
+	take_backup
+	restore 0 --json /moved
+	reported '"raises_revision":false'
+
+	until_true at_other put /started yes
+	exits 2 at_other restore "$backup" /moved
+	at_other restore --force --dry-run "$backup" /moved | grep '^raise '
+	[ "$(at_other lock /moved/lock -- printenv SYNOD_LOCK_TOKEN)" -lt "$token" ]
+	at_other -q user add admin <<<'correct horse battery'
+	at_other -q access grant admin admin /
+	at_other -q access grant everyone read,write,create,delete,lock /
+	at_other -q access enable --force
+	exits 1 at_other restore "$backup" /moved # it may not raise the revision
+	exits 3 at_other get /moved/secret
+	at_other --access-key "$out/other/access.key" restore "$backup" /moved
+	[ "$(at_other lock /moved/lock -- printenv SYNOD_LOCK_TOKEN)" -gt "$token" ]
+}
+
 ENSEMBLE_GATEWAYS=yes
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
@@ -244,3 +270,4 @@ checks_run_again
 old_folder_key_returns
 backups_of_every_release
 large_restore_resumes
+another_ensemble_keeps_tokens_and_protection
