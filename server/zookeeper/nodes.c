@@ -173,6 +173,21 @@ root_children_offset(const struct zk_stream *stream, const struct node_stat *roo
 	return stream->root_children_extra - (root->children_version != 0);
 }
 
+/*
+ * In ZooKeeper, cversion is twice the sequence counter less the children, and tools derive the
+ * counter from it.  An import or a restore can raise Synod's counter alone, so the numbers that it
+ * skipped count as children that were created and deleted.
+ */
+static int32_t
+shown_cversion(const struct node_stat *stat, int64_t children, bool is_root)
+{
+	int64_t counted =
+		(int64_t)(stat->children_version - (is_root ? ZK_ROOT_CVERSION_OFFSET : 0));
+	int64_t implied = (int64_t)(2 * stat->sequence - (uint64_t)children);
+
+	return (int32_t)(stat->sequence > 0 && implied > counted ? implied : counted);
+}
+
 /* A leased node shows its lease as the owner: like an ephemeral node, it ends with its owner and
  * cannot have children.  A suspect has lost its owner, but must not look persistent. */
 struct zk_stat
@@ -181,19 +196,20 @@ zk_stat_read(const struct zk_stream *stream, struct cursor *cursor, bool is_root
 	struct node_stat stat;
 
 	stat_decode(cursor, &stat);
+	int64_t children =
+		(int64_t)stat.children + (is_root ? root_children_offset(stream, &stat) : 0);
+
 	return (struct zk_stat){
 		.czxid = (int64_t)shown_zxid(stat.imported.czxid, stat.created),
 		.mzxid = (int64_t)shown_zxid(stat.imported.mzxid, stat.modified),
 		.ctime = (int64_t)stat.created_ms,
 		.mtime = (int64_t)stat.modified_ms,
 		.version = (int32_t)stat.version,
-		.cversion =
-			(int32_t)(stat.children_version - (is_root ? ZK_ROOT_CVERSION_OFFSET : 0)),
+		.cversion = shown_cversion(&stat, children, is_root),
 		.aversion = (int32_t)stat.access_version,
 		.ephemeral_owner = stat.kind == NODE_SUSPECT ? INT64_MAX : (int64_t)stat.owner,
 		.data_length = (int32_t)stat.data_size,
-		.num_children = (int32_t)((int64_t)stat.children +
-	                                  (is_root ? root_children_offset(stream, &stat) : 0)),
+		.num_children = (int32_t)children,
 		.pzxid = (int64_t)shown_zxid(stat.imported.pzxid, stat.children_modified),
 	};
 }

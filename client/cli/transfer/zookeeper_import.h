@@ -57,8 +57,9 @@ enum zk_visit_kind {
 struct zk_task {
 	char *path;
 	enum zk_visit_kind kind;
-	bool is_new;       /* the parent's listing in the target does not have it */
-	unsigned attempts; /* that a concurrent change has spoiled */
+	bool is_new;        /* the parent's listing in the target does not have it */
+	bool is_below_copy; /* an import has copied the parent from this source */
+	unsigned attempts;  /* that a concurrent change has spoiled */
 };
 
 enum zk_write {
@@ -162,6 +163,8 @@ struct zk_import {
 	int target_error;                 /* that has ended a walk */
 	struct zk_counts counts;
 	struct zk_paths ephemerals; /* in the source: those of the last pass, and of later events */
+	uint64_t released_ns;       /* when the last one may have gone; 0: never */
+	int64_t deletion_zxid;      /* at least that of the last deletion that was noticed */
 	uint64_t created, updated, deleted, stats_corrected, revision;
 	uint64_t raised_for; /* the source's epoch at the last raise, plus one */
 	uint64_t zxid_max;   /* later revisions are above it */
@@ -172,6 +175,7 @@ struct zk_import {
 	/* With --follow. */
 	struct zk_paths changed; /* still to be visited */
 	bool needs_pass;         /* events may be missing */
+	bool has_all_events;     /* false in a pass that replaces events */
 	bool lacks_watches;      /* the source is older than 3.6 */
 	bool is_stopping;
 };
@@ -229,6 +233,8 @@ unsigned zk_stat_out_of_range(const struct zk_visit *visit);
 unsigned zk_stat_differences(const struct zk_visit *visit);
 /* Have writes in Synod raised the version above the source's? */
 bool zk_stat_is_ahead(const struct zk_visit *visit);
+/* Has an import copied the target's node from this very node of the source? */
+bool zk_stat_is_imported(const struct zk_visit *visit);
 bool zk_stat_may_set(const struct zk_visit *visit);
 const char *zk_fields_format(unsigned fields, char text[ZK_FIELDS_TEXT_SIZE]);
 
@@ -254,6 +260,15 @@ int zk_target_probe(struct zk_import *import);
 void zk_visit_plan_listings(struct zk_visit *visit);
 void zk_visit_decide(struct zk_visit *visit);
 void zk_visit_conclude(struct zk_visit *visit);
+
+/* ---- zookeeper_holders.c ---- */
+
+/* Take note of whether the pass replaces events: after a lost connection, or at the end. */
+void zk_holders_begin_pass(struct zk_import *import);
+/* Take note of what VISIT shows about ephemeral nodes. */
+void zk_holders_track(const struct zk_visit *visit);
+/* Return how long blocked clients may still rely on ephemeral nodes, if none is left; or 0. */
+uint64_t zk_holders_wait_s(const struct zk_import *import);
 
 /* ---- zookeeper_reserved.c ---- */
 
@@ -300,10 +315,11 @@ bool zk_findings_exclude(const struct zk_import *import, struct slice path);
 void zk_findings_expire(struct zk_import *import, uint64_t pass);
 uint64_t zk_findings_failures(const struct zk_import *import);
 
-void zk_report_caught_up(const struct zk_import *import);
-/* Warn if the source has ephemeral nodes. */
-void zk_report_ephemerals(const struct zk_import *import);
-void zk_report(const struct zk_import *import, bool is_verified, double seconds);
+/* WAIT_S is from zk_holders_wait_s(). */
+void zk_report_caught_up(const struct zk_import *import, uint64_t wait_s);
+void zk_report(const struct zk_import *import, bool is_verified, uint64_t wait_s, double seconds);
+/* Explain why a lock could have two holders after a switch. */
+void zk_report_holders(const struct zk_import *import, uint64_t wait_s);
 
 /* ---- zookeeper_import.c ---- */
 

@@ -127,7 +127,7 @@ zk_findings_failures(const struct zk_import *import)
 /* ---- summaries ---- */
 
 void
-zk_report_caught_up(const struct zk_import *import)
+zk_report_caught_up(const struct zk_import *import, uint64_t wait_s)
 {
 	uint64_t zxid = zk_client_zxid(import->client), failures = zk_findings_failures(import);
 	uint64_t ephemerals = import->ephemerals.map.count;
@@ -138,6 +138,7 @@ zk_report_caught_up(const struct zk_import *import)
 	json_number(&json, "zxid", zxid);
 	json_number(&json, "failed", failures);
 	json_number(&json, "ephemeral", ephemerals);
+	json_number(&json, "wait_seconds", wait_s);
 	if (failures > 0)
 		snprintf(exception, sizeof exception, ", except for %" PRIu64 " failed node%s",
 		         failures, plural(failures));
@@ -148,6 +149,11 @@ zk_report_caught_up(const struct zk_import *import)
 		               "caught up at zxid 0x%" PRIx64 "%s: ZooKeeper still has %" PRIu64
 		               " ephemeral node%s",
 		               zxid, exception, ephemerals, plural(ephemerals));
+	else if (wait_s > 0)
+		confirm_result(import->cli, &json,
+		               "caught up at zxid 0x%" PRIx64 "%s: wait %" PRIu64
+		               " s, until blocked clients have given up their locks",
+		               zxid, exception, wait_s);
 	else
 		confirm_result(import->cli, &json,
 		               "caught up at zxid 0x%" PRIx64 "%s: no ephemeral node is left%s",
@@ -159,20 +165,24 @@ zk_report_caught_up(const struct zk_import *import)
 }
 
 void
-zk_report_ephemerals(const struct zk_import *import)
+zk_report_holders(const struct zk_import *import, uint64_t wait_s)
 {
+	static const char advice[] = "do not switch yet, unless the programs fence their writes";
 	struct zk_names paths = {0};
 
 	zk_paths_list(&import->ephemerals, &paths);
-	if (paths.count > 0) {
-		fflush(stdout);
+	fflush(stdout);
+	if (paths.count > 0)
 		cli_warn(import->source,
-		         "warning: ZooKeeper's sessions still hold locks or registrations in %zu "
+		         "%s: ZooKeeper's sessions still hold locks or registrations in %zu "
 		         "ephemeral node%s, such as %s, and Synod would grant those to other "
-		         "clients: unless the programs fence their writes, stop or block them and "
-		         "import again before you switch",
-		         paths.count, plural(paths.count), paths.items[0]);
-	}
+		         "clients; stop the clients, and import again",
+		         advice, paths.count, plural(paths.count), paths.items[0]);
+	else
+		cli_warn(import->source,
+		         "%s or have stopped: a blocked client may rely on its locks for another "
+		         "%" PRIu64 " s",
+		         advice, wait_s);
 	zk_names_fini(&paths);
 }
 
@@ -196,7 +206,7 @@ list_findings(struct json_writer *json, const char *key, const struct zk_import 
 }
 
 static struct json_writer
-report_json(const struct zk_import *import, bool is_verified, double seconds)
+report_json(const struct zk_import *import, bool is_verified, uint64_t wait_s, double seconds)
 {
 	struct json_writer json = json_begin('{');
 
@@ -210,6 +220,7 @@ report_json(const struct zk_import *import, bool is_verified, double seconds)
 	json_number(&json, "deleted", import->deleted);
 	json_number(&json, "stats_corrected", import->stats_corrected);
 	json_number(&json, "ephemeral", import->ephemerals.map.count);
+	json_number(&json, "wait_seconds", wait_s);
 	json_number(&json, "only_in_synod", count_findings(import, ZK_FINDING_NOTE));
 	json_bool(&json, "verified", is_verified);
 	json_number(&json, "higher_counters", import->counts.higher_counters);
@@ -270,9 +281,9 @@ report_text(const struct zk_import *import, bool is_verified, double seconds)
 }
 
 void
-zk_report(const struct zk_import *import, bool is_verified, double seconds)
+zk_report(const struct zk_import *import, bool is_verified, uint64_t wait_s, double seconds)
 {
-	struct json_writer json = report_json(import, is_verified, seconds);
+	struct json_writer json = report_json(import, is_verified, wait_s, seconds);
 
 	if (confirm(import->cli, &json, NULL))
 		report_text(import, is_verified, seconds);

@@ -4,12 +4,13 @@
 
 #include "client/cli/transfer/zookeeper_import.h"
 #include "client/cli/util/memory.h"
+#include "client/cli/util/revision.h"
 #include "shared/base/array.h"
 #include "shared/base/error.h"
 
 /* The upper half of a zxid is an epoch, which grows by one with each election. */
 #define EPOCH_SHIFT  32
-#define EPOCH_MARGIN 1000
+#define EPOCH_MARGIN UINT64_C(1000)
 
 void
 zk_tasks_push(struct zk_tasks *tasks, struct zk_task task)
@@ -262,8 +263,8 @@ zk_raise_revision(struct zk_import *import)
 
 	if (import->compares || import->raised_for > epoch)
 		return 0;
-	import->zxid_max = (epoch + 1 + EPOCH_MARGIN) << EPOCH_SHIFT;
-	error = synod_revision_raise(import->cli->synod, import->zxid_max, NULL, &result);
+	error = revision_raise_with_margin(import->cli->synod, (epoch + 1) << EPOCH_SHIFT,
+	                                   EPOCH_MARGIN << EPOCH_SHIFT, &import->zxid_max, &result);
 	import->is_raise_refused = error == SYNOD_DENIED || error == SYNOD_BAD_ARGUMENT;
 	if (error != SYNOD_OK)
 		code = cli_fail(import->cli, "raising the revision above ZooKeeper's zxid", error,
@@ -307,6 +308,7 @@ zk_pass(struct zk_import *import, const char *activity)
 	bool exists = false;
 	int code = zk_source_sync(import, &exists);
 
+	zk_holders_begin_pass(import);
 	import->needs_pass = false;
 	import->pass++;
 	import->pass_zxid = zk_client_zxid(import->client);
@@ -328,6 +330,7 @@ zk_pass(struct zk_import *import, const char *activity)
 	}
 	progress_end(&import->progress);
 	import->activity = NULL;
+	import->has_all_events = import->follows && !import->lacks_watches;
 	if (!code)
 		zk_findings_expire(import, import->pass);
 	return code;

@@ -32,12 +32,19 @@ PKI = pathlib.Path(os.environ["ENSEMBLE_PKI"])
 TARGET = os.environ["SYNOD_ZOOKEEPER"]
 SUPER = "super:secret"
 WAIT_S = 100
+HELD = 4  # the exit status while a client of ZooKeeper may hold a lock
 FIELDS = ["version", "cversion", "aversion", "ctime", "mtime", "czxid", "mzxid", "pzxid"]
 READ_ONLY = ((wire.READ, "world", "anyone"),)
 SERVER = ZooKeeper(properties={
     "zookeeper.DigestAuthenticationProvider.superDigest": os.environ["SUPER_DIGEST"],
     "zookeeper.authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
     "zookeeper.authProvider.2": "org.apache.zookeeper.server.auth.X509AuthenticationProvider"})
+
+
+def granting(timeout_ms: int):
+    """Return an edit of the handshake's response, so that the import takes TIMEOUT_MS for the longest timeout."""
+    real, forged = (struct.pack(">iii", 37, 0, each) for each in (40000, timeout_ms))
+    return lambda data: data.replace(real, forged)
 
 
 def digest_acl(secret, permissions=wire.ALL):
@@ -98,16 +105,18 @@ def tree(address, root, stats=False):
 
 def start_import(*arguments, source=None, secret=SUPER, user="admin"):
     environment = {**os.environ, "SYNOD_SOURCE_AUTH": secret, "SYNOD_CREDENTIALS": f"{PKI}/{user}/credentials"}
-    command = [SYNOD, "import", "--json", "--from-zookeeper", source or SERVER.address, *arguments]
+    command = [SYNOD, "import", "--json", "--from-zookeeper", source or SOURCE.address, *arguments]
     return subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
 
 
 def finish(process, status=0):
     """Return the last report, with standard error in "errors" and the failed paths in "paths"."""
     output, errors = process.communicate(timeout=WAIT_S)
-    assert process.returncode == status, (process.returncode, output, errors)
+    accepted = status if isinstance(status, tuple) else (status,)
+    assert process.returncode in accepted, (process.returncode, output, errors)
     report = json.loads(output.splitlines()[-1]) if output else {}
-    return {**report, "errors": errors.decode(), "paths": sorted(node["path"] for node in report.get("failed", []))}
+    return {**report, "errors": errors.decode(), "paths": sorted(node["path"] for node in report.get("failed", [])),
+            "status": process.returncode}
 
 
 def run_import(*arguments, status=0, **options):
@@ -206,11 +215,13 @@ class Migration(unittest.TestCase):
         self.addCleanup(client.stop)
         client.create("/all/queue/n-", ephemeral=True, sequence=True)
 
-        report = run_import(source=f"127.0.0.1:{free_port()},{SERVER.address}")
+        report = run_import(source=f"127.0.0.1:{free_port()},{SOURCE.address}", status=HELD)
         self.assertEqual((report["nodes"], report["ephemeral"], report["verified"]), (13, 1, True))
         self.assertGreater(report["revision"], 1000 << 32)
         self.assertEqual((report["not_preserved"], report["higher_counters"]), ([], 0))
-        self.assert_copied("/all")
+        expected = tree(SERVER.address, "/all", stats=True)
+        expected["/all/queue"][2]["cversion"] += 1  # the ephemeral child counts as deleted
+        self.assertEqual(tree(TARGET, "/all", stats=True), expected)
         self.assertEqual(*(read_at(address, wire.get_data("/"))[0].body for address in (TARGET, SERVER.address)))
         self.assertEqual(read_at(TARGET, wire.get_data("/all/private"), secret=None)[0].error, wire.NO_AUTH)
         again = run_import("--compare")
@@ -227,7 +238,7 @@ class Migration(unittest.TestCase):
 
     def test_an_interrupted_import_resumes_while_writers_run(self):
         write(wire.create("/big"), *(wire.create(f"/big/n{i:04}", b"x" * 100) for i in range(1000)))
-        relay = StallingRelay(SERVER.address).start()
+        relay = StallingRelay(SOURCE.address).start()
         relay.stall_after(150000)
         with writer("/big"):
             process = start_import("/big", source=relay.address)
@@ -237,7 +248,8 @@ class Migration(unittest.TestCase):
             relay.cut()
             self.assertIn("/big/n0001", tree(TARGET, "/big"))
             write(wire.set_data("/big/n0000", b"changed"), wire.delete("/big/n0001"))
-            report = run_import("/big", source=relay.address)
+            report = run_import("/big", source=relay.address, status=(0, 1, HELD))
+        self.assertEqual(report["status"] == 1, not report["verified"])
         self.assertGreater(report["created"], 0)
         self.assertGreater(report["deleted"], 0)
         self.assertTrue(run_import("/big", source=relay.address)["verified"])
@@ -252,7 +264,8 @@ class Migration(unittest.TestCase):
         synod("put", "/mix/gone/mine", "mine")
         write(wire.set_data("/mix/edited", b"new"), wire.delete("/mix/gone"))
         before = tree(TARGET, "/mix")
-        self.assertEqual(run_import("/mix", "--compare", status=1)["paths"], ["/mix", "/mix/edited", "/mix/taken"])
+        self.assertEqual(run_import("/mix", "--compare", status=1)["paths"],
+                         ["/mix", "/mix/edited", "/mix/gone", "/mix/taken"])
         self.assertEqual(run_import("/mix", status=1)["paths"], ["/mix/edited", "/mix/taken"])
         self.assertEqual(tree(TARGET, "/mix"), before)
         self.assertEqual(run_import("/mix", "--overwrite")["updated"], 2)
@@ -288,12 +301,12 @@ class Migration(unittest.TestCase):
         """Like ZooKeeper 3.9, the relay denies `exists` wherever getData is denied."""
         exists, get_data = (wire.pack_int(opcode) + wire.pack_buffer("/held/lock")
                             for opcode in (wire.EXISTS, wire.GET_DATA))
-        strict = Relay(SERVER.address, edit=lambda data: data.replace(exists, get_data)).start().address
+        strict = Relay(SOURCE.address, edit=lambda data: data.replace(exists, get_data)).start().address
         write(wire.create("/held"))
         with wire.Client(SERVER.address, 40000) as holder:
             holder.ok(wire.create("/held/lock", mode=wire.EPHEMERAL, acl=digest_acl("ann:pw")))
             self.assertIn("if it is ephemeral", run_import("/held", source=strict, secret="", status=1)["errors"])
-            self.assertEqual(run_import("/held", source=strict, secret="ann:pw")["ephemeral"], 1)
+            self.assertEqual(run_import("/held", source=strict, secret="ann:pw", status=HELD)["ephemeral"], 1)
             holder.ok(wire.close_session())
         self.assertTrue(run_import("/held", source=strict, secret="")["verified"])
 
@@ -347,7 +360,7 @@ class Migration(unittest.TestCase):
         layout = struct.Struct(">qqqqi")
         odd = stat._replace(ctime=-1, mzxid=2 ** 63 - 1, version=-5)
         real, forged = (layout.pack(s.czxid, s.mzxid, s.ctime, s.mtime, s.version) for s in (stat, odd))
-        relay = Relay(SERVER.address, edit_response=lambda data: data.replace(real, forged)).start()
+        relay = Relay(SOURCE.address, edit_response=lambda data: data.replace(real, forged)).start()
         report = run_import("/odd", source=relay.address, status=1)
         self.assertEqual((report["paths"], report["not_preserved"]), (["/odd"], ["ctime", "mzxid"]))
         self.assertEqual(run_at(TARGET, wire.set_data("/odd", b"", -5))[0].body.version, -4)
@@ -355,7 +368,7 @@ class Migration(unittest.TestCase):
     def test_follow_keeps_the_copy_current_across_a_lost_connection(self):
         write(wire.create("/live"), wire.create("/live/a", b"1"), wire.create("/live/b"), wire.create("/live/b/c"),
               wire.create("/live/locks"))
-        relay = StallingRelay(SERVER.address).start()
+        relay = StallingRelay(SOURCE.address).start()
         with following("/live", source=relay.address) as process:
             self.assert_copied("/live")
             self.assertIn("another import", run_import("/live", source=relay.address, status=1)["errors"])
@@ -377,7 +390,7 @@ class Migration(unittest.TestCase):
             write(wire.create("/live/locks/n-", mode=wire.EPHEMERAL_SEQUENTIAL))
             write(wire.set_acl("/live/unseen", READ_ONLY))
             process.send_signal(signal.SIGTERM)
-            report = finish(process)
+            report = finish(process, (0, HELD))
         self.assertEqual((report["verified"], report["higher_counters"]), (True, 0))
         self.assert_copied("/live")
         self.assert_same_next_name("/live/locks/n-")
@@ -389,21 +402,66 @@ class Migration(unittest.TestCase):
                 holder.ok(wire.create("/jobs/lock", mode=wire.EPHEMERAL))
                 self.assertEqual(await_caught_up(process)["ephemeral"], 1)
                 holder.ok(wire.close_session())
-            self.assertEqual(await_caught_up(process)["ephemeral"], 0)
+            while (line := await_caught_up(process))["ephemeral"] or line["wait_seconds"]:
+                pass
             process.send_signal(signal.SIGTERM)
-            self.assertNotIn("warning", finish(process)["errors"])
+            self.assertNotIn("do not switch", finish(process)["errors"])
 
-    def test_an_early_switch_warns_of_held_locks_and_succeeds(self):
-        write(wire.create("/early"))
+    def test_an_early_switch_has_its_own_status(self):
+        patient = Relay(SERVER.address, edit_response=granting(3600000)).start().address
+        write(wire.create("/early"), wire.create("/early/old"))
+        with following("/early", source=patient) as process:  # a watched deletion of a copy ends no session
+            write(wire.delete("/early/old"))
+            wait_until(lambda: "/early/old" not in tree(TARGET, "/early"), seconds=WAIT_S)
+            process.send_signal(signal.SIGTERM)
+            self.assertEqual(finish(process)["wait_seconds"], 0)
+
         with wire.Client(SERVER.address, 40000) as holder:
             holder.ok(wire.create("/early/lock", mode=wire.EPHEMERAL))
-            with following("/early") as process:
-                process.send_signal(signal.SIGTERM)
-                reports = [finish(process), run_import("/early", "--quiet")]
-            holder.ok(wire.close_session())
-        for report in reports:
+            report = run_import("/early", "--quiet", status=HELD)
             self.assertTrue(report["verified"])
             self.assertIn("locks or registrations in 1 ephemeral node, such as /early/lock", report["errors"])
+            with following("/early", source=patient) as process:
+                holder.ok(wire.close_session())
+                self.assertGreater(await_caught_up(process)["wait_seconds"], 3000)
+                process.send_signal(signal.SIGTERM)
+                self.assertIn("a blocked client may rely on its locks", finish(process, HELD)["errors"])
+
+        # This import has not seen the ephemeral node, only that some node was deleted.
+        process = start_import("/early", source=patient)
+        self.assertIn(b"until blocked clients have given up", process.stderr.readline())
+        process.send_signal(signal.SIGTERM)
+        self.assertTrue(finish(process, HELD)["verified"])
+        self.assertEqual(run_import("/early")["wait_seconds"], 0)
+
+    def test_an_import_that_does_not_settle_fails(self) -> None:
+        def change_at_each_read(data: bytes) -> bytes:
+            if wire.pack_int(wire.GET_DATA) + wire.pack_buffer("/busy") in data:
+                write(wire.set_data("/busy", os.urandom(8)))
+            return data
+
+        write(wire.create("/busy"))
+        busy = Relay(SOURCE.address, edit=change_at_each_read).start().address
+        self.assertIn("still being written to", run_import("/busy", source=busy, status=1)["errors"])
+        self.assertTrue(run_import("/busy", "--overwrite")["verified"])
+
+    def test_deleted_nodes_do_not_return(self) -> None:
+        write(wire.create("/work"), *(wire.create(f"/work/{name}", b"x") for name in ("done", "edited", "stale")))
+        run_import("/work")
+        synod("delete", "/work/done")
+        synod("delete", "/work/edited")
+        write(wire.set_data("/work/edited", b"y"), wire.delete("/work/stale"))
+        with tempfile.NamedTemporaryFile() as empty:
+            for _ in range(2):
+                self.assertEqual(run_import("/work", "--state", empty.name, status=1)["paths"],
+                                 ["/work/done", "/work/edited", "/work/stale"])
+        write(wire.create("/work/new"))
+        self.assertEqual(run_import("/work", status=1)["paths"], ["/work/done", "/work/edited"])
+        self.assertEqual(set(tree(TARGET, "/work")), {"/work", "/work/new"})
+
+        write(wire.create("/work/stale"))  # whose copy the import has deleted itself
+        self.assertEqual(run_import("/work", status=1)["created"], 1)
+        self.assertEqual(run_import("/work", "--overwrite")["created"], 2)
 
     def test_all_that_is_left_out_below_zookeeper_is_named(self):
         def create_quota(path):
@@ -437,7 +495,7 @@ class Migration(unittest.TestCase):
     def test_follow_works_without_recursive_watches(self):
         write(wire.create("/old"))
         known, unknown = (wire.pack_int(opcode) + wire.pack_buffer("/old") for opcode in (wire.ADD_WATCH, 99))
-        relay = Relay(SERVER.address, edit=lambda data: data.replace(known, unknown)).start()
+        relay = Relay(SOURCE.address, edit=lambda data: data.replace(known, unknown)).start()
         with following("/old", source=relay.address) as process:
             write(wire.create("/old/new"))
             self.await_copied("/old")
@@ -451,7 +509,7 @@ class Migration(unittest.TestCase):
         context.load_cert_chain(PKI / "a/a.crt", PKI / "a/a.key")
         context.load_verify_locations(PKI / "a/clients.crt")
         context.verify_mode = ssl.CERT_REQUIRED
-        source = Relay(SERVER.address, tls=context).start().address + "/root"
+        source = Relay(SOURCE.address, tls=context).start().address + "/root"
         own = ("/in", "--source-cert", PKI / "apps/apps.crt", "--source-key", PKI / "apps/apps.key")
         report = run_import(*own, "--source-ca", PKI / "a/clients.crt", "--timeout", "0.3", source=source, status=1)
         self.assertIn("ZooKeeper", report["errors"])
@@ -465,6 +523,7 @@ class Migration(unittest.TestCase):
         run_import(source="127.0.0.1:99999", status=2)
         self.assertIn("no such node", run_import("/missing", status=3)["errors"])
         self.assertNotIn("hunter2", run_import(secret="hunter2", status=2)["errors"])
+        self.assertIn("more than 16", run_import(secret="\n".join(f"u{i}:pw" for i in range(17)), status=2)["errors"])
         with tempfile.NamedTemporaryFile("w+") as other:
             other.write("not a state file")
             other.flush()
@@ -473,5 +532,5 @@ class Migration(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    with SERVER:
+    with SERVER, Relay(SERVER.address, edit_response=granting(100)) as SOURCE:
         unittest.main(verbosity=2, warnings="ignore")

@@ -63,10 +63,11 @@ def zookeeper_serves_the_same_tree_once_the_last_lock_is_released():
                         wire.create("/app-2/masked", acl=PRIVATE + READ_ONLY),
                         wire.create("/app/lock", mode=wire.EPHEMERAL)):
             client.ok(request)
-        program = start_program("whole")
-        assert "waiting for the session of /app/lock to end\n" in program.stderr
+        assert is_refused("/app/lock: a session holds this node", "/")
         client.ok(wire.delete("/app/lock"))
+        program = start_program("whole", "/")
         assert program.wait(120) == 0, program.stderr.read()
+        assert (DIRECTORY / "whole/version-2").stat().st_mode & 0o077 == 0
         with zookeeper_from("whole") as server, connect(server.address) as returned:
             assert tree(returned) == tree(client)
             assert next_names(returned) == next_names(client)
@@ -74,15 +75,22 @@ def zookeeper_serves_the_same_tree_once_the_last_lock_is_released():
 
 
 @case
-def a_subtree_ignores_other_clients_and_its_counter_passes_its_children():
+def a_subtree_ignores_other_clients_and_keeps_a_counter_that_has_jumped():
     with connect(SYNOD) as client:
         client.ok(wire.create("/app/lock", mode=wire.EPHEMERAL))
-        client.ok(wire.create("/app/queue/n-0000000020"))
+        client.ok(wire.set_data("/app", b"not asked for"))
+        setup_synod("backup", DIRECTORY / "backup")
+        setup_synod("delete", "-r", "/app/queue")
+        setup_synod("restore", DIRECTORY / "backup", "/app/queue")
+        client.ok(wire.create("/app/queue/at-20260512345678"))  # a name that only looks sequential
         assert start_program("part", "/app/queue").wait(120) == 0
+        expected = next_names(client)
+        assert expected[1] > "/app/queue/n-0001000000"
         client.ok(wire.close_session())
     with zookeeper_from("part") as server, connect(server.address) as returned:
         assert returned.ok(wire.get_children("/app")) == ["queue"]
-        assert next_names(returned)[1] == "/app/queue/n-0000000021"
+        assert returned.ok(wire.get_data("/app"))[0] == b""
+        assert next_names(returned) == expected
 
 
 @case
@@ -91,7 +99,8 @@ def an_incomplete_snapshot_is_not_written():
     assert is_refused("/app-2/masked: its digests are masked", "/app-2", digests="")
     assert is_refused("/missing: there is no such node", "/app", "/missing")
     setup_synod("put", "/app/\U0001f600", "")
-    assert is_refused("ZooKeeper does not allow this path")
+    assert is_refused("ZooKeeper does not allow this path", "/")
+    assert start_program("refused").wait(120) == 2, "nothing is published unless it is named"
 
 
 run(in_order=True)

@@ -54,7 +54,7 @@ content(unsigned number)
 }
 
 static void
-the_state_file_stays_small_and_belongs_to_one_source(void **unused)
+the_state_file_stays_small_and_belongs_to_one_source_and_target(void **unused)
 {
 	char file[] = "/tmp/synod-import-XXXXXX";
 	struct zk_state *state;
@@ -62,7 +62,7 @@ the_state_file_stays_small_and_belongs_to_one_source(void **unused)
 
 	(void)unused;
 	close(mkstemp(file));
-	assert_int_equal(zk_state_open(file, 10, &state), 0);
+	assert_int_equal(zk_state_open(file, 10, content(1), &state), 0);
 	zk_state_record(state, "/gone", content(0), content(0));
 	zk_state_forget(state, "/gone");
 	for (unsigned i = 1; i <= 30000; i++) {
@@ -77,7 +77,7 @@ the_state_file_stays_small_and_belongs_to_one_source(void **unused)
 	assert_true(info.st_size < 600000);
 	assert_int_equal(truncate(file, info.st_size - 1), 0);
 
-	assert_int_equal(zk_state_open(file, 20, &state), 0);
+	assert_int_equal(zk_state_open(file, 20, content(1), &state), 0);
 	assert_true(zk_state_is_copy(state, "/a", content(29999)));
 	assert_true(zk_state_is_copy(state, "/a", content(30000)));
 	assert_false(zk_state_is_copy(state, "/a", content(29998)));
@@ -85,9 +85,20 @@ the_state_file_stays_small_and_belongs_to_one_source(void **unused)
 	assert_false(zk_state_is_copy(state, "/torn", content(0)));
 	zk_state_close(state);
 
-	assert_int_equal(zk_state_open(file, 19, &state), 0);
+	assert_int_equal(zk_state_open(file, 19, content(1), &state), 0);
 	assert_false(zk_state_is_copy(state, "/a", content(30000)));
+	zk_state_record(state, "/stored", content(0), content(0));
+	zk_state_record(state, "/pending", FINGERPRINT_NONE, content(0));
+	assert_int_equal(zk_state_save(state, 19), 0);
 	zk_state_close(state);
+
+	for (unsigned target = 1; target <= 2; target++) {
+		assert_int_equal(zk_state_open(file, 19, content(target), &state), 0);
+		assert_int_equal(zk_state_was_stored(state, "/stored"), target == 1);
+		assert_int_equal(zk_state_is_copy(state, "/pending", content(0)), target == 1);
+		assert_false(zk_state_was_stored(state, "/pending"));
+		zk_state_close(state);
+	}
 	unlink(file);
 }
 
@@ -97,7 +108,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_counter_survives_an_overflow_of_cversion),
 		cmocka_unit_test(the_owner_reveals_the_kind),
-		cmocka_unit_test(the_state_file_stays_small_and_belongs_to_one_source),
+		cmocka_unit_test(the_state_file_stays_small_and_belongs_to_one_source_and_target),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,11 +6,14 @@ until the sessions have expired, and then returns to the same ZooKeeper.
 
 import contextlib
 import os
+import subprocess
 
 from environment import Server
 from harness import TIMEOUT_S, read, run, start, until
 from relays import Relay
 from zookeeper_server import ZooKeeper
+
+VERIFIED = (0, 4)  # exit statuses; these programs fence their writes, so they need not wait
 
 
 class Migration(contextlib.ExitStack):
@@ -37,9 +40,12 @@ class Migration(contextlib.ExitStack):
         output = read("import.log")
         print(output, flush=True)
         if "still being written to" in output:  # the sessions have expired during the comparison
-            until("another import verifies the copy", lambda: ": verified" in run(*self._command))
+            until("another import verifies the copy", self._is_verified_again)
         else:
-            assert status == 0 and ": verified" in output, "the copy is not verified"
+            assert status in VERIFIED and ": verified" in output, "the copy is not verified"
+
+    def _is_verified_again(self) -> bool:
+        return subprocess.call(self._command, timeout=TIMEOUT_S) in VERIFIED
 
     def switch(self, registry: str) -> None:
         """Steps 3 to 6, without the wait.  Each of the program's sessions has an ephemeral node below REGISTRY."""

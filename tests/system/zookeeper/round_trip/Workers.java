@@ -9,15 +9,13 @@ import org.apache.zookeeper.KeeperException;
 
 /**
  * One worker for each address in the arguments.  The leader among them appends to /app/log, and stays the leader while it is
- * disconnected, until its session may have expired.  The lines "leads", "resigns" and "wrote PATH" appear in their true order.
+ * disconnected, until Curator, with its default times, reports its session as lost.
+ * The lines "leads", "resigns" and "wrote PATH" appear in their true order.
  */
 public class Workers {
     static void work(String address) throws Exception {
         CuratorFramework client = CuratorFrameworkFactory.builder()
             .connectString(address)
-            .sessionTimeoutMs(12_000)
-            .connectionTimeoutMs(2_000)
-            .simulatedSessionExpirationPercent(30)
             .connectionStateErrorPolicy(new SessionConnectionStateErrorPolicy())
             .retryPolicy(new RetryOneTime(100))
             .build();

@@ -7,7 +7,6 @@ import contextlib
 import os
 import pathlib
 import re
-import shutil
 import signal
 import subprocess
 import textwrap
@@ -21,7 +20,7 @@ from zookeeper_server import JAR, JAVA
 PAGE = pathlib.Path("docs/compatibility/zookeeper-migration.md").read_text()
 CURATOR = os.environ.get("ZOOKEEPER_JARS", f"{JAR}:/usr/share/java/curator-recipes.jar:/usr/share/java/slf4j-nop.jar")
 MEMBERS = list(ZOOKEEPER.values())
-WAIT_S = 180
+WAIT_S = 300
 processes = contextlib.ExitStack()
 
 
@@ -46,7 +45,7 @@ class Server:
         self.data.mkdir()
         (self.data / "myid").write_text(str(number))
         (self.data / "zoo.cfg").write_text("\n".join([
-            "tickTime=1000", "initLimit=60", "syncLimit=30", f"dataDir={self.data}", "clientPort=2181",
+            "tickTime=2000", "initLimit=30", "syncLimit=15", f"dataDir={self.data}", "clientPort=2181",
             f"clientPortAddress=127.0.1.{number}", "admin.enableServer=false", "forceSync=no", "preAllocSize=1024",
             "extendedTypesEnabled=true", *(f"server.{n}=127.0.1.{n}:2888:3888" for n in (1, 2, 3))]))
 
@@ -128,23 +127,22 @@ def await_writes():
 
 @contextlib.contextmanager
 def blocked_until_redirected(addresses):
-    """The former leader stays blocked until the other worker has taken over."""
+    """Drop the workers' packets, which they notice last.  The former leader stays blocked until the other leads."""
     last = [line.split()[1] for line in lines("workers.out") if line.startswith("leads")][-1]
-    with RELAYS[0].down(), RELAYS[1].down():
-        yield
-        for relay, address in zip(RELAYS, addresses):
-            relay.redirect(address)
-            relay.is_down = relay.address == last
+    for relay in RELAYS:
+        relay.pause()
+    yield
+    for relay, address in sorted(zip(RELAYS, addresses), key=lambda pair: pair[0].address == last):
+        relay.redirect(address)
         await_writes()
     wait_until(lambda: len(call(addresses[0], wire.get_children("/app/leader"))[0]) == 2, "both contend", WAIT_S)
 
 
-def switch_to_synod(while_blocked=lambda: None):
+def switch_to_synod(while_blocked=lambda: None, options=""):
     def says(text):
         return text in "".join(lines("import.out")[-1:])
 
-    shutil.rmtree(os.environ["XDG_STATE_HOME"], ignore_errors=True)
-    follower = start("import", "bash", "-c", "exec " + block("Switching over"))
+    follower = start("import", "bash", "-c", "exec " + block("Switching over").strip() + options)
     wait_until(lambda: says("ZooKeeper still has"), lambda: f"ephemeral nodes in {lines('import.out')}", WAIT_S)
     with blocked_until_redirected(MEMBERS):
         wait_until(lambda: says("no ephemeral node is left"), "the sessions expire", WAIT_S)
@@ -152,22 +150,20 @@ def switch_to_synod(while_blocked=lambda: None):
         follower.send_signal(signal.SIGTERM)
         assert follower.wait(WAIT_S) == 0, lines("import.err")
         assert any(line.endswith(": verified") for line in lines("import.out"))
-        assert not any("warning" in line for line in lines("import.err"))
+        assert not any("do not switch" in line for line in lines("import.err"))
         assert any("/zookeeper/config: skipped" in line for line in lines("import.err"))
 
 
 @contextlib.contextmanager
 def going_back():
-    def has_sessions():
-        return "ZooKeeper client" in shell(block("Going back to ZooKeeper"))
-
-    assert has_sessions()
+    assert "ZooKeeper client" in shell("synod session ls")
     with blocked_until_redirected([server.address for server in SERVERS]):
-        wait_until(lambda: not has_sessions(), "the sessions expire", WAIT_S, pause_s=0.5)
+        assert "ZooKeeper client" not in shell(block("Going back to ZooKeeper"))
         for server in SERVERS:
             server.stop()
         yield
         start_zookeeper()
+        shell(block("Going back to ZooKeeper", 1))
 
 
 @case
@@ -175,11 +171,14 @@ def the_workers_move_to_synod():
     def list_ttl_nodes():
         former = leader()
         former.stop()
-        assert shell(block("TTL nodes", server=start_zookeeper([former]))) == "/app/ttl\n"
+        listed = shell(block("TTL nodes", server=start_zookeeper([former]))).split()
+        assert sorted(listed) == ["/app/ttl", "/app/worker"], listed
 
     address = start_zookeeper().address
     call(address, wire.create("/app"), wire.create("/app/log"), wire.create("/app/leader"),
-         wire.create("/app/ttl", mode=wire.TTL, ttl_ms=3600000), wire.create("/app/box", mode=wire.CONTAINER))
+         wire.create("/app/ttl", mode=wire.TTL, ttl_ms=3600000), wire.create("/app/box", mode=wire.CONTAINER),
+         wire.create("/app/worker", mode=wire.CONTAINER),
+         wire.create("/app/worker/touch", mode=wire.TTL, ttl_ms=3600000))
     start("workers", *JAVA, "-cp", CURATOR, pathlib.Path(__file__).with_name("Workers.java"),
           *(relay.address for relay in RELAYS))
     await_writes()
@@ -203,7 +202,7 @@ def they_go_back_and_discard_its_writes():
 def they_move_again_and_go_back_with_its_writes():
     count = len(acknowledged())
     setup_synod("delete", "-r", "/app")
-    switch_to_synod()
+    switch_to_synod(options=" --overwrite")
     with going_back():
         written = stored(MEMBERS[0])
         shell(block("Keeping Synod's writes"))
