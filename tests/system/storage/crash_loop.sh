@@ -16,7 +16,7 @@ export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
 ensemble_user ann read,write,create /poison
 synod user add bob --file <(echo 'correct horse')
-synod put /poison
+synod put /poison ''
 
 is_unready() {
 	member_curl "$1" admin /readyz -i | tr -d '\r\n' | grep '^HTTP/1.1 503.*crash loop'

@@ -13,7 +13,7 @@ ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
 synod user add bob --file <(echo 'correct horse')
-synod put /poison
+synod put /poison ''
 member_stop a
 mkdir "$out/early"
 cp "$out"/a/namespace.db* "$out/early"

@@ -18,7 +18,7 @@ released_build "$LATEST_RELEASE" || skip "the git history does not contain $LATE
 SYNOD_BIN=${RELEASED_BIN[$LATEST_RELEASE]} ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
-synod put /poison
+synod put /poison ''
 
 # Member a leads, and stores wrong values below /poison.
 diverge() {
