@@ -175,7 +175,7 @@ run_agent() {
 	echo 'service {' >"$root/etc/synod-agent.d/bad.hcl"
 	fails on "$ADMIN" systemctl reload synod-agent
 	eventually prints '^Serving as agent; .*bad.hcl:1' property "$ADMIN" synod-agent StatusText
-	prints 'was not restarted' on "$ADMIN" sh -c 'dpkg -i synod-agent_*.deb 2>&1'
+	prints 'was not restarted' on "$ADMIN" sh -c '! dpkg -i synod-agent_*.deb 2>&1'
 	prints '^active$' property "$ADMIN" synod-agent ActiveState
 	rm "$root/etc/synod-agent.d/bad.hcl"
 
