@@ -263,6 +263,21 @@ await(const struct lookup *lookup)
 		&(struct synod_result){.failed_index = -1, .message = why[0] != '\0' ? why : NULL});
 }
 
+/* Without --all, a silent instance is in the result only because it is kept. */
+static void
+warn_if_kept(const struct lookup *lookup, const struct synod_instances *result)
+{
+	if (lookup->cli->quiet || lookup->cli->options.given[OPTION_ALL])
+		return;
+	for (size_t i = 0; i < result->count; i++) {
+		if (instance_liveness(result->instances[i]) == LIVENESS_KEPT) {
+			cli_warn(lookup->service, "silent instances are kept in case the network "
+			                          "has failed; they may be dead");
+			return;
+		}
+	}
+}
+
 static int
 print_pick(const struct lookup *lookup)
 {
@@ -287,6 +302,7 @@ print_pick(const struct lookup *lookup)
 		cli_print_name(address_text(address, pick.instance->address, pick.instance->port));
 		putchar('\n');
 	}
+	warn_if_kept(lookup, &(struct synod_instances){&pick.instance, 1});
 	synod_pick_done(&pick, SYNOD_ABANDONED);
 	return 0;
 }
@@ -319,6 +335,7 @@ print_list(const struct lookup *lookup)
 	} else if (view->count > 0) {
 		print_table(lookup->cli, view);
 	}
+	warn_if_kept(lookup, view);
 	if (view->count == 0)
 		code = fail_none(lookup);
 	listing_fini(&listing);

@@ -171,6 +171,7 @@ print_services_json(const struct synod_services *services)
 		json_number(&json, "brake_percent", service->brake_percent);
 		json_bool(&json, "brake_holds", service->brake_holds);
 		json_bool(&json, "brake_explicit", service_summary_has_brake(service));
+		json_bool(&json, "keeping", service_summary_keeps(service));
 		json_close(&json, '}');
 	}
 	json_end(&json, ']');
@@ -405,6 +406,7 @@ print_view_json(const struct view *view)
 	json_bool(&json, "brake_holds",
 	          brake_holds(view->tally.counts.suspects, view->tally.counts.instances,
 	                      view->brake.percent));
+	json_bool(&json, "keeping", service_tally_keeps(&view->tally, view->brake));
 	json_open(&json, "instances", '[');
 	for (size_t i = 0; i < view->tally.counts.instances; i++)
 		if (view->records[i].is_well_formed)

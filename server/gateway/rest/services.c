@@ -117,6 +117,14 @@ add_tags(struct json_writer *json, const struct synod_instance *instance)
 	buffer_fini(&tags);
 }
 
+/* With "all", the list also has the silent instances that lookups omit. */
+static bool
+is_kept(const struct service_listing *listing, const struct synod_instance *instance)
+{
+	return instance_liveness(instance) == LIVENESS_KEPT &&
+	       catalog_valid_query(listing->service, NULL).uses_kept;
+}
+
 static void
 write_target(const struct catalog_document *document, const void *row, struct json_writer *json)
 {
@@ -131,6 +139,8 @@ write_target(const struct catalog_document *document, const void *row, struct js
 	add_label(json, "service", ((const struct service_listing *)document)->name);
 	add_label(json, "id", instance->id);
 	add_label(json, "state", synod_health_name(instance->health));
+	if (is_kept((const struct service_listing *)document, instance))
+		add_label(json, "kept", "true");
 	add_label(json, "zone", instance->zone);
 	add_label(json, "version", instance->version);
 	add_tags(json, instance);

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `services`, `resolve`, `doctor` and `host list` agree about instances that are drained, silent or both.
 set -eu
+ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -42,6 +43,19 @@ shows() {
 has_health() { [ "$(health_of "$1")" = "$2" ]; }
 has_expired() { synod --json service show "$1" | jq -e '.instances[0].checks[0].source == "expiry"'; }
 is_kept() { synod --json service show "$1" | jq -e 'all(.instances[]; .checks[0].protected)'; }
+
+# says_kept SERVICE: the interfaces that say so.
+says_kept() {
+	{
+		synod resolve "$1" 2>&1 | grep -q 'are kept' && echo resolve
+		synod resolve "$1" --pick round-robin 2>&1 | grep -q 'are kept' && echo pick
+		synod services --json | jq -e --arg name "$1" 'any(.service == $name and .keeping)' >/dev/null && echo services
+		synod service show "$1" --json | jq -e .keeping >/dev/null && echo show
+		member_curl a admin "/v1/sd/$1?all" -f | grep -q '"__meta_synod_kept":"true"' && echo prometheus
+		member_curl a admin "/v1/health/service/$1?consistent" -f | grep -q 'silent, but kept' && echo consul
+		true
+	} | xargs
+}
 
 # A suspect stays for one more TTL, in which the commands must run.
 lease=$(synod lease grant 30)
@@ -95,6 +109,8 @@ synod -q service drain ttl-drained one
 until_true is_kept kept
 until_true has_expired ttl-drained
 shows kept 3 'silent,keeping | critical,silent | warning,critical | kept: lookups return silent instances: 3 silent, 0 healthy | dead: its instances are silent'
+[ "$(says_kept kept)" = 'resolve pick services show prometheus consul' ]
+[ "$(says_kept ttl-drained)" = '' ]
 shows ttl-drained 6 'draining | draining | draining | drain: instances are draining: 1 of 1 | dead: its instances do not respond'
 
 echo "Instances whose lease has expired."
@@ -102,7 +118,9 @@ kill "$renewing"
 until_true has_health lease-alone passing,silent
 shows lease-drained 4 'silent | draining,silent | draining |  | dead: its instances are silent'
 shows lease-alone 5 'silent | passing,silent | passing | silent: lookups return silent instances: 1 silent, 0 healthy | dead: its instances are silent'
+[ "$(says_kept lease-alone)" = 'resolve pick prometheus consul' ] # only for its grace period
 
 echo "No --health returns a silent instance that lookups omit."
 add lease-alone two 7
 [ "$(matches_of lease-alone)" = '' ]
+[ "$(says_kept lease-alone)" = '' ]

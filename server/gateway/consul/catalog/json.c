@@ -267,21 +267,20 @@ static void
 write_output(struct json_writer *json, const struct catalog_check *check, enum synod_health status)
 {
 	struct buffer text = BUFFER_EMPTY;
+	const char *output = check->output;
+	bool is_kept = status != catalog_check_status(check);
 
-	if (check->owner->instance.is_suspect && status == SYNOD_CRITICAL &&
-	    strcmp(check->kind, "maintenance") != 0) {
-		json_string(json, "Output",
-		            check->owner->is_legacy
-		                    ? "TTL expired"
-		                    : "the instance has stopped sending keepalives");
-		return;
-	}
-	if (!check->is_protected) {
-		json_string(json, "Output", check->output);
+	if (check->owner->instance.is_suspect && strcmp(check->kind, "maintenance") != 0)
+		output = check->owner->is_legacy ? "TTL expired"
+		                                 : "the instance has stopped sending keepalives";
+	else
+		is_kept |= check->is_protected;
+	if (!is_kept) {
+		json_string(json, "Output", output);
 		return;
 	}
 	buffer_append(&text, PROTECTED_NOTE ": ", strlen(PROTECTED_NOTE ": "));
-	buffer_append(&text, check->output, strlen(check->output));
+	buffer_append(&text, output, strlen(output));
 	CHECK(!text.failed);
 	json_string_slice(json, "Output", buffer_slice(&text));
 	buffer_fini(&text);

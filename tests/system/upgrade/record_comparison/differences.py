@@ -2,6 +2,7 @@
 
 A rule returns true only if it explains the whole difference between two responses.
 """
+import re
 from typing import Callable, NamedTuple
 
 
@@ -17,4 +18,25 @@ def shorter_hint_of_bad_paths(difference: Difference) -> bool:
         " (1024 bytes and 32 components of 255 bytes until every member runs 0.3.0)", "")
 
 
-RULES: list[Callable[[Difference], bool]] = [shorter_hint_of_bad_paths]
+def kept_instances_are_marked(difference: Difference) -> bool:
+    def unmarked(text: str) -> str:
+        text = re.sub(r',"keeping":(true|false)|"__meta_synod_kept":"true",|.*instances are kept in case.*\n', "", text)
+        return re.sub(r'"Output":"(?:[^"\\]|\\.)*"', "", text) if "kept by mass-expiry" in difference.new else text
+
+    return unmarked(difference.new) == unmarked(difference.old)
+
+
+def curator_omits_critical_and_starting_instances(difference: Difference) -> bool:
+    """A changed record loses its white space, so only its state is compared."""
+    olds, news = (re.split(r"(?m)^(?=/services/)", text) for text in (difference.old, difference.new))
+    return difference.request == "zookeeper" and len(olds) == len(news) and all(
+        old == new or '"enabled":false' in new and all(
+            re.search(r'"state"\s*:\s*"(critical|starting)"', text) for text in (old, new))
+        for old, new in zip(olds, news))
+
+
+RULES: list[Callable[[Difference], bool]] = [
+    shorter_hint_of_bad_paths,
+    kept_instances_are_marked,
+    curator_omits_critical_and_starting_instances,
+]
