@@ -1,5 +1,6 @@
 """The checks of client_identity.sh.  Clients connect from other loopback addresses than the members'."""
 import contextlib
+import http.server
 import json
 import os
 import re
@@ -7,6 +8,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from unittest import mock
 
@@ -141,6 +143,15 @@ def an_instance_says_why_its_own_check_fails():
             return records and records[0]["state"] == state and records[0]["instance"]
         return wait_until(found, "the instance is " + state)
 
+    class Target(http.server.BaseHTTPRequestHandler):
+        status = 200
+
+        def do_GET(self):
+            self.send_response_only(Target.status)
+            self.end_headers()
+
+    server = http.server.HTTPServer(("127.0.0.1", 0), Target)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
     with tempfile.TemporaryDirectory() as directory:
         def exit_with(code):
             with open(directory + "/new", "w") as file:
@@ -150,6 +161,7 @@ def an_instance_says_why_its_own_check_fails():
         exit_with("0")
         check = f"cmd:cd {directory}; echo >>runs; code=$(cat code); exit $((code ? 20 + $(wc -l <runs) % 10 : 0))"
         with running("register", "own", "--id", "one", "--port", "80", "--check", check, "--check-interval", "0.1",
+                     "--check", f"http://127.0.0.1:{server.server_port}/", "--check-timeout", "600",
                      "--fall", "1", user="admin"):
             assert instance_in("passing")["checks"] == []
             exit_with("2")
@@ -173,7 +185,7 @@ def an_instance_says_why_its_own_check_fails():
             assert instance_in("passing")["checks"] == []
             size = ADMIN.ok("GET", "/v1/tree/services/own/one?stat")["stat"]["data_size"]
             synod("quota", "set", "/services/own", "--bytes", str(size))
-            exit_with("1")
+            Target.status = 429
             assert instance_in("warning")["checks"] == []  # the state matters more than its reason
             exit_with("2")
             assert instance_in("critical")["checks"] != []
