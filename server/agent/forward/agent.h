@@ -25,7 +25,7 @@ struct agent_hooks {
 	/* Called after each turn of the loop.  Returns the latest time for the next call, on the
 	 * clock of loop.now_ms, or UINT64_MAX. */
 	uint64_t (*turn)(void *context);
-	/* A member is ready, for the first time, or after none was or has heard this agent. */
+	/* A member is ready, for the first time, or after one may have missed this agent. */
 	void (*on_connected)(void *context);
 	void (*on_reload)(void *context); /* SIGHUP */
 	/* Append to TEXT a line, with its newline, for each kind of thing that the members refuse.

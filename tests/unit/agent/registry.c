@@ -261,6 +261,22 @@ a_restore_and_a_leave_lose_nothing(void **state)
 }
 
 static void
+a_reconnection_is_followed_by_more_syncs(void **state)
+{
+	(void)state;
+	advance(REGISTRY_SYNC_MS - 1);
+	assert_null(sent.done);
+	reconnect(HAS_NOTHING);
+	for (int i = 0; i < 3; i++) {
+		advance(1000);
+		assert_non_null(sent.done);
+		list(HAS_NOTHING);
+	}
+	advance(REGISTRY_SYNC_MS - 1);
+	assert_null(sent.done);
+}
+
+static void
 a_node_check_has_the_agents_token_and_returns_first(void **state)
 {
 	(void)state;
@@ -1123,6 +1139,7 @@ main(void)
 		TEST(a_restart_keeps_the_status_and_a_reboot_does_not),
 		TEST(whatever_is_missing_returns_with_its_current_status),
 		TEST(a_restore_and_a_leave_lose_nothing),
+		TEST(a_reconnection_is_followed_by_more_syncs),
 		TEST(a_node_check_has_the_agents_token_and_returns_first),
 		TEST(an_unchanged_registration_causes_no_report),
 		TEST(a_service_that_stays_critical_is_deregistered),
