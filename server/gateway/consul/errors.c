@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/gateway/http/authentication.h"
 #include "server/gateway/http/percent.h"
 #include "server/gateway/http/router.h"
 #include "server/gateway/http/shedding.h"
@@ -41,7 +42,8 @@ has_password(const struct exchange *exchange)
 {
 	struct slice header = head_field(&exchange->head, "authorization");
 
-	return header.size >= 5 && slice_is_word((struct slice){header.bytes, 5}, "basic");
+	return header.size >= 5 && slice_is_word((struct slice){header.bytes, 5}, "basic") &&
+	       !authentication_has_token(exchange);
 }
 
 static struct translation

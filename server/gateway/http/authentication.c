@@ -86,12 +86,13 @@ is_bearer_optional(const struct exchange *exchange)
 	return false;
 }
 
+/* As in Consul, a token precedes the password that an authenticating proxy passes on. */
 static struct slice
 find_token(const struct exchange *exchange)
 {
-	struct slice header = head_field(&exchange->head, "authorization");
+	struct slice bearer = after_scheme(head_field(&exchange->head, "authorization"), "bearer");
 
-	return header.size > 0 ? after_scheme(header, "bearer") : find_api_token(exchange);
+	return bearer.size > 0 ? bearer : find_api_token(exchange);
 }
 
 bool
@@ -116,7 +117,7 @@ read_secret(const struct exchange *exchange, struct client_identity *identity,
 		return header.size == 0 ||
 		       read_basic(after_scheme(header, "basic"), identity, text);
 	snprintf(text, CREDENTIALS_SIZE, "%.*s", (int)token.size, (const char *)token.bytes);
-	if (header.size == 0 || is_bearer_optional(exchange)) {
+	if (after_scheme(header, "bearer").size == 0 || is_bearer_optional(exchange)) {
 		identity->user = ACCESS_ANONYMOUS;
 		identity->password = text;
 	} else {

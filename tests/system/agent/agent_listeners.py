@@ -23,6 +23,7 @@ from web import exchange
 
 NUMBERS = itertools.count(11)
 BRIDGE, BRIDGE6 = "172.17.0.1", "fd00:17::1"
+FETCH = {"Accept_Language": "*", "Sec_Fetch_Mode": "cors"}  # of Node
 SITE, STRANGER = Authority(DIRECTORY, "site"), Authority(DIRECTORY, "stranger")
 
 
@@ -266,15 +267,19 @@ def credentials_browsers_and_foreign_hosts_get_no_default_token():
                      agent.name.split(".")[0]):
             assert reads_colour(agent, Host=host), host
         assert reads_colour(agent, X_Consul_Token="") and reads_colour(agent, query="&token=")
+        assert reads_colour(agent, Authorization="Bearer ") and reads_colour(agent, **FETCH)
+        assert reads_colour(agent, "other", Authorization="Basic cHJveHk6d3Jvbmc=", X_Consul_Token=OTHER)
+        assert "no default token" not in agent.log.read_text()
         for own in ({"X_Consul_Token": OTHER}, {"Authorization": "Bearer " + OTHER}, {"query": "&token=" + OTHER},
                     {"Authorization": "Basic b3RoZXI6cGFzc3BocmFzZQ=="}):
             assert reads_colour(agent, "other", **own) and not reads_colour(agent, **own), own
         for headers in ({"X_Consul_Token": "wrong"}, {"Origin": "http://127.0.0.1:8500"}, {"Accept_Language": "*"},
-                        {"Referer": "http://site.example/"}, {"Sec_Fetch_Site": "same-origin"},
+                        {"Referer": "http://site.example/"}, {**FETCH, "Sec_Fetch_Site": "same-origin"},
                         {"Host": "site.example"}, {"Host": agent.name + ".site.example"},
                         {"Host": "127.0.0.1.site.example"}, {"Synod_Check": "1"}, {"User_Agent": "synod-check"}):
             assert not reads_colour(agent, **headers), headers
             assert reads_colour(agent, **{**headers, "X_Consul_Token": DEFAULT}), headers  # only the token was missing
+        wait_until(lambda: agent.log.read_text().count("no default token") == 1, agent.log.read_text)
         absolute = agent.request("GET", "http://site.example/v1/kv/apps/colour", headers={"Host": "localhost"})
         assert absolute[0] == 421, absolute
 
@@ -282,6 +287,16 @@ def credentials_browsers_and_foreign_hosts_get_no_default_token():
         connection = connect(agent.host, "127.0.0.1:8500")
         assert [exchange(connection, "GET", "/v1/kv/apps/colour", None, headers)[0]
                 for headers in ({}, {"Accept-Language": "en"}, {})] == [200, 403, 200]
+
+
+@case
+def a_program_gets_the_default_token_under_any_name_over_https():
+    name = {"Host": "consul.example.com:8501"}
+    with new_agent(*https("named"), "--default-token-file", save("default.token", DEFAULT), tls=context()) as agent:
+        assert reads_colour(agent, **name) and reads_colour(agent, **name, **FETCH)
+        for headers in {"Accept_Language": "en"}, {"Origin": "https://" + name["Host"]}, {"Synod_Check": "1"}:
+            assert not reads_colour(agent, **name, **headers), headers
+        assert send(agent.host, "127.0.0.1:8500", "GET", "/v1/kv/apps/colour", headers=name)[0] == 421
 
 
 @case

@@ -113,6 +113,7 @@ def host_names_rule_out_rebinding():
     for host in ("consul:8500", "consul.service.consul", "host.docker.internal:8500", "c.ns.svc.cluster.local."):
         assert status(host) == 200, host
         assert status(host, **{"Accept-Language": "", "User-Agent": "Go-http-client/1.1"}) == 421, host
+        assert status(host, **{"Accept-Language": "*", "Sec-Fetch-Mode": "cors"}) == 200, "Node's fetch()"
     for host in ("evil.example", "consul.evil.example:8500", "evil.xconsul", "a" * 300 + ".evil.example"):
         assert status(host) == 421, host
     assert status("consul.example.com", **TOKEN) == 200
