@@ -49,7 +49,7 @@ static struct agent agent;
 static struct upstreams upstreams;
 static struct registry *registry;
 static char directory[256], state_path[300], why[AGENT_WHY_SIZE];
-static const char *generation, *node;
+static const char *generation, *ensemble, *node;
 static enum agent_contact contact;
 static bool has_third_member;
 
@@ -235,8 +235,8 @@ list(const char *held)
 
 	if (sent.done == NULL)
 		advance(REGISTRY_SYNC_MS);
-	snprintf(body, sizeof body, "{'Generation':'%s','Node':'%s','CheckNetworks':'any',%s%s}",
-	         generation, node, held,
+	snprintf(body, sizeof body, "{'Generation':'%s','Ensemble':'%s','Node':'%s','CheckNetworks':'any',%s%s}",
+	         generation, ensemble, node, held,
 	         strstr(held, "'Maintenance'") != NULL ? "" : ",'Maintenance':{}");
 	respond(SYNC, 200, replace(body, '\'', '"'));
 }
@@ -310,7 +310,7 @@ set_up(void **state)
 		.data = mkdtemp(directory), .credentials = strdup("own"), .upstreams = &upstreams};
 	snprintf(state_path, sizeof state_path, "%s/registrations.json", directory);
 	event_loop_init(&agent.loop, false);
-	generation = "first";
+	generation = ensemble = "first";
 	node = "registered";
 	restart("{}");
 	list(HAS_NOTHING);

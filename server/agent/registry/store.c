@@ -3,7 +3,7 @@
  *
  *   {"format": 1, "generation2": "...", "boot": "...", "identity": "...", "directory": "2049:17",
  *    "networks": "any", "datacenter": "dc1", "drains": {"web": "..."}, "permissions": ["..."],
- *    "token_expiries": {"DIGEST": 1800000000000},
+ *    "ensemble": "...", "token_expiries": {"DIGEST": 1800000000000},
  *    "entries": [ENTRY...], "pending": [ENTRY...], "host": [ENTRY]}
  *
  *   ENTRY: {"kind": "check", "body": "{...}", "credentials": "...", "origin": "...", "lost": false,
@@ -140,6 +140,7 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 		definition_fail(error, 500, "the file is damaged, or from a later release");
 	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s",
 	         definition_string(json, "generation2", error));
+	snprintf(registry->ensemble, REGISTRY_TEXT_SIZE, "%s", definition_string(json, "ensemble", error));
 	snprintf(registry->boot, REGISTRY_TEXT_SIZE, "%s", definition_string(json, "boot", error));
 	snprintf(members->datacenter, sizeof members->datacenter, "%s",
 	         definition_string(json, "datacenter", error));
@@ -153,7 +154,8 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 		registry->networks = check_strdup(networks);
 	cJSON_ArrayForEach(item, drains)
 	{
-		reports_note_drain(registry, item->string, item);
+		if (cJSON_IsString(item))
+			drains_note(registry, item->string, item);
 	}
 	permissions_decode(&registry->permissions, definition_array(json, "permissions", error));
 	token_expiry_load(registry, cJSON_GetObjectItem(json, "token_expiries"));
@@ -256,6 +258,7 @@ encode(const struct registry *registry)
 
 	cJSON_AddNumberToObject(json, "format", FORMAT);
 	cJSON_AddStringToObject(json, "generation2", registry->generation);
+	cJSON_AddStringToObject(json, "ensemble", registry->ensemble);
 	cJSON_AddStringToObject(json, "boot", registry->boot);
 	cJSON_AddStringToObject(json, "identity", registry->identity);
 	cJSON_AddStringToObject(json, "directory", name_directory(registry, directory));

@@ -226,18 +226,24 @@ static void
 start_registration(struct registry *registry, struct entry *entry)
 {
 	char *body = entries_encode(entry, &registry->accepted, registry->agent->loop.now_ms);
-	const char *target = "/v1/agent/check/register";
+	const char *reason = cJSON_GetStringValue(entry->maintenance);
+	bool replaces = entry->kind == ENTRY_SERVICE && (entry->state == ENTRY_LOST || entry->replaces_checks);
+	struct buffer target = {0};
 	struct definition_error error;
 
-	if (entry->kind == ENTRY_SERVICE)
-		target = entry->state == ENTRY_LOST || entry->replaces_checks
-		                 ? "/v1/agent/service/register?replace-existing-checks"
-		                 : "/v1/agent/service/register";
+	text_format(&target, "/v1/agent/%s/register%s", entry_kind_name(entry->kind),
+	            replaces ? "?replace-existing-checks" : "");
+	/* Otherwise lookups would return the instance until its maintenance follows. */
+	if (reason != NULL) {
+		text_format(&target, "%cmaintenance=", replaces ? '&' : '?');
+		percent_encode(&target, slice_of(reason), "");
+	}
 	if (is_pending(registry, entry) && !has_space(registry, entry, body, &error))
 		drop_pending(registry, entry, error.text);
 	else
-		registry_call(registry, target, entry->credentials, false, slice_of(body),
-		              on_registered);
+		registry_call(registry, (const char *)target.bytes, entry->credentials, false,
+		              slice_of(body), on_registered);
+	buffer_fini(&target);
 	free(body);
 }
 
@@ -254,7 +260,7 @@ on_maintained(void *context, const struct call_response *response)
 	if (response->status == 404)
 		sync_soon(registry);
 	if (response->status == 200) {
-		reports_note_drain(registry, entry->table == &registry->host ? "" : entry->id,
+		drains_note(registry, entry->table == &registry->host ? "" : entry->id,
 		                   entry->maintenance);
 	} else if (is_final(response) && response->status != 404) {
 		log_dropped("maintenance", entry->id, (const char *)response->body.bytes);

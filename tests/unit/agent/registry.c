@@ -419,7 +419,7 @@ a_pending_id_runs_no_probe_and_blocks_no_other_token(void **state)
 	crash();
 	reconnect(HAS_NOTHING);
 	assert_string_equal(sent.credentials, "eve");
-	respond(REGISTER, 403, "");
+	respond(REGISTER "?maintenance=", 403, "");
 	assert_string_equal(sent.credentials, "ann");
 	assert_has(sent.body, "'Status':'passing'");
 	respond(REGISTER, 200, "");
@@ -510,11 +510,77 @@ maintenance_is_delivered_once(void **state)
 	reconnect(HAS_NOTHING);
 	assert_string_equal(sent.credentials, "own");
 	respond("/v1/agent/maintenance?enable=false", 200, "");
-	respond(AGAIN, 200, "");
+	respond(AGAIN "&maintenance=repair", 200, "");
 	respond(MAINTAIN "?enable=true&reason=repair", 200, "");
 	crash();
+	list(HAS_WEB("critical"));
+	assert_null(sent.done);
+}
+
+#define PLAIN        "{'Name':'web'}"
+#define HAS_PLAIN    "'Services':['web'],'Checks':{}"
+#define BOTH_DRAINED HAS_PLAIN ",'Maintenance':{'':'disk','web':'repair'}"
+
+static void
+a_removed_host_returns_with_its_drains(void **state)
+{
+	(void)state;
+	add(PLAIN);
+	list(BOTH_DRAINED);
+	node = "removed";
 	list(HAS_NOTHING);
-	respond(AGAIN, 200, "");
+	assert_has(sent.body, "'Join':true,'Maintenance':'disk'");
+	restart("{}");
+	assert_has(sent.body, "'Join':true,'Maintenance':'disk'");
+	node = "registered";
+	list(HAS_NOTHING ",'Maintenance':{'':'disk'}");
+	respond(AGAIN "&maintenance=repair", 200, "");
+	respond(MAINTAIN "?enable=true&reason=repair", 200, "");
+	assert_null(sent.done);
+}
+
+static void
+an_undrain_or_a_leave_ends_the_stored_drains(void **state)
+{
+	(void)state;
+	add(PLAIN);
+	for (int leaves = 0; leaves < 2; leaves++) {
+		list(BOTH_DRAINED);
+		if (leaves) {
+			ask("ann", "/v1/agent/leave", "");
+			respond("/v1/agent/leave", 200, "");
+		} else {
+			restart("{}");
+			list(HAS_PLAIN);
+			assert_null(sent.done);
+		}
+		restart("{}");
+		assert_null(strstr(sent.body, "Maintenance"));
+		list(HAS_NOTHING);
+		respond(AGAIN, 200, "");
+		assert_null(sent.done);
+	}
+}
+
+static void
+a_restore_changes_no_drain_that_the_agent_knows(void **state)
+{
+	(void)state;
+	add(PLAIN);
+	list(BOTH_DRAINED);
+	restart("{}");
+	ensemble = "second";
+	list(HAS_PLAIN);
+	respond("/v1/agent/maintenance?enable=true&reason=disk", 200, "");
+	respond(MAINTAIN "?enable=true&reason=repair", 200, "");
+	list(HAS_PLAIN);
+	ensemble = "third";
+	list(BOTH_DRAINED);
+	respond("/v1/agent/maintenance?enable=false", 200, "");
+	respond(MAINTAIN "?enable=false", 200, "");
+	restart("{}");
+	ensemble = "fourth"; /* an operator may have drained them since the restore */
+	list(BOTH_DRAINED);
 	assert_null(sent.done);
 }
 
@@ -784,7 +850,7 @@ changes_are_stored_while_the_name_is_in_conflict(void **state)
 	respond(SYNC, 409, "in use");
 	list(HAS_NOTHING);
 	assert_has(sent.body, "'Status':'passing'");
-	respond(REGISTER, 200, "");
+	respond(REGISTER "?maintenance=", 200, "");
 	respond(REPORT, 200, "");
 	respond(MAINTAIN "?enable=true&reason=", 200, "");
 	assert_null(registry->pending);
@@ -1152,6 +1218,9 @@ main(void)
 		TEST(local_health_includes_the_node_and_drains),
 		TEST(checks_run_after_a_start_without_members),
 		TEST(maintenance_is_delivered_once),
+		TEST(a_removed_host_returns_with_its_drains),
+		TEST(an_undrain_or_a_leave_ends_the_stored_drains),
+		TEST(a_restore_changes_no_drain_that_the_agent_knows),
 		TEST(a_refused_change_leaves_the_previous_definition),
 		TEST(a_service_is_never_left_without_its_check),
 		TEST(another_users_deregistration_counts_only_if_it_had_an_effect),

@@ -256,6 +256,9 @@ join_plan_node(struct agent_request *request)
 	if (request->is_enabled)
 		reason = drain_reason(renamed) != NULL ? drain_reason(renamed)
 		                                       : reason_at_address(request);
+	/* A host that was removed returns with the drain that its agent has stored. */
+	if (own == NULL && renamed == NULL && reason == NULL)
+		reason = cJSON_GetStringValue(definition_field(request->body, "Maintenance"));
 	if (own != NULL && request->node.meta == NULL &&
 	    definition_field(request->body, "Addresses") == NULL)
 		return true;

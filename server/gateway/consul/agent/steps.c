@@ -76,6 +76,8 @@ register_service(struct agent_request *request, const struct agent_step *step,
 	if (error == SYNOD_OK)
 		error = agent_record_register(record, &request->service, &request->checks,
 		                              &placement, why);
+	if (error == SYNOD_OK && request->text != NULL && !record->is_draining)
+		error = instance_record_drain(record, request->text, why);
 	instance_record_free(previous);
 	return error;
 }

@@ -145,7 +145,10 @@ def a_failure_during_a_partition_is_never_hidden(agent: Agent) -> None:
 @case
 def a_restore_loses_and_revives_nothing(agent: Agent) -> None:
     agent.put("service/register", {"Name": "before"})
+    agent.put("service/maintenance/s1?enable=true")
     synod("backup", str(DIRECTORY / "backup.db"))
+    agent.put("service/maintenance/s1?enable=false")
+    agent.put("maintenance?enable=true")
     agent.put("service/deregister/before")
     agent.put("service/register", {"Name": "after", "Check": agent.http_check("after")})
     agent.targets.statuses["/s0"] = 500
@@ -153,6 +156,8 @@ def a_restore_loses_and_revives_nothing(agent: Agent) -> None:
     shell("restore a b c")
     expect(s0="critical", after="passing", **dict.fromkeys(NAMES[1:], "passing"))
     wait_until(lambda: set(services()) == {"after", *NAMES})
+    expect(_node_maintenance="critical", **{"_service_maintenance:s1": None})
+    agent.put("maintenance?enable=false")
 
 
 @case

@@ -54,6 +54,21 @@ def what_an_operator_removes_returns(agent: Agent) -> None:
 
 
 @case
+def a_removed_host_returns_with_its_drains(agent: Agent) -> None:
+    paths = "maintenance?enable=", "service/maintenance/web?enable="
+    for path in paths:
+        agent.put(path + "true&reason=repair")
+    agent.stop()
+    synod("host", "remove", "host1")
+    agent.start()
+    found = wait_until(lambda: "web" in (now := checks()) and now, checks)
+    assert found["_node_maintenance"]["Notes"] == found["_service_maintenance:web"]["Notes"] == "repair"
+    for path in paths:
+        agent.put(path + "false")
+    expect(api="passing", web="passing", _node_maintenance=None)
+
+
+@case
 def a_start_after_a_shutdown_restores_the_statuses(agent: Agent) -> None:
     agent.write("leave", leave_on_terminate=True)
     agent.stop()
