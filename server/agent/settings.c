@@ -11,6 +11,7 @@
 #include "server/agent/forward/upstreams.h"
 #include "server/base/interfaces.h"
 #include "server/base/log.h"
+#include "server/gateway/consul/filter/filter.h"
 #include "server/gateway/consul_format/values.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -95,10 +96,11 @@ static bool
 read_flag(const struct reading *reading, const char *name)
 {
 	const cJSON *value = value_of(reading, name);
+	bool flag = cJSON_IsTrue(value);
 
-	if (value != NULL && !cJSON_IsBool(value))
-		warn(reading, name, "expected true or false, without quotes");
-	return cJSON_IsTrue(value);
+	if (value != NULL && !cJSON_IsBool(value) && !consul_parse_boolean(json_as_text(value), &flag))
+		warn(reading, name, "expected true or false");
+	return flag;
 }
 
 /* ---- addresses ---- */
@@ -194,6 +196,9 @@ read_port(const struct reading *reading, const char *option, const char *address
 	} else if (strcmp(wanted, port->wanted) != 0) {
 		warn(reading, port->setting, NEEDS_RESTART);
 	}
+	if (option != NULL && strcmp(option, "off") != 0 &&
+	    cJSON_GetNumberValue(value_of(reading, port->setting)) <= 0)
+		warn(reading, port->setting, "an option opens the port that it turns off");
 	if (option == NULL && is_set(reading, address_setting, "127.0.0.1"))
 		warn(reading, address_setting, NEEDS_OPTIONS);
 }

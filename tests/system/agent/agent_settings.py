@@ -207,7 +207,7 @@ def only_passing_applies_to_this_agent_alone() -> None:
     def service(number: int, state: str) -> dict[str, Any]:
         return {"name": "db", "id": f"db{number}", "address": f"10.1.0.{number}", "port": 1,
                 "check": {"ttl": "1h", "status": state}}
-    with new_agent(dns_config={"only_passing": True}) as strict, new_agent() as lenient:
+    with new_agent(dns_config={"only_passing": "true"}) as strict, new_agent() as lenient:
         write(strict, "db", services=[service(1, "passing"), service(2, "warning")])
         write(lenient, "db", service=service(3, "passing"), check={"name": "disk", "ttl": "1h", "status": "warning"})
         strict.start()
