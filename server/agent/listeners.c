@@ -11,12 +11,30 @@
 #include "server/base/log.h"
 #include "shared/base/error.h"
 #include "shared/net/lookup.h"
+#include "shared/tls/tls_usable.h"
 #include "shared/tls/transport_tls.h"
 
 #define HTTPS_REQUIRED                                                                             \
 	"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\n"                  \
 	"Content-Length: 37\r\nConnection: close\r\n\r\n"                                          \
 	"this port requires TLS: use https://\n"
+
+/* At a start the clock may be unset, and there is no previous certificate to keep. */
+static bool
+load(struct listeners *listeners, const struct tls_options *files, char why[AGENT_WHY_SIZE])
+{
+	bool is_start = listeners->tls == NULL && !listeners->settings->options->only_validates;
+	int64_t renewal_s;
+
+	if (!tls_files_are_usable(files, is_start, &renewal_s, why))
+		return false;
+	if (listeners->tls == NULL && tls_new(files, &listeners->tls, why) != SYNOD_OK)
+		return false;
+	if (tls_reload(listeners->tls, why) != SYNOD_OK) /* only this refuses an expired chain */
+		return false;
+	listeners->renewal_s = renewal_s;
+	return true;
+}
 
 bool
 listeners_read_files(struct listeners *listeners, char why[AGENT_WHY_SIZE])
@@ -27,11 +45,8 @@ listeners_read_files(struct listeners *listeners, char why[AGENT_WHY_SIZE])
 
 	if (options->https == NULL)
 		return true;
-	int error = listeners->tls != NULL ? tls_reload(listeners->tls, why)
-	                                   : tls_new(&files, &listeners->tls, why);
-
-	listeners->has_bad_files = error != SYNOD_OK;
-	return error == SYNOD_OK;
+	listeners->has_bad_files = !load(listeners, &files, why);
+	return !listeners->has_bad_files;
 }
 
 /* ---- addresses that the host lacks ---- */
@@ -92,6 +107,8 @@ listeners_describe(const struct listeners *listeners, struct buffer *text)
 		                  "--client-ca: see the log\n");
 	if (listeners->tls != NULL && tls_end_s(listeners->tls) <= time(NULL))
 		text_format(text, "the certificate of --cert has expired: replace it and reload\n");
+	else if (listeners->tls != NULL && listeners->renewal_s <= time(NULL))
+		text_format(text, "the certificate of --cert expires soon: replace it and reload\n");
 	describe_absent("--http", settings->http.address, text);
 	describe_absent("--https", settings->options->https, text);
 	describe_absent("--dns", settings->dns.address, text);

@@ -62,9 +62,13 @@ print_help(void)
 static void
 check(const char *subject, const char *problem)
 {
+	char text[256];
+
 	if (problem == NULL)
 		return;
-	fprintf(stderr, "synod-agent: %s: %s; see synod-agent --help\n", subject, problem);
+	snprintf(text, sizeof text, "%s", subject);
+	log_defuse(text);
+	fprintf(stderr, "synod-agent: %s: %s; see synod-agent --help\n", text, problem);
 	exit(EXIT_USAGE);
 }
 

@@ -4,6 +4,7 @@
     certificate, key = authority.issue("web")  # for a server or a client on localhost
 """
 import os
+import pathlib
 import subprocess
 
 
@@ -20,12 +21,27 @@ class Authority:
         self.file = self.base + ".crt"
         _request(self.base, "-x509", "-days", "2", "-out", self.file, "-addext", "keyUsage=critical,keyCertSign")
 
-    def issue(self, name, *addresses, days=1):
+    def issue(self, name, *addresses, days=1, usage="serverAuth,clientAuth"):
         """Return the files of a certificate and its key.  It has expired if `days` is 0."""
         base = os.path.join(self.directory, name)
         names = ",".join(["DNS:localhost", *("IP:" + address for address in ("127.0.0.1", *addresses))])
-        _request(base, "-out", base + ".csr", "-addext", "subjectAltName=" + names)
+        _request(base, "-out", base + ".csr", "-addext", "subjectAltName=" + names,
+                 "-addext", "extendedKeyUsage=" + usage)
         subprocess.run(["openssl", "x509", "-req", "-in", base + ".csr", "-CA", self.file, "-CAkey", self.base + ".key",
                         "-copy_extensions", "copy", "-days", str(days), "-out", base + ".crt"], check=True,
                        capture_output=True)
         return base + ".crt", base + ".key"
+
+    def issue_between(self, name, begin, end):
+        """Like `issue`, with times as in 20900101000000Z."""
+        files = self.issue(name)
+        base = os.path.join(self.directory, name)
+        pathlib.Path(base + ".index").write_text("")
+        pathlib.Path(base + ".cnf").write_text(
+            f"[own]\ndatabase = {base}.index\nserial = {base}.serial\npolicy = policy\ndefault_md = sha256\n"
+            "copy_extensions = copy\n[policy]\ncommonName = supplied\n")
+        subprocess.run(["openssl", "ca", "-batch", "-config", base + ".cnf", "-name", "own", "-rand_serial", "-notext",
+                        "-outdir", self.directory, "-cert", self.file, "-keyfile", self.base + ".key", "-in",
+                        base + ".csr", "-startdate", begin, "-enddate", end, "-out", files[0]], check=True,
+                       capture_output=True)
+        return files

@@ -10,6 +10,8 @@ import signal
 import socket
 import ssl
 import subprocess
+import textwrap
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import dnslib
@@ -186,6 +188,12 @@ def files_can_turn_http_off_but_cannot_require_certificates():
 
 
 @case
+def an_option_that_opens_a_port_against_the_files_is_reported():
+    with new_agent("--http", "127.0.0.1:8500", ports={"http": -1}) as agent:
+        assert "ports.http is not in effect" in status(agent)
+
+
+@case
 def a_reload_replaces_the_certificates_unless_they_are_bad():
     options, first, second = https("rotated"), SITE.issue("first"), STRANGER.issue("second")
     authorities = shutil.copy(SITE.file, DIRECTORY / "rotated-ca.crt")
@@ -233,12 +241,24 @@ def a_reload_request_fails_if_a_token_or_certificate_file_is_bad():
 
 
 @case
-def an_expired_certificate_is_reported():
-    certificate = SITE.issue("old", days=0)
+def a_certificate_that_is_not_valid_yet_replaces_no_other():
+    options = https("early")
+    with new_agent(*options, tls=context()) as agent:
+        SITE.issue_between("early", "20900101000000Z", "20910101000000Z")
+        code, text = agent.request("PUT", "/v1/agent/reload")
+        assert code == 500 and b"not valid yet" in text and "--cert" in status(agent), (code, text)
+    with new_agent(*options):  # the clock may be unset at a start
+        pass
+
+
+@case
+def a_certificate_that_expires_is_reported():
+    end = time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + 7 * 86400))
+    certificate = SITE.issue_between("old", "20200101000000Z", end)
     both = save("both.pem", "".join(pathlib.Path(file).read_text() for file in certificate))
     os.chmod(both, 0o600)
     with new_agent("--https", "127.0.0.1:8501", "--cert", both) as agent:
-        assert "the certificate of --cert has expired" in status(agent)
+        assert "the certificate of --cert expires" in status(agent)
 
 
 @case
@@ -269,6 +289,7 @@ def credentials_browsers_and_foreign_hosts_get_no_default_token():
         assert reads_colour(agent, X_Consul_Token="") and reads_colour(agent, query="&token=")
         assert reads_colour(agent, Authorization="Bearer ") and reads_colour(agent, **FETCH)
         assert reads_colour(agent, "other", Authorization="Basic cHJveHk6d3Jvbmc=", X_Consul_Token=OTHER)
+        assert reads_colour(agent, User_Agent="Mozilla/5.0 (Linux) PowerShell/7.4.0")
         assert "no default token" not in agent.log.read_text()
         for own in ({"X_Consul_Token": OTHER}, {"Authorization": "Bearer " + OTHER}, {"query": "&token=" + OTHER},
                     {"Authorization": "Basic b3RoZXI6cGFzc3BocmFzZQ=="}):
@@ -276,7 +297,8 @@ def credentials_browsers_and_foreign_hosts_get_no_default_token():
         for headers in ({"X_Consul_Token": "wrong"}, {"Origin": "http://127.0.0.1:8500"}, {"Accept_Language": "*"},
                         {"Referer": "http://site.example/"}, {**FETCH, "Sec_Fetch_Site": "same-origin"},
                         {"Host": "site.example"}, {"Host": agent.name + ".site.example"},
-                        {"Host": "127.0.0.1.site.example"}, {"Synod_Check": "1"}, {"User_Agent": "synod-check"}):
+                        {"Host": "127.0.0.1.site.example"}, {"Synod_Check": "1"}, {"User_Agent": "synod-check"},
+                        {"User_Agent": "Mozilla/5.0 AppleWebKit/537.36 HeadlessChrome/156.0"}):
             assert not reads_colour(agent, **headers), headers
             assert reads_colour(agent, **{**headers, "X_Consul_Token": DEFAULT}), headers  # only the token was missing
         wait_until(lambda: agent.log.read_text().count("no default token") == 1, agent.log.read_text)
@@ -389,6 +411,10 @@ def bad_options_are_named():
     start = ["--join", HTTP["a"], "--data", str(DIRECTORY / "unused")]
     open_key = shutil.copy(secure[5], DIRECTORY / "open.key")
     open_key.chmod(0o644)
+    expired, for_client = SITE.issue("ended", days=0), SITE.issue("client", usage="clientAuth")
+    indented = save("indented.crt", pathlib.Path(SITE.file).read_text() +
+                    textwrap.indent(pathlib.Path(STRANGER.file).read_text(), "  "))
+    os.mkfifo(DIRECTORY / "fifo")
 
     def expect(code, text, *options):
         result = subprocess.run([*command, *options], capture_output=True, text=True, timeout=120)
@@ -407,11 +433,20 @@ def bad_options_are_named():
                 ("contains no private key", *secure[:2], "--cert", shutil.copy(secure[3], DIRECTORY / "alone.crt")),
                 ("readable by other users", *secure[:5], open_key),
                 ("missing.crt", *secure, "--client-ca", "missing.crt"),
+                ("has expired", *secure[:2], "--cert", expired[0], "--key", expired[1]),
+                ("not for a server", *secure[:2], "--cert", for_client[0], "--key", for_client[1]),
+                ("have expired", *secure, "--client-ca", expired[0]), ("have expired", "--ca", expired[0]),
+                ("is indented", *secure, "--client-ca", indented),
+                ("without quotes", "--token-file", save("quoted.token", f'"{OWN}"')),
+                ("without quotes", "--token-file", save("named.token", f"CONSUL_HTTP_TOKEN={OWN}")),
+                ("must contain one token", "--token-file", DIRECTORY / "fifo"),
+                ("a?[2Jb", "--token-file", "a\x1b[2Jb"), ("a?[2Jb", "a\x1b[2Jb"),
                 ("must contain one token", "--default-token-file", "/dev/null")):
             (DIRECTORY / "alone.crt").chmod(0o600)
             expect(2, text, "--validate", *options)
             expect(2, text, *start, *options)
         expect(0, "valid", "--validate", *secure, "--client-ca", SITE.file, "--http", "off", "--dns", BRIDGE + ":53")
+        expect(0, "valid", "--validate", "--token-file", save("padded.token", "YWJjZA=="))
         expect(1, "this host has no such address", *start, "--http", BRIDGE + ":8500")
         with socket.create_server(("127.0.0.2", 9000)):
             both = "127.0.0.1:9000,127.0.0.2:9000"
