@@ -5,8 +5,30 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
 #include <unistd.h>
+
+#include "server/base/log.h"
+#include "shared/base/check.h"
+
+struct queued_write {
+	STAILQ_ENTRY(queued_write) link;
+	const char *directory, *name;
+	char *contents;
+};
+
+static struct {
+	pthread_mutex_t mutex;
+	pthread_cond_t idle;
+	STAILQ_HEAD(, queued_write) queue;
+	bool is_running;
+} writer = {.mutex = PTHREAD_MUTEX_INITIALIZER,
+            .idle = PTHREAD_COND_INITIALIZER,
+            .queue = STAILQ_HEAD_INITIALIZER(writer.queue)};
 
 bool
 data_file_read(const char *directory, const char *name, char *text, size_t size)
@@ -50,4 +72,50 @@ data_file_write(const char *directory, const char *name, struct slice contents)
 		close(fd);
 	close(parent);
 	return is_done;
+}
+
+static void *
+run_writer(void *unused)
+{
+	pthread_mutex_lock(&writer.mutex);
+	for (struct queued_write *next; (next = STAILQ_FIRST(&writer.queue)) != NULL;) {
+		STAILQ_REMOVE_HEAD(&writer.queue, link);
+		pthread_mutex_unlock(&writer.mutex);
+		if (!data_file_write(next->directory, next->name, slice_of(next->contents)))
+			log_warning("cannot write %s/%s: %s", next->directory, next->name, strerror(errno));
+		free(next->contents);
+		free(next);
+		pthread_mutex_lock(&writer.mutex);
+	}
+	writer.is_running = false;
+	pthread_cond_signal(&writer.idle);
+	pthread_mutex_unlock(&writer.mutex);
+	return unused;
+}
+
+/* If no thread can start, the write waits for the next call, or for data_file_flush(). */
+void
+data_file_write_later(const char *directory, const char *name, const char *contents)
+{
+	struct queued_write *added = check_malloc(sizeof *added);
+	pthread_t thread;
+
+	*added = (struct queued_write){.directory = directory, .name = name, .contents = check_strdup(contents)};
+	pthread_mutex_lock(&writer.mutex);
+	STAILQ_INSERT_TAIL(&writer.queue, added, link);
+	if (!writer.is_running && pthread_create(&thread, NULL, run_writer, NULL) == 0) {
+		pthread_detach(thread);
+		writer.is_running = true;
+	}
+	pthread_mutex_unlock(&writer.mutex);
+}
+
+void
+data_file_flush(void)
+{
+	pthread_mutex_lock(&writer.mutex);
+	while (writer.is_running)
+		pthread_cond_wait(&writer.idle, &writer.mutex);
+	pthread_mutex_unlock(&writer.mutex);
+	run_writer(NULL);
 }

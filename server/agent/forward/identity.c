@@ -134,6 +134,5 @@ agent_identity_on_connected(struct agent *agent, const char *member)
 	snprintf(address, HOST_IP_SIZE, "%s", own);
 	log_info("the node's address is %s", address);
 	format_fields(agent);
-	if (!data_file_write(agent->data, "address", slice_of(address)))
-		log_warning("cannot write %s/address: %s", agent->data, strerror(errno));
+	data_file_write_later(agent->data, "address", address);
 }

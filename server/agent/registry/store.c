@@ -48,18 +48,6 @@ struct store_write {
 	int error; /* an errno */
 };
 
-/* Return what tells the data directory from its copies on this machine. */
-static const char *
-name_directory(const struct registry *registry, char text[REGISTRY_TEXT_SIZE])
-{
-	struct stat status = {0};
-
-	stat(registry->agent->data, &status);
-	snprintf(text, REGISTRY_TEXT_SIZE, "%llu:%llu", (unsigned long long)status.st_dev,
-	         (unsigned long long)status.st_ino);
-	return text;
-}
-
 /* ---- reading ---- */
 
 /* A wall clock that was set back must not extend the TTL. */
@@ -134,7 +122,6 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 	const cJSON *drains = definition_object(json, "drains", error), *item;
 	const char *networks = cJSON_GetStringValue(definition_field(json, "networks"));
 	struct upstreams *members = registry->agent->upstreams;
-	char directory[REGISTRY_TEXT_SIZE];
 
 	if (definition_integer(json, "format", error) != FORMAT)
 		definition_fail(error, 500, "the file is damaged, or from a later release");
@@ -147,7 +134,7 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 	/* The lock on the directory shows that the writer has stopped, unless this is a copy. */
 	if (strcmp(registry->boot, registry->current_boot) == 0 &&
 	    strcmp(definition_string(json, "directory", error),
-	           name_directory(registry, directory)) == 0)
+	           registry->store.directory) == 0)
 		snprintf(registry->identity, sizeof registry->identity, "%s",
 		         definition_string(json, "identity", error));
 	if (networks != NULL && ip_networks_parse(networks, &registry->monitors.networks) == NULL)
@@ -172,8 +159,12 @@ store_load(struct registry *registry, char why[AGENT_WHY_SIZE])
 	struct definition_error error = {0};
 	char path[PATH_MAX], *text = NULL;
 	size_t capacity = 0;
+	struct stat status = {0};
 	FILE *file;
 
+	stat(registry->agent->data, &status);
+	snprintf(registry->store.directory, REGISTRY_TEXT_SIZE, "%llu:%llu",
+	         (unsigned long long)status.st_dev, (unsigned long long)status.st_ino);
 	snprintf(path, sizeof path, "%s/" FILE_NAME, registry->agent->data);
 	file = fopen(path, "re");
 	if (file == NULL && errno == ENOENT)
@@ -254,14 +245,14 @@ static char *
 encode(const struct registry *registry)
 {
 	cJSON *json = cJSON_CreateObject(), *pending;
-	char *text, directory[REGISTRY_TEXT_SIZE];
+	char *text;
 
 	cJSON_AddNumberToObject(json, "format", FORMAT);
 	cJSON_AddStringToObject(json, "generation2", registry->generation);
 	cJSON_AddStringToObject(json, "ensemble", registry->ensemble);
 	cJSON_AddStringToObject(json, "boot", registry->boot);
 	cJSON_AddStringToObject(json, "identity", registry->identity);
-	cJSON_AddStringToObject(json, "directory", name_directory(registry, directory));
+	cJSON_AddStringToObject(json, "directory", registry->store.directory);
 	cJSON_AddStringToObject(json, "datacenter", registry->agent->upstreams->datacenter);
 	if (registry->networks != NULL)
 		cJSON_AddStringToObject(json, "networks", registry->networks);

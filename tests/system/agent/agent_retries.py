@@ -291,6 +291,21 @@ def the_last_heartbeat_before_a_stop_announces_a_longer_timeout() -> None:
 
 
 @case
+def a_hung_disk_delays_no_request() -> None:
+    member = Member()
+    member.advertised = member.address
+    with Host(17) as host:
+        agent = Agent(host, "web7", [member.address])
+        agent.data.mkdir()
+        hung = [agent.data / name for name in ("address.new", "members.new")]
+        for path in hung:
+            os.mkfifo(path)  # opening it waits for a reader
+        with agent:
+            agent.ok("GET", "/again")
+            assert hung[0].read_text() == host.address and member.address in hung[1].read_text()
+
+
+@case
 def too_many_clients_are_refused() -> None:
     AGENT.stop()
     AGENT.prefix = ["prlimit", "--nofile=128"]
