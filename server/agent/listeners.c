@@ -108,7 +108,8 @@ listeners_describe(const struct listeners *listeners, struct buffer *text)
 	if (listeners->tls != NULL && tls_end_s(listeners->tls) <= time(NULL))
 		text_format(text, "the certificate of --cert has expired: replace it and reload\n");
 	else if (listeners->tls != NULL && listeners->renewal_s <= time(NULL))
-		text_format(text, "the certificate of --cert expires soon: replace it and reload\n");
+		text_format(text,
+		            "the certificate of --cert expires soon: replace it and reload\n");
 	describe_absent("--http", settings->http.address, text);
 	describe_absent("--https", settings->options->https, text);
 	describe_absent("--dns", settings->dns.address, text);

@@ -12,7 +12,7 @@ struct listeners {
 	struct dns_relay *dns;
 	struct tls *tls;         /* NULL without --https */
 	struct transport *https; /* the same */
-	int64_t renewal_s; /* from then on, the certificate expires soon */
+	int64_t renewal_s;       /* from then on, the certificate expires soon */
 	bool has_bad_files;      /* at the last reload */
 };
 

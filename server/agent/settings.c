@@ -98,7 +98,8 @@ read_flag(const struct reading *reading, const char *name)
 	const cJSON *value = value_of(reading, name);
 	bool flag = cJSON_IsTrue(value);
 
-	if (value != NULL && !cJSON_IsBool(value) && !consul_parse_boolean(json_as_text(value), &flag))
+	if (value != NULL && !cJSON_IsBool(value) &&
+	    !consul_parse_boolean(json_as_text(value), &flag))
 		warn(reading, name, "expected true or false");
 	return flag;
 }

@@ -50,7 +50,8 @@ have_all_expired(const STACK_OF(X509) * certificates)
 }
 
 bool
-tls_files_are_usable(const struct tls_options *options, bool may_be_early, int64_t *renewal_s, char *why)
+tls_files_are_usable(const struct tls_options *options, bool may_be_early, int64_t *renewal_s,
+                     char *why)
 {
 	const char *file = options->certificate, *problem = NULL;
 	struct tls_files files;

@@ -235,7 +235,8 @@ list(const char *held)
 
 	if (sent.done == NULL)
 		advance(REGISTRY_SYNC_MS);
-	snprintf(body, sizeof body, "{'Generation':'%s','Ensemble':'%s','Node':'%s','CheckNetworks':'any',%s%s}",
+	snprintf(body, sizeof body,
+	         "{'Generation':'%s','Ensemble':'%s','Node':'%s','CheckNetworks':'any',%s%s}",
 	         generation, ensemble, node, held,
 	         strstr(held, "'Maintenance'") != NULL ? "" : ",'Maintenance':{}");
 	respond(SYNC, 200, replace(body, '\'', '"'));

@@ -82,7 +82,8 @@ run_writer(void *unused)
 		STAILQ_REMOVE_HEAD(&writer.queue, link);
 		pthread_mutex_unlock(&writer.mutex);
 		if (!data_file_write(next->directory, next->name, slice_of(next->contents)))
-			log_warning("cannot write %s/%s: %s", next->directory, next->name, strerror(errno));
+			log_warning("cannot write %s/%s: %s", next->directory, next->name,
+			            strerror(errno));
 		free(next->contents);
 		free(next);
 		pthread_mutex_lock(&writer.mutex);
@@ -100,7 +101,8 @@ data_file_write_later(const char *directory, const char *name, const char *conte
 	struct queued_write *added = check_malloc(sizeof *added);
 	pthread_t thread;
 
-	*added = (struct queued_write){.directory = directory, .name = name, .contents = check_strdup(contents)};
+	*added = (struct queued_write){
+		.directory = directory, .name = name, .contents = check_strdup(contents)};
 	pthread_mutex_lock(&writer.mutex);
 	STAILQ_INSERT_TAIL(&writer.queue, added, link);
 	if (!writer.is_running && pthread_create(&thread, NULL, run_writer, NULL) == 0) {

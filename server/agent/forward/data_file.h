@@ -12,7 +12,8 @@ bool data_file_read(const char *directory, const char *name, char *text, size_t 
 /* Replace a file atomically and durably.  Only its owner can read it. */
 bool data_file_write(const char *directory, const char *name, struct slice contents);
 
-/* Have a thread do the same, in the order of the calls, and log a failure.  Only CONTENTS is copied. */
+/* Have a thread do the same, in the order of the calls, and log a failure.  Only CONTENTS is
+ * copied. */
 void data_file_write_later(const char *directory, const char *name, const char *contents);
 
 /* Wait until those writes have ended. */

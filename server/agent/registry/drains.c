@@ -34,11 +34,14 @@ deliver(struct registry *registry, struct entry *entry, const cJSON *maintenance
 	if (entry->maintenance == NULL)
 		entry_set_maintenance(entry, cJSON_Duplicate(maintenance, false));
 	updates_schedule(registry, entry);
+	if (cJSON_IsString(entry->maintenance))
+		entry->due_ms = 0; /* before a client's registration, which has no drain */
 }
 
 /* Add the state of SERVICE, or with NULL of the node, to NEXT.  Unless IS_LOST, that is HELD. */
 static void
-follow(struct registry *registry, struct entry *service, const cJSON *held, bool is_lost, cJSON *next)
+follow(struct registry *registry, struct entry *service, const cJSON *held, bool is_lost,
+       cJSON *next)
 {
 	const char *id = service != NULL ? service->id : "";
 	const cJSON *known = json_get(registry->drains, id);

@@ -127,14 +127,14 @@ decode(struct registry *registry, const char *text, struct definition_error *err
 		definition_fail(error, 500, "the file is damaged, or from a later release");
 	snprintf(registry->generation, REGISTRY_TEXT_SIZE, "%s",
 	         definition_string(json, "generation2", error));
-	snprintf(registry->ensemble, REGISTRY_TEXT_SIZE, "%s", definition_string(json, "ensemble", error));
+	snprintf(registry->ensemble, REGISTRY_TEXT_SIZE, "%s",
+	         definition_string(json, "ensemble", error));
 	snprintf(registry->boot, REGISTRY_TEXT_SIZE, "%s", definition_string(json, "boot", error));
 	snprintf(members->datacenter, sizeof members->datacenter, "%s",
 	         definition_string(json, "datacenter", error));
 	/* The lock on the directory shows that the writer has stopped, unless this is a copy. */
 	if (strcmp(registry->boot, registry->current_boot) == 0 &&
-	    strcmp(definition_string(json, "directory", error),
-	           registry->store.directory) == 0)
+	    strcmp(definition_string(json, "directory", error), registry->store.directory) == 0)
 		snprintf(registry->identity, sizeof registry->identity, "%s",
 		         definition_string(json, "identity", error));
 	if (networks != NULL && ip_networks_parse(networks, &registry->monitors.networks) == NULL)

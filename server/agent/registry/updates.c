@@ -226,8 +226,11 @@ static void
 start_registration(struct registry *registry, struct entry *entry)
 {
 	char *body = entries_encode(entry, &registry->accepted, registry->agent->loop.now_ms);
-	const char *reason = cJSON_GetStringValue(entry->maintenance);
-	bool replaces = entry->kind == ENTRY_SERVICE && (entry->state == ENTRY_LOST || entry->replaces_checks);
+	const struct entry *old = entries_find(&registry->accepted, entry->kind, entry->id);
+	const char *reason = cJSON_GetStringValue(
+		(entry->maintenance != NULL || old == NULL ? entry : old)->maintenance);
+	bool replaces = entry->kind == ENTRY_SERVICE &&
+	                (entry->state == ENTRY_LOST || entry->replaces_checks);
 	struct buffer target = {0};
 	struct definition_error error;
 
@@ -261,7 +264,7 @@ on_maintained(void *context, const struct call_response *response)
 		sync_soon(registry);
 	if (response->status == 200) {
 		drains_note(registry, entry->table == &registry->host ? "" : entry->id,
-		                   entry->maintenance);
+		            entry->maintenance);
 	} else if (is_final(response) && response->status != 404) {
 		log_dropped("maintenance", entry->id, (const char *)response->body.bytes);
 	} else {

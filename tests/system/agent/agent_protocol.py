@@ -324,6 +324,16 @@ def new_machine_inherits_nothing() -> Iterator[None]:
 
 
 @case
+def stored_drain_applies_only_to_a_new_node() -> Iterator[None]:
+    agent = Agent("repaired").join(Maintenance="disk")
+    agent.send("/v1/agent/service/register?maintenance=repair", {"Name": "repaired"})
+    assert agent.sync()["Maintenance"] == {"": "disk", "repaired": "repair"}
+    synod("host", "undrain", "repaired")
+    assert agent.join(Maintenance="disk").sync()["Maintenance"] == {"repaired": "repair"}
+    yield
+
+
+@case
 def renamed_machine_keeps_its_drain() -> Iterator[None]:
     old = Agent("old-name").join()
     old.register("renamed")

@@ -70,8 +70,7 @@ inference_rank(const struct agent_client *client, const struct catalog_instance 
 {
 	unsigned rank = is_own ? RANK_OWN : RANK_PUBLISHED;
 
-	if (is_own ? is_of_other_container(client, instance)
-	           : !is_at_client(client, instance))
+	if (is_own ? is_of_other_container(client, instance) : !is_at_client(client, instance))
 		return 0;
 	if (agent_check_of(instance, SUPERSEDED_CHECK_ID) == NULL)
 		rank |= RANK_CURRENT;
