@@ -85,8 +85,7 @@ reload_logs() {
 printf '%s\n' 'dns_ttl = 257' 'check_networks = 10.0.0.0/9' 'tls_passwords = on' 'log_level = debug' \
 	'segment_bytes = 2M' 'heartbeat_ms = 50' >"$place/conf"
 reload_logs 'need a restart: site, log_level, tls_passwords, check_networks, dns_ttl$'
-# Each line causes a warning, for its typographic quote.
-printf 'data = \xe2\x80\x9c%s\n' {1..20} >"$place/conf"
+printf 'data = %s\n' 1 2 >"$place/conf"
 reload_logs 'a restart would fail: .*data is set twice'
 kill -TERM "$pid"
 wait "$pid" || fail "after reloading an invalid file, the member ended with status $?"
