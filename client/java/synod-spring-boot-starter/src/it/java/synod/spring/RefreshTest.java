@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static synod.spring.ConfigTest.captureLog;
 import static synod.spring.StarterTest.start;
@@ -227,16 +228,18 @@ class RefreshTest {
     }
 
     @Test
-    void settingsThatComeTooLateForTheImportCauseAWarning(@TempDir Path directory) throws IOException {
+    void settingsThatComeTooLateForTheImportFailTheStart(@TempDir Path directory) throws IOException {
+        Path file = directory.resolve("application.properties");
+        String location = "spring.config.location=" + directory + "/";
         put(SHOP, "");
-        Files.writeString(directory.resolve("application.properties"), IMPORT);
+        Files.writeString(file, IMPORT);
         Files.writeString(directory.resolve("application-prod.properties"), "synod.endpoints=127.0.0.1:1");
-        for (String profile : List.of("prod", "other")) {
-            try (ConfigurableApplicationContext context = start(
-                    Logged.class, "spring.config.location=" + directory + "/", "spring.profiles.active=" + profile)) {
-                String log = context.getBean(StringBuffer.class).toString();
-                assertTrue(profile.equals("prod") == log.contains("was loaded with other values"), log);
-            }
-        }
+        start(Configured.class, location, "spring.profiles.active=other").close();
+        Throwable failure = assertThrows(
+                RuntimeException.class, () -> start(Configured.class, location, "spring.profiles.active=prod"));
+        assertTrue(failure.getMessage().contains("was loaded with other values"), failure.getMessage());
+
+        Files.writeString(file, "spring.config.import=optional:synod:/refreshed/absent");
+        start(Configured.class, location, "spring.profiles.active=prod").close();
     }
 }

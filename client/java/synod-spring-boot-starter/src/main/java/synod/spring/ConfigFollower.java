@@ -48,6 +48,7 @@ final class ConfigFollower implements SmartLifecycle, ApplicationListener<Applic
         this.client = client;
         this.refresher = refresher;
         this.context = context;
+        refresher.imports.forEach(imported -> imported.requireSameSettings(Binder.get(context.getEnvironment())));
     }
 
     List<ConfigImport> imports() {
@@ -64,16 +65,8 @@ final class ConfigFollower implements SmartLifecycle, ApplicationListener<Applic
 
     @Override
     public void onApplicationEvent(ApplicationStartedEvent event) {
-        if (event.getApplicationContext() != context) {
-            return;
-        }
-        hasApplicationStarted = true;
-        for (ConfigImport imported : imports()) {
-            if (imported.contradicts(Binder.get(context.getEnvironment()))) {
-                LOG.warn(imported + " was loaded with other values of synod.endpoints, synod.credentials or "
-                        + ConfigImport.ENABLED + " than the application has now: set them in the file that has the "
-                        + "import or in the environment, because Spring reads a profile's file only afterwards");
-            }
+        if (event.getApplicationContext() == context) {
+            hasApplicationStarted = true;
         }
     }
 

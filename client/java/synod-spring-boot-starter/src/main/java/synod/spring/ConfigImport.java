@@ -56,12 +56,17 @@ final class ConfigImport extends ConfigDataResource {
         return parsed;
     }
 
-    /** Reports whether the import was loaded with settings that a source that Boot reads later has replaced. */
-    boolean contradicts(Binder settings) {
+    /** Refuses values that were loaded with settings that a source that Boot reads later has replaced. */
+    void requireSameSettings(Binder settings) {
         Connection later = settings.bindOrCreate("synod", Connection.class);
-        return !isEnabled(settings)
-                || !later.endpoints().equals(connection.endpoints())
-                || !Objects.equals(later.credentials(), connection.credentials());
+        boolean isSame = isEnabled(settings)
+                && later.endpoints().equals(connection.endpoints())
+                && Objects.equals(later.credentials(), connection.credentials());
+        if (!isSame && !(isOptional && layers.stream().allMatch(Map::isEmpty))) {
+            throw new IllegalStateException(this + " was loaded with other values of synod.endpoints, "
+                    + "synod.credentials or " + ENABLED + " than the application has now: set them in the file that "
+                    + "has the import or in the environment, because Spring reads a profile's file only afterwards");
+        }
     }
 
     static boolean isEnabled(Binder settings) {
