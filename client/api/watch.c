@@ -121,7 +121,9 @@ int
 watch_open_at(struct synod *synod, const char *path, const struct synod_watch_options *options,
               uint64_t ordinal, struct synod_watch **result)
 {
-	const struct extra_options extra = {.ordinal = ordinal, .may_restart = true};
+	const struct extra_options extra = {.ordinal = ordinal,
+	                                    .may_restart = true,
+	                                    .reports_start = options->marks && options->from == 0};
 
 	return open_watch(synod, path, options, extra, result);
 }

@@ -102,6 +102,7 @@ struct exchange {
 	/* For an event stream that begins with a worker's snapshot: called when the client has
 	 * received the snapshot, which is as of `snapshot_revision`, or with an error. */
 	void (*resume)(struct exchange *exchange, int error, const char *why);
+	bool is_head_withheld; /* an event stream that waits for its first ID */
 	uint64_t snapshot_revision;
 	uint64_t resume_ordinal; /* the changes of the next revision below this have been sent */
 	/* Of a conditional write: the node was looked up first, and was last modified at this

@@ -41,11 +41,12 @@ shedding_must_close(const struct http_connection *connection)
 {
 	const struct readiness *readiness = connection->server->gateway.readiness;
 	const struct exchange *exchange = connection->exchange;
-	bool is_stream = connection->state == HTTP_SENDING_EVENTS;
+	bool is_stream;
 	int state;
 
 	if (exchange == NULL || readiness == NULL)
 		return false;
+	is_stream = connection->state == HTTP_SENDING_EVENTS || exchange->is_head_withheld;
 	if (!is_stream && (connection->state != HTTP_HANDLING || exchange->on_gone == NULL))
 		return false;
 	if (atomic_load(&readiness->is_shedding) || router_awaits_access_control(exchange))

@@ -110,6 +110,11 @@ def is_stale():
     return json.loads(ask("/v1/services/web")[1])["stale"]
 while known_leader() != "false" or not is_stale():
     time.sleep(0.1)
+# A stream does not open without an id, from which its client could resume.
+try:
+    sys.exit(f"the stream has opened: {ask('/v1/watch/a')}")
+except ConnectionResetError:
+    pass
 END
 until_true grep 'slow HTTP request: /v1/tree/a took .* status=503 traceparent=00-0af7651916cd43dd8448eb211c80319c-' \
 	"$ENSEMBLE_DIR/a.log"
