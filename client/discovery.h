@@ -121,7 +121,7 @@ struct synod_instance {
 	unsigned weight;  /* 1 to 65,535; when registering 0 means 100 */
 	const char *zone; /* here and below: NULL means empty; never NULL in results */
 	const char *version;
-	const char *const *tags; /* at most 64 */
+	const char *const *tags; /* at most 64 in a registration */
 	size_t tag_count;
 	const struct synod_pair *metadata; /* at most 64; names are unique */
 	size_t metadata_count;

@@ -159,7 +159,7 @@ instance_path(struct synod *synod, const char *service, const char *id, char *pa
 {
 	if (synod == NULL || synod_in_callback())
 		return SYNOD_BAD_ARGUMENT;
-	if (!record_name_is_valid(service) || !record_name_is_valid(id))
+	if (!record_name_is_valid(service) || id == NULL || !record_name_can_exist(id))
 		return SYNOD_BAD_PATH;
 	record_path(path, service, id);
 	return SYNOD_OK;

@@ -38,7 +38,7 @@ type Instance struct {
 	Weight   int    // its share of the traffic, from 1 to 65535; 100 by default
 	Zone     string
 	Version  string
-	Tags     []string          // at most 64
+	Tags     []string          // at most 64 in a registration
 	Metadata map[string]string // at most 64 entries
 	Silent   bool              // in results: its session has expired or its checks get no answer, so it may be dead
 }
@@ -86,10 +86,11 @@ func isPrintable(s string) bool {
 }
 
 func isHost(s string) bool {
+	name := s
 	if ip, err := netip.ParseAddr(s); err == nil {
-		s = orDefault(ip.Zone(), "none")
+		name = orDefault(ip.Zone(), "none")
 	}
-	return len(s) <= 253 && hasNameCharacters(s)
+	return len(s) <= 253 && hasNameCharacters(name)
 }
 
 func isWildcard(host string) bool {
@@ -118,28 +119,43 @@ func (in Instance) completeID() string {
 	return host + port
 }
 
+// isTag reports whether s can be a tag or a metadata key.
+func isTag(s string) bool { return s != "" && isPrintable(s) }
+
+// validate checks an instance that is to be registered.
 func (in Instance) validate() error {
+	switch err := in.validateFields(); {
+	case err != nil:
+		return err
+	case !isName(in.ID):
+		return errors.New("the ID must have " + nameRule)
+	case len(in.Tags) > maxList:
+		return errors.New("a registration has at most 64 tags")
+	}
+	return nil
+}
+
+// validateFields checks what also holds for the instances of other protocols.
+func (in Instance) validateFields() error {
 	switch {
 	case !isHost(in.Address) || isWildcard(in.Address):
 		return errors.New("the address must be a host name or IP address, without port or brackets")
 	case in.Port < 1 || in.Port > 65535 || in.Weight < 1 || in.Weight > 65535:
 		return errors.New("the port and the weight must be between 1 and 65535")
-	case !isName(in.ID):
-		return errors.New("the ID must have " + nameRule)
 	case healthRank[in.Health] == 0:
 		return errors.New("the health must be passing, warning, starting, critical or draining")
 	case !isPrintable(in.Zone) || !isPrintable(in.Version):
 		return errors.New("the zone and the version must be printable UTF-8")
-	case len(in.Tags) > maxList || len(in.Metadata) > maxList:
-		return errors.New("an instance has at most 64 tags and 64 metadata entries")
+	case len(in.Metadata) > maxList:
+		return errors.New("an instance has at most 64 metadata entries")
 	}
 	for _, tag := range in.Tags {
-		if tag == "" || !isPrintable(tag) {
+		if !isTag(tag) {
 			return errors.New("a tag must be printable UTF-8 and not empty")
 		}
 	}
 	for key, value := range in.Metadata {
-		if key == "" || !isPrintable(key) || !utf8.ValidString(value) || strings.ContainsRune(value, 0) {
+		if !isTag(key) || !utf8.ValidString(value) || strings.ContainsRune(value, 0) {
 			return errors.New("a metadata key must be printable and not empty, and a value UTF-8 without NUL")
 		}
 	}

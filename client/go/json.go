@@ -1,6 +1,7 @@
 package synod
 
 import (
+	"bytes"
 	"encoding/json"
 	"strings"
 	"sync"
@@ -17,7 +18,6 @@ const (
 	jsonText
 	jsonArray
 	jsonObject
-	jsonDuplicate // the value of a key that occurs twice
 )
 
 // A jsonValue is a node of a parsed document. The zero value is null.
@@ -27,21 +27,19 @@ type jsonValue struct {
 	first, next *jsonValue // its first element or member, and its successor
 }
 
-var missingValue, duplicateValue = &jsonValue{}, &jsonValue{kind: jsonDuplicate}
+var missingValue = &jsonValue{}
 
-// get returns a member of an object. The result is never nil.
-func (v *jsonValue) get(key string) *jsonValue {
-	found := missingValue
-	for member := v.as(jsonObject).first; member != nil; member = member.next {
-		if member.key != key {
-			continue
+// get returns the first member of an object that has this key. The result is never nil.
+func (v *jsonValue) get(key string) *jsonValue { return v.as(jsonObject).first.find(key) }
+
+// find returns the first of v and its successors that has this key.
+func (v *jsonValue) find(key string) *jsonValue {
+	for ; v != nil; v = v.next {
+		if v.key == key {
+			return v
 		}
-		if found != missingValue {
-			return duplicateValue
-		}
-		found = member
 	}
-	return found
+	return missingValue
 }
 
 // as returns v if it has this kind, and otherwise null.
@@ -54,18 +52,7 @@ func (v *jsonValue) as(kind jsonKind) *jsonValue {
 
 func (v *jsonValue) isTrue() bool { return v.kind == jsonTrue }
 
-// members returns the members of an object by their keys.
-func (v *jsonValue) members() map[string]*jsonValue {
-	all := map[string]*jsonValue{}
-	for member := v.first; member != nil; member = member.next {
-		if all[member.key] == nil {
-			all[member.key] = member
-		} else {
-			all[member.key] = duplicateValue
-		}
-	}
-	return all
-}
+func withoutByteOrderMark(data []byte) []byte { return bytes.TrimPrefix(data, []byte("\ufeff")) }
 
 // A recordReader is stricter than json.Unmarshal, which ignores duplicates and the case of keys. Every
 // resolver parses every change of its service, so the values of a usual record need no allocation.
@@ -80,7 +67,7 @@ var recordReaders = sync.Pool{New: func() any { return new(recordReader) }}
 
 // parse returns a value that lasts until the next call. Its strings last longer.
 func (d *recordReader) parse(data []byte) *jsonValue {
-	d.rest, d.isBad, d.used = string(data), !utf8.Valid(data), 0
+	d.rest, d.isBad, d.used = string(withoutByteOrderMark(data)), !utf8.Valid(data), 0
 	root := d.value(0)
 	d.skipSpace()
 	d.require(d.rest == "")

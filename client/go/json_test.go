@@ -9,10 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-type (
-	object    map[string]any
-	duplicate struct{}
-)
+type object map[string]any
 
 // plainValue converts a value to the types of referenceValue.
 func plainValue(v *jsonValue) any {
@@ -25,13 +22,13 @@ func plainValue(v *jsonValue) any {
 		return elements
 	case jsonObject:
 		members := object{}
-		for key := range v.members() {
-			members[key] = plainValue(v.get(key))
+		for member := v.first; member != nil; member = member.next {
+			members[member.key] = plainValue(v.get(member.key))
 		}
 		return members
 	}
 	return map[jsonKind]any{
-		jsonFalse: false, jsonTrue: true, jsonNumber: json.Number(v.text), jsonText: v.text, jsonDuplicate: duplicate{},
+		jsonFalse: false, jsonTrue: true, jsonNumber: json.Number(v.text), jsonText: v.text,
 	}[v.kind]
 }
 
@@ -54,10 +51,9 @@ func referenceValue(tokens *json.Decoder, depth int) (value any, isAllowed bool)
 	}
 	members := object{}
 	for i := 0; i < len(elements); i += 2 {
-		if _, exists := members[elements[i].(string)]; exists {
-			elements[i+1] = duplicate{}
+		if _, exists := members[elements[i].(string)]; !exists {
+			members[elements[i].(string)] = elements[i+1]
 		}
-		members[elements[i].(string)] = elements[i+1]
 	}
 	return members, true
 }
@@ -76,7 +72,7 @@ func FuzzRecordReaderAgreesWithTheStandardTokenizer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var reader recordReader
 		got := plainValue(reader.parse(text))
-		if !utf8.Valid(text) || !json.Valid(text) {
+		if text = withoutByteOrderMark(text); !utf8.Valid(text) || !json.Valid(text) {
 			if !reader.isBad {
 				t.Errorf("%q is accepted", text)
 			}

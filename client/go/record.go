@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"math"
-	"sort"
 	"strconv"
 )
 
@@ -80,30 +79,41 @@ func decodeRecord(id string, data []byte) record {
 	r.maintenance, r.sharing = fields.get("maintenance").as(jsonText).text, decodeSharing(fields.get("sharing"))
 	r.readCurator(fields)
 	r.readChecks(fields)
-	if d.isBad || r.validate() != nil {
+	isForeign := fields.get("consul").kind == jsonObject || isOfCurator(fields)
+	if d.isBad || !isForeign && !isName(id) || r.validateFields() != nil {
 		return record{}
 	}
 	return r
 }
 
 func (d *recordReader) instance(id string, fields *jsonValue) Instance {
-	text := func(key string) string { return d.optional(fields.get(key), jsonText).text }
+	field := func(key string) *jsonValue {
+		v := fields.get(key)
+		d.require(v.next.find(key) == missingValue)
+		return v
+	}
+	text := func(key string) string { return d.optional(field(key), jsonText).text }
 	in := Instance{
-		ID: id, Address: text("address"), Port: smallNumber(fields.get("port")), Health: Passing, Weight: defaultWeight,
+		ID: id, Address: text("address"), Port: smallNumber(field("port")), Health: Passing, Weight: defaultWeight,
 		Zone: text("zone"), Version: text("version"), Metadata: map[string]string{},
 	}
-	if state := fields.get("state"); state.kind != jsonNull {
+	if state := field("state"); state.kind != jsonNull {
 		in.Health = Health(state.as(jsonText).text)
 	}
-	if weight := fields.get("weight"); weight.kind != jsonNull {
+	if weight := field("weight"); weight.kind != jsonNull {
 		in.Weight = smallNumber(weight)
 	}
 	tags := make([]string, 0, 8) // on the stack
-	for tag := d.optional(fields.get("tags"), jsonArray).first; tag != nil; tag = tag.next {
+	for tag := d.optional(field("tags"), jsonArray).first; tag != nil; tag = tag.next {
 		tags = append(tags, tag.as(jsonText).text)
 	}
+	for tag := fields.get("consul").get("more_tags").as(jsonArray).first; tag != nil; tag = tag.next {
+		if isTag(tag.as(jsonText).text) {
+			tags = append(tags, tag.text)
+		}
+	}
 	in.Tags = append(in.Tags, tags...)
-	for entry := d.optional(fields.get("metadata"), jsonObject).first; entry != nil; entry = entry.next {
+	for entry := d.optional(field("metadata"), jsonObject).first; entry != nil; entry = entry.next {
 		count := len(in.Metadata)
 		in.Metadata[entry.key] = entry.text
 		d.require(entry.kind == jsonText && len(in.Metadata) > count)
@@ -121,9 +131,13 @@ func (r *record) readChecks(fields *jsonValue) {
 	}
 }
 
+func isOfCurator(fields *jsonValue) bool {
+	return fields.get("serviceType").kind == jsonText && fields.get("registrationTimeUTC").kind == jsonNumber
+}
+
 // readCurator reads the fields of Apache Curator's ServiceInstance.
 func (r *record) readCurator(fields *jsonValue) {
-	if fields.get("serviceType").kind != jsonText || fields.get("registrationTimeUTC").kind != jsonNumber {
+	if !isOfCurator(fields) {
 		return
 	}
 	payload, sslPort := fields.get("payload"), smallNumber(fields.get("sslPort"))
@@ -141,24 +155,15 @@ func (r *record) readCurator(fields *jsonValue) {
 	if sslPort != 0 {
 		r.Metadata["ssl_port"] = strconv.Itoa(sslPort)
 	}
-	entries := map[string]*jsonValue{"payload": payload}
+	entry := &jsonValue{key: "payload", kind: payload.kind, text: payload.text}
 	if spring.kind == jsonObject {
-		entries = spring.members()
+		entry = spring.first
 	} else if payload.kind == jsonObject {
-		entries = payload.members()
+		entry = payload.first
 	}
-	for _, key := range sortedKeys(entries) {
-		if entries[key].kind == jsonText && key != "" && key != "@class" && isPrintable(key) && len(r.Metadata) < maxList {
-			r.Metadata[key] = orDefault(r.Metadata[key], entries[key].text)
+	for ; entry != nil && len(r.Metadata) < maxList; entry = entry.next {
+		if _, exists := r.Metadata[entry.key]; !exists && entry.kind == jsonText && isTag(entry.key) && entry.key != "@class" {
+			r.Metadata[entry.key] = entry.text
 		}
 	}
-}
-
-func sortedKeys[T any](m map[string]T) []string {
-	keys := make([]string, 0, len(m))
-	for key := range m {
-		keys = append(keys, key)
-	}
-	sort.Strings(keys)
-	return keys
 }

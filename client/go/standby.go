@@ -60,7 +60,7 @@ func (r *Registration) standBy(ctx context.Context, s *session, node Node, store
 		return nil // its owner could take the change for an operator's drain
 	}
 	var fields map[string]json.RawMessage
-	if err := json.Unmarshal(node.Data, &fields); err != nil {
+	if err := json.Unmarshal(withoutByteOrderMark(node.Data), &fields); err != nil {
 		return err
 	}
 	shared.HasStandby = true

@@ -122,7 +122,7 @@ instance_record_parse_field(const struct instance_record *record, const char *na
 {
 	struct slice text = instance_record_field(record, name);
 
-	return text.size > 0 ? cJSON_ParseWithLength((const char *)text.bytes, text.size) : NULL;
+	return text.size > 0 ? json_text_salvage(text) : NULL;
 }
 
 /* A field keeps its position, so that setting the same value leaves the text unchanged. */

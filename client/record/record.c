@@ -2,6 +2,7 @@
 #include "client/record/record.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/record/check_result.h"
@@ -50,7 +51,7 @@ malformed(char *why, const char *field, const char *what)
 /* What cJSON has read, as an instance whose texts are cJSON's. */
 struct reading {
 	struct synod_instance instance;
-	const char *tags[RECORD_LIST_MAX];
+	const char **tags, *few_tags[RECORD_LIST_MAX]; /* TAGS is FEW_TAGS, or allocated */
 	struct synod_pair metadata[RECORD_LIST_MAX];
 	struct curator_fields curator;
 	struct synod_check_result checks[INSTANCE_CHECKS_MAX];
@@ -112,8 +113,6 @@ read_tags(struct reading *reading, const cJSON *array)
 	if (!cJSON_IsArray(array))
 		return "not an array";
 	for (const cJSON *item = array->child; item != NULL; item = item->next) {
-		if (*count == RECORD_LIST_MAX)
-			return wrong != NULL ? wrong : "more than 64";
 		if (cJSON_IsString(item))
 			reading->tags[(*count)++] = item->valuestring;
 		else
@@ -176,12 +175,39 @@ read_member(struct reading *reading, const cJSON *item)
 	}
 }
 
-/* Read all fields of JSON, which may be NULL.  PROBLEM is that of its text, or NULL. */
+/* Consul's API stores the tags after the 64th apart, where older libraries ignore them. */
 static void
+read_more_tags(struct reading *reading, const cJSON *array)
+{
+	if (!cJSON_IsArray(array))
+		return;
+	for (const cJSON *item = array->child; item != NULL; item = item->next)
+		if (record_tag_is_valid(cJSON_GetStringValue(item)))
+			reading->tags[reading->instance.tag_count++] = item->valuestring;
+}
+
+static void
+reading_fini(struct reading *reading)
+{
+	if (reading->tags != reading->few_tags)
+		free((void *)reading->tags);
+}
+
+/* Read all fields of JSON, which may be NULL.  PROBLEM is that of its text, or NULL.  Returns false
+ * if memory ran out; otherwise call reading_fini(). */
+static bool
 read_fields(struct reading *reading, const char *id, const cJSON *json, const char *problem)
 {
+	const cJSON *more_tags = json_get(json_get(json, "consul"), "more_tags");
+	size_t tag_count = (size_t)cJSON_GetArraySize(json_get(json, "tags")) +
+	                   (size_t)cJSON_GetArraySize(more_tags);
 	struct synod_instance *instance = &reading->instance;
 
+	reading->tags = tag_count <= RECORD_LIST_MAX
+	                        ? reading->few_tags
+	                        : (const char **)calloc(tag_count, sizeof *reading->tags);
+	if (reading->tags == NULL)
+		return false;
 	*instance = (struct synod_instance){
 		.id = id,
 		.weight = RECORD_WEIGHT,
@@ -194,13 +220,22 @@ read_fields(struct reading *reading, const char *id, const cJSON *json, const ch
 	reading->problem = problem;
 	if (!cJSON_IsObject(json)) {
 		note_problem(reading, "the record", "not a JSON object");
-		return;
+		return true;
 	}
 	for (const cJSON *item = json->child; item != NULL; item = item->next)
 		read_member(reading, item);
+	read_more_tags(reading, more_tags);
 	/* Fields of these names that have another form belong to the program that wrote them. */
 	instance->check_count = check_results_read(json_get(json, "checks"), reading->checks);
 	instance->maintenance = json_get_string(json, "maintenance");
+	return true;
+}
+
+/* Return true for an instance of Consul's API or of Curator's format. */
+static bool
+is_foreign(const cJSON *json)
+{
+	return cJSON_IsObject(json_get(json, "consul")) || record_is_of_curator(json);
 }
 
 /* Make the INSTANCE that resolvers see, unless a field has a problem. */
@@ -232,9 +267,14 @@ validate(struct reading *reading, const cJSON *json, struct record **record, cha
 	*record = NULL;
 	if (error == SYNOD_OK && (instance.address == NULL || instance.port == 0))
 		error = malformed(why, instance.address == NULL ? "address" : "port", "missing");
+	if (error == SYNOD_OK && !is_foreign(json))
+		error = record_check_id(instance.id, why);
 	if (error == SYNOD_OK)
-		error = record_new_with_results(&instance, record, why);
-	return error == SYNOD_BAD_ARGUMENT || error == SYNOD_BAD_PATH ? SYNOD_BAD_MESSAGE : error;
+		error = record_check_fields(&instance, why);
+	if (error != SYNOD_OK)
+		return SYNOD_BAD_MESSAGE;
+	*record = record_copy(&instance);
+	return *record != NULL ? SYNOD_OK : SYNOD_NO_MEMORY;
 }
 
 /* Return why resolvers skip INSTANCE, if another protocol allows what it lacks; or else NULL. */
@@ -245,9 +285,7 @@ foreign_problem(const struct synod_instance *instance)
 		return "it has no address";
 	if (!record_address_is_valid(instance->address))
 		return "its address is not a host name or IP address";
-	if (instance->port == 0)
-		return "it has no port";
-	return record_name_is_valid(instance->id) ? NULL : "its ID is not a valid name";
+	return instance->port == 0 ? "it has no port" : NULL;
 }
 
 /* Read a record that resolvers reject as an instance of Consul's API or of Curator's format.
@@ -256,24 +294,19 @@ static int
 read_foreign(struct reading *reading, const cJSON *json, struct decoded_record *decoded)
 {
 	struct synod_instance instance, others;
-	struct record *checked;
 	const char *problem;
-	int error;
 
 	consul_fields_decode(&decoded->consul, json_get(json, "consul"));
-	if ((decoded->consul.object == NULL && !record_is_of_curator(json)) ||
-	    complete(reading, json, &instance, NULL) != SYNOD_OK)
+	if (!is_foreign(json) || complete(reading, json, &instance, NULL) != SYNOD_OK)
 		return SYNOD_BAD_MESSAGE;
 	if (instance.address == NULL)
 		instance.address = nonempty_or(decoded->consul.address, "");
 	problem = foreign_problem(&instance);
 	others = instance;
-	others.id = others.address = "a";
+	others.address = "a";
 	others.port = 1;
-	error = problem != NULL ? record_new(&others, &checked, decoded->why) : SYNOD_BAD_MESSAGE;
-	if (error != SYNOD_OK)
-		return error == SYNOD_NO_MEMORY ? error : SYNOD_BAD_MESSAGE;
-	record_release(checked);
+	if (problem == NULL || record_check_fields(&others, decoded->why) != SYNOD_OK)
+		return SYNOD_BAD_MESSAGE;
 	snprintf(decoded->why, sizeof decoded->why, "%s", problem);
 	decoded->record = record_copy(&instance);
 	return SYNOD_OK;
@@ -300,10 +333,13 @@ record_read(const char *id, const void *text, size_t size, struct record **recor
 	const char *problem;
 	cJSON *json = record_parse((struct slice){text, size}, &problem);
 	struct reading reading;
-	int error;
+	int error = SYNOD_NO_MEMORY;
 
-	read_fields(&reading, id, json, problem);
-	error = validate(&reading, json, record, why);
+	*record = NULL;
+	if (read_fields(&reading, id, json, problem)) {
+		error = validate(&reading, json, record, why);
+		reading_fini(&reading);
+	}
 	cJSON_Delete(json);
 	return error;
 }
@@ -317,8 +353,11 @@ record_decode_native(const char *id, struct slice text, struct decoded_record *d
 	int error;
 
 	if (json == NULL && text.size > 0 && text.size <= RECORD_DECODE_SIZE_MAX)
-		json = cJSON_ParseWithLength((const char *)text.bytes, text.size);
-	read_fields(&reading, id, json, problem);
+		json = json_text_salvage(text);
+	if (!read_fields(&reading, id, json, problem)) {
+		*decoded = (struct decoded_record){.json = json};
+		return false;
+	}
 	decoded->why[0] = '\0';
 	error = validate(&reading, json, &decoded->record, decoded->why);
 	decoded->is_valid = error == SYNOD_OK;
@@ -331,6 +370,7 @@ record_decode_native(const char *id, struct slice text, struct decoded_record *d
 	}
 	decoded->stored_check_count = reading.instance.check_count;
 	decoded->json = json;
+	reading_fini(&reading);
 	return decoded->record != NULL;
 }
 

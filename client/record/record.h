@@ -19,7 +19,7 @@
 
 #define RECORD_SIZE_MAX   (64u << 10)
 #define RECORD_NAME_MAX   63 /* of services and instances */
-#define RECORD_LIST_MAX   64 /* tags; metadata */
+#define RECORD_LIST_MAX   64 /* metadata; the tags of a registration */
 #define RECORD_WEIGHT     100
 #define RECORD_WHY_SIZE   128
 #define SERVICE_PATH_SIZE (sizeof SERVICES_PATH + 2 * (RECORD_NAME_MAX + 1))
@@ -45,8 +45,8 @@ int record_read(const char *id, const void *text, size_t size, struct record **r
 struct decoded_record {
 	bool is_valid; /* record_read() accepts the text, and gives the same record */
 	/* The record is not malformed.  That also holds for an instance of Consul's API or of
-	 * Curator's format that resolvers skip, because it has no port, its address is no host, or
-	 * its id is no valid name.  Its port is then 0, or its address any text. */
+	 * Curator's format that resolvers skip, because it has no port or its address is no host.
+	 * Its port is then 0, or its address any text. */
 	bool is_well_formed;
 	char why[RECORD_WHY_SIZE]; /* unless it is valid: why resolvers skip it */
 	/* Of a malformed text, this has the values of the right type and range, and defaults for
@@ -92,9 +92,9 @@ int record_make(const struct synod_instance *instance, struct record **record, c
 /* The same, but however long its text may be. */
 int record_new(const struct synod_instance *instance, struct record **record, char *why);
 
-/* Like record_new(), and keep the check results and the maintenance reason. */
-int record_new_with_results(const struct synod_instance *instance, struct record **record,
-                            char *why);
+/* The checks that readers share with record_new(), and its results. */
+int record_check_id(const char *id, char *why);
+int record_check_fields(const struct synod_instance *instance, char *why);
 
 /* Copy INSTANCE without validating it.  Returns NULL if memory ran out. */
 struct record *record_copy(const struct synod_instance *instance);

@@ -140,7 +140,9 @@ is_ipv6(const char *address)
 	memcpy(number, address, size);
 	number[size] = '\0';
 	address += size;
-	while (*address == '%' || is_name_char(*address))
+	if (*address == '%' && is_name_char(address[1]))
+		address++;
+	while (is_name_char(*address))
 		address++;
 	return *address == '\0' && inet_pton(AF_INET6, number, &parsed) == 1;
 }
@@ -198,8 +200,6 @@ check_tags(const struct synod_instance *instance, char *why)
 {
 	int error = SYNOD_OK;
 
-	if (instance->tag_count > RECORD_LIST_MAX)
-		return refuse(why, "tags", "more than 64");
 	if (instance->tag_count > 0 && instance->tags == NULL)
 		return refuse(why, "tags", "missing");
 	for (size_t i = 0; i < instance->tag_count && error == SYNOD_OK; i++)
@@ -250,16 +250,20 @@ check_numbers(const struct synod_instance *instance, char *why)
 	return SYNOD_OK;
 }
 
-static int
-check(const struct synod_instance *instance, char *why)
+int
+record_check_id(const char *id, char *why)
 {
-	int error;
+	if (record_name_is_valid(id))
+		return SYNOD_OK;
+	refuse(why, "id", "must be 1 to 63 characters from a-z A-Z 0-9 . _ -");
+	return SYNOD_BAD_PATH;
+}
 
-	if (!record_name_is_valid(instance->id)) {
-		refuse(why, "id", "must be 1 to 63 characters from a-z A-Z 0-9 . _ -");
-		return SYNOD_BAD_PATH;
-	}
-	error = check_address(instance->address, why);
+int
+record_check_fields(const struct synod_instance *instance, char *why)
+{
+	int error = check_address(instance->address, why);
+
 	if (error == SYNOD_OK)
 		error = check_numbers(instance, why);
 	if (error == SYNOD_OK)
@@ -377,30 +381,26 @@ record_copy(const struct synod_instance *instance)
 /* ---- records ---- */
 
 int
-record_new_with_results(const struct synod_instance *instance, struct record **record, char *why)
+record_new(const struct synod_instance *instance, struct record **record, char *why)
 {
 	struct synod_instance plain = *instance;
-	int error = check(instance, why);
+	int error = record_check_id(instance->id, why);
 
 	*record = NULL;
+	if (error == SYNOD_OK && instance->tag_count > RECORD_LIST_MAX)
+		error = refuse(why, "tags", "more than 64");
+	if (error == SYNOD_OK)
+		error = record_check_fields(instance, why);
 	if (error != SYNOD_OK)
 		return error;
 	plain.is_suspect = false;
 	plain.owner = plain.created = plain.modified = 0;
+	plain.check_count = 0;
+	plain.maintenance = NULL;
 	if (plain.weight == 0)
 		plain.weight = RECORD_WEIGHT;
 	*record = record_copy(&plain);
 	return *record != NULL ? SYNOD_OK : SYNOD_NO_MEMORY;
-}
-
-int
-record_new(const struct synod_instance *instance, struct record **record, char *why)
-{
-	struct synod_instance plain = *instance;
-
-	plain.check_count = 0;
-	plain.maintenance = NULL;
-	return record_new_with_results(&plain, record, why);
 }
 
 int

@@ -5,7 +5,8 @@ import { isIPv6 } from 'node:net';
 const WILDCARD_IPV4 = /^(0x)?0+(\.(0x)?0+){0,3}\.?$/i; // the spellings of inet_aton
 
 export function isHost(host: unknown): host is string {
-  return typeof host === 'string' && (/^[\w.-]{1,253}$/.test(host) || isIPv6(host.replace(/%[\w.-]{1,253}$/, '%0')));
+  if (typeof host !== 'string' || host.length > 253) return false;
+  return /^[\w.-]+$/.test(host) || (!/%.*[%:]/.test(host) && isIPv6(host.replace(/%[\w.-]+$/, '%0')));
 }
 
 export function unbracket(host: string): string {

@@ -20,7 +20,7 @@ export interface Instance {
   readonly weight: number;
   readonly zone: string;
   readonly version: string;
-  /** At most 64. */
+  /** At most 64 in a registration. */
   readonly tags: readonly string[];
   /** At most 64 entries. The object has no prototype, so every key is data. */
   readonly metadata: Readonly<Record<string, string>>;
@@ -37,6 +37,9 @@ export const MAX_LIST = 64;
 const NAME_RULE = '1 to 63 characters from A-Z a-z 0-9 . _ -, starting with a letter or digit';
 
 export const isName = (name: unknown) => typeof name === 'string' && /^[A-Za-z0-9][\w.-]{0,62}$/.test(name);
+
+/** Whether the value can be a tag or a metadata key. */
+export const isTag = (value: unknown) => value !== '' && isPrintable(value);
 
 export function isSmallNumber(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= 65535;
@@ -72,21 +75,28 @@ export function completeInstance(fields: Partial<Instance>): Instance {
   });
 }
 
-/** Returns the rule that an instance from `completeInstance` breaks, if any. */
+/** Returns the rule that keeps an instance from `completeInstance` from being registered, if any. */
 export function findFault(instance: Instance): string | undefined {
-  const { id, address, port, weight, health, zone, version, tags, metadata } = instance;
+  const fault = findFieldFault(instance);
+  if (fault) return fault;
+  if (!isName(instance.id)) return `the ID must have ${NAME_RULE}`;
+  return instance.tags.length > MAX_LIST ? 'a registration has at most 64 tags' : undefined;
+}
+
+/** Like `findFault`, with the rules that also hold for the instances of other protocols. */
+export function findFieldFault(instance: Instance): string | undefined {
+  const { address, port, weight, health, zone, version, tags, metadata } = instance;
   const isValue = (value: unknown) => typeof value === 'string' && value.isWellFormed() && !value.includes('\0');
   if (!isHost(address) || lacksAddress(instance))
     return 'the address must be a host name or IP address, without port or brackets';
   if (!isSmallNumber(port) || !isSmallNumber(weight)) return 'the port and the weight must be integers from 1 to 65535';
-  if (!isName(id)) return `the ID must have ${NAME_RULE}`;
   if (!HEALTHS.includes(health)) return `the health must be one of ${HEALTHS.join(', ')}`;
   if (!isPrintable(zone) || !isPrintable(version)) return 'the zone and the version must be printable strings';
-  if (!Array.isArray(tags) || tags.length > MAX_LIST || !tags.every((tag) => tag && isPrintable(tag))) {
-    return 'the tags must be an array of at most 64 printable strings that are not empty';
+  if (!Array.isArray(tags) || !tags.every(isTag)) {
+    return 'the tags must be an array of printable strings that are not empty';
   }
   const entries = metadata && Object.getPrototypeOf(metadata) === null && Object.entries(metadata);
-  const isEntry = ([key, value]: unknown[]) => key && isPrintable(key) && isValue(value);
+  const isEntry = ([key, value]: unknown[]) => isTag(key) && isValue(value);
   if (!entries || entries.length > MAX_LIST || !entries.every(isEntry)) {
     return 'the metadata must be an object of at most 64 strings without NUL, under printable keys that are not empty';
   }

@@ -1,14 +1,15 @@
 // The JSON data of an instance's node, as "Registration and discovery" in docs/internals/protocol.md describes it.
 
 import { isUtf8 } from 'node:buffer';
-import { isPrintable } from './arguments';
 import type { CheckResult } from './check';
 import {
   completeInstance,
-  findFault,
+  findFieldFault,
   type Health,
   type Instance,
+  isName,
   isSmallNumber,
+  isTag,
   MAX_LIST,
   takesTraffic,
 } from './instance';
@@ -16,7 +17,7 @@ import {
 export const MAX_RECORD_BYTES = 64 << 10;
 const MAX_DEPTH = 32;
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]]|[^\s{}[\],:]+/gs;
-const DUPLICATE = Symbol('the value of a key that occurs twice');
+const UNIQUE_FIELDS = ['address', 'port', 'state', 'weight', 'zone', 'version', 'tags', 'metadata'];
 
 /** The field through which processes with the same ID, address and port cooperate. */
 export type Sharing = Partial<Record<'expected' | 'standby' | 'leaving' | 'own_drain', boolean>>;
@@ -36,9 +37,13 @@ export interface ServiceRecord {
   isDormant?: boolean;
 }
 
-type Members = Map<string, unknown>;
+/** An object, with the first value of each key. */
+class Members extends Map<string, unknown> {
+  /** The keys that occur more than once. */
+  readonly repeated: string[] = [];
+}
 
-const members = (value: unknown) => (value instanceof Map ? (value as Members) : undefined);
+const members = (value: unknown) => (value instanceof Members ? value : undefined);
 const trueOnly = (sharing: Sharing) => Object.fromEntries(Object.entries(sharing).filter(([, value]) => value));
 
 export function encodeRecord({ instance, maintenance, undrained, failures = [], sharing }: ServiceRecord): string {
@@ -77,7 +82,7 @@ export function withSharing(data: Buffer, sharing: Sharing): string {
   return `{${[...kept, `"sharing":${JSON.stringify(trueOnly(sharing))}`].join()}}`;
 }
 
-/** Unlike JSON.parse, which checks the syntax, it marks duplicate keys and limits the depth. Objects become maps. */
+/** Unlike JSON.parse, which checks the syntax, it notes repeated keys and limits the depth. Objects become maps. */
 function parse(text: string): unknown {
   JSON.parse(text);
   const tokens = text.match(TOKENS) ?? [];
@@ -94,28 +99,33 @@ function parse(text: string): unknown {
     const items = [];
     while (tokens[at] !== ']' && tokens[at] !== '}') items.push(next(depth + 1));
     if (tokens[at++] === ']') return items;
-    const object = new Map();
-    for (let i = 0; i < items.length; i += 2) object.set(items[i], object.has(items[i]) ? DUPLICATE : items[i + 1]);
+    const object = new Members();
+    for (let i = 0; i < items.length; i += 2) {
+      const key = items[i] as string;
+      if (object.has(key)) object.repeated.push(key);
+      else object.set(key, items[i + 1]);
+    }
     return object;
   };
   return next(0);
 }
 
+const isOfCurator = (fields: Members) =>
+  typeof fields.get('serviceType') === 'string' && typeof fields.get('registrationTimeUTC') === 'number';
+
 /** Translates the fields of Apache Curator's ServiceInstance. */
 function readCurator(fields: Members): void {
-  if (typeof fields.get('serviceType') !== 'string' || typeof fields.get('registrationTimeUTC') !== 'number') return;
   const [payload, sslPort] = [fields.get('payload'), fields.get('sslPort')];
   const spring = members(members(payload)?.get('metadata'));
   const isDisabled = fields.get('enabled') === false || spring?.get('instance_status') === 'OUT_OF_SERVICE';
   fields.set('port', fields.get('port') ?? sslPort);
   if (isDisabled) fields.set('state', fields.get('state') ?? 'draining');
-  const metadata = members(fields.get('metadata') ?? new Map());
+  const metadata = members(fields.get('metadata') ?? new Members());
   if (metadata?.size !== 0) return;
   fields.set('metadata', metadata);
   if (isSmallNumber(sslPort)) metadata.set('ssl_port', `${sslPort}`);
-  const entries = [...(spring ?? members(payload) ?? new Map([['payload', payload]]))];
-  for (const [key, value] of entries.sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)))) {
-    const isUsable = typeof value === 'string' && key !== '' && key !== '@class' && isPrintable(key);
+  for (const [key, value] of spring ?? members(payload) ?? new Map([['payload', payload]])) {
+    const isUsable = typeof value === 'string' && isTag(key) && key !== '@class';
     if (isUsable && metadata.size < MAX_LIST && !metadata.has(key)) metadata.set(key, value);
   }
 }
@@ -124,14 +134,17 @@ function readCurator(fields: Members): void {
 export function decodeRecord(id: string, data: Buffer | null): ServiceRecord | undefined {
   let fields;
   try {
-    fields = data && data.length <= MAX_RECORD_BYTES && isUtf8(data) && members(parse(data.toString()));
+    fields = data && data.length <= MAX_RECORD_BYTES && isUtf8(data) && members(parse(data.toString().replace(/^\ufeff/, '')));
   } catch {
     return undefined;
   }
-  if (!fields) return undefined;
-  readCurator(fields);
+  if (!fields || fields.repeated.some((key) => UNIQUE_FIELDS.includes(key))) return undefined;
+  if (isOfCurator(fields)) readCurator(fields);
   const field = (key: string) => fields.get(key) ?? undefined;
-  const metadata = members(field('metadata'));
+  const [metadata, consul] = [members(field('metadata')), members(field('consul'))];
+  if (metadata?.repeated.length || !(isName(id) || consul || isOfCurator(fields))) return undefined;
+  const [tags, moreTags] = [field('tags') ?? [], consul?.get('more_tags')];
+  if (Array.isArray(tags) && Array.isArray(moreTags)) fields.set('tags', tags.concat(moreTags.filter(isTag)));
   const instance = completeInstance({
     ...Object.fromEntries(['address', 'port', 'weight', 'zone', 'version', 'tags'].map((key) => [key, field(key)])),
     ...({
@@ -140,7 +153,7 @@ export function decodeRecord(id: string, data: Buffer | null): ServiceRecord | u
       metadata: metadata ? Object.fromEntries(metadata) : field('metadata'),
     } as object),
   });
-  if (findFault(instance)) return undefined;
+  if (findFieldFault(instance)) return undefined;
   const [maintenance, sharing, checks] = [field('maintenance'), members(field('sharing')), field('checks')];
   const results = Array.isArray(checks) ? checks.flatMap((check) => members(check) ?? []) : [];
   const hasCritical = (flag: string) =>

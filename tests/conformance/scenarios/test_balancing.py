@@ -16,6 +16,7 @@ from harness import STEADY
 from hosts import ENSEMBLE_HOST
 from program import Program, until
 from protocol import Failure, Remote, fails
+from record_cases import UNUSABLE, USABLE
 
 ENSEMBLE = {"settings": STEADY}
 CASES = json.loads(Path("tests/system/discovery/lookup_cases.json").read_text())
@@ -46,7 +47,8 @@ def store_cases(ensemble: Cluster) -> list[dict]:
         ensemble.admin.set_brake(case["name"], case.get("brake"))
         for number, instance in enumerate(case["instances"], 1):
             fields = CASES["records"][instance.removeprefix("suspect ")]
-            records[f"/services/{case['name']}/{number}"] = instance, json.dumps({"address": "127.0.0.1", **fields})
+            path = f"/services/{case['name']}/{case.get('id_prefix', '')}{number}"
+            records[path] = instance, json.dumps({"address": "127.0.0.1", **fields})
     suspects = [path for path, (instance, _) in records.items() if instance.startswith("suspect ")]
     ensemble.admin.transact([("put", path, data) for path, (_, data) in records.items() if path not in suspects])
     lease = ensemble.admin.lease(3)
@@ -61,12 +63,20 @@ def test_lookup_cases(program: Program, ensemble: Cluster) -> None:
     for case in program.together(lambda: store_cases(ensemble)):
         for lookup in case["lookups"]:
             resolver = client.resolve(service=case["name"], tag=lookup.get("tag", ""), zone=lookup.get("zone", ""))
-            assert "".join(resolver.state()["instances"]) == lookup["returns"], (case["name"], lookup)
-            if lookup["returns"]:
-                assert resolver.pick()["instance"] in lookup["returns"], (case["name"], lookup)
+            ids = [case.get("id_prefix", "") + number for number in lookup["returns"]]
+            assert resolver.state()["instances"] == ids, (case["name"], lookup)
+            if ids:
+                assert resolver.pick()["instance"] in ids, (case["name"], lookup)
             if "capitals" in lookup:
                 client.resolve(service=case["name"].upper()).has(instances=[])
             resolver.close()
+
+
+def test_libraries_agree_on_malformed_records(program: Program, ensemble: Cluster) -> None:
+    for name, text in {**USABLE, **UNUSABLE}.items():
+        ensemble.admin.put(f"/services/{program.name}/{name}", text, parents=True)
+    instances = program.connect().resolve(service=program.name).state()["instances"]
+    assert not set(instances) ^ set(USABLE), set(instances) ^ set(USABLE)
 
 
 def test_picks_follow_the_weights(program: Program, ensemble: Cluster) -> None:

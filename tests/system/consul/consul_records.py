@@ -45,11 +45,12 @@ def passing(name):
 
 
 def resolved(name):
-    """What this release's resolver returns, which must be what that of the latest release does."""
+    """What this release's resolver returns.  That of the latest release must agree, up to its limit on tags."""
     found = [sorted((row["address"], row["port"], row["tags"])
                     for row in json.loads(run("-q", "resolve", name, "--json", program=program)))
              for program in filter(None, (SYNOD, RELEASED))]
-    assert found[0] == found[-1], found
+    first = [[(address, port, tags[:62]) for address, port, tags in rows] for rows in found]
+    assert first[0] == first[-1], found
     return found[0]
 
 
@@ -59,10 +60,10 @@ def any_number_of_tags():
     assert get("health/service/tags?tag=E-199&tag=e-0", member=1)[0]["Service"]["Tags"] == TAGS
     assert sorted(get("catalog/services")["tags"]) == sorted(TAGS)
     wait_until(lambda: dig("e-199.tags.service.synod") == ["10.0.0.1"])
-    assert resolved("tags") == [("10.0.0.1", 80, TAGS[:64])]
+    assert resolved("tags") == [("10.0.0.1", 80, TAGS)]
     register("tags", Address="10.0.0.1", Port=80, Tags=[None, "\u0085", *TAGS])
     assert get("agent/service/tags")["Tags"] == ["", "\u0085", *TAGS]
-    assert resolved("tags") == [("10.0.0.1", 80, TAGS[:62])]
+    assert resolved("tags") == [("10.0.0.1", 80, TAGS)]
     register("tags", Address="10.0.0.1", Port=80, Tags=["one"])
     assert get("agent/service/tags")["Tags"] == ["one"]
     assert "64 KiB" in ask("PUT", "agent/service/register", {"Name": "tags", "Tags": TAGS * 60}, 413)
@@ -153,7 +154,7 @@ def instances_of_dubbo_are_shown_and_drained():
     record = {"name": "dubbo", "id": "10.0.0.8:20880", "address": "10.0.0.8", "port": 20880,
               "registrationTimeUTC": 1, "serviceType": "DYNAMIC"}
     ask("PUT", "tree/services/dubbo/10.0.0.8:20880?parents", record, 201)
-    assert "malformed" not in run("resolve", "dubbo", code=3) + run("service", "show", "dubbo")
+    assert "10.0.0.8:20880" in run("resolve", "dubbo") and "malformed" not in run("service", "show", "dubbo")
     wait_until(lambda: dig("dubbo.service.synod", "SRV") == ["1 100 20880 0a000008.addr.synod."])
     run("service", "drain", "dubbo", "10.0.0.8:20880")
     assert get("inventory/dubbo")["records"][0]["state"] == "draining"

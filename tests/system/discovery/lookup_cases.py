@@ -1,6 +1,6 @@
 """Run lookup_cases.json for lookup_cases.sh.
 
-Instance N of case C has the id N and the address 127.0.C.N.
+Instance N of case C has the id N, after its prefix, and the address 127.0.C.N.
 """
 import contextlib
 import json
@@ -13,6 +13,7 @@ from typing import Any, Callable, Dict, Iterator, NamedTuple, Optional
 import driver
 import web
 from driver import DIRECTORY, DNS, HTTP
+from record_cases import UNUSABLE, USABLE
 from waiting import wait_until
 
 ADMIN = web.Client(HTTP["a"], "admin")
@@ -41,7 +42,7 @@ def store(suspects: bool, lease: int = 0) -> bool:
         for number, instance in enumerate(case["instances"], 1):
             name = instance.removeprefix("suspect ")
             record = {"address": f"127.0.{index}.{number}", **FILE["records"][name]}
-            path = f"services/{case['name']}/{number}"
+            path = f"services/{case['name']}/{case.get('id_prefix', '')}{number}"
             if name == instance and not suspects:
                 ADMIN.ok("PUT", f"/v1/tree/{path}", record)
             elif name != instance and suspects and ADMIN.status("PUT", f"/v1/{path}?lease={lease}", record) != 200:
@@ -131,6 +132,17 @@ def check_cpp() -> None:
     assert len(lines) == len(all_lookups), lines
     for lookup, line in zip(all_lookups, lines):
         lookup.check("resolver", line)
+
+
+@driver.case
+def check_malformed_records() -> None:
+    for name, text in {**USABLE, **UNUSABLE}.items():
+        ADMIN.ok("PUT", f"/v1/tree/services/records/{urllib.parse.quote(name)}?parents", text)
+    command = json.loads(subprocess.check_output(["synod", "resolve", "records", "--json"]))
+    for ids in ([row["id"] for row in command],
+                [row["id"] for row in ADMIN.ok("GET", "/v1/services/records")["instances"]],
+                [row["Service"]["ID"] for row in ADMIN.ok("GET", "/v1/health/service/records?passing")]):
+        assert not set(ids) ^ set(USABLE), set(ids) ^ set(USABLE)
 
 
 @driver.case

@@ -149,7 +149,9 @@ what_the_parser_would_let_pass_is_malformed(void **state)
 	                 "the record: contains control characters, or is nested too deeply");
 	assert_malformed("{" PLAIN ",\"zone\":\"a\\nb\"}", "zone: contains control characters");
 	assert_malformed("{" PLAIN ",\"zone\":\"\xc0\x80\"}", "the record: not valid UTF-8");
-	assert_malformed("{" PLAIN ",\"zone\":\"\\ud800\"}", "the record: not valid JSON");
+	assert_malformed("{" PLAIN ",\"weight\":080}", "the record: not valid JSON");
+	assert_malformed("{" PLAIN ",\"weight\":80.}", "the record: not valid JSON");
+	record_release(read_well("{" PLAIN ",\"zone\":\"\\ud800\",\"x\":[100,0.05,1e-05]}"));
 	record_release(read_well("{" PLAIN ",\"zone\":\"\\\\u0000\"}"));
 }
 
@@ -174,18 +176,21 @@ depth_and_size_are_bounded(void **state)
 }
 
 static void
-lists_are_bounded(void **state)
+tags_are_only_limited_in_a_registration(void **state)
 {
-	char text[1024] = "{" PLAIN ",\"tags\":[\"a\"";
+	char text[1024] = "{" PLAIN ",\"consul\":{\"more_tags\":[\"\",7,\"z\"]},\"tags\":[\"a\"";
+	struct record *record, *registered;
 
 	(void)state;
-	for (int i = 1; i < RECORD_LIST_MAX; i++)
+	for (int i = 0; i < RECORD_LIST_MAX; i++)
 		strcat(text, ",\"a\"");
 	strcat(text, "]}");
-	record_release(read_well(text));
-	text[strlen(text) - 2] = '\0';
-	strcat(text, ",\"a\"]}");
-	assert_malformed(text, "tags: more than 64");
+	record = read_well(text);
+	assert_int_equal(record->instance.tag_count, RECORD_LIST_MAX + 2);
+	assert_string_equal(record->instance.tags[RECORD_LIST_MAX + 1], "z");
+	assert_int_equal(record_new(&record->instance, &registered, why), SYNOD_BAD_ARGUMENT);
+	assert_string_equal(why, "tags: more than 64");
+	record_release(record);
 }
 
 static void
@@ -297,7 +302,7 @@ main(void)
 		cmocka_unit_test(what_is_no_record_is_malformed_and_named),
 		cmocka_unit_test(what_the_parser_would_let_pass_is_malformed),
 		cmocka_unit_test(depth_and_size_are_bounded),
-		cmocka_unit_test(lists_are_bounded),
+		cmocka_unit_test(tags_are_only_limited_in_a_registration),
 		cmocka_unit_test(a_name_outside_of_the_grammar_is_malformed),
 		cmocka_unit_test(a_record_is_written_as_it_was_read),
 		cmocka_unit_test(what_is_empty_is_not_written),

@@ -37,7 +37,8 @@ text_of(const cJSON *object, const char *name)
 }
 
 static void
-add_instance(struct service *service, const cJSON *records, const char *name, bool is_dns)
+add_instance(struct service *service, const cJSON *records, const char *id, const char *name,
+             bool is_dns)
 {
 	bool is_suspect = strncmp(name, SUSPECT, strlen(SUSPECT)) == 0;
 	char *fields =
@@ -49,7 +50,7 @@ add_instance(struct service *service, const cJSON *records, const char *name, bo
 	assert_non_null(fields);
 	assert_true(service->count < INSTANCES_MAX);
 	snprintf(text, sizeof text, "{\"address\":\"a\",%s", fields + 1);
-	assert_true(record_decode("id", slice_of(text), &decoded));
+	assert_true(record_decode(id, slice_of(text), &decoded));
 	if (decoded.is_valid || (is_dns && decoded.consul.object != NULL)) {
 		decoded.record->instance.is_suspect = is_suspect;
 		record = record_copy(&decoded.record->instance);
@@ -103,10 +104,12 @@ check_cases(bool is_dns)
 	fclose(file);
 	assert_true(cJSON_GetArraySize(field(json, "cases")) > 0);
 	for (test = field(json, "cases")->child; test != NULL; test = test->next) {
+		const char *prefix = text_of(test, "id_prefix");
 		struct service service = {0};
 
 		for (item = field(test, "instances")->child; item != NULL; item = item->next)
-			add_instance(&service, field(json, "records"), item->valuestring, is_dns);
+			add_instance(&service, field(json, "records"),
+			             prefix != NULL ? prefix : "id", item->valuestring, is_dns);
 		for (item = field(test, "lookups")->child; item != NULL; item = item->next)
 			check_lookup(test, item, &service, is_dns);
 		for (size_t i = 0; i < service.count; i++)

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "client/record/json_access.h"
+#include "client/record/json_text.h"
 #include "server/gateway/consul/filter/expression.h"
 #include "server/gateway/consul/filter/pattern.h"
 
@@ -81,7 +82,7 @@ evaluate(const struct filter_expression *expression, const cJSON *entry)
 bool
 consul_filter_matches(const struct consul_filter *filter, struct slice entry)
 {
-	cJSON *json = cJSON_ParseWithLength((const char *)entry.bytes, entry.size);
+	cJSON *json = json_text_salvage(entry);
 	bool result = json != NULL && evaluate(filter->root, json);
 
 	cJSON_Delete(json);

@@ -87,7 +87,7 @@ static void
 on_entry(void *context, const struct synod_result *result)
 {
 	struct agent_request *request = context;
-	cJSON *entry = cJSON_ParseWithLength(result->node.data, result->node.size);
+	cJSON *entry = json_text_salvage((struct slice){result->node.data, result->node.size});
 
 	if (legacy_is_entry(entry) &&
 	    catalog_permits(request->grant, ACCESS_READ | ACCESS_DELETE,

@@ -1,4 +1,4 @@
-/* For each SERVICE TAG ZONE in the arguments, prints the ids of the usable instances on a line. */
+/* For each SERVICE TAG ZONE in the arguments, prints the numbers of the usable instances on a line. */
 #include <iostream>
 
 #include <synod/synod.hpp>
@@ -19,7 +19,7 @@ main(int argc, char **argv)
 		if (!resolver.wait(0, 120000))
 			return 1;
 		for (const synodpp::instance_info &instance : resolver.usable(filter))
-			std::cout << instance.id;
+			std::cout << instance.id.back();
 		std::cout << '\n';
 	}
 	return 0;

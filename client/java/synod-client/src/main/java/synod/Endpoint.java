@@ -48,7 +48,7 @@ record Endpoint(String host, int port) {
     }
 
     static boolean isHost(String host) {
-        return host.length() <= 253 && Text.hasNameCharacters(host) || literal(host) != null;
+        return host.length() <= 253 && (Text.hasNameCharacters(host) || literal(host) != null);
     }
 
     /** Returns the wildcard address that the host spells, or null. */

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
  * @param id unique in the service; ADDRESS-PORT if it is empty
  * @param address a host name or IP address; this host's towards the ensemble if it is empty or a wildcard
  * @param weight its share of the traffic, from 1 to 65535
- * @param tags at most 64
+ * @param tags at most 64 in a registration
  * @param metadata at most 64 entries
  * @param isSilent in results: its session has expired or its checks get no answer, so it may be dead
  */
@@ -113,23 +113,26 @@ public record Instance(
         return id.isEmpty() ? withId(Text.cut(host, Text.MAX_NAME - suffix.length()) + suffix) : this;
     }
 
-    /** Throws BAD_ARGUMENT if readers would take its record for malformed. */
+    /** Throws BAD_ARGUMENT if it cannot be registered. */
     void validate() {
+        validateFields();
+        ErrorCode.BAD_ARGUMENT.require(Text.isName(id), "the ID must have " + Text.NAME_RULE);
+        ErrorCode.BAD_ARGUMENT.require(tags.size() <= MAX_LIST, "a registration has at most 64 tags");
+    }
+
+    /** Checks what also holds for the instances of other protocols. */
+    void validateFields() {
         ErrorCode.BAD_ARGUMENT.require(
                 Endpoint.isHost(address) && !lacksAddress(),
                 "the address must be a host name or IP address, without port or brackets");
         ErrorCode.BAD_ARGUMENT.require(
                 port >= 1 && port <= 65535 && weight >= 1 && weight <= 65535,
                 "the port and the weight must be between 1 and 65535");
-        ErrorCode.BAD_ARGUMENT.require(Text.isName(id), "the ID must have " + Text.NAME_RULE);
         ErrorCode.BAD_ARGUMENT.require(
                 Text.isPrintable(zone) && Text.isPrintable(version), "the zone and the version must be printable");
+        ErrorCode.BAD_ARGUMENT.require(metadata.size() <= MAX_LIST, "an instance has at most 64 metadata entries");
         ErrorCode.BAD_ARGUMENT.require(
-                tags.size() <= MAX_LIST && metadata.size() <= MAX_LIST,
-                "an instance has at most 64 tags and 64 metadata entries");
-        ErrorCode.BAD_ARGUMENT.require(
-                Stream.concat(tags.stream(), metadata.keySet().stream())
-                        .allMatch(text -> !text.isEmpty() && Text.isPrintable(text)),
+                Stream.concat(tags.stream(), metadata.keySet().stream()).allMatch(Text::isTag),
                 "a tag or a metadata key must be printable and not empty");
         ErrorCode.BAD_ARGUMENT.require(
                 metadata.values().stream().allMatch(text -> Text.isEncodable(text) && text.indexOf(0) < 0),

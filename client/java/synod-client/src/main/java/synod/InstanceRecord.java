@@ -25,6 +25,9 @@ final class InstanceRecord {
         final String key = name().toLowerCase(Locale.ROOT);
     }
 
+    private static final Set<String> UNIQUE_FIELDS =
+            Set.of("address", "port", "state", "weight", "zone", "version", "tags", "metadata");
+
     /** Null for a malformed record. */
     Instance instance;
 
@@ -86,9 +89,10 @@ final class InstanceRecord {
 
     static InstanceRecord decode(String id, byte[] data) {
         try {
-            Map<String, Object> fields = Json.parseObject(data);
+            Json.Members fields = Json.parseObject(data);
             InstanceRecord record = new InstanceRecord(readCurator(readInstance(id, fields), fields));
-            record.instance.validate();
+            record.instance.validateFields();
+            require(Text.isName(id) || fields.get("consul") instanceof Map || isOfCurator(fields));
             record.maintenance = fields.get("maintenance") instanceof String text ? text : "";
             Stream.of(Sharing.values())
                     .filter(flag -> isTrue(object(fields.get("sharing")).get(flag.key)))
@@ -102,16 +106,17 @@ final class InstanceRecord {
         }
     }
 
-    private static Instance readInstance(String id, Map<String, Object> fields) {
+    private static Instance readInstance(String id, Json.Members fields) {
+        require(Collections.disjoint(fields.repeated, UNIQUE_FIELDS));
         String state = typed(fields.get("state"), String.class, Health.PASSING.text);
         Health health = Stream.of(Health.values())
                 .filter(each -> each.text.equals(state))
                 .findAny()
                 .orElseThrow(ErrorCode.BAD_ARGUMENT::error);
-        List<?> tags = typed(fields.get("tags"), List.class, List.of());
-        Map<?, ?> entries = typed(fields.get("metadata"), Map.class, Map.of());
+        Json.Members entries = typed(fields.get("metadata"), Json.Members.class, new Json.Members());
+        require(entries.repeated.isEmpty());
         Map<String, String> metadata = new HashMap<>();
-        entries.forEach((key, value) -> metadata.put((String) key, typed(value, String.class, null)));
+        entries.forEach((key, value) -> metadata.put(key, typed(value, String.class, null)));
         return new Instance(
                 id,
                 typed(fields.get("address"), String.class, null),
@@ -120,17 +125,29 @@ final class InstanceRecord {
                 fields.get("weight") == null ? Instance.DEFAULT_WEIGHT : smallNumber(fields.get("weight")),
                 typed(fields.get("zone"), String.class, ""),
                 typed(fields.get("version"), String.class, ""),
-                tags.stream().map(tag -> typed(tag, String.class, null)).toList(),
+                readTags(fields),
                 metadata,
                 false);
+    }
+
+    private static List<String> readTags(Map<String, Object> fields) {
+        List<?> first = typed(fields.get("tags"), List.class, List.of());
+        List<?> more = object(fields.get("consul")).get("more_tags") instanceof List<?> list ? list : List.of();
+        return Stream.concat(first.stream(), more.stream().filter(Text::isTag))
+                .map(tag -> typed(tag, String.class, null))
+                .toList();
+    }
+
+    private static void require(boolean isWellFormed) {
+        if (!isWellFormed) {
+            throw ErrorCode.BAD_ARGUMENT.error();
+        }
     }
 
     /** Returns the value, or the default for null. Without a default, the value is required. */
     private static <T> T typed(Object value, Class<T> type, T otherwise) {
         Object result = value == null ? otherwise : value;
-        if (!type.isInstance(result)) {
-            throw ErrorCode.BAD_ARGUMENT.error();
-        }
+        require(type.isInstance(result));
         return type.cast(result);
     }
 
@@ -156,10 +173,13 @@ final class InstanceRecord {
         }
     }
 
+    private static boolean isOfCurator(Map<String, Object> fields) {
+        return fields.get("serviceType") instanceof String && fields.get("registrationTimeUTC") instanceof Json.Numeral;
+    }
+
     /** Reads the fields of Apache Curator's ServiceInstance. */
     private static Instance readCurator(Instance plain, Map<String, Object> fields) {
-        if (!(fields.get("serviceType") instanceof String
-                && fields.get("registrationTimeUTC") instanceof Json.Numeral)) {
+        if (!isOfCurator(fields)) {
             return plain;
         }
         Object payload = fields.get("payload");
@@ -176,9 +196,8 @@ final class InstanceRecord {
         Map<?, ?> source = spring instanceof Map
                 ? object(spring)
                 : payload instanceof Map ? object(payload) : Collections.singletonMap("payload", payload);
-        new TreeMap<Object, Object>(source).forEach((key, value) -> {
-            boolean isValid =
-                    key instanceof String name && !name.isEmpty() && !name.equals("@class") && Text.isPrintable(name);
+        source.forEach((key, value) -> {
+            boolean isValid = Text.isTag(key) && !key.equals("@class");
             if (isValid && value instanceof String text && metadata.size() < Instance.MAX_LIST) {
                 metadata.putIfAbsent((String) key, text);
             }

@@ -11,9 +11,11 @@ import java.io.IOException;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /** Converts between JSON and maps, lists, strings, booleans and null, with the limits of an instance's record. */
 final class Json {
@@ -27,8 +29,13 @@ final class Json {
     /** A number as it was written. */
     record Numeral(String text) {}
 
-    /** The value of a key that occurs more than once. */
-    record Duplicate(Object last) {}
+    /** An object, with the first value of each key. */
+    static final class Members extends LinkedHashMap<String, Object> {
+        private static final long serialVersionUID = 1;
+
+        /** The keys that occur more than once. */
+        final transient Set<String> repeated = new HashSet<>();
+    }
 
     private Json() {}
 
@@ -43,12 +50,13 @@ final class Json {
     }
 
     /** Throws IOException unless the data is one object within the limits. */
-    static Map<String, Object> parseObject(byte[] data) throws IOException {
+    static Members parseObject(byte[] data) throws IOException {
         if (data == null || data.length > MAX_BYTES) {
             throw new IOException("a record is missing or too large");
         }
-        try (JsonParser parser = FACTORY.createParser(Text.decode(data))) {
-            Map<String, Object> object = parser.nextToken() == JsonToken.START_OBJECT ? readObject(parser) : null;
+        String text = Text.decode(data);
+        try (JsonParser parser = FACTORY.createParser(text.startsWith("\ufeff") ? text.substring(1) : text)) {
+            Members object = parser.nextToken() == JsonToken.START_OBJECT ? readObject(parser) : null;
             if (object == null || parser.nextToken() != null) {
                 throw new IOException("a record is not one object");
             }
@@ -56,12 +64,16 @@ final class Json {
         }
     }
 
-    private static Map<String, Object> readObject(JsonParser parser) throws IOException {
-        Map<String, Object> members = new LinkedHashMap<>();
+    private static Members readObject(JsonParser parser) throws IOException {
+        Members members = new Members();
         while (parser.nextToken() != JsonToken.END_OBJECT) {
             String key = readText(parser);
             Object value = read(parser, parser.nextToken());
-            members.put(key, members.containsKey(key) ? new Duplicate(value) : value);
+            if (members.containsKey(key)) {
+                members.repeated.add(key);
+            } else {
+                members.put(key, value);
+            }
         }
         return members;
     }
@@ -117,8 +129,6 @@ final class Json {
                 write(generator, element);
             }
             generator.writeEndArray();
-        } else if (value instanceof Duplicate duplicate) {
-            write(generator, duplicate.last);
         } else if (value instanceof Numeral numeral) {
             generator.writeNumber(numeral.text);
         } else {

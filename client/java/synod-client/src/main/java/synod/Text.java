@@ -38,6 +38,11 @@ final class Text {
         return isEncodable(text) && text.chars().noneMatch(Character::isISOControl);
     }
 
+    /** Reports whether the value can be a tag or a metadata key. */
+    static boolean isTag(Object value) {
+        return value instanceof String text && !text.isEmpty() && isPrintable(text);
+    }
+
     static boolean hasNameCharacters(String text) {
         return !text.isEmpty()
                 && text.chars()
