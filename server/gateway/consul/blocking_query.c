@@ -352,7 +352,7 @@ blocking_query_parse(struct exchange *exchange, uint64_t *index, uint64_t *wait_
 
 	*index = *wait_ms = 0;
 	if (wait != NULL && wait[0] != '\0' &&
-	    !consul_parse_duration(wait + (wait[0] == '-' || wait[0] == '+'), wait_ms)) {
+	    !consul_parse_duration(wait + (wait[0] == '-'), wait_ms)) {
 		consul_respond_error(exchange, 400, "Invalid wait time");
 		return false;
 	}

@@ -42,8 +42,19 @@ consul_base64_encode(const void *data, size_t size)
 	return sodium_bin2base64(text, text_size, data, size, sodium_base64_VARIANT_ORIGINAL);
 }
 
+const cJSON *
+consul_json_field(const cJSON *json, const char *field)
+{
+	const cJSON *item = cJSON_IsObject(json) ? json->child : NULL, *found = NULL;
+
+	for (; item != NULL; item = item->next)
+		if (strcasecmp(item->string, field) == 0 && (found == NULL || !cJSON_IsNull(item)))
+			found = item;
+	return found;
+}
+
 const char *
 consul_json_string(const cJSON *json, const char *field)
 {
-	return json_as_text(cJSON_GetObjectItem(json, field));
+	return json_as_text(consul_json_field(json, field));
 }

@@ -87,6 +87,7 @@ consul_parse_duration_ns(const char *text, uint64_t *nanoseconds)
 {
 	double sum = 0;
 
+	text += text[0] == '+';
 	if (strcmp(text, "0") == 0) {
 		*nanoseconds = 0;
 		return true;

@@ -377,3 +377,14 @@ head_decode(char *text, bool is_parameter)
 	text[size] = '\0';
 	return is_valid && strlen(text) == size;
 }
+
+bool
+head_decode_value(const char *name, char *value)
+{
+	static const char replacement[] = {'\xef', '\xbf', '\xbd'};
+	bool is_note = strcmp(name, "note") == 0;
+
+	for (char *nul = value; is_note && (nul = strstr(nul, "%00")) != NULL;)
+		memcpy(nul, replacement, sizeof replacement);
+	return head_decode(value, true) || is_note;
+}

@@ -65,6 +65,10 @@ unsigned head_read_response(struct slice bytes, struct head *head);
  * escape, or for %00, which would truncate the string. */
 bool head_decode(char *text, bool is_parameter);
 
+/* Likewise for the VALUE of the parameter NAME.  A "note" is the output of a check, and is never
+ * refused: U+FFFD replaces %00, and a malformed escape stays as it is. */
+bool head_decode_value(const char *name, char *value);
+
 /* INDEX is below `field_count`. */
 struct field head_field_at(const struct head *head, unsigned index);
 

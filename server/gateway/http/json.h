@@ -8,7 +8,8 @@
 
 #define JSON_WHY_SIZE 100
 
-/* TEXT, to be deleted; or NULL, and in WHY what is wrong with it. */
+/* Parse the body of a request, or return NULL and the reason in WHY.  In the output of a check,
+ * U+FFFD replaces what json_text_read() refuses, so that the check's status still counts. */
 cJSON *json_read(struct slice text, char why[JSON_WHY_SIZE]);
 
 /* Return the text of JSON in one line, to be freed with cJSON_free().  Aborts if memory ran out. */

@@ -64,6 +64,9 @@ read_entries(const cJSON *body, struct synod_acl_entry entries[ACL_ENTRIES_MAX],
 
 	if (!cJSON_IsArray(list))
 		return "the body must be an object with the array 'acl'";
+	for (const cJSON *field = list->next; field != NULL; field = field->next)
+		if (strcmp(field->string, "acl") == 0)
+			return "the field 'acl' is repeated";
 	if (cJSON_GetArraySize(list) > ACL_ENTRIES_MAX)
 		return "an ACL can have at most 256 entries";
 	for (const cJSON *item = list->child; item != NULL && problem == NULL; item = item->next)

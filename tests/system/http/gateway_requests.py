@@ -39,6 +39,8 @@ def rest_parameters():
                "min_revision and consistency are mutually exclusive")
     rest_error("GET", "/v1/log/?limit=-1", "limit must be a non-negative integer")
     rest_error("GET", "/v1/watch/?from=x", "from must be a non-negative integer")
+    for seen in ("x", "-1", "9" * 20):
+        equal(ADMIN.request("GET", "/v1/watch/", None, {"Last-Event-ID": seen})[0], 400, seen)
     rest_error("GET", "/v1/services/web?" + "&".join(["tag=a"] * 33), "too many parameters")
     rest_error("DELETE", "/v1/locks/x?lease=1&token=x", "token must be a non-negative integer")
     for query, message in (("if_version=1.5", "if_version must be a non-negative integer"),
@@ -207,6 +209,41 @@ def consul_services():
         assert 1 < len(output) < 5000 and output == prefix + "\u00e9" * (len(output) - len(prefix)), output
     ADMIN.ok("PUT", "/v1/agent/service/deregister/web%2F100%25")
     equal(ADMIN.ok("GET", "/v1/health/service/web"), [])
+
+
+@case
+def bad_characters_are_replaced_only_in_the_output_of_a_check():
+    ADMIN.ok("PUT", REGISTER, {"Name": "beat", "Port": 80, "Check": {"CheckID": "beat", "TTL": "1h"}})
+    ADMIN.ok("PUT", "/v1/services/native/one", {"port": 80, "checks": [{"id": "c", "kind": "external"}]})
+    node = b'"Node": "beats", "Address": "10.0.0.8"'
+    ADMIN.ok("PUT", "/v1/catalog/register", b'{%s, "Service": {"Service": "listed"}}' % node)
+    check = b'{"Node": "beats", "CheckID": "c", "ServiceID": "listed", "Status": "STATUS", "Output": "OUTPUT"}'
+    output = rb'\u0000 \ud83d \ude00 \ud83d\ude00 \\u0000 \"' + b" caf\xe9 \0"
+    for service, target, body, status in (
+            ("beat", "/v1/agent/check/update/beat", b'{"Status": "STATUS", "Output": "OUTPUT"}', "passing"),
+            ("native", "/v1/reports/native/one", b'{"output": "OUTPUT", "status": "STATUS"}', "passing"),
+            ("listed", "/v1/catalog/register", b'{%s, "Check": %s}' % (node, check), "passing"),
+            ("listed", "/v1/catalog/register", b'{%s, "Checks": [%s]}' % (node, check), "warning"),
+            ("listed", "/v1/txn", b'[{"Check": {"Verb": "set", "Check": %s}}]' % check, "critical")):
+        body = body.replace(b"STATUS", status.encode())
+        equal(ADMIN.status("PUT", target, body.replace(b"OUTPUT", rb"C:\users")), 400, target)
+        ADMIN.ok("PUT", target, body.replace(b"OUTPUT", output))
+        equal((check_of(service)["Status"], check_of(service)["Output"]),
+              (status, '\ufffd \ufffd \ufffd \U0001f600 \\u0000 " caf\ufffd \ufffd'), target)
+    ADMIN.ok("PUT", "/v1/agent/check/warn/beat?note=%00+caf%E9+%2500+100%")
+    equal((check_of("beat")["Status"], check_of("beat")["Output"]), ("warning", "\ufffd caf\ufffd %00 100%"))
+    equal(ADMIN.status("PUT", "/v1/agent/service/maintenance/beat?enable=true&reason=%00"), 400)
+    for field in (rb'"Meta": {"Output": "\u0000"}', rb'"Tags": ["\ud83d"]', b'"Check": {"TTL": "1h", "Notes": "\xe9"}'):
+        equal(ADMIN.status("PUT", REGISTER, b'{"Name": "rejected", %s}' % field), 400, field)
+
+
+@case
+def a_repeated_field_counts_as_in_consul_or_is_refused():
+    ADMIN.ok("PUT", "/v1/txn", b'[{"KV": {"Verb": "set", "Key": "first", "key": "last", "Key": null, "Value": "eA=="}}]')
+    equal((ADMIN.status("GET", "/v1/kv/first"), ADMIN.ok("GET", "/v1/kv/last?raw")), (404, b"x"))
+    session = ADMIN.ok("PUT", "/v1/session/create", b'{"TTL": "1h", "TTL": "+2h"}')["ID"]
+    equal(ADMIN.ok("GET", "/v1/session/info/" + session)[0]["TTL"], "2h")
+    rest_error("PUT", "/v1/acl/last", "the field 'acl' is repeated", b'{"acl": [], "acl": []}')
 
 
 @case

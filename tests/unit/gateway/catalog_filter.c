@@ -142,6 +142,8 @@ patterns_have_the_syntax_of_go(void **state)
 		{"\\bweb\\b", "a web-1", 1},
 		{"\\bweb\\b", "webs", 0},
 		{"(?i)WEB", "a web", 1},
+		{"(?i)[[:^lower:]]", "aB", 0},
+		{"[[:^lower:]]", "aB", 1},
 		{"((?i)w)eb", "WEB", 0},
 		{"(?i:[^a])", "A", 0},
 		{"^.$", "\xc3\xa9", 1},

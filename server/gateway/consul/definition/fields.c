@@ -109,14 +109,13 @@ definition_duration_ms(const cJSON *json, const char *name, struct definition_er
 {
 	const cJSON *value = definition_field(json, name);
 	const char *text = cJSON_IsString(value) ? value->valuestring : "?";
-	bool has_sign = text[0] == '-' || text[0] == '+';
 	uint64_t milliseconds = 0;
 
 	if (value == NULL || text[0] == '\0')
 		return 0;
 	if (cJSON_IsNumber(value))
 		return nanoseconds_to_ms(value->valuedouble);
-	if (!consul_parse_duration(has_sign ? text + 1 : text, &milliseconds)) {
+	if (!consul_parse_duration(text + (text[0] == '-'), &milliseconds)) {
 		fail_type(error, name, "a duration such as \"10s\"");
 		return 0;
 	}

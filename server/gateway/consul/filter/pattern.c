@@ -122,9 +122,11 @@ add_range(struct compiler *compiler, uint32_t first, uint32_t last)
 static void
 add_named_class(struct compiler *compiler, const struct named_class *class, bool is_negated)
 {
+	bool is_one_case = strcmp(class->name, "lower") == 0 || strcmp(class->name, "upper") == 0;
+	const char *range = is_one_case && compiler->flags.ignores_case ? "AZaz" : class->ranges;
 	uint32_t next = 0;
 
-	for (const char *range = class->ranges; *range != '\0'; range += 2) {
+	for (; *range != '\0'; range += 2) {
 		if (is_negated)
 			add_range(compiler, next, (uint32_t)range[0] - 1);
 		else

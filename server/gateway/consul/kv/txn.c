@@ -11,7 +11,7 @@
 bool
 txn_is_of_key(const cJSON *item)
 {
-	return !cJSON_IsObject(item) || !json_is_absent(cJSON_GetObjectItem(item, "KV"));
+	return !cJSON_IsObject(item) || !json_is_absent(consul_json_field(item, "KV"));
 }
 
 /* Return the position in the body of the KV operation with this INDEX. */

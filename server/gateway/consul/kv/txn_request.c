@@ -91,13 +91,13 @@ txn_read_json(struct slice body, char why[JSON_WHY_SIZE])
 const char *
 txn_string(const cJSON *item, const char *field)
 {
-	return consul_json_string(cJSON_GetObjectItem(item, "KV"), field);
+	return consul_json_string(consul_json_field(item, "KV"), field);
 }
 
 static bool
 parse_number(const cJSON *json, const char *name, uint64_t *number)
 {
-	const cJSON *value = cJSON_GetObjectItem(json, name);
+	const cJSON *value = consul_json_field(json, name);
 
 	if (json_is_absent(value))
 		return true;
@@ -127,7 +127,7 @@ parse_fields(const cJSON *json, struct kv_operation *operation, uint8_t **values
 	static const char *const strings[] = {"Verb", "Key", "Value", "Session"};
 
 	for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++) {
-		const cJSON *value = cJSON_GetObjectItem(json, strings[i]);
+		const cJSON *value = consul_json_field(json, strings[i]);
 
 		if (!json_is_absent(value) && !cJSON_IsString(value))
 			return strings[i];
@@ -153,7 +153,7 @@ enum txn_problem
 txn_parse_operation(const cJSON *item, struct kv_operation *operation, uint8_t **values,
                     const char **field)
 {
-	const cJSON *json = cJSON_IsObject(item) ? cJSON_GetObjectItem(item, "KV") : NULL;
+	const cJSON *json = cJSON_IsObject(item) ? consul_json_field(item, "KV") : NULL;
 
 	*operation = (struct kv_operation){.verb = KV_GET};
 	*field = "KV";

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/record/json_access.h"
+#include "client/record/json_text.h"
 #include "server/gateway/consul/session/session.h"
 #include "shared/protocol/protocol.h"
 
@@ -42,7 +43,7 @@ is_check(const cJSON *item, bool is_object)
 
 	if (!is_object)
 		return cJSON_IsString(item);
-	return cJSON_IsString(cJSON_GetObjectItem(item, "ID")) &&
+	return cJSON_IsString(consul_json_field(item, "ID")) &&
 	       (namespace[0] == '\0' || strcmp(namespace, "default") == 0);
 }
 
@@ -52,7 +53,7 @@ check_lists(const cJSON *request, struct session_refusal *refusal)
 	size_t count = 0;
 
 	for (size_t i = 0; i < LIST_COUNT; i++) {
-		const cJSON *list = cJSON_GetObjectItem(request, list_names[i]), *item;
+		const cJSON *list = consul_json_field(request, list_names[i]), *item;
 		bool has_objects = strcmp(list_names[i], "ServiceChecks") == 0;
 		bool is_valid = json_is_absent(list) || cJSON_IsArray(list);
 
@@ -78,7 +79,7 @@ check_strings(const cJSON *request, struct session_refusal *refusal)
 	static const char *const scopes[] = {"Namespace", "Partition"};
 
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-		const cJSON *value = cJSON_GetObjectItem(request, names[i]);
+		const cJSON *value = consul_json_field(request, names[i]);
 
 		if (!json_is_absent(value) && !cJSON_IsString(value))
 			return refuse(refusal, 400, "Request decode failed: %s must be a string",
@@ -157,9 +158,9 @@ is_only_serf(const cJSON *list)
 static void
 add_checks(cJSON *session, const cJSON *request)
 {
-	const cJSON *old = cJSON_GetObjectItem(request, "Checks");
-	const cJSON *node = cJSON_GetObjectItem(request, "NodeChecks");
-	const cJSON *service = cJSON_GetObjectItem(request, "ServiceChecks"), *item;
+	const cJSON *old = consul_json_field(request, "Checks");
+	const cJSON *node = consul_json_field(request, "NodeChecks");
+	const cJSON *service = consul_json_field(request, "ServiceChecks"), *item;
 	cJSON *list;
 
 	if (old != NULL && old->child == NULL)
@@ -193,7 +194,7 @@ session_from_request(const cJSON *request, const char *default_node, unsigned tt
 	cJSON *session;
 
 	if (!check_strings(request, refusal) || !check_lists(request, refusal) ||
-	    !parse_lock_delay(cJSON_GetObjectItem(request, "LockDelay"), &delay_ns, refusal) ||
+	    !parse_lock_delay(consul_json_field(request, "LockDelay"), &delay_ns, refusal) ||
 	    !check_behavior(behavior, refusal) ||
 	    !check_ttl(ttl, ttl_min_s > 0 ? ttl_min_s : TTL_MIN_DEFAULT_S, refusal))
 		return NULL;
@@ -202,7 +203,7 @@ session_from_request(const cJSON *request, const char *default_node, unsigned tt
 	cJSON_AddStringToObject(session, "Node", node[0] != '\0' ? node : default_node);
 	cJSON_AddNumberToObject(session, "LockDelay", delay_ns);
 	cJSON_AddStringToObject(session, "Behavior", behavior[0] != '\0' ? behavior : "release");
-	cJSON_AddStringToObject(session, "TTL", ttl);
+	cJSON_AddStringToObject(session, "TTL", ttl + (ttl[0] == '+'));
 	add_checks(session, request);
 	return session;
 }
@@ -225,7 +226,7 @@ session_parse_node(const struct synod_node *node)
 
 	if (node->data == NULL || lease == 0 || lease != node->stat.owner)
 		return NULL;
-	session = cJSON_ParseWithLength(node->data, node->size);
+	session = json_text_salvage((struct slice){node->data, node->size});
 	if (cJSON_IsObject(session))
 		return session;
 	cJSON_Delete(session);

@@ -98,11 +98,11 @@ def local_reads_equal_those_of_the_members(agent: Agent) -> None:
 
 @case
 def changes_during_an_outage_arrive(agent: Agent) -> None:
-    agent.put("check/fail/api?note=broken", token=ANN)
+    agent.put("check/fail/api?note=broken%00", token=ANN)
     agent.put("check/pass/api", token=BOB, status=500)
     agent.put("service/register", {"Name": "late", "Check": agent.http_check("forbidden")}, BOB)
     agent.put("service/register", {"Name": "late", "Check": {"CheckID": "late", "TTL": "1h"}}, ANN)
-    agent.put("check/update/late", {"Status": "warning", "Output": "slow"}, ANN)
+    agent.put("check/update/late", {"Status": "warning", "Output": "slow\0\ud83d"}, ANN)
     agent.put("service/maintenance/late?enable=true&reason=a%26b", token=ANN)
     agent.put("maintenance?enable=true")
     own = describe_self(agent)
@@ -115,7 +115,7 @@ def changes_during_an_outage_arrive(agent: Agent) -> None:
     shell("start_member a")
     expect(api="critical", late="warning", web="passing", forbidden=None, _node_maintenance="critical",
            **{"_service_maintenance:late": "critical"})
-    assert (checks()["api"]["Output"], checks()["_service_maintenance:late"]["Notes"]) == ("broken", "a&b")
+    assert (checks()["api"]["Output"], checks()["_service_maintenance:late"]["Notes"]) == ("broken\ufffd", "a&b")
     assert 'dropping the stored registration of "late"' in agent.log() and BOB not in agent.log()
     agent.put("service/register", {"Name": "denied"}, BOB, 403)
     assert agent.ask("GET", "/readyz") == (200, "ok\n")
