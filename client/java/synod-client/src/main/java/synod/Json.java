@@ -102,7 +102,12 @@ final class Json {
         if (text.indexOf(0) >= 0) {
             throw new IOException("a string contains NUL");
         }
-        return Text.isEncodable(text) ? text : text.replaceAll("\\p{Cs}", "\ufffd");
+        if (Text.isEncodable(text)) {
+            return text;
+        }
+        int[] repaired =
+                text.codePoints().map(c -> Text.isSurrogate(c) ? 0xfffd : c).toArray();
+        return new String(repaired, 0, repaired.length);
     }
 
     static byte[] encode(Map<String, ?> object) {
