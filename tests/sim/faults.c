@@ -4,6 +4,7 @@
 #include "server/member/state.h"
 #include "shared/base/error.h"
 #include "tests/sim/check/check_missing_files.h"
+#include "tests/sim/changes.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/host.h"
 #include "tests/sim/network.h"
@@ -290,13 +291,14 @@ does_any_lack_data(const struct world *world)
 	return false;
 }
 
+/* A new ensemble needs every founder, so none is lost before a slot is chosen. */
 bool
 faults_may_damage(const struct world *world, const struct host *host)
 {
 	return !host->is_wiped && !host->is_rotten &&
 	       (world->options.beyond > 0 ||
 	        (world->damaged_count < (world->options.members - 1) / 2 &&
-	         !does_any_lack_data(world)));
+	         changes_newest(world) != NULL && !does_any_lack_data(world)));
 }
 
 /* HOST has lost something and cannot know. */

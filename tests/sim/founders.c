@@ -1,55 +1,62 @@
-/* Restarts founders that wait for a member that will never accept them. */
+/* Founders with empty disks: see server/member/startup/bootstrap.h. */
 #include "tests/sim/founders.h"
 
 #include "server/member/state.h"
-#include "shared/base/error.h"
 #include "tests/sim/changes.h"
+#include "tests/sim/disk.h"
 #include "tests/sim/host.h"
 
 static bool
-is_blocked(const struct host *host)
+has_later_member(const struct world *world)
 {
-	const struct world *world = host->world;
+	const struct host *last = world->hosts[world->options.members - 1];
 
-	if (host->member == NULL || host->is_stopping || !bootstrap_is_founding(host->member))
+	if (!changes_is_newcomer(last) || !last->is_up || last->member == NULL)
 		return false;
 	for (unsigned i = 0; i < changes_founders(world); i++)
-		if (world->hosts[i]->is_quarantined &&
-		    host->member->bootstrap.peers[i + 1].refusal != SYNOD_OK)
-			return true;
-	return false;
-}
-
-/* A member that knows of an election unblocks the others. */
-static bool
-needs_operator(const struct world *world)
-{
-	unsigned able_count = 0;
-
-	for (unsigned i = 0; i < changes_founders(world); i++) {
-		const struct host *host = world->hosts[i];
-
-		if (host->member != NULL && !bootstrap_is_founding(host->member))
+		if (!links_is_up(last->member->links, i + 1))
 			return false;
-		able_count += !host->is_quarantined && !host->is_wiped && !is_blocked(host);
-	}
-	return able_count <= changes_founders(world) / 2;
+	return true;
 }
 
 bool
-founders_restart_blocked(struct world *world)
+founders_lose_disks(struct world *world)
 {
-	bool has_restarted = false;
+	unsigned count = changes_founders(world);
+	unsigned survivor = has_later_member(world) ? count : (unsigned)(world->seed % count);
 
-	/* Beyond the fault budget, the ensemble need not make progress. */
-	if (world->options.beyond > 0 || !needs_operator(world))
+	if (world->options.beyond > 0 || world->damaged_count > 0 || (survivor == 0 && count == 1))
 		return false;
-	for (unsigned i = 0; i < changes_founders(world); i++) {
-		if (!is_blocked(world->hosts[i]))
+	world->statistics.founders_emptied++;
+	for (unsigned i = 0; i < HOSTS_LIMIT; i++) {
+		struct host *host = world->hosts[i];
+
+		if (changes_is_newcomer(host) && survivor == count)
 			continue;
-		world->statistics.founders_restarted++;
-		host_stop(world->hosts[i], 0);
-		has_restarted = true;
+		host_crash(host, true);
+		host->is_quarantined = i >= count || i == survivor;
+		if (host->is_quarantined)
+			continue;
+		world_trace(world, host, "returns with an empty disk");
+		sim_disk_wipe(host->disk);
+		sim_disk_heal(host->disk);
+		/* It may stop itself, and the oracle follows it no longer. */
+		host->is_wiped = host->is_rotten = host->may_forget = true;
+		host->has_database_fault = false;
+		host_start(host);
 	}
-	return has_restarted;
+	return true;
+}
+
+void
+founders_check(struct world *world)
+{
+	for (unsigned i = 0; i < changes_founders(world); i++) {
+		const struct host *host = world->hosts[i];
+
+		if (host->is_up && host->member != NULL &&
+		    !ballot_is_none(host->member->view.ballot))
+			world_fail(world, "founders",
+			           "%s founds a second ensemble on its empty disk", host->name);
+	}
 }

@@ -1,11 +1,17 @@
-/* The operator's step when a founder waits for ever: see server/member/startup/bootstrap.h. */
+/* The last scenario of some seeds: founders return with empty disks, and must found no ensemble. */
 #ifndef TESTS_SIM_FOUNDERS_H
 #define TESTS_SIM_FOUNDERS_H
 
 #include "tests/sim/world.h"
 
-/* Restart the founders that were refused by a member that is now gone for good, if the ensemble
- * cannot be founded without them.  Returns true if it has restarted any. */
-bool founders_restart_blocked(struct world *world);
+/* Longer than any time for which a founder listens, and than an election. */
+#define FOUNDERS_WATCH_US (7 * SECOND_US)
+
+/* Wipe all founders while a later member runs, or all but one, which is stopped.  Returns false if
+ * the ensemble allows neither. */
+bool founders_lose_disks(struct world *world);
+
+/* Fail if a founder has made a promise on its empty disk. */
+void founders_check(struct world *world);
 
 #endif

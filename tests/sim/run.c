@@ -90,6 +90,7 @@ enum phase {
 	PHASE_REJOIN,
 	PHASE_CRASH_LOOP,
 	PHASE_DIVERGENCE,
+	PHASE_FOUNDERS,
 	PHASE_DONE,
 };
 
@@ -219,8 +220,6 @@ advance(struct run *run)
 		enter(run, PHASE_DRAIN, DRAIN_US);
 		return true;
 	case PHASE_DRAIN:
-		if (founders_restart_blocked(world))
-			run->since_us = world->now_us;
 		if (workload_is_done(world->workload) && living_is_idle(world->living) &&
 		    zookeeper_is_done(world->zookeeper) && rejoin_unsettled(world) == NULL &&
 		    world->now_us >= run->since_us + SETTLE_US(world)) {
@@ -278,6 +277,7 @@ advance(struct run *run)
 	case PHASE_CRASH_LOOP: return !check_crash_loop_advance(world->crash_loop);
 	case PHASE_DIVERGENCE: return !check_divergence_advance(world->divergence);
 	case PHASE_REJOIN: return !rejoin_advance_finale(world);
+	case PHASE_FOUNDERS: founders_check(world); return !is_late;
 	default: return false;
 	}
 }
@@ -437,6 +437,21 @@ end_with_rejoins(struct run *run)
 	run->world.is_over = true;
 }
 
+static void
+end_with_empty_founders(struct run *run)
+{
+	struct world *world = &run->world;
+
+	if (world->rejoin != NULL || world->restore != NULL || world->addresses != NULL ||
+	    world->crash_loop != NULL || world->divergence != NULL || sites_has_scenario(world))
+		return;
+	world->is_over = false;
+	enter(run, PHASE_FOUNDERS, FOUNDERS_WATCH_US);
+	if (founders_lose_disks(world))
+		go(run);
+	world->is_over = true;
+}
+
 /* The checks of the whole run, and the scenarios that follow it. */
 static void
 finish(struct run *run)
@@ -467,6 +482,8 @@ finish(struct run *run)
 		end_with_crash_loops(run);
 	if (!world->has_failed && world->restore == NULL)
 		end_with_divergence(run);
+	if (!world->has_failed)
+		end_with_empty_founders(run);
 }
 
 static void

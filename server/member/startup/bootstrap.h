@@ -2,20 +2,21 @@
  * Bootstrap: when a founder may take part in the first election.
  *
  * A majority of empty data directories is enough for Paxos to found an ensemble.  If another member
- * in `peers` already belongs to one (its peers were edited, or the other volumes were emptied),
- * clients would then find two ensembles behind one list of endpoints.  So a member that has never
- * promised anything exchanges no Paxos messages until
+ * already belongs to one (its peers were edited, or the other volumes were emptied), clients would
+ * then find two ensembles behind one list of endpoints.  So a member that has never promised
+ * anything exchanges no Paxos messages until
  *
- *   - every listed member has accepted a link with it; or
- *   - BOOTSTRAP_WAIT_MS have passed since its start and no listed member has refused it; or
+ *   - every member in `peers` has accepted a link with it; or
  *   - a linked member shows that the ensemble has been founded already.
  *
- * A refusal counts until that member accepts a link, or this process ends.  Dropping messages is
- * always safe in Paxos.  Restored members do not wait: the operator has asked for a new ensemble,
- * and members of the old one may still run.
+ * Members that joined later are not in `peers`, but they keep dialling the founders.  A founder
+ * therefore listens before its first election, and stops whenever such a member refuses its disk.
  *
- * If the old member was down for longer than the wait, the others have founded.  The old member
- * then stops as soon as it meets the ensemble that its own `peers` setting describes.
+ * Dropping messages is always safe in Paxos.  Restored members do not wait: the operator has asked
+ * for a new ensemble, and members of the old one may still run.
+ *
+ * A member with data also stops if it meets another ensemble that its own `peers` describes: that
+ * one was founded while this directory was not mounted.
  */
 #ifndef SERVER_MEMBER_BOOTSTRAP_H
 #define SERVER_MEMBER_BOOTSTRAP_H
@@ -23,9 +24,13 @@
 #include "server/paxos/paxos.h"
 #include "server/storage/identity.h"
 
-#define BOOTSTRAP_WAIT_MS 5000
-/* A member whose configured peers are not in force listens for so long before it serves. */
-#define BOOTSTRAP_LISTEN_MS 1000
+/* A running member dials again within 250 ms.  Across a network, a dial that began while this host
+ * was down may first wait a second for TCP's retransmission. */
+#define BOOTSTRAP_LISTEN_LOCAL_MS 500
+#define BOOTSTRAP_LISTEN_MS       1500
+
+#define BOOTSTRAP_LOG_FIRST_MS    3000
+#define BOOTSTRAP_LOG_MS          60000
 
 struct member;
 
@@ -33,6 +38,8 @@ struct bootstrap {
 	bool is_recovering; /* perhaps at an address that the others do not know */
 	bool is_founder;    /* of an ensemble that is not known to exist yet */
 	uint64_t begun_ms;
+	unsigned listen_ms;
+	uint64_t log_ms; /* not before */
 	/* By member id, which founders count from 1. */
 	struct bootstrap_peer {
 		bool has_accepted;
@@ -46,9 +53,8 @@ struct bootstrap {
 /* Call once, when the core has been started. */
 void bootstrap_init(struct member *member);
 
-/* If the configured peers are not in force and give this member another address, listen there too,
- * so that their founders are refused.  Call once, when the links exist. */
-void bootstrap_listen(struct member *member);
+/* Log for whom the member waits. */
+void bootstrap_tick(struct member *member);
 
 /* Return true if the ensemble is not known to exist yet. */
 bool bootstrap_is_founding(const struct member *member);

@@ -15,7 +15,7 @@
 #include "tests/support/disk_memory.h"
 #include "tests/support/stage.h"
 
-#define LONG_MS (3 * BOOTSTRAP_WAIT_MS)
+#define LONG_MS 15000
 
 static struct stage *stage;
 
@@ -33,22 +33,28 @@ start(unsigned index)
 	assert_int_equal(stage_start(stage, index), SYNOD_OK);
 }
 
-/* Stop member INDEX, and give it an empty volume. */
 static void
-empty(unsigned index)
+replace_disk(unsigned index, struct disk *disk)
 {
 	static const char *const files[] = {"namespace.db", "namespace.db-wal"};
 	struct stage_member *row = &stage->members[index];
 	char path[64];
 
-	stage_stop(stage, index);
 	memory_disk_free(row->disk);
-	row->disk = memory_disk_new(100 + index);
+	row->disk = disk;
 	memory_disk_set_capacity(row->disk, STAGE_ROOM);
 	for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
 		snprintf(path, sizeof path, "%s/%s", row->name, files[i]);
 		unlink(path);
 	}
+}
+
+/* Stop member INDEX, and give it an empty volume. */
+static void
+empty(unsigned index)
+{
+	stage_stop(stage, index);
+	replace_disk(index, memory_disk_new(100 + index));
 }
 
 /* An ensemble of "a" alone, which is stopped; from now on the peers are a, b and c. */
@@ -60,7 +66,7 @@ edit_peers_from_one_to_three(void)
 		empty(i);
 	stage->count = 1;
 	start(0);
-	stage_run(stage, 1000);
+	stage_run(stage, 2 * BOOTSTRAP_LISTEN_MS);
 	assert_int_equal(stage_leader(stage), 0);
 	stage_stop(stage, 0);
 	stage->count = 3;
@@ -89,7 +95,8 @@ edited_peers_found_no_second_ensemble(void **state)
 	edit_peers_from_one_to_three();
 	start(1);
 	start(2);
-	stage_run(stage, BOOTSTRAP_WAIT_MS - 1000);
+	stage_run(stage, LONG_MS);
+	assert_int_equal(stage_leader(stage), -1);
 	start(0);
 	stage_run(stage, LONG_MS);
 	assert_refused(1, "WRONG_CLUSTER");
@@ -113,12 +120,19 @@ first_has_stopped(void *context)
 static void
 old_member_stops_before_serving_if_its_peers_have_founded(void **state)
 {
+	struct disk *unmounted;
+
 	(void)state;
 	edit_peers_from_one_to_three();
-	start(1);
-	start(2);
+	unmounted = stage->members[0].disk;
+	stage->members[0].disk = memory_disk_new(99);
+	replace_disk(0, memory_disk_new(100));
+	for (unsigned i = 0; i < 3; i++)
+		start(i);
 	stage_run(stage, LONG_MS);
-	assert_true(stage_leader(stage) > 0);
+	assert_true(stage_leader(stage) >= 0);
+	stage_stop(stage, 0);
+	replace_disk(0, unmounted);
 	start(0);
 	assert_true(stage_run_until(stage, LONG_MS, first_has_stopped, NULL));
 	assert_int_equal(stage->members[0].fatal_error, SYNOD_WRONG_CLUSTER);
@@ -167,21 +181,133 @@ founders_dial_a_higher_id_of_another_ensemble(void **state)
 }
 
 static void
-late_founder_does_not_wait_for_an_ensemble_that_exists(void **state)
+assert_waits_for(unsigned index, const char *names)
+{
+	char text[128] = "";
+
+	assert_true(bootstrap_describe(stage->members[index].member, text, sizeof text));
+	assert_string_equal(strstr(text, "waiting for ") + strlen("waiting for "), names);
+	assert_int_equal(stage->members[index].member->watchdog.state, READINESS_FOUNDING);
+	assert_int_equal(stage_leader(stage), -1);
+}
+
+static void
+new_ensemble_waits_for_every_founder(void **state)
 {
 	(void)state;
 	stage = stage_new(3);
 	for (unsigned i = 0; i < 3; i++)
 		empty(i);
 	start(0);
+	stage_run(stage, LONG_MS);
+	assert_waits_for(0, "b, c");
 	start(1);
-	stage_run(stage, BOOTSTRAP_WAIT_MS + 2000);
-	assert_true(stage_leader(stage) >= 0);
-	stage_stop(stage, 1);
+	stage_run(stage, LONG_MS);
+	assert_waits_for(0, "c");
+	assert_waits_for(1, "c");
 	start(2);
-	stage_run(stage, BOOTSTRAP_WAIT_MS / 2);
-	assert_false(ballot_is_none(stage->members[2].member->view.ballot));
+	stage_run(stage, 2 * BOOTSTRAP_LISTEN_MS);
 	assert_true(stage_leader(stage) >= 0);
+
+	/* From now on a majority is enough. */
+	for (unsigned i = 0; i < 3; i++)
+		stage_stop(stage, i);
+	start(1);
+	start(2);
+	stage_run(stage, 2000);
+	assert_true(stage_leader(stage) > 0);
+}
+
+static void
+grow_from_one_to_two(void)
+{
+	static struct caller caller; /* its connection closes later */
+
+	stage = stage_new(1);
+	stage_run(stage, 1000);
+	caller_open(&caller, stage, 0);
+	caller_open_session(&caller, 10000);
+	assert_int_equal(
+		caller_result(&caller,
+	                      caller_request(&caller,
+	                                     &(struct operation){
+						     .op = OP_MEMBER_ADD,
+						     .member = slice_of("b"),
+						     .address = slice_of(stage_next_peers(stage)),
+						     .secret = slice_of(STAGE_TOKEN),
+						     .replaced = slice_of("")})),
+		SYNOD_OK);
+	caller_close(&caller);
+	assert_int_equal(stage_join(stage), SYNOD_OK);
+	stage_run(stage, LONG_MS);
+}
+
+/* Start "a" with its original list of peers. */
+static void
+start_founder(void)
+{
+	stage->count = 1;
+	start(0);
+	stage->count = 2;
+}
+
+static void
+emptied_founder_of_a_grown_ensemble_stops_before_serving(void **state)
+{
+	(void)state;
+	grow_from_one_to_two();
+	stage_stop(stage, 0);
+	start_founder(); /* with its data, it goes on */
+	stage_run(stage, LONG_MS);
+	assert_true(stage_leader(stage) >= 0);
+	assert_int_equal(stage->members[0].fatal_count, 0);
+
+	empty(0);
+	stage_run(stage, LONG_MS);
+	start_founder();
+	assert_true(stage_run_until(stage, LONG_MS, first_has_stopped, NULL));
+	assert_int_equal(stage->members[0].fatal_error, SYNOD_WRONG_DISK);
+
+	/* It remembers the other member, also while that is down. */
+	stage_stop(stage, 0);
+	stage_stop(stage, 1);
+	start_founder();
+	stage_run(stage, LONG_MS);
+	assert_waits_for(0, "b");
+}
+
+static void
+emptied_founder_of_a_restored_ensemble_stops_before_serving(void **state)
+{
+	(void)state;
+	grow_from_one_to_two();
+	empty(0);
+	stage->members[1].member->identity.cluster_id[0] ^= 1;
+	start_founder();
+	assert_true(stage_run_until(stage, LONG_MS, first_has_stopped, NULL));
+	assert_int_equal(stage->members[0].fatal_error, SYNOD_WRONG_CLUSTER);
+}
+
+static bool
+first_has_failed(void *context)
+{
+	(void)context;
+	return stage->members[0].fatal_count > 0;
+}
+
+static void
+emptied_founder_stops_when_it_is_reached_late(void **state)
+{
+	(void)state;
+	grow_from_one_to_two();
+	empty(0);
+	stage_stop(stage, 1);
+	start_founder();
+	stage_run(stage, LONG_MS);
+	start(1);
+	assert_true(stage_run_until(stage, LONG_MS, first_has_failed, NULL));
+	assert_int_equal(stage->members[0].fatal_error, SYNOD_WRONG_DISK);
+	assert_int_equal(stage->members[1].fatal_count, 0);
 }
 
 int
@@ -193,8 +319,12 @@ main(void)
 	                                  tear_down),
 		cmocka_unit_test_teardown(emptied_majority_does_not_found, tear_down),
 		cmocka_unit_test_teardown(founders_dial_a_higher_id_of_another_ensemble, tear_down),
-		cmocka_unit_test_teardown(late_founder_does_not_wait_for_an_ensemble_that_exists,
+		cmocka_unit_test_teardown(new_ensemble_waits_for_every_founder, tear_down),
+		cmocka_unit_test_teardown(emptied_founder_of_a_grown_ensemble_stops_before_serving,
 	                                  tear_down),
+		cmocka_unit_test_teardown(
+			emptied_founder_of_a_restored_ensemble_stops_before_serving, tear_down),
+		cmocka_unit_test_teardown(emptied_founder_stops_when_it_is_reached_late, tear_down),
 	};
 
 	alarm(300);

@@ -178,6 +178,7 @@ a_new_leader_grants_everybody_a_full_timeout(void **state)
 {
 	struct stage *stage = stage_new(3);
 	struct caller caller;
+	uint64_t election_ms;
 	int leader;
 
 	(void)state;
@@ -185,11 +186,13 @@ a_new_leader_grants_everybody_a_full_timeout(void **state)
 	caller_open_session(&caller, 3000);
 	stage_run(stage, 2800);
 	stage_part_first(stage, true);
+	election_ms = fake_world_now_ms(stage->world);
 	leader = stage_await_other_leader(stage, 0);
+	election_ms = fake_world_now_ms(stage->world) - election_ms;
 	assert_true(leader > 0);
 	stage_run(stage, 2800);
 	assert_true(lives(stage, (unsigned)leader, &caller));
-	stage_run(stage, 500);
+	stage_run(stage, 500 + (unsigned)election_ms); /* a slow election adds time */
 	assert_false(lives(stage, (unsigned)leader, &caller));
 	stage_part_first(stage, false);
 	caller_close(&caller);

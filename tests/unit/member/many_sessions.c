@@ -138,7 +138,8 @@ routine_keepalives_wait_briefly_for_each_other(void **state)
 	}
 	await_tick(1);
 	caller_keepalive(&callers[0], 2);
-	assert_null(caller_alive(&callers[0], 2, HOUSEKEEPING_MS / 2));
+	fake_world_run_for(stage->world, HOUSEKEEPING_MS / 2);
+	assert_null(caller_alive(&callers[0], 2, 0));
 	caller_keepalive(&callers[1], 2);
 	assert_non_null(caller_alive(&callers[0], 2, HOUSEKEEPING_MS));
 	assert_non_null(caller_alive(&callers[1], 2, 1));
