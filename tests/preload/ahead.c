@@ -1,5 +1,5 @@
 /* The clock of a machine that is an hour ahead of the others; with AHEAD_FILE, only while that file
- * exists. */
+ * exists.  Define AHEAD_S for another difference. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdbool.h>
@@ -7,7 +7,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#ifndef AHEAD_S
 #define AHEAD_S 3600
+#endif
 
 static bool
 is_ahead(void)

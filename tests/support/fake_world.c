@@ -29,6 +29,7 @@ struct world {
 	struct transport_ops transport_ops;
 	struct place place; /* of everybody */
 	struct clock clock;
+	uint64_t wall_offset_ms;
 	struct random random;
 	struct actor *actors[ACTORS_MAX];
 	unsigned actor_count;
@@ -101,7 +102,13 @@ now_us(struct clock *clock)
 static uint64_t
 wall_ms(struct clock *clock)
 {
-	return now_us(clock) / 1000;
+	return world_of_clock(clock)->wall_offset_ms + now_us(clock) / 1000;
+}
+
+void
+fake_world_set_date(struct world *world)
+{
+	world->wall_offset_ms = UINT64_C(1700000000000);
 }
 
 static void

@@ -21,6 +21,8 @@ void fake_world_free(struct world *world);
 
 struct transport *fake_world_transport(struct world *world);
 struct clock *fake_world_clock(struct world *world);
+/* Move the wall clock from 1970 to 2023, as a restore needs. */
+void fake_world_set_date(struct world *world);
 uint64_t fake_world_now_ms(struct world *world);
 
 /* Actors (ACTOR_MANUAL) that fake_world_step() runs, until removed. */

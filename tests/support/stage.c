@@ -368,6 +368,7 @@ stage_restore(struct stage *stage, const char *backup)
 	for (unsigned i = 0; i < stage->count; i++)
 		if (stage->members[i].member != NULL)
 			stage_stop(stage, i);
+	fake_world_set_date(stage->world);
 	stage->restore = backup;
 	restarts_wanted = 0;
 	for (unsigned i = 0; i < stage->count; i++) {

@@ -27,7 +27,7 @@
 #include "server/storage/backup/backup.h"
 #include "shared/protocol/lineage.h"
 
-/* The least distance from the backup's last slot when the clock is of no use. */
+/* The least distance from the backup's last slot if that is ahead of the clock. */
 #define RESTORE_JUMP UINT64_C(1000000000000)
 
 /* What a database records about the restore that it began with. */
@@ -36,14 +36,16 @@ struct restore_origin {
 	uint64_t wall_ms; /* of the restore; 0: pending, never restored, or restored by 0.2.0 */
 	uint64_t applied; /* the database's last slot */
 	uint64_t revision_offset;
+	uint64_t written_ms; /* while pending: the time of the backup's last write */
 	bool has_lineage;
 	uint8_t lineage[LINEAGE_SIZE];
 };
 
-/* Is the clock set, and ahead of the slots of a backup whose last slot is APPLIED? */
-bool restore_clock_is_usable(uint64_t applied, uint64_t wall_ms);
+/* Return what is wrong with a clock that reads WALL_MS, for the pending restore ORIGIN, or NULL. */
+const char *restore_clock_problem(const struct restore_origin *origin, uint64_t wall_ms);
 
-/* Return the slot after which the ensemble begins that is restored from that backup at WALL_MS. */
+/* Return the slot after which the ensemble begins that is restored at WALL_MS from a backup whose
+ * last slot is APPLIED. */
 uint64_t restore_first_slot(uint64_t applied, uint64_t wall_ms);
 
 /* Verify the backup at PATH and copy it to DATABASE, which must not exist.  The file is durable,

@@ -92,6 +92,7 @@ check_recovery_run(struct host *host)
 {
 	struct member_options options;
 
+	host->wall_offset_ms += INT64_C(365) * 24 * 3600 * 1000; /* past every jump of the clock */
 	host_fill_options(host, &options);
 	host->world->running = host;
 	recover(host, &options);

@@ -91,6 +91,15 @@ touch "$data.used-up"
 QUOTA_DIRECTORY=$data LD_PRELOAD=$out/quota.so start_fails 'no space left' --restore "$backup"
 [ -z "$(find "$data" -name 'namespace.db*')" ] || fail "a partial database stays: $(ls "$data")"
 
+# A clock that is unset, or earlier than the backup, could repeat the fencing tokens of an earlier restore.
+"$CC" -D_GNU_SOURCE -DAHEAD_S=-86400 -shared -fPIC -o "$out/behind.so" tests/preload/ahead.c -ldl
+"$CC" -D_GNU_SOURCE -DAHEAD_S=$((1000 - EPOCHSECONDS)) -shared -fPIC -o "$out/unset.so" tests/preload/ahead.c -ldl
+member_prefix() {
+	MEMBER_PREFIX=(env "LD_PRELOAD=${clock:-${LD_PRELOAD:-}}")
+}
+clock=$out/behind.so start_fails 'clock is earlier than the last write' --restore "$backup"
+clock=$out/unset.so start_fails 'clock is not set' --restore "$backup"
+
 # The failed attempts do not block the next one.
 member_start a --restore "$backup"
 serves_the_value a
@@ -118,6 +127,7 @@ member_kill a
 mv "$data" "$out/unfinished"
 
 use_data "$out/unfinished"
+clock=$out/unset.so start_fails 'clock is not set'
 rm "$data/restore-vote"
 start_fails 'unfinished restore whose file restore-vote is missing or corrupt'
 use_data "$out/unfinished"

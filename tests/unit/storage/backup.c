@@ -287,6 +287,17 @@ every_member_begins_with_the_same(void **state)
 }
 
 static void
+a_clock_that_is_unset_or_before_the_last_write_is_a_problem(void **state)
+{
+	const struct restore_origin origin = {.is_pending = true, .written_ms = NOW_MS};
+
+	(void)state;
+	assert_string_equal(restore_clock_problem(&(struct restore_origin){0}, 1000), "is not set");
+	assert_non_null(strstr(restore_clock_problem(&origin, NOW_MS - 1), "earlier"));
+	assert_null(restore_clock_problem(&origin, NOW_MS));
+}
+
+static void
 first_slot_is_above_the_backup_and_above_earlier_restores(void **state)
 {
 	const uint64_t second_ms = 1000, slots_per_second = 1000000;
@@ -298,10 +309,9 @@ first_slot_is_above_the_backup_and_above_earlier_restores(void **state)
 	/* A backup of the restored ensemble, and then an older one. */
 	assert_true(restore_first_slot(first + 7, NOW_MS + second_ms) >= first + slots_per_second);
 	assert_true(restore_first_slot(3, NOW_MS + 2 * second_ms) >= again + slots_per_second);
-	/* A clock that is unset, absurd or behind the backup. */
+	/* Slots that are ahead of the clock. */
 	assert_int_equal(restore_first_slot(500, 1), 500 + RESTORE_JUMP);
 	assert_int_equal(restore_first_slot(500, INT64_MAX), 500 + RESTORE_JUMP);
-	assert_false(restore_clock_is_usable(again, NOW_MS));
 	assert_true(restore_first_slot(again, NOW_MS) > again + RESTORE_JUMP);
 	assert_true(restore_first_slot(again, NOW_MS) > restore_first_slot(again, NOW_MS - 1));
 }
@@ -513,6 +523,7 @@ main(void)
 		TEST(backup_of_each_earlier_level_is_restored),
 		TEST(backup_of_an_unknown_level_is_restored_by_a_version_that_knows_it),
 		TEST(nothing_is_restored_from_damage),
+		cmocka_unit_test(a_clock_that_is_unset_or_before_the_last_write_is_a_problem),
 		TEST(first_slot_is_above_the_backup_and_above_earlier_restores),
 		TEST(trial_restore_finds_what_the_checksums_miss),
 	};
