@@ -41,9 +41,12 @@ check_free(struct access_check *check)
 static struct synod_operation
 ask_about(const char *path)
 {
+	struct slice node = kv_services_node(slice_of(path));
+
 	return (struct synod_operation){
 		.op = SYNOD_OP_ACCESS,
-		.path = (const char *)kv_governing_path(slice_of(path)).bytes};
+		.path = (const char *)(node.size > 0 ? node : kv_governing_path(slice_of(path)))
+	                        .bytes};
 }
 
 static int

@@ -2,6 +2,7 @@
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/quotas.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/acl/table.h"
 #include "server/namespace/collect.h"
 #include "server/namespace/discovery/discovery.h"
@@ -66,6 +67,8 @@ run_write(struct namespace *namespace, const struct command *command, struct ans
 		return answer_error(answer, SYNOD_DENIED,
 		                    denial_at(namespace, ACCESS_ADMIN, slice_of("/"),
 		                              "only those who administer the ensemble may"));
+	if (command->op == OP_MEMBER_ADD && !acl_require_key(namespace, answer))
+		return SYNOD_OK;
 	switch (command->op) {
 	case OP_REFUSED: return run_refused(command, answer);
 	case OP_TXN: return transaction_run(namespace, command->body, answer);

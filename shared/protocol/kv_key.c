@@ -302,6 +302,14 @@ kv_governing_path(struct slice path)
 	return strip(strip(path, KV_METADATA_PATH), KV_RELOCATED_PATH);
 }
 
+struct slice
+kv_services_node(struct slice path)
+{
+	struct slice node = strip(path, KV_METADATA_PATH);
+
+	return path_is_within(node, slice_of(KV_SERVICES_PATH)) ? node : (struct slice){NULL, 0};
+}
+
 /* ---- prefixes ---- */
 
 static bool

@@ -36,6 +36,7 @@
 
 #define KV_METADATA_PATH  "/consul/keys"
 #define KV_RELOCATED_PATH "/consul/kv"
+#define KV_SERVICES_PATH  KV_RELOCATED_PATH "/services"
 #define KV_SESSIONS_PATH  "/consul/sessions"
 #define KV_FOLDER         "!folder"
 #define KV_FLAGS          "!flags"
@@ -88,6 +89,8 @@ void kv_session_node(uint64_t lease, struct kv_text *node);
 bool kv_path_is_internal(struct slice path);
 /* Return the path whose rules and quotas govern PATH: that is PATH without those prefixes. */
 struct slice kv_governing_path(struct slice path);
+/* Return the node below KV_SERVICES_PATH that PATH is, or has the metadata of; absent: none. */
+struct slice kv_services_node(struct slice path);
 
 /*
  * Where the keys that start with a prefix are: at or below the children of `parent` whose names

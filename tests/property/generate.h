@@ -45,6 +45,8 @@ void act_session(struct driver *driver);
 
 /* logins.c: runs once, at the end of a seed. */
 void act_logins(struct driver *driver);
+/* secrets.c: runs after that. */
+void act_secrets(struct driver *driver);
 
 /* generate_admin.c */
 void generate_setup(struct driver *driver);

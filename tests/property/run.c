@@ -172,6 +172,7 @@ finish(struct driver *driver)
 {
 	settle(driver);
 	act_logins(driver);
+	act_secrets(driver);
 	if (driver->group.allocation_peak > driver->totals->allocation_peak)
 		driver->totals->allocation_peak = driver->group.allocation_peak;
 	for (unsigned i = 0; i < CLIENTS; i++)

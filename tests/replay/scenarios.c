@@ -485,7 +485,7 @@ play_permissions(struct client *alice)
 	SEND(alice, PUT, "/app/kept", VALUE("v"), .kind = NODE_TTL, .ttl_ms = 1000);
 }
 
-/* KV_UNLOCK_OWN_SESSION, KV_DELETE_NEEDS_READ */
+/* KV_UNLOCK_OWN_SESSION, KV_DELETE_NEEDS_READ, KV_APART_FROM_CATALOG */
 static void
 play_key_permissions(struct client *alice)
 {
@@ -494,6 +494,18 @@ play_key_permissions(struct client *alice)
 	send_key(&admin, KV_LOCK, "app/leader", lease);
 	send_key(alice, KV_UNLOCK, "app/leader", lease);
 	send_key(alice, KV_DELETE_TREE, "app/tree/", 0);
+	grant("/services/shop", "alice", ACCESS_ALL & ~ACCESS_ADMIN);
+	send_key(alice, KV_SET, "services/shop/password", 0);
+}
+
+/* ACLS_NEED_ACCESS_KEY: the scenarios of the schemes have left nodes that ACLs hide. */
+static void
+play_access_key(void)
+{
+	struct client anonymous = open_session("");
+
+	SEND(&anonymous, PUT, ACCESS_CLOSED_PATH, VALUE(""));
+	delete_tree(ACCESS_CLOSED_PATH);
 }
 
 /* SASL */
@@ -605,6 +617,7 @@ play_all(void)
 	play_keys();
 	play_acl_scheme(ACL_X509, "CN=app");
 	play_acl_scheme(ACL_SASL, "app");
+	play_access_key();
 }
 
 int

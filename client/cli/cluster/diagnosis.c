@@ -212,11 +212,11 @@ judge_acls(struct diagnosis *diagnosis, const struct synod_member_status *member
 	if (count > 0 && member->access == 1)
 		add(diagnosis, "ensemble", "acls",
 		    "run `synod user add NAME`, `synod access grant NAME admin /` and `synod "
-		    "access "
-		    "enable`; ZooKeeper clients then need certificates, zookeeper_sasl_users or "
+		    "access enable`, with --access-key; ZooKeeper clients then need certificates, "
+		    "zookeeper_sasl_users or "
 		    "zookeeper_user",
-		    "%" PRIu64 " node%s an ACL, but access control is disabled: any client of the "
-		    "native port can read all data by taking a backup",
+		    "%" PRIu64 " node%s an ACL, but access control is disabled: any client can "
+		    "administer the ensemble, and end the sessions of others",
 		    count, count == 1 ? " has" : "s have");
 }
 

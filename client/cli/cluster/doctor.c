@@ -174,6 +174,7 @@ command_doctor(struct cli *cli)
 		diagnose_members(&diagnosis, &roll_call.status, &verdict, &asked,
 		                 roll_call.have_all_responded);
 		if (verdict.has_quorum && verdict.leader && verdict.foreign == 0) {
+			upgrade_diagnose_access(cli, &diagnosis, status);
 			role_check_run(cli, &diagnosis);
 			service_check_run(cli, &diagnosis);
 		}

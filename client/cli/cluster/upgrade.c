@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "client/cli/cluster/key_access.h"
 #include "client/cli/cluster/status.h"
 #include "client/cli/util/confirm.h"
 #include "client/cli/util/memory.h"
@@ -178,6 +179,20 @@ upgrade_diagnose(struct diagnosis *diagnosis, const struct synod_status *status)
 	free(text);
 }
 
+void
+upgrade_diagnose_access(struct cli *cli, struct diagnosis *diagnosis,
+                        const struct synod_status *status)
+{
+	struct upgrade upgrade;
+	char *text;
+
+	read_progress(status, &upgrade);
+	text = key_access_losses(cli, upgrade.level);
+	if (text != NULL)
+		diagnosis_advise(diagnosis, "ensemble", "upgrade", KEY_ACCESS_ADVICE, text);
+	free(text);
+}
+
 const char *
 upgrade_hint(const struct cli *cli)
 {
@@ -265,8 +280,9 @@ look(struct cli *cli, bool needs_admin, struct upgrade *upgrade)
 }
 
 static int
-report(const struct cli *cli, const struct upgrade *upgrade)
+report(struct cli *cli, const struct upgrade *upgrade)
 {
+	char *losses = key_access_losses(cli, upgrade->level);
 	struct json_writer json = json_begin('{');
 
 	json_number(&json, "level", upgrade->level);
@@ -274,8 +290,15 @@ report(const struct cli *cli, const struct upgrade *upgrade)
 	            upgrade->target > upgrade->level ? upgrade->target : upgrade->level);
 	json_bool(&json, "held", upgrade->is_held);
 	json_string(&json, "blockers", upgrade->blockers);
-	if (confirm(cli, &json, NULL))
+	json_string(&json, "access_losses", losses != NULL ? losses : "");
+	if (confirm(cli, &json, NULL)) {
 		print_sentence(upgrade);
+		if (losses != NULL) {
+			cli_print_name(losses);
+			puts("\n" KEY_ACCESS_ADVICE);
+		}
+	}
+	free(losses);
 	return 0;
 }
 

@@ -10,6 +10,9 @@ void upgrade_print_summary(const struct synod_status *status);
 
 /* Append a note if the feature level is held, or the members are too old for this version. */
 void upgrade_diagnose(struct diagnosis *diagnosis, const struct synod_status *status);
+/* Add the users who will lose access when the level rises.  This needs a quorum. */
+void upgrade_diagnose_access(struct cli *cli, struct diagnosis *diagnosis,
+                             const struct synod_status *status);
 
 /* Return what to do about a feature that the ensemble has refused, if it reports that its level is
  * held; otherwise NULL.  Blocks for up to a second. */

@@ -21,6 +21,7 @@
 #include "server/storage/backup/restore.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
+#include "shared/protocol/refusals.h"
 
 /* What is being written has this behind its name: it is no backup yet. */
 #define PART ".part"
@@ -200,7 +201,7 @@ fail_copy(const struct writing *writing, int error, const struct synod_copy *cop
 		                  "without a quorum, add --at-least with the highest revision in "
 		                  "`synod status`; that backup may lack the latest writes");
 	if (copy->message[0])
-		return cli_refuse(writing->name, error, copy->message, error_hint(error));
+		return cli_refuse(writing->name, error, copy->message, refusal_hint(error, copy->message));
 	return cli_fail(writing->cli, writing->name, error, NULL);
 }
 

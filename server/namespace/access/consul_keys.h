@@ -7,6 +7,10 @@
  * Reading and watching need the same permission on the key.  Anything else needs `admin` on it,
  * because it could free a lock or bypass a quota.
  *
+ * The name of a key `services/...` is a path of the catalog, whose rules must not open it.  From
+ * level 8 on, the rules at its own node decide.  Without one, it has the permissions at the root,
+ * less those that rules of the catalog withhold: operators have hidden keys that way.
+ *
  * The node of a session says what happens to its keys when it ends.  So from that level on, a user
  * without `admin` on it can only create the node of its own lease, and needs no grant for that.
  */
@@ -27,6 +31,23 @@ consul_key_of(const struct namespace *namespace, struct slice path, struct slice
 		return false;
 	*key = kv_governing_path(path);
 	return true;
+}
+
+/* Return the node of the key at PATH if rules there decide about it; absent: they do not. */
+static inline struct slice
+consul_ruled_node(const struct namespace *namespace, struct slice path)
+{
+	return level_has(namespace->level, RULE_KV_APART_FROM_CATALOG) ? kv_services_node(path)
+	                                                               : (struct slice){NULL, 0};
+}
+
+/* Return the path at which a rule opens the key at PATH. */
+static inline struct slice
+consul_grant_path(const struct namespace *namespace, struct slice path)
+{
+	struct slice node = consul_ruled_node(namespace, path);
+
+	return node.size > 0 ? node : kv_governing_path(path);
 }
 
 static inline bool

@@ -77,7 +77,7 @@ namespace_explain_denial(const struct namespace *namespace, struct slice user, u
 	else if (consul_key_of(namespace, path, &key))
 		append_lack(out, user,
 		            missing_rights(namespace, user, consul_rights_needed(rights), path),
-		            "on ", key);
+		            "on ", consul_grant_path(namespace, path));
 	else
 		append_lack(out, user,
 		            missing_rights(namespace, user,

@@ -105,11 +105,14 @@ namespace_told_from(const struct namespace *namespace, struct slice user, struct
 	changed = rule_changes_last(access, user, path);
 	if (consul_key_of(namespace, path, &key) && rule_changes_last(access, user, key) > changed)
 		changed = rule_changes_last(access, user, key);
+	key = consul_ruled_node(namespace, path);
+	if (key.size > 0 && rule_changes_last(access, user, key) > changed)
+		changed = rule_changes_last(access, user, key);
 	return changed < namespace->history.from ? namespace->history.from : changed + 1;
 }
 
 uint64_t
 namespace_ruled(const struct namespace *namespace)
 {
-	return namespace->access.since;
+	return namespace->access.since + namespace->level; /* a level may change what rules mean */
 }

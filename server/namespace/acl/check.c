@@ -10,6 +10,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
+#include "shared/protocol/refusals.h"
 
 /* ---- permissions ---- */
 
@@ -97,6 +98,18 @@ acl_require(struct namespace *namespace, struct slice path, unsigned permissions
 	if (error == SYNOD_OK && node != NULL)
 		require_in(namespace, node->stat.acl, permissions, "of ", path, answer);
 	return error;
+}
+
+bool
+acl_require_key(const struct namespace *namespace, struct answer *answer)
+{
+	const struct requester caller = acl_caller(namespace);
+
+	if (!level_has(namespace->level, RULE_ACLS_NEED_ACCESS_KEY) ||
+	    !namespace_acl_needs_key(namespace, &caller))
+		return true;
+	answer_error(answer, SYNOD_DENIED, REFUSAL_NEEDS_ACCESS_KEY);
+	return false;
 }
 
 int

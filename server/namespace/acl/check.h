@@ -26,6 +26,8 @@ int acl_require(struct namespace *namespace, struct slice path, unsigned permiss
 /* The same if that node exists; otherwise require CREATE on its nearest ancestor. */
 int acl_require_or_create(struct namespace *namespace, struct slice path, unsigned permissions,
                           struct answer *answer);
+/* Require what a write needs that leads to all data: see namespace_acl_needs_key(). */
+bool acl_require_key(const struct namespace *namespace, struct answer *answer);
 /* Require what listing and deleting all nodes below PATH, one by one, would need. */
 int acl_require_clearing(struct namespace *namespace, struct slice path, struct answer *answer);
 /* Require what taking all its nodes from OWNER needs. */

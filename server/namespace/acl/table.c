@@ -80,6 +80,7 @@ gain_use(struct acl_table *table, struct acl_list *list)
 	table->released_bytes -= cost_of(list);
 	table->used_bytes += cost_of(list);
 	table->used_count++;
+	table->used_hiding_count += !acl_gives_world(list->id, ACL_READ);
 }
 
 static void
@@ -95,6 +96,7 @@ lose_use(struct acl_table *table, struct acl_list *list)
 	table->released_bytes += cost_of(list);
 	table->used_bytes -= cost_of(list);
 	table->used_count--;
+	table->used_hiding_count -= !acl_gives_world(list->id, ACL_READ);
 }
 
 /* STEP is 1 or -1. */

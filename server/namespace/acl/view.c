@@ -16,6 +16,13 @@ namespace_acl_is_bypassed(const struct namespace *namespace, const struct reques
 }
 
 bool
+namespace_acl_needs_key(const struct namespace *namespace, const struct requester *caller)
+{
+	return !namespace->access.is_closed && namespace->acls->used_hiding_count > 0 &&
+	       !namespace_acl_is_bypassed(namespace, caller);
+}
+
+bool
 namespace_acl_hides(const struct namespace *namespace)
 {
 	return namespace->acls->hiding_count > 0 || namespace->acls->past.newest != 0;

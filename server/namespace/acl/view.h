@@ -39,6 +39,10 @@ bool namespace_acl_may_read(const struct namespace *namespace, const struct requ
 enum acl_view namespace_acl_view(const struct namespace *namespace, const struct requester *caller,
                                  struct slice top, struct slice path, uint64_t since);
 
+/* Return true if only an ACL keeps CALLER from reading a node, because access control is off.  What
+ * leads to all data, such as a backup, then needs a member's access key. */
+bool namespace_acl_needs_key(const struct namespace *namespace, const struct requester *caller);
+
 /* Return true if an ACL of the present state or of the history withholds READ from world:anyone. */
 bool namespace_acl_hides(const struct namespace *namespace);
 

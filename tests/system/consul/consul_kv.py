@@ -71,6 +71,9 @@ def keys_below_services_are_no_instances():
     assert assert_wakes(B, "services/web/?recurse", lambda: A.ok("PUT", "/v1/kv/services/web/one", record))[0] == 200
     assert ADMIN_B.ok("GET", "/v1/catalog/service/web") == []
     assert A.status("PUT", "/v1/kv/services/db/one", "x") == 403
+    ADMIN_B.ok("PUT", "/v1/kv/services/db/password", "x")
+    assert A.status("GET", "/v1/kv/services/db/password") == 403
+    assert A.status("GET", "/v1/kv/services/?recurse") == 403
 
 
 @case("store")

@@ -251,7 +251,7 @@ permissions_follow_from_the_key(void **state)
 	close_ensemble(fixture, &ann);
 	grant(fixture, "/web", "web", "read,write,create,delete");
 	grant(fixture, "/web/secret", "web", "watch");
-	grant(fixture, "/services/web", "web", "read,write,create,delete");
+	grant(fixture, KV_SERVICES_PATH "/web", "web", "read,write,create,delete");
 	grant(fixture, "/consul", "web", "read,write,create,delete");
 	foreign = kv_session(fixture, false, 0);
 	kv_do(fixture, KV_LOCK, "payroll/leader", foreign);

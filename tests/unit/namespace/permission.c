@@ -124,6 +124,99 @@ another_user_cannot_release_a_key_or_take_over_a_node(void **state)
 	assert_int_equal(write_kind(fixture, OP_PUT, "/b", NODE_EPHEMERAL, 0, 0), SYNOD_DENIED);
 }
 
+/* Continue as a user with RIGHTS at PATH, and a second rule unless its path is NULL. */
+static void
+become_with_rules(struct fixture *fixture, const char *path, const char *rights,
+                  const char *second_path, const char *second_rights)
+{
+	admin = (struct person){.name = "admin"};
+	close_ensemble(fixture, &admin);
+	assert_int_equal(kv_do(fixture, KV_SET, "services/web/password", 0), SYNOD_OK);
+	assert_int_equal(kv_do(fixture, KV_SET, "services/web/port", 0), SYNOD_OK);
+	grant(fixture, path, "writer", rights);
+	if (second_path != NULL)
+		grant(fixture, second_path, "writer", second_rights);
+	writer = (struct person){"writer", open_session_of(fixture, "writer", 3), 0};
+	become(fixture, &admin, &writer);
+}
+
+static int
+read_node(struct fixture *fixture, uint8_t op, const char *path)
+{
+	return read_operation(fixture, &(struct operation){.op = op, .path = slice_of(path)}, NULL);
+}
+
+static void
+rules_of_the_catalog_open_no_key(void **state)
+{
+	struct fixture *fixture = *state;
+	int expected = level_has(namespace_level(fixture->namespace), RULE_KV_APART_FROM_CATALOG)
+	                       ? SYNOD_DENIED
+	                       : SYNOD_OK;
+
+	become_with_rules(fixture, "/services", "read,write,create,delete", "/consul", "read");
+	assert_int_equal(put(fixture, RECORD, "{}"), SYNOD_OK);
+	assert_int_equal(kv_do(fixture, KV_GET, "services/web/password", 0), expected);
+	assert_int_equal(kv_do(fixture, KV_GET_TREE, "services/", 0), expected);
+	assert_int_equal(read_node(fixture, OP_GET, KV_SERVICES_PATH "/web/password"), expected);
+	assert_int_equal(read_node(fixture, OP_LIST, KV_SERVICES_PATH), expected);
+	assert_int_equal(kv_do(fixture, KV_SET, "services/web/password", 0), expected);
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "services/web/", 0), expected);
+}
+
+static void
+a_rule_at_its_node_opens_a_key_but_not_the_catalog(void **state)
+{
+	struct fixture *fixture = *state;
+
+	become_with_rules(fixture, KV_SERVICES_PATH "/web", "read,write,create,delete", "/services",
+	                  "none");
+	assert_int_equal(kv_do(fixture, KV_GET, "services/web/password", 0), SYNOD_OK);
+	assert_int_equal(kv_do(fixture, KV_SET, "services/web/a//b", 0), SYNOD_OK);
+	assert_int_equal(kv_do(fixture, KV_SET, "services/db/port", 0), SYNOD_DENIED);
+	assert_int_equal(put(fixture, RECORD, "{}"), SYNOD_DENIED);
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "services/web/", 0), SYNOD_OK);
+}
+
+static void
+assert_only_the_password_is_hidden(struct fixture *fixture)
+{
+	assert_int_equal(kv_do(fixture, KV_GET, "services/web/port", 0), SYNOD_OK);
+	assert_int_equal(kv_do(fixture, KV_GET, "services/web/password", 0), SYNOD_DENIED);
+	assert_int_equal(kv_do(fixture, KV_GET_TREE, "services/web/pa", 0), SYNOD_OK);
+	assert_null(kv_first(fixture).key.bytes);
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "services/", 0), SYNOD_DENIED);
+	assert_int_equal(read_node(fixture, OP_COUNT, KV_SERVICES_PATH "/web"), SYNOD_DENIED);
+}
+
+static void
+a_rule_of_the_catalog_still_hides_a_key(void **state)
+{
+	become_with_rules(*state, "/", "read,write,delete", "/services/web/password", "none");
+	assert_only_the_password_is_hidden(*state);
+}
+
+static void
+a_rule_at_its_node_hides_a_key(void **state)
+{
+	become_with_rules(*state, "/", "read,write,delete", KV_SERVICES_PATH "/web/password",
+	                  "none");
+	assert_only_the_password_is_hidden(*state);
+}
+
+static void
+enabling_access_control_needs_the_key_while_an_acl_hides_a_node(void **state)
+{
+	struct fixture *fixture = *state;
+
+	assert_int_equal(create_with_acl(fixture, "/readable", "v", "world:anyone:r"), SYNOD_OK);
+	assert_int_equal(create_with_acl(fixture, "/hidden", "v", "ip:192.0.2.1:r"), SYNOD_OK);
+	assert_int_equal(put(fixture, ACCESS_CLOSED_PATH, ""), SYNOD_DENIED);
+	assert_int_equal(put(fixture, ACCESS_CLOSED_PATH "/x", ""), SYNOD_DENIED);
+	assert_int_equal(delete_node(fixture, "/hidden"), SYNOD_OK);
+	assert_int_equal(put(fixture, ACCESS_CLOSED_PATH, ""), SYNOD_OK);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
 
 int
@@ -136,6 +229,12 @@ main(void)
 		TEST(the_acl_of_the_parent_protects_an_automatic_node),
 		TEST(making_an_existing_instance_expire_needs_delete),
 		TEST(another_user_cannot_release_a_key_or_take_over_a_node),
+		TEST(rules_of_the_catalog_open_no_key),
+		TEST_AT_LEVEL(rules_of_the_catalog_open_no_key, 7),
+		TEST(a_rule_at_its_node_opens_a_key_but_not_the_catalog),
+		TEST(a_rule_of_the_catalog_still_hides_a_key),
+		TEST(a_rule_at_its_node_hides_a_key),
+		TEST(enabling_access_control_needs_the_key_while_an_acl_hides_a_node),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
