@@ -134,7 +134,8 @@ function readCurator(fields: Members): void {
 export function decodeRecord(id: string, data: Buffer | null): ServiceRecord | undefined {
   let fields;
   try {
-    fields = data && data.length <= MAX_RECORD_BYTES && isUtf8(data) && members(parse(data.toString().replace(/^\ufeff/, '')));
+    fields =
+      data && data.length <= MAX_RECORD_BYTES && isUtf8(data) && members(parse(data.toString().replace(/^\ufeff/, '')));
   } catch {
     return undefined;
   }

@@ -11,8 +11,8 @@ record Endpoint(String host, int port) {
     private static final Pattern IPV4 =
             Pattern.compile("((25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])(\\.(?!$)|$)){4}");
     /** The lookahead excludes the leading zeros that InetAddress accepts and inet_pton does not. */
-    private static final Pattern IPV6 = Pattern.compile("(?![^%]*(?:\\p{XDigit}{5}|\\.0\\d|:0\\d+\\.))"
-            + "([0-9A-Fa-f]*:[0-9A-Fa-f:.]+)(%[A-Za-z0-9._-]{1,253})?");
+    private static final Pattern IPV6 = Pattern.compile(
+            "(?![^%]*(?:\\p{XDigit}{5}|\\.0\\d|:0\\d+\\.))" + "([0-9A-Fa-f]*:[0-9A-Fa-f:.]+)(%[A-Za-z0-9._-]{1,253})?");
 
     private static final Pattern WILDCARD_IPV4 =
             Pattern.compile("(0[xX])?0+(\\.(0[xX])?0+){0,3}\\.?"); // as in inet_aton
