@@ -85,7 +85,7 @@ class Target(http.server.BaseHTTPRequestHandler):
         self.end_headers()
 http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Target).serve_forever()' "$port" "$out/warn" &
 register slow 2 --check "http://127.0.0.1:$port/" --check-timeout 600
-until_true record slow/2 '.state == "passing"'
+until_true synod resolve slow
 touch "$out/warn"
 until_true returns 23 "${all[@]}"
 until_true record slow/2 '.state == "warning"'
