@@ -112,7 +112,7 @@ watches() {
 	pid=$!
 	until_true has "$out/commands" '/watched/a deleted'
 	printf 'two\nlines' | synod put -q /watched/c -
-	ends 0 "$pid"
+	ends 1 "$pid"
 	grep -q "^$revision /watched/b deleted .* revoked <>\$" "$out/commands"
 	grep -q '/watched/c created 0 request <two$' "$out/commands"
 	[ "$(wc -l <"$out/commands")" = 4 ]

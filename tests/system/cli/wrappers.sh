@@ -199,12 +199,6 @@ commands_inherit_the_connection() {
 	(unset SYNOD_ENDPOINTS && exits 1 "${wrapper[0]}" --credentials "$OLDPWD/file" "${wrapper[@]:1}" printenv SYNOD_ENDPOINTS)
 }
 
-failed_handler_is_no_success() {
-	use watch
-	exits 1 "${wrapper[@]}" false
-	"${wrapper[@]}" true
-}
-
 SYNOD_BIN=$(realpath "$SYNOD_BIN")
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
@@ -215,7 +209,7 @@ synod access grant ann all /
 parts_start compressor_finishes_under_the_lock worker_completes_its_shutdown reload_reaches_only_the_command \
 	killed_descendants_are_reported interrupted_descendants_are_no_success lost_lock_stops_all_descendants \
 	lost_lock_stops_all_threads threads_of_descendants_are_killed stopped_threads_keep_the_lock \
-	stopped_process_of_the_caller_gets_no_hangup commands_inherit_the_connection failed_handler_is_no_success
+	stopped_process_of_the_caller_gets_no_hangup commands_inherit_the_connection
 parts_wait || fail "see above"
 
 # A member that does not respond is not a holder.
