@@ -201,7 +201,8 @@ fail_copy(const struct writing *writing, int error, const struct synod_copy *cop
 		                  "without a quorum, add --at-least with the highest revision in "
 		                  "`synod status`; that backup may lack the latest writes");
 	if (copy->message[0])
-		return cli_refuse(writing->name, error, copy->message, refusal_hint(error, copy->message));
+		return cli_refuse(writing->name, error, copy->message,
+		                  refusal_hint(error, copy->message));
 	return cli_fail(writing->cli, writing->name, error, NULL);
 }
 
@@ -371,7 +372,7 @@ write_backup(struct writing *writing)
 		       &facts, progress_seconds(&writing->progress));
 	if (code == 0 && writing->keep > 0)
 		code = backup_series_prune(writing->cli, writing->name, writing->target.path,
-		                           &facts, writing->keep);
+		                           facts.revision, !facts.is_newer, writing->keep);
 	return code; /* the name of the part stays for the signals */
 }
 

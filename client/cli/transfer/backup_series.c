@@ -80,7 +80,7 @@ delete_backup(const struct cli *cli, const char *path)
 
 int
 backup_series_prune(const struct cli *cli, const char *directory, const char *newest,
-                    const struct backup_facts *facts, uint64_t keep)
+                    uint64_t revision, bool is_verified, uint64_t keep)
 {
 	struct dirent **entries;
 	int count = scandir(directory, &entries, is_backup, newest_first);
@@ -88,9 +88,9 @@ backup_series_prune(const struct cli *cli, const char *directory, const char *ne
 
 	if (count < 0)
 		return cli_fail_system(directory, errno);
-	if (count > 0 && revision_of(entries[0]) > facts->revision)
+	if (count > 0 && revision_of(entries[0]) > revision)
 		code = refuse_lower_revision(newest, entries[0]);
-	else if (facts->is_newer)
+	else if (!is_verified)
 		code = cli_refuse(newest, SYNOD_UNSUPPORTED,
 		                  "this command cannot verify the backup, so no backup was deleted",
 		                  "upgrade synod on this machine");

@@ -11,18 +11,17 @@
 #include <stdint.h>
 
 #include "client/cli/cli.h"
-#include "server/storage/backup/backup.h"
 
 /* Return the path for a backup of REVISION that is taken now, for free(). */
 char *backup_series_path(const char *directory, uint64_t revision);
 
 /*
- * Delete the backups in DIRECTORY except the latest KEEP and the one at NEWEST, which has FACTS.
+ * Delete the backups in DIRECTORY except the latest KEEP and the one at NEWEST, which has REVISION.
  * Runs that overlap agree on the latest, so they cannot delete each other's.  Delete nothing and
- * fail if NEWEST could not be verified, or if a backup has a higher revision: then the ensemble may
+ * fail unless NEWEST IS_VERIFIED, or if a backup has a higher revision: then the ensemble may
  * have lost its data.  Return 0, or an exit code after a message.
  */
 int backup_series_prune(const struct cli *cli, const char *directory, const char *newest,
-                        const struct backup_facts *facts, uint64_t keep);
+                        uint64_t revision, bool is_verified, uint64_t keep);
 
 #endif

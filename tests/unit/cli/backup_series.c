@@ -24,7 +24,6 @@ static void
 only_a_verified_backup_replaces_older_ones(void **state)
 {
 	const struct cli cli = {.quiet = true};
-	struct backup_facts facts = {.revision = 2, .is_newer = true};
 	char directory[] = "/tmp/synod-series-XXXXXX";
 	char *older, *newest;
 
@@ -32,10 +31,9 @@ only_a_verified_backup_replaces_older_ones(void **state)
 	assert_non_null(mkdtemp(directory));
 	older = add_backup(directory, 1);
 	newest = add_backup(directory, 2);
-	assert_int_not_equal(backup_series_prune(&cli, directory, newest, &facts, 1), 0);
+	assert_int_not_equal(backup_series_prune(&cli, directory, newest, 2, false, 1), 0);
 	assert_int_equal(access(older, F_OK), 0);
-	facts.is_newer = false;
-	assert_int_equal(backup_series_prune(&cli, directory, newest, &facts, 1), 0);
+	assert_int_equal(backup_series_prune(&cli, directory, newest, 2, true, 1), 0);
 	assert_int_equal(unlink(newest), 0);
 	assert_int_equal(rmdir(directory), 0);
 	free(older);
