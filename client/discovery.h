@@ -159,10 +159,11 @@ enum synod_service_status {
 	SYNOD_SERVICE_PENDING = 0, /* not known to be registered; the library keeps trying */
 	SYNOD_SERVICE_REGISTERED = 1,
 	/* Another client set it to draining: finish the work in progress.  It stays registered as
-	 * draining, whatever health is set, until synod_instance_undrain(). */
+	 * draining, whatever health is set, until synod_instance_undrain().  If the program exits
+	 * without deregistering, its next process starts with this status. */
 	SYNOD_SERVICE_DRAINED = 2,
 	/* Another program registered the same id later.  Final, unless it has the same address and
-	 * port and this one is not drained: this one then stands by, and registers again when the
+	 * port: this one then stands by, and registers again when the
 	 * other has gone. */
 	SYNOD_SERVICE_TAKEN_OVER = 3,
 	SYNOD_SERVICE_REMOVED = 4, /* another client deleted the record.  Final. */
@@ -205,8 +206,7 @@ struct synod_service_options {
 	size_t message_size;
 	/* Not 0: the program expects other processes to register the same id, address and port, as
 	 * the workers of a pre-forking server do.  It gets SYNOD_SERVICE_STANDBY while one of them
-	 * owns the record, a healthy process takes the record from an unhealthy one, and a process
-	 * that joins a drained instance is drained too. */
+	 * owns the record, and a healthy process takes the record from an unhealthy one. */
 	uint64_t shared;
 	/* How long deregistering or synod_close() waits for a standby to take the record, if there
 	 * may be one; at most 60,000; 0: 1,000. */

@@ -141,6 +141,11 @@ func (r *Registration) reconcile(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
+	case r.writer == nil && stored.Health == Draining:
+		// The ensemble may pass an operator's drain on to the new record, so that is read again.
+		err = r.store(ctx, s, IfUnchanged(node))
+		r.written = nil
+		return firstError(err, ErrConflict)
 	case r.writer == nil:
 	case isForeign && node.Kind != KindEphemeral:
 		return ErrTakenOver

@@ -65,16 +65,19 @@ func TestAStandbyIgnoresTheOwnersOwnDrain(t *testing.T) {
 	equal(t, first.Instance().Health, synod.Passing)
 }
 
-func TestSomeRegistrationsDoNotStandBy(t *testing.T) {
+func TestARegistrationWithoutStandbyEnds(t *testing.T) {
 	s := setUpShared(t)
-	unwilling, drained := s.register(synod.WithoutStandby()), s.register()
-	command(t, "service", "drain", s.service, "a")
-	receive(t, drained.Drained())
+	unwilling := s.register(synod.WithoutStandby())
 	s.register()
-	for _, r := range []*synod.Registration{unwilling, drained} {
-		receive(t, r.Done())
-		is(t, r.Err(), synod.ErrTakenOver)
-	}
+	receive(t, unwilling.Done())
+	is(t, unwilling.Err(), synod.ErrTakenOver)
+}
+
+func TestASuccessorIsDrainedWhenRegisterReturns(t *testing.T) {
+	s := setUpShared(t)
+	s.register()
+	command(t, "service", "drain", s.service, "a")
+	equal(t, s.register().Instance().Health, synod.Draining)
 }
 
 func TestAStandbyMakesItselfKnownAndTakesOverFromAFailingOwner(t *testing.T) {

@@ -39,7 +39,8 @@ service_tally_keeps(const struct service_tally *tally, struct brake_setting brak
 	if (tally->has_kept)
 		return true;
 	if (brake.is_explicit)
-		return brake_holds(counts->suspects, counts->instances, brake.percent);
+		return counts->kept > 0 &&
+		       brake_holds(counts->suspects, counts->instances, brake.percent);
 	return counts->suspects > 0 &&
 	       outage_holds((struct outage_census){counts->healthy, counts->kept});
 }

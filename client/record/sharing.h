@@ -31,7 +31,7 @@
 struct sharing {
 	bool is_expected;  /* "expected": the owner does not mind being displaced */
 	bool has_standby;  /* "standby": the instance has, or has had, several processes */
-	bool is_leaving;   /* "leaving": the owner is deregistering */
+	bool is_leaving;   /* "leaving": the owner is deregistering, or about to drain */
 	bool is_own_drain; /* "own_drain": the owner, and no operator, has set draining */
 };
 

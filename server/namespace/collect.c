@@ -13,6 +13,7 @@
 #include "server/namespace/collect.h"
 #include "server/namespace/access/quotas.h"
 #include "server/namespace/discovery/brake.h"
+#include "server/namespace/discovery/program_drain.h"
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/kv/store.h"
 #include "server/namespace/lifetime.h"
@@ -109,7 +110,7 @@ delete_due(struct namespace *namespace, struct slice path, struct node *parent, 
 }
 
 /* A lock may be due for the end of a delay only: then it stays, and those who wait are granted.  A
- * suspect may be held by the brake. */
+ * suspect may stay for the brake, or for its drain. */
 static int
 collect_one(struct namespace *namespace, struct brake *brake, struct slice path, uint64_t *count)
 {
@@ -133,8 +134,10 @@ collect_one(struct namespace *namespace, struct brake *brake, struct slice path,
 		reschedule(namespace, node, 0);
 		return SYNOD_OK;
 	}
-	if (node->stat.kind == NODE_SUSPECT)
+	if (node->stat.kind == NODE_SUSPECT) {
 		error = brake_judge(namespace, brake, path, parent, node, &stays);
+		stays = error == SYNOD_OK && (stays || program_drain_keep(namespace, node));
+	}
 	if (error == SYNOD_OK && !stays)
 		error = kv_keep_if_held(namespace, node, &stays);
 	if (error != SYNOD_OK || stays)

@@ -80,7 +80,7 @@ counts_add(struct namespace *namespace, struct slice path, const struct node_sta
 {
 	struct counts *counts = &namespace->counts;
 
-	if (stat->kind == NODE_SUSPECT)
+	if (suspect_is_counted(stat))
 		add_suspects(counts, path_parent(path), step);
 	else if (stat->kind == NODE_CONTENDER && stat->token != 0)
 		counts->lock_holders += (uint64_t)step;

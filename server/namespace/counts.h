@@ -10,6 +10,13 @@ struct counts {
 	struct hash_map services; /* those that have suspect instances, by path */
 };
 
+/* Return false for other nodes, and for a suspect that stays only for its drain. */
+static inline bool
+suspect_is_counted(const struct node_stat *stat)
+{
+	return stat->kind == NODE_SUSPECT && stat->suspect_ms != DRAINED_SUSPECT_MS;
+}
+
 void counts_fini(struct counts *counts);
 /* Count the row of a node as added (STEP 1) or removed (-1). */
 void counts_add(struct namespace *namespace, struct slice path, const struct node_stat *stat,

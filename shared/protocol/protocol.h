@@ -346,6 +346,10 @@ enum node_kind {
 #define BRAKE_MS       (UINT64_C(3600) * 1000)
 #define SUSPECT_MAX_MS 60000
 
+/* For this long a suspect stays only for an operator's drain.  It differs from BRAKE_MS, so that
+ * the stat shows that the instance is not kept for lookups. */
+#define DRAINED_SUSPECT_MS (BRAKE_MS + 1)
+
 static inline bool
 brake_holds(uint64_t suspects, uint64_t children, uint64_t percent)
 {
@@ -399,7 +403,7 @@ struct node_stat {
 	union {
 		uint64_t ttl_ms;     /* of a ttl node */
 		uint64_t delay_ms;   /* of a contender: after its expiry; of a lock: in force */
-		uint64_t suspect_ms; /* of a suspect: its grace period, or BRAKE_MS once kept */
+		uint64_t suspect_ms; /* of a suspect: its grace period, or how long it stays */
 		uint64_t brake_mark; /* of a service: 1 if BRAKE_PERCENT was set explicitly */
 	};
 	uint64_t token; /* of a contender: the revision of its grant, 0: it waits */

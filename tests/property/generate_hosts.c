@@ -68,6 +68,27 @@ write_instance(struct driver *driver)
 	             "/services/hosted/1", text);
 }
 
+/* The processes of a program, and an operator who drains it. */
+static void
+write_program(struct driver *driver)
+{
+	struct choice *choice = driver->choice;
+	bool is_operator = one_in(choice, 3);
+	char text[TEXT_SIZE];
+
+	snprintf(text, sizeof text, "{\"address\":\"10.0.0.1\",\"port\":%s%s}",
+	         ONE_TEXT_OF(choice, "80", "80", "81"),
+	         ONE_TEXT_OF(choice, "", ",\"state\":\"draining\"",
+	                     ",\"state\":\"draining\",\"undrained_state\":\"passing\""));
+	driver_send_operation(
+		driver,
+		&(struct operation){.op = is_operator ? OP_SET : OP_PUT,
+	                            .flags = is_operator ? 0 : OP_PARENTS,
+	                            .path = slice_of("/services/hosted/program"),
+	                            .data = slice_of(text),
+	                            .kind = is_operator ? NODE_PERSISTENT : NODE_EPHEMERAL});
+}
+
 void
 act_host(struct driver *driver)
 {
@@ -76,4 +97,6 @@ act_host(struct driver *driver)
 	if (one_in(driver->choice, 4))
 		write_alias(driver);
 	write_instance(driver);
+	if (one_in(driver->choice, 2))
+		write_program(driver);
 }

@@ -402,6 +402,26 @@ play_curator(void)
 	SEND(&admin, CREATE, path, VALUE(record));
 }
 
+/* DRAINS_SURVIVE_CRASHES */
+static void
+play_crashed_program(void)
+{
+	static const char path[] = "/services/crashed/1";
+	static const char passing[] = "{\"address\":\"192.0.2.9\",\"port\":9}";
+	static const char drained[] = "{\"address\":\"192.0.2.9\",\"port\":9,"
+				      "\"state\":\"draining\",\"undrained_state\":\"passing\"}";
+	struct client first = open_session(""), second = open_session("");
+
+	SEND(&admin, PUT, "/services/crashed", .flags = OP_PARENTS, .kind = NODE_SERVICE);
+	SEND(&first, PUT, path, VALUE(drained), .kind = NODE_EPHEMERAL);
+	expire(first.session);
+	collect_after(SUSPECT_MAX_MS);
+	SEND(&second, PUT, path, VALUE(passing), .kind = NODE_EPHEMERAL);
+	expire(second.session);
+	SEND(&admin, SET, path, VALUE(passing));
+	collect_after(SUSPECT_MAX_MS);
+}
+
 #define AGENT_FIELDS "\"format\":2,\"host\":\"5f0c0000-0000-0000-0000-000000000000 web1 10.0.0.1\""
 
 /* ATOMIC_HOST_DRAINS, DRAINS_PER_AGENT */
@@ -606,6 +626,7 @@ play_all(void)
 	play_key_metadata();
 	play_outages();
 	play_curator();
+	play_crashed_program();
 	play_host_drains();
 	if (level == 0) /* it has no access control, and its commands have no further fields */
 		return;

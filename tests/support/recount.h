@@ -79,7 +79,8 @@ recount_known(const struct namespace *namespace)
 static inline struct recounted
 recount_rows(const struct namespace *namespace)
 {
-	static const char sql[] = "SELECT kind, token != 0, parent FROM node WHERE kind IN (6, 8)";
+	static const char sql[] =
+		"SELECT kind, token != 0, parent, ttl_ms FROM node WHERE kind IN (6, 8)";
 	struct recounted recounted = {0};
 	sqlite3_stmt *statement = NULL;
 
@@ -87,7 +88,8 @@ recount_rows(const struct namespace *namespace)
 		return recounted;
 	while (sqlite3_step(statement) == SQLITE_ROW) {
 		if (sqlite3_column_int(statement, 0) == 8)
-			recount_service(&recounted, column_text(statement, 2), 1);
+			recount_service(&recounted, column_text(statement, 2),
+			                column_u64(statement, 3) != DRAINED_SUSPECT_MS);
 		else if (sqlite3_column_int(statement, 1))
 			recounted.holders++;
 		else

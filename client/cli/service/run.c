@@ -90,6 +90,8 @@ take_signal(struct run *run, int signal)
 	if (signal == SIGKILL) {
 		/* Our front was killed: nobody is there who could wait for a draining. */
 		run->signal = SIGTERM;
+		if (run->phase == PHASE_RUNNING)
+			upkeep_leave_failed(&run->upkeep);
 		if (run->phase != PHASE_STOPPING)
 			tell_to_stop(run);
 	} else if (signal == SIGUSR1 || signal == SIGUSR2 || signal == run->reload_signal) {
@@ -200,6 +202,13 @@ pause_for_signal(struct run *run)
 		take_signal(run, signal);
 }
 
+/* A supervisor may signal the command directly, to stop it on purpose. */
+static bool
+is_crash(int code)
+{
+	return code != 0 && code != 128 + SIGTERM && code != 128 + SIGINT;
+}
+
 /* Deregister the command, which exited with CODE, and let its process group finish.  The result is
  * not 0 if that was interrupted or killed. */
 static int
@@ -208,6 +217,8 @@ wait_for_descendants(struct run *run, int code)
 	bool was_signalled = run->signal != 0;
 
 	run->has_exited = true;
+	if (run->phase == PHASE_RUNNING && is_crash(code))
+		upkeep_leave_failed(&run->upkeep);
 	if (run->phase != PHASE_STOPPING)
 		tell_to_stop(run);
 	while (!run->is_killed && child_group_remains(&run->child)) {
@@ -231,8 +242,10 @@ stay(struct run *run)
 		upkeep_look(&run->upkeep);
 		if (is_to_start(run)) {
 			code = start(run);
-			if (code)
+			if (code) {
+				upkeep_leave_failed(&run->upkeep);
 				return code;
+			}
 			upkeep_begin(&run->upkeep);
 		}
 		if (run->has_child && child_has_ended(&run->child, &code))

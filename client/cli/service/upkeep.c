@@ -11,6 +11,8 @@
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/signals.h"
 #include "client/discovery/register/address_check.h"
+#include "client/discovery/register/registration_async.h"
+#include "client/internal/recipe_support.h"
 #include "client/record/record.h"
 #include "shared/base/error.h"
 #include "shared/net/wildcard.h"
@@ -131,6 +133,19 @@ upkeep_leave(struct upkeep *upkeep)
 		         "could not be deregistered: %s (%s); it will be removed when its session "
 		         "expires",
 		         synod_error_text(error), synod_error_name(error));
+}
+
+void
+upkeep_leave_failed(struct upkeep *upkeep)
+{
+	if (registration_leave_drained(upkeep->service)) {
+		upkeep->service = NULL;
+		handle_leave_to_expire(upkeep->cli->synod);
+		cli_warn(upkeep->subject,
+		         "stays drained, also if it is started again within an hour\n"
+		         "  end the drain with `synod service undrain`");
+	}
+	upkeep_leave(upkeep);
 }
 
 void
@@ -304,6 +319,11 @@ tell_news(struct upkeep *upkeep, enum synod_service_status status, int error)
 		return;
 	}
 	upkeep->seen = status;
+	if (status == SYNOD_SERVICE_TAKEN_OVER && upkeep->is_draining)
+		return; /* a standby keeps the instance in service, as intended */
+	if (status == SYNOD_SERVICE_DRAINED &&
+	    !upkeep->was_registered) /* it has inherited the drain */
+		tell_registered(upkeep);
 	switch (status) {
 	case SYNOD_SERVICE_REGISTERED: tell_registered(upkeep); break;
 	case SYNOD_SERVICE_PENDING: tell_pending(upkeep, error); break;
@@ -432,5 +452,6 @@ void
 upkeep_drain(struct upkeep *upkeep)
 {
 	upkeep->is_ready = true; /* and stays what it is now, whatever the checks say */
+	upkeep->is_draining = true;
 	synod_service_set_health(upkeep->service, SYNOD_DRAINING);
 }

@@ -43,6 +43,7 @@ struct upkeep {
 	bool has_begun;
 	bool is_ready;
 	bool has_lost_address;
+	bool is_draining; /* by itself */
 	uint64_t since_ns;
 };
 
@@ -72,5 +73,8 @@ void upkeep_drain(struct upkeep *upkeep);
 
 /* Deregister, if that has not been done. */
 void upkeep_leave(struct upkeep *upkeep);
+
+/* The same after a crash, which does not end an operator's drain. */
+void upkeep_leave_failed(struct upkeep *upkeep);
 
 #endif

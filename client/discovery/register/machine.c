@@ -87,6 +87,12 @@ may_be_watched(const struct registration_machine *m)
 	return m->options.is_shared || m->peers >= PEERS_POSSIBLE;
 }
 
+static bool
+drains_itself(const struct registration_machine *m)
+{
+	return !m->record.is_drained && own_record_health(&m->record) == SYNOD_DRAINING;
+}
+
 bool
 registration_has_session(const struct registration_machine *machine, uint64_t session)
 {
@@ -268,7 +274,9 @@ static void
 enter_deleting(struct registration_machine *m)
 {
 	m->state = REGISTRATION_DELETING;
-	plan(m, may_be_watched(m) && !m->record.lacks_address ? RECORD_MARK : RECORD_DELETE);
+	plan(m, m->leaves_record || (may_be_watched(m) && !m->record.lacks_address)
+	                ? RECORD_MARK
+	                : RECORD_DELETE);
 }
 
 /* STATUS is final. */
@@ -388,8 +396,7 @@ begin_handover(struct registration_machine *m, struct registration_actions *acti
 		return false;
 	m->goal = GOAL_HAND_OVER;
 	m->record.is_dirty = true;
-	actions->departure_timer_ms =
-		m->options.handover_ms != 0 ? m->options.handover_ms : HANDOVER_DEFAULT_MS;
+	actions->departure_timer_ms = m->options.handover_ms;
 	return true;
 }
 
@@ -399,16 +406,40 @@ on_deregister(struct registration_machine *m, const struct registration_event *e
 {
 	m->drain_ms = m->goal == GOAL_REGISTER ? event->drain_ms : 0;
 	m->delete_timeout_ms = event->timeout_ms;
-	if (m->goal == GOAL_DRAIN || event->kind == ON_DELETE)
+	m->leaves_record |= event->kind == ON_LEAVE_RECORD;
+	if (m->goal == GOAL_DRAIN || event->kind != ON_DEREGISTER)
 		begin_deletion(m, actions);
 	else if (m->goal == GOAL_REGISTER && !begin_handover(m, actions))
 		begin_drain(m, actions);
 }
 
 static void
+end_offer(struct registration_machine *m)
+{
+	m->record.is_dirty |= m->record.is_offered;
+	m->record.is_offered = false;
+}
+
+/* Let a standby take the record while that is usable, before the program's own drain is written. */
+static void
+review_offer(struct registration_machine *m, struct registration_actions *actions)
+{
+	if (m->state != REGISTRATION_OWNING || m->goal > GOAL_HAND_OVER || !drains_itself(m)) {
+		end_offer(m);
+		m->has_offered = false;
+	} else if (!m->has_offered && m->goal == GOAL_REGISTER && m->peers == PEERS_STANDING_BY &&
+	           m->record.written_health <= SYNOD_WARNING) {
+		m->has_offered = m->record.is_offered = true;
+		actions->departure_timer_ms = m->options.handover_ms;
+	}
+}
+
+static void
 on_departure_timer(struct registration_machine *m, struct registration_actions *actions)
 {
-	if (m->goal == GOAL_HAND_OVER)
+	if (m->goal == GOAL_REGISTER)
+		end_offer(m);
+	else if (m->goal == GOAL_HAND_OVER)
 		begin_drain(m, actions);
 	else if (m->goal == GOAL_DRAIN)
 		begin_deletion(m, actions);
@@ -458,6 +489,15 @@ on_prepared(struct registration_machine *m, const struct synod_result *result,
 		on_attempt_failed(m, error, actions);
 }
 
+/* Has the ensemble added to the first write, perhaps an operator's drain, before the watch showed
+ * it? */
+static bool
+may_have_inherited(const struct registration_machine *m, const struct synod_stat *written)
+{
+	return m->ownership != OWNED_CERTAINLY && m->watch.refusal != SYNOD_DENIED &&
+	       written->version > 0 && written->data_size > m->record.written_size;
+}
+
 /* The response to CLAIM, CREATE or TAKE. */
 static void
 on_acquired(struct registration_machine *m, const struct synod_result *result, uint64_t session,
@@ -465,7 +505,12 @@ on_acquired(struct registration_machine *m, const struct synod_result *result, u
 {
 	int error = result->error;
 
-	if (error == SYNOD_OK) {
+	if (error == SYNOD_OK && may_have_inherited(m, &result->node.stat)) {
+		m->ownership = OWNED_CERTAINLY;
+		note_session(m, result->node.stat.owner);
+		note_written(m, result->revision);
+		plan(m, RECORD_READ);
+	} else if (error == SYNOD_OK) {
 		enter_owning(m, result);
 		if (result->node.stat.owner != session)
 			enter_acquiring(m, SYNOD_SESSION_ENDED);
@@ -558,6 +603,9 @@ on_read(struct registration_machine *m, const struct synod_result *result,
 	} else if (result->error == SYNOD_DENIED && is_first_attempt(m)) {
 		m->refused |= 1U << RECORD_READ;
 		plan_attempt(m);
+	} else if (result->error == SYNOD_DENIED && m->written_revision != 0 &&
+	           m->register_error == REGISTRATION_UNDECIDED) { /* see may_have_inherited() */
+		plan(m, RECORD_CLAIM);
 	} else {
 		on_attempt_failed(m, result->error, actions);
 	}
@@ -619,6 +667,8 @@ on_deletion_response(struct registration_machine *m, const struct registration_e
 		if (event->kind != ON_NOT_SENT && m->goal != GOAL_REGISTER)
 			m->delete_error = SYNOD_UNKNOWN;
 		back_off(m, actions);
+	} else if (m->leaves_record) {
+		enter_ended(m);
 	} else if (lacks_space && !was_refused(m, RECORD_MARK)) {
 		m->refused |= 1U << RECORD_MARK;
 	} else if (lacks_space && !m->record.is_draining) {
@@ -847,6 +897,7 @@ handle(struct registration_machine *m, const struct registration_event *event,
 		m->is_backing_off = m->watch.has_ended = false;
 		break;
 	case ON_DEREGISTER:
+	case ON_LEAVE_RECORD:
 	case ON_DELETE: on_deregister(m, event, actions); break;
 	case ON_DEPARTURE_TIMER: on_departure_timer(m, actions); break;
 	case ON_SUPERSEDE: abandon(m); break;
@@ -894,6 +945,7 @@ advance(struct registration_machine *m, uint64_t session, struct registration_ac
 	if (!may_own(m) && (m->goal == GOAL_HAND_OVER ||
 	                    (m->goal == GOAL_DRAIN && m->state != REGISTRATION_ACQUIRING)))
 		begin_deletion(m, actions);
+	review_offer(m, actions);
 	if (is_idle_standby(m) &&
 	    standby_has_work(&m->standby, &m->record, m->ownership == OWNED_CERTAINLY))
 		plan(m, RECORD_READ);
@@ -910,13 +962,15 @@ static struct sharing
 own_sharing(const struct registration_machine *m)
 {
 	bool is_leaving = m->goal != GOAL_REGISTER || m->state == REGISTRATION_DELETING;
+	bool is_own_drain = may_be_watched(m) && drains_itself(m) && !m->record.is_offered;
 
+	/* With "expected", a standby that was too slow for the offer takes a draining record. */
 	return (struct sharing){
-		.is_expected = m->options.is_shared && !was_refused(m, RECORD_MARK),
+		.is_expected =
+			(m->options.is_shared || is_own_drain) && !was_refused(m, RECORD_MARK),
 		.has_standby = m->peers == PEERS_STANDING_BY && !was_refused(m, RECORD_MARK),
-		.is_leaving = may_be_watched(m) && is_leaving,
-		.is_own_drain = may_be_watched(m) && !m->record.is_drained &&
-	                        own_record_health(&m->record) == SYNOD_DRAINING,
+		.is_leaving = may_be_watched(m) && (is_leaving || m->record.is_offered),
+		.is_own_drain = is_own_drain,
 	};
 }
 
@@ -972,7 +1026,8 @@ registration_machine_init(struct registration_machine *machine,
 	                                         .register_error = REGISTRATION_UNDECIDED};
 	machine->options.is_shared = options->shared != 0;
 	machine->options.is_blocking = options->on_status == NULL;
-	machine->options.handover_ms = (unsigned)options->handover_ms;
+	machine->options.handover_ms =
+		options->handover_ms != 0 ? (unsigned)options->handover_ms : HANDOVER_DEFAULT_MS;
 }
 
 void

@@ -171,7 +171,9 @@ own_record_write(struct own_record *own, struct sharing sharing, uint64_t now_ms
 	struct record record = {.instance = own->base->instance};
 	uint64_t *hashes = own->draining_hashes;
 
-	record.instance.health = own_record_health(own);
+	if (!own->is_offered)
+		own->written_health = undrained_health(own);
+	record.instance.health = own->is_drained ? SYNOD_DRAINING : own->written_health;
 	record.instance.maintenance = own->drain_reason;
 	record_write(&record, text);
 	if (text->size > RECORD_SIZE_MAX && own->drain_reason != NULL) {
@@ -179,7 +181,6 @@ own_record_write(struct own_record *own, struct sharing sharing, uint64_t now_ms
 		buffer_clear(text);
 		record_write(&record, text);
 	}
-	own->written_health = undrained_health(own);
 	if (record.instance.health != own->written_health)
 		append_undrained_state(text, own->written_health);
 	reasons_write(&own->reasons, text, now_ms);
@@ -187,6 +188,7 @@ own_record_write(struct own_record *own, struct sharing sharing, uint64_t now_ms
 	own->is_dirty = false;
 	if (text->failed)
 		return;
+	own->written_size = text->size;
 	own->written_hash = XXH3_64bits(text->bytes, text->size);
 	if (record.instance.health == SYNOD_DRAINING &&
 	    !own_record_wrote_draining(own, buffer_slice(text))) {

@@ -15,6 +15,7 @@ struct own_record {
 	bool is_dirty;       /* it has changed since it was written */
 	bool is_draining;    /* the program is deregistering */
 	bool is_drained;     /* by an operator */
+	bool is_offered;     /* the program's own drain waits for a standby to take the record */
 	char *drain_reason;  /* the operator's, or NULL */
 
 	size_t check_count;
@@ -23,6 +24,7 @@ struct own_record {
 
 	enum synod_health written_health; /* without an operator's drain */
 	uint64_t written_hash;
+	size_t written_size;
 	/* A change does not name its writer, so the last own texts with "draining" are kept. */
 	uint64_t draining_hashes[DRAINING_HASHES_KEPT];
 };

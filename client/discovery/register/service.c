@@ -360,6 +360,26 @@ synod_service_deregister(struct synod_service *service, unsigned drain_ms)
 	return synod_service_close(service, drain_ms, 0);
 }
 
+bool
+registration_leave_drained(struct synod_service *service)
+{
+	bool is_drained;
+
+	if (lock_service(service) != SYNOD_OK)
+		return false;
+	is_drained = service->machine.record.is_drained;
+	monitor_unlock(&service->monitor);
+	if (!is_drained)
+		return false;
+	monitor_refer(&service->monitor);
+	registration_stop_checks(service, true);
+	synod_service_set_health(service, SYNOD_CRITICAL);
+	registration_dispatch(service, (struct registration_event){.kind = ON_LEAVE_RECORD});
+	await_deletion(service, 0);
+	registration_unrefer(service);
+	return true;
+}
+
 void
 registration_end(struct synod_service *service, unsigned drain_ms,
                  void (*on_ended)(void *context, int error))

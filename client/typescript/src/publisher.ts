@@ -245,6 +245,12 @@ export class Publisher {
     ) {
       return this.#reconcile(scope, session);
     }
+    if (!written && stored?.instance.health === 'draining') {
+      // The ensemble may pass an operator's drain on to the new record, so that is read again.
+      await this.#store(scope, session, { unchanged: node });
+      this.#written!.data = undefined;
+      return this.#reconcile(scope, session);
+    }
     const hasWantedState = stored?.instance.health === this.wanted().instance.health || stored?.hasHostCheck;
     if (node.owner !== session.id || !hasWantedState || !isWritten())
       await this.#store(scope, session, { unchanged: node });

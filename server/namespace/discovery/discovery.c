@@ -5,7 +5,10 @@
 #include "server/namespace/discovery/drain.h"
 #include "server/namespace/discovery/host_drain.h"
 #include "server/namespace/discovery/outage.h"
+#include "server/namespace/discovery/program_drain.h"
+#include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/state.h"
+#include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 
 int
@@ -36,11 +39,20 @@ discovery_prepare_registration(struct namespace *namespace, struct slice path, s
 	return host_drain_apply(namespace, path, &stored->slice, &namespace->discovery.drained);
 }
 
+int
+discovery_prepare_takeover(struct namespace *namespace, const struct node *node, struct slice data,
+                           struct stored_data *stored)
+{
+	program_drain_inherit(namespace, node, &data, &namespace->discovery.merged);
+	return discovery_prepare_registration(namespace, node_path(node), data, stored);
+}
+
 void
 discovery_before_write(struct namespace *namespace, struct slice path, struct slice old,
                        struct slice data)
 {
 	outage_note_write(namespace, path, old, data);
+	program_drain_note_write(namespace, path, old, data);
 }
 
 void
@@ -72,8 +84,10 @@ discovery_before_level_change(struct namespace *namespace)
 int
 discovery_settle_deletions(struct namespace *namespace)
 {
-	int error = check_tree_settle(namespace);
+	int error = program_drain_settle(namespace);
 
+	if (error == SYNOD_OK)
+		error = check_tree_settle(namespace);
 	return error == SYNOD_OK ? drain_settle(namespace) : error;
 }
 
@@ -91,6 +105,23 @@ discovery_fini(struct namespace *namespace)
 	outages_fini(&discovery->outages);
 	buffer_fini(&discovery->deleted_records);
 	buffer_fini(&discovery->deleted_drains);
+	buffer_fini(&discovery->undrained);
 	buffer_fini(&discovery->merged);
 	buffer_fini(&discovery->drained);
+}
+
+int
+discovery_expire(struct namespace *namespace, struct slice path)
+{
+	uint8_t cause = namespace->cause;
+	struct node *node, *service;
+	int error = node_find_with_parent(namespace, path, &node, &service);
+
+	namespace->cause = CAUSE_EXPIRED;
+	if (error == SYNOD_OK)
+		error = node_delete(namespace, service, node);
+	if (error == SYNOD_OK)
+		error = kv_on_deleted(namespace, path, false);
+	namespace->cause = cause;
+	return error;
 }

@@ -24,6 +24,9 @@ int discovery_prepare(struct namespace *namespace, struct slice path, const stru
  * node. */
 int discovery_prepare_registration(struct namespace *namespace, struct slice path,
                                    struct slice data, struct stored_data *stored);
+/* The same for one that makes NODE ephemeral, and may inherit a drain (program_drain.h). */
+int discovery_prepare_takeover(struct namespace *namespace, const struct node *node,
+                               struct slice data, struct stored_data *stored);
 
 /* ---- for write.c ---- */
 
@@ -42,6 +45,9 @@ void discovery_before_level_change(struct namespace *namespace);
 int discovery_settle_deletions(struct namespace *namespace);
 int discovery_settle_writes(struct namespace *namespace);
 void discovery_fini(struct namespace *namespace);
+
+/* Delete the record at PATH, which has no children, with the cause EXPIRED. */
+int discovery_expire(struct namespace *namespace, struct slice path);
 
 /* ---- for quotas ---- */
 

@@ -12,16 +12,17 @@
 #include "shared/base/check.h"
 #include "shared/protocol/path.h"
 
-static bool
-is_judged(const struct node_stat *suspect)
+bool
+suspect_is_judged(const struct node_stat *stat)
 {
-	return suspect->suspect_ms == BRAKE_MS;
+	return stat->kind == NODE_SUSPECT && stat->suspect_ms >= BRAKE_MS;
 }
 
-static bool
-is_kept(const struct namespace *namespace, const struct node_stat *suspect)
+bool
+suspect_is_kept(const struct namespace *namespace, const struct node_stat *stat)
 {
-	return is_judged(suspect) && suspect->expires_ms > namespace->uptime_ms;
+	return stat->kind == NODE_SUSPECT && stat->suspect_ms == BRAKE_MS &&
+	       stat->expires_ms > namespace->uptime_ms;
 }
 
 /* SUSPECT is not judged yet, so it fell silent two grace periods before it is due. */
@@ -93,6 +94,7 @@ each_suspect(struct scan *scan, suspect_visitor *visit)
 	while ((error = statement_step(namespace, STATEMENT_SUSPECT_ROWS, &has_row)) == SYNOD_OK &&
 	       has_row) {
 		const struct node_stat suspect = {
+			.kind = NODE_SUSPECT,
 			.suspect_ms = column_u64(statement, 1),
 			.expires_ms = column_u64(statement, 2),
 			.created = column_u64(statement, 3),
@@ -110,14 +112,14 @@ static bool
 count_suspect(struct scan *scan, struct slice name, const struct node_stat *suspect)
 {
 	(void)name;
-	if (!is_judged(suspect) && !covers(scan->event, suspect)) {
+	if (!suspect_is_judged(suspect) && !covers(scan->event, suspect)) {
 		scan->recent++;
 		if (suspect->created > scan->last_created)
 			scan->last_created = suspect->created;
 		return true;
 	}
 	scan->earlier++;
-	if (!is_kept(scan->namespace, suspect))
+	if (!suspect_is_kept(scan->namespace, suspect))
 		return true;
 	if (suspect->expires_ms > scan->event->until_ms)
 		scan->event->until_ms = suspect->expires_ms;
@@ -169,7 +171,7 @@ examine(struct namespace *namespace, const struct node *service, const struct no
 static bool
 gather_kept(struct scan *scan, struct slice name, const struct node_stat *suspect)
 {
-	if (is_kept(scan->namespace, suspect) && ++scan->kept <= COLLECT_SLICE)
+	if (suspect_is_kept(scan->namespace, suspect) && ++scan->kept <= COLLECT_SLICE)
 		pack_string(&scan->names, name);
 	return scan->kept <= COLLECT_SLICE;
 }
@@ -213,7 +215,7 @@ mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event, struct
 	int error = SYNOD_OK;
 
 	*stays = false;
-	if (is_judged(stat) || service->stat.kind != NODE_SERVICE ||
+	if (suspect_is_judged(stat) || service->stat.kind != NODE_SERVICE ||
 	    service->stat.brake_percent == 100 ||
 	    due_after(stat->expires_ms - stat->suspect_ms, BRAKE_MS) <= namespace->uptime_ms)
 		return SYNOD_OK;

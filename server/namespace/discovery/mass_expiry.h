@@ -33,6 +33,10 @@ struct mass_expiry {
 int mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event, struct node *service,
                       struct node *suspect, bool *stays);
 
+/* Return whether STAT is that of a suspect whose grace period is over, and whether it is kept. */
+bool suspect_is_judged(const struct node_stat *stat);
+bool suspect_is_kept(const struct namespace *namespace, const struct node_stat *stat);
+
 /* Have SUSPECT deleted at UNTIL_MS, without another decision. */
 void suspect_keep_until(struct namespace *namespace, struct node *suspect, uint64_t until_ms);
 

@@ -25,6 +25,7 @@ struct discovery_state {
 	struct outages outages;
 	struct buffer deleted_records; /* for check_tree_settle() */
 	struct buffer deleted_drains;  /* for drain_settle() */
+	struct buffer undrained;       /* for program_drain_settle() */
 	struct buffer merged, drained; /* the record that was last prepared, after each step */
 };
 

@@ -110,7 +110,11 @@ op_put(struct namespace *namespace, const struct operation *operation, struct an
 		return error;
 	if (node != NULL && operation->kind == NODE_PERSISTENT)
 		return op_set(namespace, operation, answer);
-	error = discovery_prepare_registration(namespace, operation->path, operation->data, &data);
+	if (node != NULL && operation->kind == NODE_EPHEMERAL)
+		error = discovery_prepare_takeover(namespace, node, operation->data, &data);
+	else
+		error = discovery_prepare_registration(namespace, operation->path, operation->data,
+		                                       &data);
 	if (error != SYNOD_OK)
 		return error;
 	return node == NULL ? put_new(namespace, operation, data, answer)

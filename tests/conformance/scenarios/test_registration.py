@@ -118,6 +118,31 @@ def test_a_drain_lasts_until_the_operator_ends_it(program: Program, ensemble: Cl
     assert record(ensemble, program)["state"] == "passing"
 
 
+def test_a_drain_outlasts_a_crash_but_not_a_deregistration(program: Program, ensemble: Cluster) -> None:
+    client, process = program.connect(), program.spawn()
+    register(program.connect(SHORT_SESSION, process), program)
+    ensemble.run("service", "drain", program.name, "one", "--reason", "faulty")
+    process.kill()
+    await_owner(ensemble, program, 0)
+    restarted = register(client, program)
+    assert [record(ensemble, program)[name] for name in ("state", "maintenance")] == ["draining", "faulty"]
+    restarted.until(drained=True, ended=False)
+    restarted.close()
+    register(client, program).until(drained=False, active=True)
+    assert record(ensemble, program)["state"] == "passing"
+
+
+def test_a_process_that_drains_itself_leaves_the_instance_to_a_standby(program: Program, ensemble: Cluster) -> None:
+    client = program.connect()
+    standby, owner = register(client, program), register(program.connect(), program)
+    until(lambda: record(ensemble, program).get("sharing", {}).get("standby"), "the standby has announced itself")
+    owner.update(health="draining")
+    await_owner(ensemble, program, session_of(client, program))
+    assert record(ensemble, program)["state"] == "passing"
+    standby.update(health="draining")
+    until(lambda: record(ensemble, program)["state"] == "draining", "the last process drains the instance")
+
+
 def test_a_removal_ends_the_registration(program: Program, ensemble: Cluster) -> None:
     registration = register(program.connect(), program)
     ensemble.admin.evict(program.name, "one")

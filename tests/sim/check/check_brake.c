@@ -17,6 +17,9 @@
  * stays if no instance is healthy and three are silent.  It is due once another is healthy.  Any
  * suspect is due once another instance registers its address and port.  A record with a port is an
  * instance whatever the kind of its parent in /services.
+ *
+ * From level 8 on, a suspect with an operator's drain waits for another hour instead of going, and
+ * goes with the write that ends that drain.  The next process at its address and port inherits it.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -42,6 +45,7 @@ struct known {
 	uint64_t created, modified;
 	uint64_t ended_ms, due_ms; /* of a suspect */
 	bool is_held, is_due;
+	bool is_waiting; /* it is held only for its drain */
 	struct record_text record;
 	bool is_explicit; /* a service's share */
 	uint64_t loss_ms; /* when a service of three or more last lost a suspect */
@@ -232,7 +236,7 @@ is_still_held(const struct check_brake *check, const struct known *node,
               const struct known *service)
 {
 	return is_child(node, service) && node->kind == SYNOD_SUSPECT && node->is_held &&
-	       node->due_ms > check->uptime_ms;
+	       !node->is_waiting && node->due_ms > check->uptime_ms;
 }
 
 static bool
@@ -379,6 +383,12 @@ note_loss(struct check_brake *check, const struct known *service)
 		find(check, service->path)->loss_ms = check->uptime_ms;
 }
 
+static bool
+is_drained(const struct check_brake *check, const struct known *node)
+{
+	return check->command->level >= 8 && node->record.is_drained;
+}
+
 static void
 judge(struct check_brake *check, struct known *node)
 {
@@ -401,6 +411,13 @@ judge(struct check_brake *check, struct known *node)
 		begin_event(check, verdict);
 	if (!stays && has_events && !node->is_held)
 		note_loss(check, service);
+	if (!stays && !node->is_waiting && is_drained(check, node)) {
+		if (goes(check, node))
+			fail(check, "an operator's drain went with its suspect", node->path);
+		node->is_held = node->is_waiting = true;
+		node->due_ms = check->uptime_ms + DRAINED_SUSPECT_MS;
+		return;
+	}
 	if (stays && goes(check, node))
 		fail(check, "a suspect went though the brake holds", node->path);
 	if (!stays && !goes(check, node))
@@ -516,7 +533,7 @@ become_suspect(struct check_brake *check, struct known *node, uint64_t owner)
 	uint64_t timeout_ms = timeout_of(check, owner);
 
 	node->kind = SYNOD_SUSPECT;
-	node->is_held = false;
+	node->is_held = node->is_waiting = false;
 	node->ended_ms = check->uptime_ms;
 	node->due_ms =
 		check->uptime_ms + (timeout_ms < SUSPECT_MAX_MS ? timeout_ms : SUSPECT_MAX_MS);
@@ -525,6 +542,8 @@ become_suspect(struct check_brake *check, struct known *node, uint64_t owner)
 static void
 drop(const struct check_brake *check, struct known *node)
 {
+	if (node->is_waiting)
+		return;
 	node->is_held = true;
 	node->due_ms = check->uptime_ms;
 }
@@ -588,6 +607,34 @@ prolong_grace(struct check_brake *check)
 	}
 }
 
+static bool
+is_deleted_later(const struct check_brake *check, const struct chronicled *change)
+{
+	const struct chronicled *later = change;
+
+	while (++later < check->changes + check->change_count)
+		if (later->kind == SYNOD_DELETED && strcmp(later->path, change->path) == 0)
+			return true;
+	return false;
+}
+
+/* CHANGE writes NODE, which has an operator's drain. */
+static void
+check_drain(struct check_brake *check, const struct chronicled *change, const struct known *node)
+{
+	struct record_text record = record_text_read(change->data);
+
+	if (change->owner == 0 && node->kind == SYNOD_SUSPECT && !record.is_drained &&
+	    !is_deleted_later(check, change))
+		fail(check, "a suspect has outlasted its drain", node->path);
+	/* No operator ends a drain of SHARED_PATH.  Its owner does if it deregisters: it may miss
+	 * the drain while it is leaving, or register again before its record is deleted. */
+	if (strcmp(node->path, SHARED_PATH) == 0 && record.health != SYNOD_DRAINING &&
+	    (change->owner != node->owner ||
+	     (check->command->op == OP_SET && strstr(change->data, "leaving") == NULL)))
+		fail(check, "a process has ended an operator's drain", node->path);
+}
+
 static void
 take_change(struct check_brake *check, const struct chronicled *change)
 {
@@ -605,6 +652,8 @@ take_change(struct check_brake *check, const struct chronicled *change)
 		return;
 	}
 	is_new = node == NULL;
+	if (!is_new && is_drained(check, node))
+		check_drain(check, change, node);
 	if (is_new)
 		node = add(check, change->path);
 	if (chronicled_is_suspicion(change))
@@ -630,10 +679,16 @@ check_causes(struct check_brake *check)
 {
 	unsigned type = check->command->type;
 
-	for (size_t i = 0; i < check->change_count; i++)
-		if (check->changes[i].cause == SYNOD_CAUSE_EXPIRED && type != COMMAND_EXPIRE &&
-		    type != COMMAND_COLLECT)
+	for (size_t i = 0; i < check->change_count; i++) {
+		const struct known *node;
+
+		if (check->changes[i].cause != SYNOD_CAUSE_EXPIRED || type == COMMAND_EXPIRE ||
+		    type == COMMAND_COLLECT)
+			continue;
+		node = find(check, check->changes[i].path);
+		if (node == NULL || node->kind != SYNOD_SUSPECT || !is_drained(check, node))
 			fail(check, "expired, and nobody's time ran out", check->changes[i].path);
+	}
 }
 
 static void

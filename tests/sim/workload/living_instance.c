@@ -59,6 +59,7 @@ record_text_read(const char *data)
 	for (int health = SYNOD_PASSING; health <= SYNOD_DRAINING && text[0]; health++)
 		if (strcmp(text, synod_health_name((enum synod_health)health)) == 0)
 			record.health = health;
+	record.is_drained = record.health == SYNOD_DRAINING && strstr(data, "undrained_state");
 	if (strstr(data, "\"weight\""))
 		record.weight = number_after(data, "\"weight\"");
 	if (strstr(data, "\"note\""))
@@ -162,8 +163,9 @@ drain_instance(struct living_client *client)
 
 	draw_instance(client, path);
 	size = snprintf(data, sizeof data,
-	                "{\"state\":\"draining\",\"address\":\"h%lu\",\"port\":7}",
-	                (unsigned long)ask->serial);
+	                "{\"state\":\"draining\",\"address\":\"h%lu\",\"port\":7%s}",
+	                (unsigned long)ask->serial,
+	                ask->serial % 2 ? ",\"undrained_state\":\"passing\"" : "");
 	ask_made(ask, synod_set(client->host->handle, path, data, (size_t)size, &options, NULL));
 	client->living->world->statistics.instances_drained++;
 }

@@ -73,6 +73,7 @@ struct record_text {
 	uint64_t registered; /* the registration's number; 0: by hand */
 	unsigned port;
 	int health;
+	bool is_drained; /* by an operator */
 	unsigned weight;
 	unsigned note;
 };

@@ -218,6 +218,46 @@ losing() {
 	is - losing b
 }
 
+# An operator's drain passes to the next process after a crash, but not after a stop.
+crashing() {
+	local at=(--timeout 60 --port 1 --id a --session-timeout 2)
+	local run=(run --service crashing "${at[@]}" -- sh -c "echo \$\$ >'$out/child'; exec sleep 100")
+	spawn run "${run[@]}"
+	until_true is passing crashing a
+	synod service drain -q crashing a
+	until_true has "$out/run" 'draining: '
+	until_true test -s "$out/child"
+	kill -KILL "$(cat "$out/child")"
+	ends 137 "$pid"
+	has "$out/run" 'stays drained'
+	synod get /services/crashing/a | grep -q '"undrained_state":"critical"'
+	exits 127 synod run --service crashing "${at[@]}" -- "$out/missing" 2>/dev/null
+
+	spawn register register crashing "${at[@]}"
+	until_true has "$out/register" 'draining: '
+	has "$out/register" '^registered crashing/a '
+	kill -KILL "$pid"
+	ends 137 "$pid"
+	until_true is draining,silent crashing a
+	spawn run "${run[@]}"
+	until_true has "$out/run" 'draining: '
+	kill -KILL "$pid"
+	ends 137 "$pid"
+	until_true is draining,silent crashing a
+	synod service undrain -q crashing a
+	is - crashing a
+
+	rm "$out/child"
+	spawn run "${run[@]}"
+	until_true is passing crashing a
+	synod service drain -q crashing a
+	until_true has "$out/run" 'draining: '
+	until_true test -s "$out/child"
+	kill -TERM "$(cat "$out/child")"
+	ends 143 "$pid"
+	is - crashing a
+}
+
 registering() {
 	local first
 	spawn register register --timeout 60 registering --address db.example --port 5432 --id db
@@ -586,7 +626,7 @@ away=$!
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS SYNOD_BIN
 base=$ENSEMBLE_DIR
-parts_start running closed checking unread stopping losing registering resolving watching operating suspecting bad_input documented
+parts_start running closed checking unread stopping losing crashing registering resolving watching operating suspecting bad_input documented
 failed=0
 parts_wait || failed=1
 wait "$away" || {

@@ -359,17 +359,29 @@ the_end_of_a_drain_reaches_every_worker(void **state)
 }
 
 static void
-a_restarted_program_ends_its_drain(void **state)
+a_drain_passes_to_the_next_process(void **state)
 {
 	(void)state;
-	start(2, true);
-	close_worker(&workers[0]);
-	for (unsigned old = 1; old < 3; old++) {
-		drain(old);
-		start_with(old + 1, options_of(true, SYNOD_PASSING));
-		assert_true(is(old + 1, SYNOD_SERVICE_REGISTERED) && record_has("passing"));
-		AWAIT(is(old, SYNOD_SERVICE_TAKEN_OVER));
+	start(1, false);
+	drain(0);
+	record_history();
+	for (unsigned next = 1; next < 3; next++) {
+		start_with(next, options_of(next == 2, SYNOD_PASSING));
+		AWAIT(is(next, SYNOD_SERVICE_DRAINED));
+		assert_false(was_told(next, SYNOD_SERVICE_REGISTERED));
 	}
+	assert_always("upgrade");
+}
+
+static void
+closing_the_handle_ends_a_drain(void **state)
+{
+	(void)state;
+	start(1, true);
+	drain(0);
+	close_worker(&workers[0]);
+	start(1, true);
+	assert_true(is(0, SYNOD_SERVICE_REGISTERED) && record_has("passing"));
 }
 
 /* ---- quotas ---- */
@@ -485,6 +497,32 @@ a_healthy_worker_takes_the_record_from_an_unhealthy_one(void **state)
 }
 
 static void
+the_instance_is_usable_until_its_last_process_drains(void **state)
+{
+	struct synod_service_options options = options_of(false, SYNOD_PASSING);
+
+	(void)state;
+	start(2, false);
+	record_history();
+	synod_service_set_health(workers[1].service, SYNOD_DRAINING);
+	AWAIT(owns(0));
+	assert_always("passing");
+	synod_service_set_health(workers[0].service, SYNOD_DRAINING);
+	AWAIT(record_has("own_drain"));
+	close_workers(NULL);
+
+	/* A standby that has missed the offer takes the draining record. */
+	start_in_own_loop(0, HOUR_MS, 1);
+	options.handover_ms = 1;
+	start_with(1, options);
+	AWAIT(synod_dispatch(workers[0].synod) == SYNOD_OK && record_has("standby"));
+	synod_service_set_health(workers[1].service, SYNOD_DRAINING);
+	AWAIT(record_has("own_drain"));
+	AWAIT(synod_dispatch(workers[0].synod) == SYNOD_OK && owns(0));
+	assert_true(record_has("passing"));
+}
+
+static void
 a_starting_worker_waits_until_it_is_ready(void **state)
 {
 	(void)state;
@@ -571,11 +609,13 @@ main(void)
 		TEST(a_removal_ends_every_registration),
 		TEST(a_drain_reaches_every_worker_and_outlasts_them),
 		TEST(the_end_of_a_drain_reaches_every_worker),
-		TEST(a_restarted_program_ends_its_drain),
+		TEST(a_drain_passes_to_the_next_process),
+		TEST(closing_the_handle_ends_a_drain),
 		TEST(a_full_quota_does_not_turn_a_departure_into_a_removal),
 		TEST(an_owner_drains_to_get_its_mark_past_a_quota),
 		TEST(a_standby_whose_writes_are_refused_stays_pending),
 		TEST(a_healthy_worker_takes_the_record_from_an_unhealthy_one),
+		TEST(the_instance_is_usable_until_its_last_process_drains),
 		TEST(a_starting_worker_waits_until_it_is_ready),
 		TEST(a_restarted_copy_that_is_starting_is_not_displaced),
 		TEST(another_port_ends_standbys_too),

@@ -118,6 +118,11 @@ final class Observations {
         }
     }
 
+    /** Reports whether an error only says that the instance of a process that drains itself has another owner. */
+    boolean hasLeftToOthers(SynodException error) {
+        return isSelfDrained && SynodException.has(error, ErrorCode.TAKEN_OVER);
+    }
+
     /** Returns the record that this process would write. */
     InstanceRecord wanted(List<Checker> checkers) {
         InstanceRecord wanted = new InstanceRecord(instance);
@@ -134,10 +139,11 @@ final class Observations {
         if (isShared) {
             wanted.sharing.add(InstanceRecord.Sharing.STANDBY);
         }
-        if (isWorker) {
+        boolean isOwnDrain = isSelfDrained && !isOperatorDrained;
+        if (isWorker || isOwnDrain && isShared) { // a standby that was too slow for the offer takes a draining record
             wanted.sharing.add(InstanceRecord.Sharing.EXPECTED);
         }
-        if (isSelfDrained && !isOperatorDrained) {
+        if (isOwnDrain) {
             wanted.sharing.add(InstanceRecord.Sharing.OWN_DRAIN);
         }
         return wanted;

@@ -159,7 +159,9 @@ final class Publisher {
             if (life.isCancelled() || core.isClosed) {
                 run();
             } else if (SynodException.has(error, ErrorCode.TAKEN_OVER, ErrorCode.REMOVED)) {
-                core.threads.warn(error.named("publish", name()).getMessage());
+                if (!seen.hasLeftToOthers(error)) {
+                    core.threads.warn(error.named("publish", name()).getMessage());
+                }
                 end(error);
             } else {
                 runAgain(error);

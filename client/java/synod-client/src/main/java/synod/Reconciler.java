@@ -90,7 +90,9 @@ final class Reconciler {
             seen.isShared |= isPeer;
             hasJoined = isPeer && shouldJoin(stored);
             if (!hasJoined) {
-                return store(scope, session, Condition.unchanged(node));
+                // The ensemble may pass an operator's drain on to the new record, so that is read again.
+                return store(scope, session, Condition.unchanged(node))
+                        .then(done -> stored.health() == Health.DRAINING ? read(scope, session) : Step.of(null));
             }
             watch(node.revision() + 1);
         }
@@ -122,8 +124,7 @@ final class Reconciler {
     }
 
     private boolean shouldOffer(InstanceRecord stored) {
-        return seen.isWorker
-                && seen.isShared
+        return seen.isShared
                 && seen.isSelfDrained
                 && stored.takesTraffic()
                 && !stored.has(InstanceRecord.Sharing.LEAVING);
@@ -138,7 +139,12 @@ final class Reconciler {
         return Op.set(path, stored.encode(), Condition.unchanged(node))
                 .execute(scope, session)
                 .then(offered -> scope.until(publisher.changed, () -> seen.owner != session.id || Clock.now() >= until))
-                .then(waited -> read(scope, session));
+                .then(waited -> read(scope, session))
+                .recover(
+                        error -> store(scope, session, Condition.unchanged(node)),
+                        ErrorCode.TOO_LARGE,
+                        ErrorCode.QUOTA,
+                        ErrorCode.NO_SPACE);
     }
 
     /** Takes another process's record if that leaves or has failed, and otherwise makes itself known. */

@@ -15,7 +15,7 @@ public sealed class RegisterOption permits Check {
 
     /**
      * Declares this process one of several workers that share a port. While one of them is usable, the instance stays in
-     * service: a worker that is starting, fails its checks or drains leaves the record to the others.
+     * service: a worker that is starting or fails its checks leaves the record to the others.
      */
     public static RegisterOption shared() {
         return SHARED;

@@ -89,7 +89,11 @@ public final class Registration implements AutoCloseable {
         publisher.setInstance(after);
         long number = publisher.edits;
         return scope.until(publisher.changed, () -> {
-            SynodException.throwIfAny(publisher.published < number ? publisher.ended : publisher.publishError);
+            SynodException error = publisher.published < number ? publisher.ended : publisher.publishError;
+            if (seen.hasLeftToOthers(error)) {
+                return true;
+            }
+            SynodException.throwIfAny(error);
             return publisher.published >= number;
         });
     }
@@ -109,7 +113,11 @@ public final class Registration implements AutoCloseable {
         return updateCall(edit).future();
     }
 
-    /** Sets the health to DRAINING, so that lookups stop returning the instance. That is permanent, unlike CRITICAL. */
+    /**
+     * Sets the health to DRAINING, so that lookups stop returning the instance. That is permanent, unlike CRITICAL. If
+     * another process stands by, that takes the instance instead, for which this waits up to a second. Without {@link
+     * RegisterOption#shared}, this registration then ends with TAKEN_OVER.
+     */
     public void drain() {
         update(instance -> instance.withHealth(Health.DRAINING));
     }
