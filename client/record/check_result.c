@@ -44,6 +44,8 @@ check_result_has_field(const char *name)
 	                                    "deregister_after_ms",
 	                                    "unproven_since_ms",
 	                                    "silent_since_ms",
+	                                    "absent_since_ms",
+	                                    "absent_revision",
 	                                    "dormant"};
 
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
@@ -109,6 +111,9 @@ read_result(const cJSON *object, struct synod_check_result *result)
 		.lease = lease_of(object),
 	};
 	check_result_set_silence(result, silence_of(object, result));
+	if (result->since_ms != 0 &&
+	    json_get_unsigned(object, "absent_since_ms") == result->since_ms)
+		check_result_set_absence(result, json_get_unsigned(object, "absent_revision"));
 	if (result->ttl_ms == LEASE_TTL_MAX_MS)
 		check_result_set_extra_ttl(result, json_get_unsigned(object, "extra_ttl_ms"));
 	if (check_is_host(result->id) && result->kind == SYNOD_CHECK_TCP)
@@ -186,6 +191,10 @@ check_result_write(struct json_writer *json, const struct synod_check_result *re
 		write_number(json, "silent_since_ms", result->since_ms);
 	if (check_result_silence(result) == CHECK_DORMANT)
 		json_bool(json, "dormant", true);
+	if (check_result_absence(result) != 0) {
+		write_number(json, "absent_since_ms", result->since_ms);
+		write_number(json, "absent_revision", check_result_absence(result));
+	}
 }
 
 /* ---- health ---- */

@@ -155,6 +155,11 @@ enum probe_failure {
 int instance_record_probe(struct instance_record *record, const char *id, enum synod_health status,
                           const char *output, enum probe_failure failure, char *why);
 
+/* If the check ID is silent, store that the silence began at REVISION.  That is kept after a
+ * definite failure, until the check recovers. */
+void instance_record_keep_absence(struct instance_record *record, const char *id,
+                                  uint64_t revision);
+
 /* Make a TTL check critical because LEASE has ended.  Changes nothing if the check has another
  * lease by now: a report has arrived. */
 int instance_record_expire(struct instance_record *record, const char *id, uint64_t lease,

@@ -50,7 +50,7 @@ check_table_drop_node(struct check_table *table, struct tracked_check *check)
 	free(check->origin_member);
 	check->definition = NULL;
 	check->origin_host = check->origin_member = NULL;
-	check->is_pinned = false;
+	check->is_pinned = check->has_reached_host = false;
 }
 
 static char *

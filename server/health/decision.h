@@ -9,6 +9,11 @@
  * Two members that take turns would each see only half of the results.  A member that needs further
  * successes to reach the threshold therefore votes too, and the other one pauses until that vote is
  * withdrawn.  Only the first member's vote on a check that is not critical means a failure.
+ *
+ * The host of a check that is already critical can vanish too.  No vote confirms that, so each
+ * member only remembers it.  If another instance then registers at the address and the probe
+ * succeeds, such a member leaves the other one time to write the success.  It deletes the instance
+ * only if that does not happen, which means that both have missed the host.
  */
 #ifndef SERVER_HEALTH_DECISION_H
 #define SERVER_HEALTH_DECISION_H

@@ -289,13 +289,13 @@ inputs_describe_service(struct tracked_service *tracked)
 }
 
 bool
-inputs_is_address_taken(const struct tracked_instance *tracked)
+inputs_is_address_taken(const struct tracked_instance *tracked, uint64_t revision)
 {
 	const struct checker *checker =
 		CONTAINER_OF(tracked->service->table, struct checker, table);
 
 	return checker->inputs.view != NULL &&
-	       successors_exist(&checker->successors, checker->inputs.view, tracked);
+	       successors_exist(&checker->successors, checker->inputs.view, tracked, revision);
 }
 
 bool

@@ -224,6 +224,9 @@ fail_to_connect(struct probe *probe, int error)
 		error = ECONNREFUSED;
 	if (error == ECONNREFUSED || error == ECONNRESET || error == EPIPE)
 		outcome = PROBE_BAD_RESPONSE;
+	if (error == ETIMEDOUT || error == EHOSTUNREACH || error == EHOSTDOWN ||
+	    error == ENETUNREACH)
+		outcome = PROBE_UNREACHABLE;
 	probe_finish(probe, outcome, "cannot connect: %s", strerrordesc_np(error));
 }
 
@@ -399,7 +402,10 @@ on_timer(struct probe *probe)
 	else if (probe->prober->loop->now_ms < probe->deadline_ms)
 		connect_next(probe, ETIMEDOUT);
 	else
-		probe_finish(probe, PROBE_SILENT, "%stimed out after %" PRIu64 " ms",
+		probe_finish(probe,
+		             probe->fd >= 0 && !probe->was_refused ? PROBE_UNREACHABLE
+		                                                   : PROBE_SILENT,
+		             "%stimed out after %" PRIu64 " ms",
 		             probe->lookup.entry != NULL ? "resolving the host name "
 		             : probe->fd >= 0            ? "connecting "
 		                                         : "",

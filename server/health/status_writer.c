@@ -27,7 +27,7 @@ struct status_write {
 	struct tracked_check *check; /* NULL once it is removed */
 	enum check_action action;
 	uint64_t vote_key;
-	uint64_t created;
+	uint64_t created, absent_revision;
 	struct synod_check_result expected;
 	enum synod_health status;
 	enum probe_failure failure;
@@ -124,6 +124,7 @@ edit(void *context, struct instance_record *record, char *why)
 		return SYNOD_OK;
 	switch (write->action) {
 	case CHECK_ACTION_WRITE_RESULT:
+		instance_record_keep_absence(record, write->id, write->absent_revision);
 		return instance_record_probe(record, write->id, write->status, write->output,
 		                             write->failure, why);
 	case CHECK_ACTION_REPORT_UNDEFINED:
@@ -183,9 +184,10 @@ update_record(struct status_write *write)
 			.kind = SYNOD_IF_EXISTS, .path = paths[2], .number = 1};
 	}
 	write->created = check->instance->created;
+	write->absent_revision = check->instance->absent_revision;
 	write->expected = check->stored;
 	write->status = check->result;
-	if (!is_result || check->outcome == PROBE_SILENT)
+	if (!is_result || probe_outcome_is_silent(check->outcome))
 		write->failure = protection_covers(table, check->instance) ? FAILURE_PROTECTED
 		                                                           : FAILURE_SILENT;
 	write->output = is_result ? check_strdup(check->output) : NULL;

@@ -119,17 +119,14 @@ find_successor(void *context, const struct catalog_instance *other)
 
 bool
 successors_exist(const struct successors *successors, const struct catalog_view *view,
-                 const struct tracked_instance *instance)
+                 const struct tracked_instance *instance, uint64_t revision)
 {
 	const struct catalog_instance *silent =
 		catalog_get_instance(view, instance->service->name, instance->name);
-	struct search search = {successors, instance->service->table, silent,
-	                        instance->silent_revision, false};
+	struct search search = {successors, instance->service->table, silent, revision, false};
 
 	if (silent == NULL || silent->instance.port == 0)
 		return false;
-	if (instance->absent_revision != 0)
-		search.silent_revision = MIN(search.silent_revision, instance->absent_revision);
 	/* The instance itself may have been registered again since. */
 	search.silent_revision =
 		MAX(search.silent_revision, registration_revision(&search, silent));

@@ -23,7 +23,8 @@ void successors_fini(struct successors *successors);
 /* ENTRY has been written, or has become suspect. */
 void successors_on_record(struct successors *successors, const struct catalog_instance *entry);
 
+/* Return whether another instance has registered at the address of INSTANCE after REVISION. */
 bool successors_exist(const struct successors *successors, const struct catalog_view *view,
-                      const struct tracked_instance *instance);
+                      const struct tracked_instance *instance, uint64_t revision);
 
 #endif

@@ -90,6 +90,7 @@ ip -n a rule add to "$TARGET" ipproto tcp dport 8080 prohibit
 step bad_network
 ip -n a rule del to "$TARGET" ipproto tcp dport 8080 prohibit
 step rejoined a
+step reused
 step outage
 step agent_outage
 

@@ -29,6 +29,7 @@ struct instance {
 	struct synod_check_definition definition;
 	struct synod_check_result check;
 	uint64_t created, modified, defined; /* defined 0: there is no check node */
+	uint64_t taken_revision;             /* another instance registered its address then */
 	enum probe_outcome health;           /* of the target */
 	unsigned probes[MEMBERS];
 	const char *pattern; /* if set, probes cycle through it, and fail at each F */
@@ -80,9 +81,11 @@ instance_of(const struct tracked_check *check)
 }
 
 static bool
-is_address_taken(const struct tracked_instance *instance)
+is_address_taken(const struct tracked_instance *tracked, uint64_t revision)
 {
-	return instance_of(LIST_FIRST(&instance->checks))->is_address_taken;
+	const struct instance *instance = instance_of(LIST_FIRST(&tracked->checks));
+
+	return instance->is_address_taken || instance->taken_revision > revision;
 }
 
 static void
@@ -208,9 +211,13 @@ apply(const struct write *write)
 		                   action == CHECK_ACTION_VOTE);
 		return;
 	}
-	if (action == CHECK_ACTION_WRITE_RESULT && check->output != NULL)
+	if (action == CHECK_ACTION_WRITE_RESULT && check->output != NULL) {
+		check_result_set_absence(
+			&instance->check,
+			tracked_check_is_silent(check) ? check->instance->absent_revision : 0);
 		set_status(instance, check->result, SYNOD_SOURCE_PROBE,
-		           check->outcome == PROBE_SILENT, write->is_protected);
+		           probe_outcome_is_silent(check->outcome), write->is_protected);
+	}
 	if (action == CHECK_ACTION_REPORT_UNDEFINED)
 		set_status(instance, SYNOD_CRITICAL, SYNOD_SOURCE_PROBE, false, false);
 	if (action == CHECK_ACTION_EXPIRE) {
@@ -265,9 +272,10 @@ run_probes(unsigned member)
 	for (; (timer = deadlines_take(&table->probes, world.now_ms)) != NULL; count++) {
 		struct tracked_check *check = CONTAINER_OF(timer, struct tracked_check, next_probe);
 		enum probe_outcome outcome =
-			world.is_cut_off[member] ? PROBE_SILENT : respond(instance_of(check));
+			world.is_cut_off[member] ? PROBE_UNREACHABLE : respond(instance_of(check));
 
 		instance_of(check)->probes[member]++;
+		table->revision = world.revision;
 		assignment_schedule(table, check, world.now_ms);
 		decision_on_outcome(table, check,
 		                    check_table_refusal(table, check) != NULL ? PROBE_NOT_RUN
@@ -859,6 +867,112 @@ a_probe_does_not_revive_a_silent_instance_whose_address_is_taken(void **state)
 }
 
 static void
+respond_for_a_while(enum probe_outcome outcome)
+{
+	set_targets(0, world.count, outcome);
+	run(4 * INTERVAL_MS);
+}
+
+static void
+register_second_names(void)
+{
+	world.revision++;
+	for (unsigned i = 0; i < world.count; i++)
+		world.instances[i].taken_revision = world.revision;
+}
+
+/* Half of them need several successes.  Their checks are spread over all pairs of members. */
+static void
+add_unprotected(void)
+{
+	world.brake_percent = 100;
+	add(10, DEFAULTS);
+	add(10, (struct synod_check_definition){.successes_before_passing = 3});
+}
+
+static void
+expect_after_success(bool are_gone)
+{
+	set_targets(0, world.count, PROBE_PASSING);
+	for (unsigned i = 0; i < 15 * INTERVAL_MS / STEP_MS; i++) {
+		run(STEP_MS);
+		assert_true(!are_gone || count_usable() == 0);
+	}
+	for (unsigned i = 0; i < world.count; i++)
+		assert_int_equal(world.instances[i].is_gone, are_gone);
+	assert_int_equal(count_usable(), are_gone ? 0 : world.count);
+}
+
+static void
+an_absence_outlasts_refusals_and_a_restart_of_the_members(void **state)
+{
+	for (int is_taken_later = 0; is_taken_later < 2; is_taken_later++) {
+		tear_down(state);
+		set_up(state);
+		add_unprotected();
+		settle();
+		register_second_names();
+		respond_for_a_while(PROBE_UNREACHABLE);
+		respond_for_a_while(PROBE_BAD_RESPONSE);
+		restart_members();
+		if (is_taken_later)
+			register_second_names();
+		expect_after_success(is_taken_later);
+	}
+}
+
+static void
+an_instance_that_crashed_before_its_host_vanished_is_replaced(void **state)
+{
+	unsigned writes;
+
+	(void)state;
+	add_unprotected();
+	settle();
+	respond_for_a_while(PROBE_BAD_RESPONSE);
+	writes = world.writes;
+	respond_for_a_while(PROBE_UNREACHABLE);
+	respond_for_a_while(PROBE_BAD_RESPONSE);
+	assert_int_equal(world.writes, writes);
+	register_second_names();
+	expect_after_success(true);
+}
+
+static void
+a_host_that_only_one_member_has_missed_keeps_its_instances(void **state)
+{
+	(void)state;
+	add_unprotected();
+	settle();
+	respond_for_a_while(PROBE_BAD_RESPONSE);
+	world.is_cut_off[0] = true;
+	run(4 * INTERVAL_MS);
+	world.is_cut_off[0] = false;
+	register_second_names();
+	expect_after_success(false);
+}
+
+static void
+a_second_name_displaces_no_program_that_is_starting_down_or_slow(void **state)
+{
+	(void)state;
+	add_unprotected();
+	respond_for_a_while(PROBE_UNREACHABLE);
+	register_second_names();
+	expect_after_success(false);
+
+	respond_for_a_while(PROBE_BAD_RESPONSE);
+	respond_for_a_while(PROBE_SILENT);
+	register_second_names();
+	expect_after_success(false);
+
+	respond_for_a_while(PROBE_BAD_RESPONSE);
+	register_second_names();
+	respond_for_a_while(PROBE_UNREACHABLE); /* a reboot */
+	expect_after_success(false);
+}
+
+static void
 an_explicit_brake_keeps_an_instance_whose_address_is_taken_for_its_hour(void **state)
 {
 	(void)state;
@@ -1151,6 +1265,10 @@ main(void)
 		TEST(sessions_count_with_checks),
 		TEST(a_kept_instance_is_dropped_when_its_address_is_taken),
 		TEST(a_probe_does_not_revive_a_silent_instance_whose_address_is_taken),
+		TEST(an_absence_outlasts_refusals_and_a_restart_of_the_members),
+		TEST(an_instance_that_crashed_before_its_host_vanished_is_replaced),
+		TEST(a_host_that_only_one_member_has_missed_keeps_its_instances),
+		TEST(a_second_name_displaces_no_program_that_is_starting_down_or_slow),
 		TEST(an_explicit_brake_keeps_an_instance_whose_address_is_taken_for_its_hour),
 		TEST(silence_that_another_writer_found_is_kept_and_dropped_alike),
 		TEST(a_failover_prolongs_the_grace_period),

@@ -311,14 +311,38 @@ a_report_or_a_registration_ends_dormancy(void **state)
 	assert_state(SYNOD_STARTING);
 }
 
+/* Return the absence that is stored after a result of a checker that knows of one at REVISION. */
+static uint64_t
+absence_after(enum synod_health status, enum probe_failure failure, uint64_t revision)
+{
+	instance_record_keep_absence(record, "web", revision);
+	assert_ok(instance_record_probe(record, "web", status, "", failure, why));
+	store();
+	return check_result_absence(instance_record_check(record, "web"));
+}
+
+static void
+an_absence_is_stored_from_the_end_of_the_silence_until_the_recovery(void **state)
+{
+	(void)state;
+	pass_both();
+	assert_int_equal(absence_after(SYNOD_CRITICAL, FAILURE_SILENT, 0), 0);
+	assert_int_equal(absence_after(SYNOD_CRITICAL, FAILURE_DEFINITE, 7), 7);
+	assert_int_equal(absence_after(SYNOD_CRITICAL, FAILURE_SILENT, 8), 7);
+	assert_int_equal(absence_after(SYNOD_PASSING, FAILURE_DEFINITE, 7), 0);
+	assert_int_equal(absence_after(SYNOD_CRITICAL, FAILURE_DEFINITE, 9), 0);
+	assert_null(strstr(text, "absent"));
+}
+
 static void
 marks_that_an_earlier_release_has_preserved_are_ignored(void **state)
 {
 	(void)state;
 	load("{\"checks\":[{\"id\":\"a\",\"kind\":\"tcp\",\"status\":\"critical\",\"source\":"
 	     "\"probe\",\"since_ms\":9,\"deregister_after_ms\":1000,\"silent_since_ms\":5,"
-	     "\"dormant\":true}]}");
+	     "\"dormant\":true,\"absent_since_ms\":5,\"absent_revision\":7}]}");
 	assert_int_equal(record->check_count, 1);
+	assert_int_equal(check_result_absence(record->checks), 0);
 	assert_int_equal(check_result_silence(record->checks), CHECK_NOT_SILENT);
 }
 
@@ -487,6 +511,7 @@ main(void)
 		TEST(output_is_limited_by_its_size_as_json),
 		TEST(protection_never_covers_a_report),
 		TEST(a_report_or_a_registration_ends_dormancy),
+		TEST(an_absence_is_stored_from_the_end_of_the_silence_until_the_recovery),
 		TEST(marks_that_an_earlier_release_has_preserved_are_ignored),
 		TEST(unknown_fields_survive_byte_for_byte),
 		TEST(fields_of_older_programs_with_our_names_stay_valid),

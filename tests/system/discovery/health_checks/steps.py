@@ -44,7 +44,7 @@ until = functools.partial(wait_until, seconds=90)
 
 
 def register(service, name, check, member="b", port=80):
-    if check["kind"] != "ttl":
+    if check["kind"] not in ("ttl", "external"):
         check = {"interval_ms": 1000, "timeout_ms": 30000, **check}
     status, text = request("PUT", f"/v1/services/{service}/{name}",
                            {"address": TARGET, "port": port, "checks": [check]}, member)
@@ -236,6 +236,35 @@ def listed(service: str, query: str = "") -> set[str]:
     return {row["Service"]["ID"] for row in json.loads(request("GET", f"/v1/health/service/{service}{query}")[1])}
 
 
+@case("reused")
+def reused() -> None:
+    """Two programs fail, and the host of one then vanishes.  A third one's machine is replaced by one that fails."""
+    ports = {"crashed": 91, "unready": 92, "replaced": 93}
+    for service, port in ports.items():
+        check = url(f"{WEB if service == 'unready' else REMOTE}/status/{service}")
+        register(service, "one", check | ({"timeout_ms": 2000} if service == "crashed" else {}), port=port)
+        expect(service, "passing")
+    for service in "crashed", "unready":
+        target(f"/set/{service}/500")
+        expect(service, "critical", "HTTP 500")
+    set_reachable(False)
+    expect("replaced", "critical", "cannot connect")
+    await_probes(4)
+    target("/set/replaced/500")
+    set_reachable(True)
+    expect("replaced", "critical", "HTTP 500")
+    for service, port in ports.items():
+        register("later", service, {"kind": "external", "status": "passing"}, port=port)
+    set_pool(["crashed", "unready"], 200)
+
+    def is_deleted() -> bool:
+        state = record("crashed")["state"]
+        assert state != "passing"
+        return state == 404
+    until(is_deleted, "the deletion")
+    expect("unready", "passing")
+
+
 @case("outage")
 def outage() -> None:
     """Three instances of one service and several single ones become unreachable."""
@@ -295,9 +324,10 @@ def after_outage() -> None:
     """Since the outage began, every member has restarted, and the disks have become nearly full."""
     assert listed("kept", "?passing") == set("xyz") and not listed("returns")
     target("/set/kept-x/503")
+    target("/set/replaced/200")
     set_reachable(True)
     until(lambda: listed("returns", "?passing"), "the return")
-    until(lambda: record("displaced")["state"] == 404, "the deletion")
+    until(lambda: record("displaced")["state"] == record("replaced")["state"] == 404, "the deletions")
     expect("kept", "critical", "HTTP 503", name="x")
     assert record("kept", "x")["state"] == "critical" and record("removed")["state"] == 404
 
