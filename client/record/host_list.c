@@ -44,6 +44,17 @@ host_list_add(struct host_list *list, struct host_identity identity)
 }
 
 struct host *
+host_list_add_member(struct host_list *list, const char *name, const char *address,
+                     bool is_reachable)
+{
+	struct host *host = host_list_add(list, (struct host_identity){name, address, true});
+
+	if (host != NULL)
+		host->has_reachable_member |= is_reachable;
+	return host;
+}
+
+struct host *
 host_list_add_address(struct host_list *list, const char *address)
 {
 	char ip[HOST_IP_SIZE];
@@ -105,6 +116,22 @@ find_node(const void *list, const char *name)
 	return host != NULL && host->node != NULL ? &host->node->instance : NULL;
 }
 
+/* The record of a failed check does not change when its host crashes too. */
+static bool
+has_only_failed_checks(const struct synod_instance *instance)
+{
+	for (size_t i = 0; i < instance->check_count; i++) {
+		const struct synod_check_result *check = &instance->checks[i];
+
+		if (check->kind != SYNOD_CHECK_EXTERNAL &&
+		    strcmp(check->id, HEARTBEAT_CHECK_ID) != 0 &&
+		    (check->status != SYNOD_CRITICAL ||
+		     (check->source != SYNOD_SOURCE_PROBE && check->source != SYNOD_SOURCE_EXPIRY)))
+			return false;
+	}
+	return true;
+}
+
 /* Note whether INSTANCE is heard or not; without a session or a check it is neither.  Heartbeats
  * come from the machine that registered it, so they count only if HOST IS_ITS_NODE. */
 static void
@@ -116,6 +143,7 @@ note_signs_of_life(struct host *host, const struct synod_instance *instance, boo
 	bool is_unheard = (status.silent_signs & signs) != 0;
 
 	host->heard += signs != 0 && !is_unheard;
+	host->failing += signs == SIGN_CHECK && !is_unheard && has_only_failed_checks(instance);
 	host->unheard += is_unheard;
 	host->silent += is_unheard && status_is_silent(status);
 }
@@ -243,9 +271,19 @@ host_is_dead(const struct host *host)
 	       host->heard == 0;
 }
 
+static bool
+is_unknown(const struct host *host)
+{
+	return health_of(host) == SYNOD_PASSING && !host_has_agent(host) && !host_is_dead(host) &&
+	       !host->has_reachable_member && host->heard == host->failing &&
+	       (host->failing > 0 || host->identity.is_member);
+}
+
 const char *
 host_state_name(const struct host *host)
 {
+	if (is_unknown(host))
+		return "unknown";
 	return host_is_dead(host) && !host_is_drained(host) ? "dead"
 	                                                    : synod_health_name(health_of(host));
 }
@@ -259,6 +297,9 @@ host_reason(const struct host *host)
 		return node->maintenance != NULL ? node->maintenance : "";
 	if (host_has_silent_agent(host))
 		return "its agent is silent";
+	if (is_unknown(host))
+		return host->identity.is_member ? "its member is unreachable"
+		                                : "its instances fail their checks";
 	if (host_is_dead(host))
 		return host->silent == host->unheard ? "its instances are silent"
 		                                     : "its instances do not respond";

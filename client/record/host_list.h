@@ -34,6 +34,8 @@ struct host {
 	size_t instance_capacity;
 	size_t heard, unheard; /* of its instances */
 	size_t silent;         /* of the unheard ones: the others are shown as draining */
+	size_t failing;        /* of the heard ones: failed checks are their only sign of life */
+	bool has_reachable_member;
 };
 
 /* All zero is empty. */
@@ -57,6 +59,10 @@ struct host *host_list_find(const struct host_list *list, const char *name);
 
 /* Return the host with the name in IDENTITY, and add it if necessary; NULL if memory ran out. */
 struct host *host_list_add(struct host_list *list, struct host_identity identity);
+
+/* The same for the host of a member. */
+struct host *host_list_add_member(struct host_list *list, const char *name, const char *address,
+                                  bool is_reachable);
 
 /* The same for the host that is named after ADDRESS. */
 struct host *host_list_add_address(struct host_list *list, const char *address);
@@ -83,7 +89,8 @@ bool host_has_silent_agent(const struct host *host);
 /* Return true if the agent or an instance of HOST is silent, and none shows a sign of life. */
 bool host_is_dead(const struct host *host);
 
-/* Return "draining", "dead", or else the state of the node's checks. */
+/* Return "draining", "dead", or else the state of the node's checks.  Instead of "passing", it is
+ * "unknown" if the host has a member or instances with checks, and none proves that it is up. */
 const char *host_state_name(const struct host *host);
 
 /* Return the reason for that state, or "". */

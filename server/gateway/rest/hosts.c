@@ -18,8 +18,8 @@
 #define SERVICES_MAX 20 /* names in the summary of a host */
 
 /* The values of urgency_of(), the most urgent first. */
-static const char *const states[] = {"dead",     "critical", "warning", "starting",
-                                     "draining", "failing",  "passing"};
+static const char *const states[] = {"dead",     "critical", "unknown", "warning",
+                                     "starting", "draining", "failing", "passing"};
 
 #define STATE_COUNT (sizeof states / sizeof states[0])
 

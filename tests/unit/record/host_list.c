@@ -13,6 +13,9 @@
 #define SILENT(id)                                                                                 \
 	CHECK_OF(id, "\"status\":\"critical\",\"source\":\"expiry\",\"since_ms\":5,"               \
 	             "\"silent_since_ms\":5")
+#define PROBED(status)                                                                             \
+	"{\"checks\":[{\"id\":\"tcp\",\"kind\":\"tcp\",\"source\":\"probe\",\"status\":\"" status  \
+	"\"}]}"
 
 static struct host_list list;
 
@@ -103,6 +106,34 @@ a_dead_host_calls_its_instances_silent_only_if_they_are_shown_so(void **state)
 	                    "its instances do not respond");
 }
 
+static void
+a_host_is_unknown_if_nothing_proves_that_it_is_up(void **state)
+{
+	static const char *const names[] = {"refused", "mixed", "up", "down", "shared"};
+
+	(void)state;
+	host_list_add_member(&list, "up", "10.0.0.1", true);
+	host_list_add_member(&list, "down", "10.0.0.2", false);
+	host_list_add_member(&list, "shared", "10.0.0.3", true);
+	host_list_add_member(&list, "shared", "10.0.0.3", false);
+	assert_string_equal(state_of("down"), "unknown");
+	assert_string_equal(host_reason(host_list_find(&list, "down")),
+	                    "its member is unreachable");
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		add_instance(NULL, names[i], PROBED("critical"));
+	add_instance(NULL, "mixed", PROBED("passing"));
+	add_instance(NULL, "down", PROBED("passing"));
+	add_instance(NULL, "expired",
+	             CHECK_OF("ttl", "\"status\":\"critical\",\"source\":\"expiry\""));
+	add_instance(NULL, "reported",
+	             CHECK_OF("ttl", "\"status\":\"critical\",\"source\":\"report\""));
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		assert_string_equal(state_of(names[i]), i == 0 ? "unknown" : "passing");
+	assert_string_equal(state_of("expired"), "unknown");
+	assert_string_equal(state_of("reported"), "passing");
+	assert_false(host_is_dead(host_list_find(&list, "refused")));
+}
+
 int
 main(void)
 {
@@ -113,6 +144,8 @@ main(void)
 		cmocka_unit_test_teardown(
 			a_dead_host_calls_its_instances_silent_only_if_they_are_shown_so,
 			tear_down),
+		cmocka_unit_test_teardown(a_host_is_unknown_if_nothing_proves_that_it_is_up,
+	                                  tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -35,8 +35,25 @@ def curator_omits_critical_and_starting_instances(difference: Difference) -> boo
         for old, new in zip(olds, news))
 
 
+def host_drains_name_their_nodes(difference: Difference) -> bool:
+    return "/v1/host-drains/" in difference.request and difference.old == re.sub(
+        r',"hosts":\[[^]]*\]', "", difference.new)
+
+
+def hosts_with_only_failed_checks_are_unknown(difference: Difference) -> bool:
+    """Such a host also moves up in the list of the REST API."""
+    def rows(text: str) -> list[str]:
+        text = re.sub(r"unknown( +\d+  )its instances fail their checks", r"passing\1-", text)
+        text = re.sub(r'"unknown"(,"dead":false,"reason":)"its instances fail their checks"', r'"passing"\1""', text)
+        return sorted(re.split(r',?(?=\{"host":)|\]\}$', text))
+
+    return "unknown" in difference.new and rows(difference.new) == rows(difference.old)
+
+
 RULES: list[Callable[[Difference], bool]] = [
     shorter_hint_of_bad_paths,
+    host_drains_name_their_nodes,
+    hosts_with_only_failed_checks_are_unknown,
     kept_instances_are_marked,
     curator_omits_critical_and_starting_instances,
 ]

@@ -119,6 +119,8 @@ def rest_register(member: Member, dice: Dice) -> None:
 
 def rest_edit(member: Member, dice: Dice) -> None:
     service, name, ids = target(member, dice)
+    if name in records.IDS and f"/services/{service}/{name}" not in member.stored():
+        name = "missing"  # the release's routes do not look for an ID of Consul's API
     path = f"{service}/{quote(name)}"
     report = ("PUT", f"/v1/reports/{path}" + dice.pick("", "?check=" + quote(dice.choice(ids))),
               dice.some(75, status=dice.choice(records.STATUSES), output=records.text(dice)))

@@ -30,8 +30,8 @@
 /** @typedef {Counted & {matching: number, total: number, services: Service[]}} ServiceList */
 /** @typedef {{matching: number, service: Service, records: ServiceRecord[]}} RecordList */
 /**
- * @typedef {Counted & {host: string, address: string, member: boolean, agent: boolean, state: State | "dead",
- *   dead: boolean, reason: string, path: string, services: string[]}} Host
+ * @typedef {Counted & {host: string, address: string, member: boolean, agent: boolean,
+ *   state: State | "dead" | "unknown", dead: boolean, reason: string, path: string, services: string[]}} Host
  */
 /** @typedef {{matching: number, total: number, hosts: Host[]}} HostList */
 /** @typedef {{matching: number, host?: Host, node?: Instance, records: ServiceRecord[]}} HostRecords */

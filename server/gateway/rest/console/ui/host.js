@@ -12,7 +12,7 @@ import { badge, excerpt, visible } from "./dom.js";
  */
 export function hostTone({ state }) {
   if (state === "dead" || state === "critical") return "bad";
-  return state === "passing" ? "good" : state === "warning" ? "warn" : "neutral";
+  return state === "passing" ? "good" : state === "warning" || state === "unknown" ? "warn" : "neutral";
 }
 
 /**
@@ -27,7 +27,7 @@ export const hostBadges = (host) => [
 /** @param {Host} host */
 export function hostReason({ state, reason }) {
   if (state === "draining") return reason ? ["Drained: ", excerpt(reason, 240)] : "Drained without a reason.";
-  if (state === "dead" || reason === "its agent is silent") return `I${reason.slice(1)}.`;
+  if (state === "dead" || state === "unknown" || reason === "its agent is silent") return `I${reason.slice(1)}.`;
   return reason && ["Check ", excerpt(reason, 60), ` is ${state}.`];
 }
 
