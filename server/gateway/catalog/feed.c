@@ -7,7 +7,7 @@
 #include <sys/queue.h>
 
 #include "client/internal/local.h"
-#include "server/gateway/catalog/members.h"
+#include "server/gateway/catalog/member_changes.h"
 #include "shared/base/check.h"
 #include "shared/protocol/access.h"
 #include "shared/protocol/op.h"
@@ -15,10 +15,10 @@
 #include "shared/protocol/revocation.h"
 
 #define IN_FLIGHT_MAX 16 /* so that loading leaves the executor time for other clients */
-#define WATCH_COUNT   3
+#define WATCH_COUNT   4
 
-static const char *const watched_paths[WATCH_COUNT] = {SERVICES_PATH, ACCESS_PATH,
-                                                       REVOCATIONS_PATH};
+static const char *const watched_paths[WATCH_COUNT] = {SERVICES_PATH, ACCESS_PATH, REVOCATIONS_PATH,
+                                                       MEMBER_CHANGES_PATH};
 
 /* A listing, or after loading the stat of a service. */
 struct fetch {
@@ -43,6 +43,9 @@ struct catalog_feed {
 	bool is_partial[WATCH_COUNT]; /* the rest of a revision follows */
 	bool is_watching, is_loaded;
 	bool is_asking_members, has_asked_members;
+	bool has_read_member_changes;
+	uint64_t members_revision; /* of MEMBER_CHANGES_PATH */
+	char member_changes[MEMBER_CHANGES_SIZE];
 };
 
 struct sync {
@@ -102,6 +105,38 @@ catalog_feed_sync(struct catalog_feed *feed, uint64_t at_least,
 		on_synced(sync, &(struct synod_result){.error = error});
 }
 
+static void
+on_member_changes(void *context, const struct synod_result *result)
+{
+	struct catalog_feed *feed = context;
+	const struct synod_node *node = &result->node;
+
+	if (result->error != SYNOD_NOT_FOUND)
+		fail(feed, result->error);
+	if (result->error == SYNOD_OK && node->stat.modified > feed->members_revision) {
+		feed->members_revision = node->stat.modified;
+		snprintf(feed->member_changes, sizeof feed->member_changes, "%.*s", (int)node->size,
+		         node->size > 0 ? (const char *)node->data : "");
+	}
+	feed->has_read_member_changes = true;
+	release(feed);
+}
+
+/* This read is a barrier too, so its revision reaches no view before the earlier changes. */
+static void
+read_member_changes(struct catalog_feed *feed, uint64_t at_least)
+{
+	const struct synod_read_options options = {
+		.call = {.done = on_member_changes, .context = feed},
+		.consistency = SYNOD_AT_LEAST,
+		.at_least = at_least,
+	};
+	int error = synod_get(feed->synod, MEMBER_CHANGES_PATH, &options, NULL);
+
+	fail(feed, error);
+	feed->references += error == SYNOD_OK;
+}
+
 /* ---- watches ---- */
 
 static struct fetch *enqueue(struct catalog_feed *feed, const char *path);
@@ -134,7 +169,9 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 		if (feed->watches[i] == watch)
 			feed->is_partial[i] = event->more;
 	for (size_t i = 0; i < event->change_count; i++)
-		if (catalog_builder_apply(feed->builder, &event->changes[i]))
+		if (strcmp(event->changes[i].path, MEMBER_CHANGES_PATH) == 0)
+			read_member_changes(feed, event->changes[i].revision);
+		else if (catalog_builder_apply(feed->builder, &event->changes[i]))
 			fetch_brake(feed, &event->changes[i]);
 	send_fetches(feed);
 }
@@ -165,6 +202,7 @@ start_watches(struct catalog_feed *feed)
 	for (size_t i = 0; i < WATCH_COUNT; i++)
 		fail(feed,
 		     synod_watch_open(feed->synod, watched_paths[i], &options, &feed->watches[i]));
+	read_member_changes(feed, feed->newest);
 	catalog_feed_sync(feed, feed->newest, on_caught_up, feed);
 }
 
@@ -289,6 +327,12 @@ catalog_feed_ask_members(struct catalog_feed *feed)
 	feed->references += feed->is_asking_members;
 }
 
+const char *
+catalog_feed_member_changes(const struct catalog_feed *feed)
+{
+	return feed->member_changes;
+}
+
 /* ---- the feed ---- */
 
 struct catalog_feed *
@@ -338,7 +382,8 @@ catalog_feed_error(const struct catalog_feed *feed)
 bool
 catalog_feed_is_loaded(const struct catalog_feed *feed)
 {
-	return feed->error == SYNOD_OK && feed->is_loaded && feed->has_asked_members;
+	return feed->error == SYNOD_OK && feed->is_loaded && feed->has_asked_members &&
+	       feed->has_read_member_changes;
 }
 
 struct catalog_builder *
@@ -350,5 +395,8 @@ catalog_feed_builder(struct catalog_feed *feed)
 	if (feed->awaited != NULL)
 		return NULL;
 	feed->has_waited = false;
-	return catalog_feed_is_loaded(feed) ? feed->builder : NULL;
+	if (!catalog_feed_is_loaded(feed))
+		return NULL;
+	catalog_builder_touch_members(feed->builder, feed->members_revision);
+	return feed->builder;
 }

@@ -27,6 +27,9 @@ struct catalog_builder *catalog_feed_builder(struct catalog_feed *feed);
 /* Refresh the list of members. */
 void catalog_feed_ask_members(struct catalog_feed *feed);
 
+/* Return the data of MEMBER_CHANGES_PATH, or "". */
+const char *catalog_feed_member_changes(const struct catalog_feed *feed);
+
 /* Have DONE called when a loaded feed has everything that the member has applied, and at least
  * revision AT_LEAST, with the revision of that state.  It is called once, even if the feed is
  * closed before. */

@@ -73,7 +73,8 @@ struct catalog_update {
 	 * behind. */
 	bool is_reset;
 	bool has_new_rules; /* grants may have changed, or credentials been revoked */
-	bool has_new_brake; /* some service has begun or ceased to use its kept instances */
+	/* Some service has begun or ceased to use its kept instances, or a member has changed. */
+	bool has_indirect_change;
 	const struct catalog_transition *transitions; /* whole revisions, in order */
 	size_t transition_count;
 };

@@ -1,8 +1,8 @@
 /*
  * The members of the ensemble, which Consul's API shows as nodes.
  *
- * Membership and reachability have no revision.  The index asks its member for them every two
- * seconds, and each view has the last response.
+ * The index asks its member for membership and reachability every two seconds, and each view has
+ * the last response.  member_changes.h gives their changes a revision.
  */
 #ifndef SERVER_GATEWAY_CATALOG_MEMBERS_H
 #define SERVER_GATEWAY_CATALOG_MEMBERS_H

@@ -16,7 +16,7 @@ struct backlog {
 	struct catalog_transition *transitions; /* each holds references */
 	size_t count, capacity;
 	int error;
-	bool is_reset, has_new_rules, has_new_brake;
+	bool is_reset, has_new_rules, has_indirect_change;
 };
 
 struct catalog_subscription {
@@ -60,7 +60,7 @@ deliver(void *context)
 		.error = subscribers->view != NULL ? SYNOD_OK : backlog.error,
 		.is_reset = backlog.is_reset,
 		.has_new_rules = backlog.has_new_rules || backlog.is_reset,
-		.has_new_brake = backlog.has_new_brake,
+		.has_indirect_change = backlog.has_indirect_change,
 		.transitions = backlog.transitions,
 		.transition_count = backlog.count,
 	};
@@ -234,11 +234,11 @@ catalog_subscribers_publish(struct catalog_subscribers *subscribers,
 	subscribers->view = view;
 	for (size_t i = 0; i < batch->count; i++)
 		distribute(subscribers, &batch->transitions[i]);
-	if (previous == NULL || batch->has_new_rules || batch->has_new_brake) {
+	if (previous == NULL || batch->has_new_rules || batch->has_indirect_change) {
 		LIST_FOREACH(subscription, &subscribers->all, link)
 		{
 			subscription->backlog.has_new_rules |= batch->has_new_rules;
-			subscription->backlog.has_new_brake |= batch->has_new_brake;
+			subscription->backlog.has_indirect_change |= batch->has_indirect_change;
 			notify(subscription);
 		}
 	}

@@ -328,6 +328,19 @@ touch_services_of_node(struct catalog_view *view, const struct catalog_instance 
 		catalog_each_on_node(view, record->node, NULL, touch_service, &change);
 }
 
+void
+table_touch_members(struct catalog_view *view, uint64_t revision)
+{
+	struct node_change change = {.view = view, .revision = revision};
+
+	raise_to(&view->revision, revision);
+	raise_to(&view->changes.members, revision);
+	table_touch_checks(view, revision);
+	for (size_t i = 0; i < view->members->count; i++)
+		catalog_each_on_node(view, view->members->rows[i].name, NULL, touch_service,
+		                     &change);
+}
+
 /* Do the attributes of ENTRY's node depend on ENTRY? */
 static bool
 defines_node(const struct catalog_view *view, const struct catalog_instance *entry)

@@ -19,6 +19,9 @@ void table_remove_service(struct catalog_view *view, const char *name, uint64_t 
 /* Note that any check may have changed at REVISION. */
 void table_touch_checks(struct catalog_view *view, uint64_t revision);
 
+/* Note that whatever shows a member may have changed at REVISION. */
+void table_touch_members(struct catalog_view *view, uint64_t revision);
+
 /* The `free` function of an item that is one block. */
 void table_item_free(struct catalog_item *item);
 

@@ -18,7 +18,8 @@ struct catalog_view;
 const struct catalog_view *catalog_view_retain(const struct catalog_view *view);
 void catalog_view_release(const struct catalog_view *view); /* accepts NULL */
 
-/* Return the revision of the last change below /services.  It is the same on every member. */
+/* Return the revision of the last change below /services, or of the members (member_changes.h).  It
+ * is the same on every member. */
 uint64_t catalog_view_revision(const struct catalog_view *view);
 
 /* Upper bounds for the revision of the last change of some kind.  They can differ between members.
@@ -27,6 +28,7 @@ struct catalog_changes {
 	uint64_t definitions;  /* of a service, except for states and checks */
 	uint64_t nodes;        /* a node appeared, disappeared or got other attributes */
 	uint64_t node_removal; /* a node disappeared */
+	uint64_t members;      /* a member joined, left, failed or recovered */
 	uint64_t checks[SYNOD_CRITICAL + 1]; /* by the status before or after the change */
 	uint64_t verdict; /* the kept instances of some service came into use, or went out of it */
 	uint64_t revocation; /* credentials changed; 0: not since the index was loaded */

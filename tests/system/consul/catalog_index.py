@@ -1,13 +1,16 @@
 """The driver of catalog_index.sh."""
 import http.client
 import json
+import os
+import signal
 import threading
 import urllib.parse
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, Dict, List, NamedTuple, Optional
 
-from driver import HTTP, case, run, synod
+from driver import HTTP, PID, case, run, synod
 
+from waiting import wait_until
 from web import tls_context
 
 MEMBERS = list(HTTP.values())
@@ -209,6 +212,33 @@ def check_large(admin: Client) -> None:
 def churn(admin: Client) -> None:
     for first in range(0, 1500, 100):
         admin.put({"churn/i%d" % number: record() for number in range(first, first + 100)})
+
+
+@case("members")
+def check_failure_of_member(admin: Client) -> None:
+    """A query returns with a higher index whenever its response changes, and the others go on waiting."""
+    def follow(path: str, reply: Reply) -> Reply:
+        before = reply.body
+        while reply.body == before:
+            revision = reply.revision
+            reply = Client().block(path, revision).result()
+            assert reply.status == 200 and reply.revision > revision, (path, revision, reply)
+        return reply
+
+    admin.put({"near/one": record(consul={"node": "c", "id": "one", "format": 2}), "remote/one": record("10.0.5.1")})
+    wait_until(lambda: len(admin.get("health/service/consul?passing")) == 3, "all members are reachable")
+    paths = ["health/service/consul", "health/service/near", "health/node/c", "health/state/any",
+             "health/state/critical"]
+    replies = {path: admin.ask(path) for path in paths}
+    unaffected = {path: Client().block(path) for path in ("health/service/remote", "health/node/10.0.5.1")}
+    for number, passing in (signal.SIGSTOP, 2), (signal.SIGCONT, 3):
+        waiting = {path: POOL.submit(follow, path, reply) for path, reply in replies.items()}
+        os.kill(PID["c"], number)
+        replies = {path: query.result() for path, query in waiting.items()}
+        assert len(admin.get("health/service/consul?passing")) == passing
+    assert not any(query.done() for query in unaffected.values())
+    admin.put({"near": None, "remote": None})
+    assert [query.result().body for query in unaffected.values()] == [[], []]
 
 
 ADMIN = Client()

@@ -20,16 +20,22 @@ ensemble_user bob read,watch /services/web
 ensemble_user eve read,watch /services/web
 ensemble_user nobody
 
-# state_of MEMBER: prints the index and the body of the responses for a service, a deleted one, and all.
+# state_of MEMBER: prints the index and the body of the responses for a service and a deleted one, and the list of all.
 state_of() {
 	local path
-	for path in health/service/web health/service/gone catalog/services; do
+	for path in health/service/web health/service/gone; do
 		member_curl "$1" admin "/v1/$path" -f -w '%header{x-consul-index}\n'
 	done
+	member_curl "$1" admin /v1/catalog/services -f
+}
+
+# The index of that list also rises when a member fails or returns.
+index_of_all() {
+	member_curl "$1" admin /v1/catalog/services -f -o /dev/null -w '%header{x-consul-index}'
 }
 
 has_state() {
-	[ "$(state_of "$1")" = "$state" ]
+	[ "$(state_of "$1")" = "$state" ] && [ "$(index_of_all "$1")" = "$(index_of_all a)" ]
 }
 
 # Both journals have lost the segments in $needed.  Further writes make them trim.
@@ -66,6 +72,7 @@ until_true has "$out/c.log" "fetching a snapshot"
 until_true has "$out/c.log" "the catalog index is out of date"
 until_true has_state c
 ensemble_agrees 60 || fail "the members do not agree after the snapshot"
+drive tests/system/consul/catalog_index.py members
 
 # Without a quorum, only a stale read is answered.
 member_kill b

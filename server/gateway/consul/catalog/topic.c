@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/base/member_hosts.h"
 #include "server/gateway/catalog/members.h"
 #include "server/gateway/consul/blocking_query.h"
 #include "server/gateway/consul_format/record_format.h"
@@ -127,9 +128,20 @@ index_of(const struct topic *topic, const struct catalog_view *view,
 	revision = service_revision(topic, view, grant, ACCESS_READ);
 	/* The members' instances depend on the records of their nodes. */
 	if (strcasecmp(topic->directory, MEMBERS_SERVICE) == 0)
-		return later(catalog_view_nodes_revision(view),
+		return later(later(catalog_view_nodes_revision(view),
+		                   catalog_view_changes(view)->members),
 		             later(revision, catalog_view_names_revision(view)));
 	return revision != 0 ? revision : catalog_view_names_revision(view);
+}
+
+/* A member that was removed counts too. */
+static bool
+is_node_of_member(const struct catalog_view *view, const char *name)
+{
+	struct host_node node;
+
+	return catalog_get_member(view, name) != NULL ||
+	       member_hosts_find_member(name, false, &node);
 }
 
 /* Return a revision after which the result has not changed, except through the rules. */
@@ -144,9 +156,11 @@ changed_of(const struct topic *topic, const struct catalog_view *view,
 	                           : changes->definitions;
 
 	switch (topic->kind) {
-	case TOPIC_NODE: return catalog_node_changed(view, topic->node);
+	case TOPIC_NODE:
+		return later(catalog_node_changed(view, topic->node),
+		             is_node_of_member(view, topic->node) ? changes->members : 0);
 	case TOPIC_DEFINITIONS: return changes->definitions;
-	case TOPIC_NODES: return later(changed, changes->nodes);
+	case TOPIC_NODES: return later(changed, later(changes->nodes, changes->members));
 	case TOPIC_CHECKS:
 		for (unsigned status = 0; status <= SYNOD_CRITICAL; status++)
 			if ((topic->statuses & 1u << status) != 0)
@@ -170,7 +184,7 @@ has_visible_change(const struct catalog_update *update, const struct catalog_gra
 		if (instance->is_node || catalog_permits_instance(grant, WATCH_RIGHTS, instance))
 			return true;
 	}
-	return update->is_reset || update->has_new_brake;
+	return update->is_reset || update->has_indirect_change;
 }
 
 /* The handler runs again, and has the member verify the credentials. */
