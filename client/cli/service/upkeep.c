@@ -286,7 +286,7 @@ tell_end(const struct upkeep *upkeep, enum synod_service_status status, int erro
 		         "  stop one of them, or give each a unique --id%s",
 		         follows,
 		         stops ? ""
-		               : "\n  if the other has the same address and port, this one "
+		               : "; if the other has the same address and port, this one "
 		                 "registers again when it ends");
 	else if (status == SYNOD_SERVICE_REMOVED)
 		cli_warn(upkeep->subject,
