@@ -24,7 +24,7 @@
  *            silent, or clear their marks (session/silence.h); from feature level 3 on
  *
  * The two clocks are the leader's: uptime_ms grows only while there is a leader
- * and is what every time-to-live counts in; wall_ms is Unix time, informational.
+ * and is what every time-to-live counts in; wall_ms is Unix time, which only limits a raise.
  * SESSION_OPEN's body carries the hash of the secret in place of the secret: the
  * member puts it there before the command is proposed.
  */

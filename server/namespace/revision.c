@@ -35,7 +35,7 @@ revision_take_offset(struct namespace *namespace, const struct command *record)
 		is_number = text.bytes[i] >= '0' && text.bytes[i] <= '9';
 		offset = offset * 10 + (text.bytes[i] & 0xf);
 	}
-	if (!is_number || offset == 0 || offset > REVISION_RAISE_MAX)
+	if (!is_number || offset == 0 || offset > REVISION_EXACT_MAX)
 		return fault_corrupt(namespace, "the record of the revision offset is invalid");
 	namespace->revision_offset = offset;
 	return SYNOD_OK;
@@ -69,9 +69,14 @@ revision_raise(struct namespace *namespace, const struct command *command, struc
 		return answer_error(answer, SYNOD_UNSUPPORTED, NULL);
 	if (error != SYNOD_OK)
 		return answer_error(answer, error, why);
-	if (raise.at_least > REVISION_RAISE_MAX)
+	if (raise.at_least > REVISION_RESTORED_OFFSET &&
+	    !level_has(namespace->level, RULE_RAISE_FOLLOWS_CLOCK))
 		return answer_error(answer, SYNOD_BAD_ARGUMENT,
 		                    "the revision cannot be raised above 2^52");
+	if (raise.at_least > revision_raise_limit(namespace->wall_ms))
+		return answer_error(answer, SYNOD_BAD_ARGUMENT,
+		                    "the revision cannot be raised above the one that a restore "
+		                    "would start with now");
 	if (revision_of_command(namespace) <= raise.at_least)
 		error = write_offset(namespace, raise.at_least + 1 - namespace->slot);
 	if (namespace->revision <= raise.at_least) {

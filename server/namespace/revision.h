@@ -2,7 +2,7 @@
  * Revisions and slots.
  *
  * The revision of a command is its slot plus a replicated offset.  The offset is 0 until
- * REVISION_RAISE increases it, and it never decreases.  A restore sets it to its maximum.
+ * REVISION_RAISE increases it, and it never decreases within an ensemble.
  *
  *   revisions   stats, changes, the history, fencing tokens, responses, at_least, watch positions
  *   slots       Paxos, the journal, read indexes, snapshots, and the ids of sessions, leases and
@@ -15,10 +15,7 @@
 #define SERVER_NAMESPACE_REVISION_H
 
 #include "server/namespace/namespace.h"
-
-/* The highest argument of REVISION_RAISE.  A double (JSON) holds 2^53 exactly, which leaves as many
- * revisions again for the slots, even after a restore. */
-#define REVISION_RAISE_MAX (UINT64_C(1) << 52)
+#include "shared/protocol/revision_limit.h"
 
 struct answer;
 

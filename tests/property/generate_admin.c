@@ -161,7 +161,8 @@ static void
 raise_revision(struct driver *driver)
 {
 	uint64_t target = ONE_OF(driver->choice, driver->revision + 1, driver->revision + 1000,
-	                         UINT64_C(1) << 32, UINT64_C(1) << 52);
+	                         UINT64_C(1) << 32, UINT64_C(1) << 52, UINT64_C(65) << 46,
+	                         UINT64_C(66) << 46);
 
 	driver_send_operation(driver,
 	                      &(struct operation){.op = OP_REVISION_RAISE,

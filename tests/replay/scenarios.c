@@ -36,7 +36,7 @@ struct client {
 
 static const struct command_ballot ballot = {1, 1, 1};
 static unsigned level;
-static uint64_t slot, uptime_ms;
+static uint64_t slot, uptime_ms, started_ms = 1000000;
 static struct client admin;
 
 /* ---- commands ---- */
@@ -49,7 +49,7 @@ propose(struct command command)
 	uint32_t size;
 
 	command.uptime_ms = ++uptime_ms;
-	command.wall_ms = 1000000 + uptime_ms;
+	command.wall_ms = started_ms + uptime_ms;
 	command_encode(&value, &command);
 	size = (uint32_t)value.size;
 	fwrite(&size, sizeof size, 1, stdout);
@@ -612,6 +612,18 @@ play_quota(void)
 	buffer_fini(&text);
 }
 
+/* RAISE_FOLLOWS_CLOCK.  It comes last, because revisions may differ from slots afterwards. */
+static void
+play_raise(void)
+{
+	uint64_t saved_ms = started_ms;
+
+	started_ms = UINT64_C(1700000000000);
+	send_operation(&admin, &(struct operation){.op = OP_REVISION_RAISE,
+	                                           .at_least = (UINT64_C(1) << 52) + 1000000});
+	started_ms = saved_ms;
+}
+
 static void
 play_all(void)
 {
@@ -639,6 +651,7 @@ play_all(void)
 	play_acl_scheme(ACL_X509, "CN=app");
 	play_acl_scheme(ACL_SASL, "app");
 	play_access_key();
+	play_raise();
 }
 
 int

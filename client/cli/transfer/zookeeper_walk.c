@@ -1,4 +1,5 @@
 /* Runs the visits of an import from ZooKeeper in batches, and whole passes. */
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,11 +7,15 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/revision.h"
 #include "shared/base/array.h"
+#include "shared/base/clock.h"
 #include "shared/base/error.h"
+#include "shared/protocol/revision_limit.h"
 
 /* The upper half of a zxid is an epoch, which grows by one with each election. */
-#define EPOCH_SHIFT  32
-#define EPOCH_MARGIN UINT64_C(1000)
+#define EPOCH_SHIFT      32
+#define EPOCH_MARGIN     UINT64_C(1000)
+
+#define SLOTS_PER_MINUTE (60000 * REVISION_SLOTS_PER_MS)
 
 void
 zk_tasks_push(struct zk_tasks *tasks, struct zk_task task)
@@ -254,6 +259,17 @@ create_ancestors(struct zk_import *import)
 	return code;
 }
 
+static void
+explain_limit(const struct zk_import *import)
+{
+	uint64_t limit = revision_raise_limit(clock_wall_ms(clock_real()));
+
+	if (import->zxid_max > limit)
+		cli_warn(import->source,
+		         "its zxid is ahead of the clock: import again in %" PRIu64 " minutes",
+		         (import->zxid_max - limit) / SLOTS_PER_MINUTE + 1);
+}
+
 int
 zk_raise_revision(struct zk_import *import)
 {
@@ -269,6 +285,8 @@ zk_raise_revision(struct zk_import *import)
 	if (error != SYNOD_OK)
 		code = cli_fail(import->cli, "raising the revision above ZooKeeper's zxid", error,
 		                result);
+	if (error == SYNOD_BAD_ARGUMENT)
+		explain_limit(import);
 	if (error == SYNOD_OK || import->is_raise_refused)
 		import->raised_for = epoch + 1;
 	else

@@ -10,7 +10,7 @@
  *   restore_finish()   moves to the first slot, and ends the sessions in that slot
  *
  * Revisions are slots plus an offset (server/namespace/revision.h).  A backup does not know the
- * raises that followed it, so a restore sets the highest offset that any raise can lead to.
+ * raises that followed it, so a restore begins at the highest revision that a raise can reach then.
  *
  * The same backup and time give the same rows on every member.  The row RECORD_RESTORED of the
  * table member records the progress: its name is "restoring" or "restored", its peer address the

@@ -26,7 +26,7 @@ raise_act(struct living_client *client)
 
 	ask->number = client->seen_revision +
 	              steps[random_below(&client->random, sizeof steps / sizeof *steps)];
-	if (ask->number > REVISION_RAISE_MAX)
-		ask->number = REVISION_RAISE_MAX;
+	if (ask->number > REVISION_RESTORED_OFFSET)
+		ask->number = REVISION_RESTORED_OFFSET;
 	ask_made(ask, synod_revision_raise(client->host->handle, ask->number, &call, NULL));
 }

@@ -13,9 +13,10 @@ ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 . tests/support/skip.sh
 released_build 0.3.0 || skip "the git history does not contain 0.3.0"
 
+# token_grows EVENT [COMMAND]
 token_grows() {
 	local token
-	token=$(synod lock /lock -- printenv SYNOD_LOCK_TOKEN)
+	token=$("${2:-synod}" lock /lock -- printenv SYNOD_LOCK_TOKEN)
 	[ "$token" -gt "$highest" ] || fail "token $token after $1 is not above $highest"
 	[ "$token" -lt $((1 << 53)) ] || fail "token $token after $1 is not exact in JSON"
 	highest=$token
@@ -71,4 +72,20 @@ synod -q backup "$ENSEMBLE_DIR/restored.db"
 restore restored
 restore first
 until_true eval "member_curl a admin /metrics | grep -Ex 'synod_member_revision [0-9]{16}'"
+
+# `synod restore` takes a new ensemble above 2^52, and a restore of that ensemble goes higher still.
+synod -q backup "$ENSEMBLE_DIR/moved.db"
+other=127.0.0.1:$(free_port)
+at_other() { env -u SYNOD_CREDENTIALS "$ENSEMBLE_SYNOD" -e "$other" "$@"; }
+start_other() {
+	member_spawn other "$SYNOD_BIN/synodd" --name other --peers "other=127.0.0.1:$(free_port)" --clients "$other" "$@"
+	until_true at_other put /started yes
+}
+start_other --data "$ENSEMBLE_DIR/other"
+at_other -q restore --force "$ENSEMBLE_DIR/moved.db" /restored
+token_grows "synod restore" at_other
+at_other -q backup "$ENSEMBLE_DIR/other.db"
+member_kill other
+start_other --data "$ENSEMBLE_DIR/again" --restore "$ENSEMBLE_DIR/other.db"
+token_grows "the restore of other.db" at_other
 echo "fencing tokens grow through raises and restores"

@@ -15,6 +15,10 @@ export SYNOD_ENDPOINTS=$ENDPOINTS XDG_STATE_HOME=$out/state
 source_clients=127.0.0.1:$(free_port) source_port=127.0.0.1:$(free_port)
 member_spawn source "$SYNOD_BIN/synodd" --data "$out/source" --name source --peers "source=127.0.0.1:$(free_port)" \
 	--clients "$source_clients" --zookeeper "$source_port"
+# Its epoch is that of a ZooKeeper that has taken over from a restored ensemble.
+until_true env -u SYNOD_CREDENTIALS SYNOD_ENDPOINTS="$source_clients" SYNOD_LIBRARY="$SYNOD_BIN/libsynod.so.1" PYTHONPATH=client/python \
+	"${SYNOD_PYTHON[@]}" -B -c 'import synod
+with synod.Client() as client: client.raise_revision(2**52 + 10**12)'
 for path in /app/config /app/config /app/queue/job; do
 	until_true env -u SYNOD_CREDENTIALS "$ENSEMBLE_SYNOD" -e "$source_clients" put --parents "$path" data
 done

@@ -167,10 +167,8 @@ revisions_continue_above_the_argument_and_never_fall(void **state)
 	assert_int_equal(put("/a"), HIGH + 2);
 	assert_int_equal(raise_above(1000), HIGH + 2);
 	assert_int_equal(put("/a"), HIGH + 4);
-	assert_int_equal(caller_result(&writer, send_raise(REVISION_RAISE_MAX + 1)),
-	                 SYNOD_BAD_ARGUMENT);
 	assert_int_equal(caller_result(&writer, send_raise(UINT64_MAX)), SYNOD_BAD_ARGUMENT);
-	assert_int_equal(raise_above(REVISION_RAISE_MAX), REVISION_RAISE_MAX + 1);
+	assert_int_equal(raise_above(REVISION_RESTORED_OFFSET), REVISION_RESTORED_OFFSET + 1);
 	assert_true(stage_run_until(stage, WAIT_MS, third_equals_first, NULL));
 }
 
@@ -278,6 +276,27 @@ a_restore_and_a_snapshot_keep_the_raise(void **state)
 	assert_int_equal(delivered(), restored);
 }
 
+static void
+a_raise_reaches_the_revision_of_a_restore_and_no_further(void **state)
+{
+	uint64_t limit, saved;
+
+	(void)state;
+	assert_int_equal(caller_result(&writer, send_raise(REVISION_RESTORED_OFFSET + 1)),
+	                 SYNOD_BAD_ARGUMENT); /* the clock is not set */
+	fake_world_set_date(stage->world);
+	limit = revision_raise_limit(clock_wall_ms(fake_world_clock(stage->world)));
+	assert_int_equal(caller_result(&writer, send_raise(limit + UINT64_C(1000) * WAIT_MS)),
+	                 SYNOD_BAD_ARGUMENT);
+	assert_int_equal(raise_above(limit), limit + 1);
+	saved = put("/a");
+	stage_stop(stage, 2);
+	assert_int_equal(stage_start(stage, 2), SYNOD_OK);
+	assert_true(stage_run_until(stage, WAIT_MS, third_equals_first, NULL));
+	restore_from_first();
+	assert_true(put("/b") > saved);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
@@ -290,6 +309,7 @@ main(void)
 		TEST(a_relayed_response_follows_its_event),
 		TEST(the_raise_survives_a_restart_and_a_failover),
 		TEST(a_restore_and_a_snapshot_keep_the_raise),
+		TEST(a_raise_reaches_the_revision_of_a_restore_and_no_further),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

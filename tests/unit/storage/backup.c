@@ -232,7 +232,7 @@ restore(uint64_t wall_ms, uint64_t *applied)
 	assert_true(hash_equal(hash, kept));
 	*applied = namespace_applied(namespace);
 	assert_int_equal(*applied, restore_first_slot(facts.applied, wall_ms));
-	assert_int_equal(namespace_revision(namespace), *applied + REVISION_RAISE_MAX);
+	assert_int_equal(namespace_revision(namespace), *applied + REVISION_RESTORED_OFFSET);
 	assert_int_equal(namespace_applied_revision(namespace), namespace_revision(namespace));
 	assert_int_equal(namespace_history_from(namespace), namespace_revision(namespace) + 1);
 	assert_int_equal(namespace_sessions(namespace), 0);
@@ -395,7 +395,7 @@ lock_passes_to_the_waiting_lease_with_a_new_token(void **state)
 	fixture = open_restored();
 	assert_int_equal(stat_of(&fixture, "/lock").children, 1);
 	assert_int_equal(token_of(&fixture, "/lock/0000000005"),
-	                 restore_first_slot(facts.applied, NOW_MS) + REVISION_RAISE_MAX);
+	                 restore_first_slot(facts.applied, NOW_MS) + REVISION_RESTORED_OFFSET);
 	assert_int_equal(apply(&fixture, &collect), SYNOD_OK);
 	assert_int_equal(fixture.namespace->cuts.count, 0);
 	assert_hash_is_true(&fixture);
