@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
-# A running Curator application moves from three ZooKeeper servers to Synod and back by the manual's steps, without two leaders.
+# A running Curator application moves from three ZooKeeper servers to Synod by the manual's steps, without two leaders.
+# With Curator's default times each move takes minutes, so the ways back are separate tests.
 #
+#     MOVE=discard, MOVE=keep      go back instead, without or with Synod's writes
 #     ZOOKEEPER_JARS=CLASS_PATH    another ZooKeeper and Curator than Debian's
 # test: suite=nightly run=early needs=curator
 set -eu

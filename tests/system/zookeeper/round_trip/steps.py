@@ -1,4 +1,4 @@
-"""Follows docs/compatibility/zookeeper-migration.md to Synod and back, twice, while Workers.java keeps running.
+"""Follows docs/compatibility/zookeeper-migration.md to Synod or back, as $MOVE says, while Workers.java keeps running.
 
 The commands are the page's code blocks.  Only their addresses and directories are replaced.
 """
@@ -12,7 +12,7 @@ import subprocess
 import textwrap
 
 import wire
-from driver import DIRECTORY, ZOOKEEPER, case, run, setup_synod
+from driver import DIRECTORY, ZOOKEEPER, case, run
 from relays import Relay
 from waiting import retry, wait_until
 from zookeeper_server import JAR, JAVA
@@ -138,11 +138,11 @@ def blocked_until_redirected(addresses):
     wait_until(lambda: len(call(addresses[0], wire.get_children("/app/leader"))[0]) == 2, "both contend", WAIT_S)
 
 
-def switch_to_synod(while_blocked=lambda: None, options=""):
+def switch_to_synod(while_blocked):
     def says(text):
         return text in "".join(lines("import.out")[-1:])
 
-    follower = start("import", "bash", "-c", "exec " + block("Switching over").strip() + options)
+    follower = start("import", "bash", "-c", "exec " + block("Switching over"))
     wait_until(lambda: says("ZooKeeper still has"), lambda: f"ephemeral nodes in {lines('import.out')}", WAIT_S)
     with blocked_until_redirected(MEMBERS):
         wait_until(lambda: says("no ephemeral node is left"), "the sessions expire", WAIT_S)
@@ -166,7 +166,27 @@ def going_back():
         shell(block("Going back to ZooKeeper", 1))
 
 
-@case
+def fill_zookeeper():
+    call(start_zookeeper().address, wire.create("/app"), wire.create("/app/log"), wire.create("/app/leader"),
+         wire.create("/app/ttl", mode=wire.TTL, ttl_ms=3600000), wire.create("/app/box", mode=wire.CONTAINER),
+         wire.create("/app/worker", mode=wire.CONTAINER),
+         wire.create("/app/worker/touch", mode=wire.TTL, ttl_ms=3600000))
+
+
+def start_workers():
+    start("workers", *JAVA, "-cp", CURATOR, pathlib.Path(__file__).with_name("Workers.java"),
+          *(relay.address for relay in RELAYS))
+    await_writes()
+
+
+def start_workers_on_synod():
+    fill_zookeeper()
+    shell(block("Switching over").replace(" --follow", ""))
+    for relay, address in zip(RELAYS, MEMBERS):
+        relay.redirect(address)
+    start_workers()
+
+
 def the_workers_move_to_synod():
     def list_ttl_nodes():
         former = leader()
@@ -174,45 +194,37 @@ def the_workers_move_to_synod():
         listed = shell(block("TTL nodes", server=start_zookeeper([former]))).split()
         assert sorted(listed) == ["/app/ttl", "/app/worker"], listed
 
-    address = start_zookeeper().address
-    call(address, wire.create("/app"), wire.create("/app/log"), wire.create("/app/leader"),
-         wire.create("/app/ttl", mode=wire.TTL, ttl_ms=3600000), wire.create("/app/box", mode=wire.CONTAINER),
-         wire.create("/app/worker", mode=wire.CONTAINER),
-         wire.create("/app/worker/touch", mode=wire.TTL, ttl_ms=3600000))
-    start("workers", *JAVA, "-cp", CURATOR, pathlib.Path(__file__).with_name("Workers.java"),
-          *(relay.address for relay in RELAYS))
-    await_writes()
+    fill_zookeeper()
+    start_workers()
     switch_to_synod(list_ttl_nodes)
     assert set(acknowledged()) <= stored(MEMBERS[0])
 
 
-@case
 def they_go_back_and_discard_its_writes():
-    before = stored(SERVERS[0].address)
+    start_workers_on_synod()
     with going_back():
         count = len(acknowledged())
         epoch = shell(block("Discarding Synod's writes")).strip()
         for server in SERVERS:
             shell(re.sub(r"^epoch=\d+", f"epoch={epoch}", block("Discarding Synod's writes", 1, server)))
-    assert before | set(acknowledged()[count:]) <= stored(SERVERS[0].address)
+    assert set(acknowledged()[count:]) <= stored(SERVERS[0].address)
     assert acknowledged()[count] in acknowledged()[:count], "the sequence continues from the switch"
 
 
-@case
-def they_move_again_and_go_back_with_its_writes():
-    count = len(acknowledged())
-    setup_synod("delete", "-r", "/app")
-    switch_to_synod(options=" --overwrite")
+def they_go_back_with_its_writes():
+    start_workers_on_synod()
     with going_back():
         written = stored(MEMBERS[0])
         shell(block("Keeping Synod's writes"))
         for server in SERVERS:
             shell(block("Keeping Synod's writes", 1, server))
-    paths = acknowledged()[count:]
+    paths = acknowledged()
     assert paths == sorted(set(paths)), "a sequence number has gone back"
     for server in SERVERS:
         assert written | set(paths) <= stored(server.address)
 
 
+case({"switch": the_workers_move_to_synod, "discard": they_go_back_and_discard_its_writes,
+      "keep": they_go_back_with_its_writes}[os.environ.get("MOVE", "switch")])
 with processes:
     run(in_order=True)

@@ -1,0 +1,4 @@
+#!/usr/bin/env bash
+# A running Curator application goes back to ZooKeeper with Synod's writes, and never has two leaders.
+# test: suite=nightly run=early needs=curator
+MOVE=keep exec tests/system/zookeeper/zookeeper_round_trip.sh
