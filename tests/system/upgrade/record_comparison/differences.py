@@ -20,7 +20,8 @@ def shorter_hint_of_bad_paths(difference: Difference) -> bool:
 
 def kept_instances_are_marked(difference: Difference) -> bool:
     def unmarked(text: str) -> str:
-        text = re.sub(r',"keeping":(true|false)|"__meta_synod_kept":"true",|.*instances are kept in case.*\n', "", text)
+        text = re.sub(r'(?m),"keeping":(true|false)|"__meta_synod_kept":"true",|^.*instances are kept in case.*\n', "",
+                      text)
         return re.sub(r'"Output":"(?:[^"\\]|\\.)*"', "", text) if "kept by mass-expiry" in difference.new else text
 
     return unmarked(difference.new) == unmarked(difference.old)
@@ -50,10 +51,26 @@ def hosts_with_only_failed_checks_are_unknown(difference: Difference) -> bool:
     return "unknown" in difference.new and rows(difference.new) == rows(difference.old)
 
 
+def a_sync_names_the_ensemble(difference: Difference) -> bool:
+    return difference.request == "PUT /v1/agent/sync" and \
+        re.sub(r'"Ensemble":"[\w-]+",', "", difference.new) == difference.old
+
+
+def a_node_has_one_serf_health(difference: Difference) -> bool:
+    row = re.compile(r'\{"Node":"([^"]*)","CheckID":"serfHealth",.*?"ModifyIndex":0\},?')
+    nodes = row.findall(difference.new)
+    old, new = (row.sub("", text).replace(",]", "]") for text in (difference.old, difference.new))
+    return difference.request.startswith(("GET /v1/health/state/", "GET /v1/health/node/")) and \
+        len(nodes) == len(set(nodes)) and set(nodes) <= set(row.findall(difference.old)) and \
+        (old == new or kept_instances_are_marked(difference._replace(old=old, new=new)))
+
+
 RULES: list[Callable[[Difference], bool]] = [
     shorter_hint_of_bad_paths,
     host_drains_name_their_nodes,
     hosts_with_only_failed_checks_are_unknown,
     kept_instances_are_marked,
     curator_omits_critical_and_starting_instances,
+    a_sync_names_the_ensemble,
+    a_node_has_one_serf_health,
 ]
