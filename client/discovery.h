@@ -8,7 +8,7 @@
  *    "zone": "a", "version": "1.4.2", "tags": ["blue"], "metadata": {"team": "x"}}
  *
  * A record with a wildcard address such as 0.0.0.0 is malformed.  Registering one uses the local
- * address that reaches the ensemble instead.
+ * address that reaches the ensemble instead; the instance is critical while the host lacks it.
  *
  * Only address and port are required.  The state defaults to passing, the weight to 100, and the
  * rest to empty.  Unknown fields are ignored.  A malformed record is counted, but never returned to
@@ -72,9 +72,9 @@ enum synod_check_kind {
 	 * time. */
 	SYNOD_CHECK_HTTP = 1,
 	SYNOD_CHECK_TCP = 2, /* TARGET is HOST:PORT and must accept a connection */
-	/* TARGET is run with /bin/sh -c.  Exit status 0 passes, 1 warns.  It runs in its own
-	 * process group with /dev/null as input; the group is killed when the command exits or
-	 * times out.  The program may ignore SIGCHLD. */
+	/* TARGET is run with /bin/sh -c.  Exit status 0 passes, and any other fails.  Only on_check
+	 * gets its output.  It runs in its own process group with /dev/null as input; the group is
+	 * killed when the command exits or times out.  The program may ignore SIGCHLD. */
 	SYNOD_CHECK_COMMAND = 3,
 	SYNOD_CHECK_FUNCTION = 4, /* RUN returns the health: passing, warning or critical */
 	/* Only for checks that the ensemble runs: see struct synod_check_definition. */
