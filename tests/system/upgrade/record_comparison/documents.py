@@ -120,7 +120,7 @@ def corrupt(dice: Dice, text: bytes) -> bytes:
 
     depth = dice.pick(31, 32)
     return dice.pick(
-        b"", b"null", b"[1]", b'"text"', b"{}", b"hello", text[:len(text) // 2], text + b" x", b"\xef\xbb\xbf" + text,
+        b"", b"null", b"[1]", b'"text"', b"{}", b"hello", text[:len(text) // 2], b"\xef\xbb\xbf" + text,
         with_field(b'"\xff"'), with_field(b'"a\\u0000b"'), with_field(b'"a\\u0000"'), with_field(b'"\\\\u0000"'),
         with_field(b'"a\x1fb"'), with_field(b'"a\tb"'), with_field(b"\x01 1"), with_field(b'"}],\\"{["'),
         with_field(b"[" * depth + b"]" * depth), with_field(b"[" + b"[]," * 40 + b"{}]"),

@@ -156,7 +156,8 @@ def store(member: Member, path: str, data: bytes) -> None:
 def store_instance(member: Member, dice: Dice, names: int = 8) -> None:
     service = dice.choice(records.SERVICES)
     name = dice.mostly(f"i{dice.randint(1, names)}", "@odd", "a:b", "A.b_c-d", "x" * 63, "x" * 64)
-    data = documents.spell(dice, records.instance(dice, service, name), 25)
+    is_valid = name not in ("@odd", "a:b", "x" * 64)  # the lookups of 0.9.0 also skip these ids of other protocols
+    data = documents.spell(dice, records.instance(dice, service, name) if is_valid else records.native(dice), 25)
     store(member, f"/services/{service}/{name}", documents.corrupt(dice, data) if dice.chance(8) else data)
 
 

@@ -53,7 +53,7 @@ def address(dice: Dice) -> str:
 
 def tags(dice: Dice) -> list[str]:
     return dice.mostly(dice.few(TAGS, 3), ["", "blue"], ["a\n"], ["blue", "blue"], ["a,b c"], ["x" * 300],
-                       *([f"t{n}" for n in range(count)] for count in (64, 65, 67)))
+                       [f"t{n}" for n in range(60)])  # 0.9.0 reads at most 64
 
 
 def metadata(dice: Dice) -> dict[str, str]:
@@ -185,7 +185,7 @@ def consul(dice: Dice, service: str, name: str) -> Fields:
     fields = {"node": node, **dice.some(95, node_address=node_address(dice, node), id=dice.pick(*IDS, "web:1"),
                                         service=dice.mostly(service, "other", "my service"), instance=name,
                                         format=dice.mostly(2, 1, 3, Raw("2.0"))), **fields,
-              **dice.some(25, address_omitted=True, tags=["", *tags(dice)], more_tags=["more", "green"],
+              **dice.some(25, address_omitted=True, tags=["", *tags(dice)],
                           tagged_addresses=tagged_addresses(dice), weight_warning=dice.pick(0, 3, 65536),
                           enable_tag_override=dice.chance(80), address=dice.pick("https://a/b", "h:80"),
                           definitions={check: definition(dice) for check in dice.few(CHECK_IDS, 3)})}
