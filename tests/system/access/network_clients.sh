@@ -116,7 +116,7 @@ operator -q put /public value
 refuses_network
 [ "$(grep -c /public "$out/watch.log")" = 1 ] || fail "the watch has gone on: $(cat "$out/watch.log")"
 
-echo "tls = optional still admits everybody"
+echo "tls = optional still admits all clients"
 member_stop a
 start --tls optional
 serves_all "$NETWORK"
