@@ -25,7 +25,9 @@ start() {
 
 # refused ADDRESS NAME OPTION...
 refused() {
-	exits 2 timeout 120 "${synodd[@]}" --name "$2" --data "$out/$2" "${@:3}" >"$out/said" 2>&1
+	local status=0
+	timeout 120 "${synodd[@]}" --name "$2" --data "$out/$2" "${@:3}" >"$out/said" 2>&1 || status=$?
+	[ "$status" = 2 ] || fail "${*:2} ends with status $status"
 	grep -qF "$1 because tls is not set" "$out/said" || fail "${*:2} does not name $1"
 	has "$out/said" 'synod init.* tls = off' || fail "${*:2} does not name the remedies"
 }
