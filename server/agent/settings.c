@@ -11,7 +11,6 @@
 #include "server/agent/forward/upstreams.h"
 #include "server/base/interfaces.h"
 #include "server/base/log.h"
-#include "server/gateway/consul/filter/filter.h"
 #include "server/gateway/consul_format/values.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -96,12 +95,12 @@ static bool
 read_flag(const struct reading *reading, const char *name)
 {
 	const cJSON *value = value_of(reading, name);
-	bool flag = cJSON_IsTrue(value);
+	bool is_true = cJSON_IsTrue(value) || strcmp(json_as_text(value), "true") == 0;
 
-	if (value != NULL && !cJSON_IsBool(value) &&
-	    !consul_parse_boolean(json_as_text(value), &flag))
+	if (!is_true && value != NULL && !cJSON_IsFalse(value) &&
+	    strcmp(json_as_text(value), "false") != 0)
 		warn(reading, name, "expected true or false");
-	return flag;
+	return is_true;
 }
 
 /* ---- addresses ---- */

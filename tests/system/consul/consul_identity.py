@@ -245,6 +245,7 @@ def a_superseded_instance_of_an_earlier_release_goes_with_its_id(cluster: Cluste
         action()
         assert script.addresses("pair") == left
 
+
 @case
 def a_stopped_member_leaves_its_address(cluster: Cluster) -> None:
     old, reader = cluster.hosts["c"], cluster.reader
