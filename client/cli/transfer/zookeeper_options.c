@@ -7,7 +7,6 @@
 
 #include "client/cli/transfer/zookeeper_import.h"
 #include "client/cli/util/memory.h"
-#include "client/session/digests.h"
 #include "shared/base/text.h"
 #include "shared/net/address.h"
 #include "shared/protocol/acl.h"
@@ -81,11 +80,6 @@ parse_secrets(struct zk_import *import, const char *origin, const char *text)
 		if (memchr(text, ':', size) == NULL || size > ACL_SECRET_SIZE_MAX)
 			return cli_refuse(origin, SYNOD_BAD_CONFIG, "a line is not USER:PASSWORD",
 			                  "put each identity for ZooKeeper on a line of its own");
-		if (secrets->count == DIGESTS_MAX)
-			return cli_refuse(origin, SYNOD_BAD_CONFIG,
-			                  "it has more than 16 identities",
-			                  "give only ZooKeeper's super user, or import the "
-			                  "subtrees one by one");
 		zk_names_add(secrets, (struct slice){(const uint8_t *)text, size});
 	}
 	if (secrets->count == 0)
