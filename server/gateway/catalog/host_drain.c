@@ -128,9 +128,8 @@ is_visible(struct search *search, const struct host *host)
 static void
 add_host(struct drained_hosts *hosts, struct host_identity identity)
 {
-	identity.name = arena_copy(&hosts->arena, slice_of(identity.name));
-	identity.address = arena_copy(&hosts->arena, slice_of(identity.address));
-	CHECK(!hosts->arena.has_failed);
+	identity.name = check_strdup(identity.name);
+	identity.address = check_strdup(identity.address);
 	ARRAY_RESERVE(hosts->items, hosts->capacity, hosts->count + 1);
 	hosts->items[hosts->count++] = identity;
 }
@@ -165,6 +164,9 @@ catalog_select_hosts(const struct catalog_view *view, const struct catalog_grant
 void
 drained_hosts_fini(struct drained_hosts *hosts)
 {
+	for (size_t i = 0; i < hosts->count; i++) {
+		free((char *)hosts->items[i].name);
+		free((char *)hosts->items[i].address);
+	}
 	free(hosts->items);
-	arena_fini(&hosts->arena);
 }

@@ -2,15 +2,13 @@
 #ifndef SERVER_GATEWAY_CATALOG_HOST_DRAIN_H
 #define SERVER_GATEWAY_CATALOG_HOST_DRAIN_H
 
-#include "client/base/arena.h"
 #include "client/record/host_record.h"
 #include "server/gateway/catalog/grant.h"
 
 /* All zero is empty. */
 struct drained_hosts {
-	struct host_identity *items; /* the named host comes first */
+	struct host_identity *items; /* own their strings; the named host comes first */
 	size_t count, capacity;
-	struct arena arena;
 };
 
 /* Add the hosts that a drain of NAME covers to HOSTS; none if there is no such host.  Of the other
