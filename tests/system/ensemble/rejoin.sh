@@ -173,9 +173,10 @@ with_a_secret() {
 	answers 200 3 /livez
 	answers 503 3 /readyz
 	has answer 'data directory is empty'
-	: an agent that still takes it for ready is not told that the ensemble is too old
+	: an agent that still takes it for ready is sent to another member
 	for path in '/readyz?read' /v1/kv/kept; do
-		curl -s -w ' %{http_code}' -H 'X-Synod-Agent: id web1 127.0.0.1' "http://$NETWORK.13:7480$path" |
+		curl -s -w ' %{http_code}' -H "X-Synod-Agent: $(printf %036d 0) web1 127.0.0.1" -H 'X-Synod-Machine: web1 boot' \
+			"http://$NETWORK.13:7480$path" |
 			grep 'data directory is empty.* 503$'
 	done
 	for path in /metrics /v1/members /v1/catalog/services /; do
