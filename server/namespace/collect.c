@@ -13,7 +13,6 @@
 #include "server/namespace/collect.h"
 #include "server/namespace/access/quotas.h"
 #include "server/namespace/discovery/brake.h"
-#include "server/namespace/discovery/program_drain.h"
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/kv/store.h"
 #include "server/namespace/lifetime.h"
@@ -134,10 +133,8 @@ collect_one(struct namespace *namespace, struct brake *brake, struct slice path,
 		reschedule(namespace, node, 0);
 		return SYNOD_OK;
 	}
-	if (node->stat.kind == NODE_SUSPECT) {
+	if (node->stat.kind == NODE_SUSPECT)
 		error = brake_judge(namespace, brake, path, parent, node, &stays);
-		stays = error == SYNOD_OK && (stays || program_drain_keep(namespace, node));
-	}
 	if (error == SYNOD_OK && !stays)
 		error = kv_keep_if_held(namespace, node, &stays);
 	if (error != SYNOD_OK || stays)

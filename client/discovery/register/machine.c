@@ -661,14 +661,12 @@ on_deletion_response(struct registration_machine *m, const struct registration_e
 	bool lacks_space = error == SYNOD_QUOTA || error == SYNOD_NO_SPACE;
 
 	if ((error == SYNOD_OK && !is_mark) || is_conflict(error) || error == SYNOD_SESSION_ENDED ||
-	    error == SYNOD_CLOSED) {
+	    error == SYNOD_CLOSED || (m->leaves_record && !is_transient(error))) {
 		enter_ended(m);
 	} else if (!is_mark || is_transient(error)) {
 		if (event->kind != ON_NOT_SENT && m->goal != GOAL_REGISTER)
 			m->delete_error = SYNOD_UNKNOWN;
 		back_off(m, actions);
-	} else if (m->leaves_record) {
-		enter_ended(m);
 	} else if (lacks_space && !was_refused(m, RECORD_MARK)) {
 		m->refused |= 1U << RECORD_MARK;
 	} else if (lacks_space && !m->record.is_draining) {

@@ -12,6 +12,7 @@
 #include "server/namespace/discovery/brake.h"
 #include "server/namespace/discovery/mass_expiry.h"
 #include "server/namespace/discovery/outage.h"
+#include "server/namespace/discovery/program_drain.h"
 #include "server/namespace/history/change.h"
 #include "server/namespace/legacy.h"
 #include "server/namespace/lifetime.h"
@@ -127,11 +128,14 @@ brake_judge(struct namespace *namespace, struct brake *brake, struct slice path,
 	if (error != SYNOD_OK)
 		return error;
 	if (outage_applies(namespace, parent))
-		return outage_judge(namespace, &verdict->outage, node, stays);
-	if (level_has(namespace->level, RULE_MASS_EXPIRY_EVENTS))
-		return mass_expiry_judge(namespace, &verdict->event, parent, node, stays);
-	*stays = verdict->holds && legacy_keep_suspect(namespace, node);
-	return SYNOD_OK;
+		error = outage_judge(namespace, &verdict->outage, node, stays);
+	else if (level_has(namespace->level, RULE_MASS_EXPIRY_EVENTS))
+		error = mass_expiry_judge(namespace, &verdict->event, parent, node, stays);
+	else
+		*stays = verdict->holds && legacy_keep_suspect(namespace, node);
+	if (error == SYNOD_OK && !*stays)
+		*stays = program_drain_keep(namespace, node);
+	return error;
 }
 
 void

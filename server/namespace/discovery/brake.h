@@ -35,8 +35,8 @@ struct brake {
 };
 
 /*
- * Decide on the expired suspect NODE at PATH.  *STAYS is true if the brake keeps it; otherwise the
- * caller deletes it.  PATH must stay valid as long as BRAKE.  No node is evicted.
+ * Decide on the expired suspect NODE at PATH.  *STAYS is true if the brake or its drain keeps it;
+ * otherwise the caller deletes it.  PATH must stay valid as long as BRAKE.  No node is evicted.
  */
 int brake_judge(struct namespace *namespace, struct brake *brake, struct slice path,
                 struct node *parent, struct node *node, bool *stays);
