@@ -239,7 +239,8 @@ def bad_characters_are_replaced_only_in_the_output_of_a_check():
 
 @case
 def a_repeated_field_counts_as_in_consul_or_is_refused():
-    ADMIN.ok("PUT", "/v1/txn", b'[{"KV": {"Verb": "set", "Key": "first", "key": "last", "Key": null, "Value": "eA=="}}]')
+    ADMIN.ok("PUT", "/v1/txn",
+             b'[{"KV": {"Verb": "set", "Key": "first", "key": "last", "Key": null, "Value": "eA=="}}]')
     equal((ADMIN.status("GET", "/v1/kv/first"), ADMIN.ok("GET", "/v1/kv/last?raw")), (404, b"x"))
     session = ADMIN.ok("PUT", "/v1/session/create", b'{"TTL": "1h", "TTL": "+2h"}')["ID"]
     equal(ADMIN.ok("GET", "/v1/session/info/" + session)[0]["TTL"], "2h")

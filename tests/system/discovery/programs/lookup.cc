@@ -1,4 +1,4 @@
-/* For each SERVICE TAG ZONE in the arguments, prints the numbers of the usable instances on a line. */
+/* For each SERVICE TAG ZONE in the arguments, prints the usable instances' numbers on a line. */
 #include <iostream>
 
 #include <synod/synod.hpp>

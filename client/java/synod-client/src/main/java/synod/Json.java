@@ -16,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 
 /** Converts between JSON and maps, lists, strings, booleans and null, with the limits of an instance's record. */
 final class Json {
@@ -25,6 +26,10 @@ final class Json {
             .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
             .streamReadConstraints(limits())
             .build();
+
+    /** Group 1 is half of a surrogate pair. It is replaced before parsing, because Jackson refuses one in a key. */
+    private static final Pattern ESCAPES = Pattern.compile(
+            "(?i)\\\\(?:\\\\|(?-i:u)d[89ab]\\p{XDigit}{2}\\\\ud[c-f]\\p{XDigit}{2}|((?-i:u)d[89a-f]\\p{XDigit}{2}))");
 
     /** A number as it was written. */
     record Numeral(String text) {}
@@ -54,7 +59,7 @@ final class Json {
         if (data == null || data.length > MAX_BYTES) {
             throw new IOException("a record is missing or too large");
         }
-        String text = Text.decode(data);
+        String text = ESCAPES.matcher(Text.decode(data)).replaceAll(match -> match.group(1) == null ? "$0" : "\ufffd");
         try (JsonParser parser = FACTORY.createParser(text.startsWith("\ufeff") ? text.substring(1) : text)) {
             Members object = parser.nextToken() == JsonToken.START_OBJECT ? readObject(parser) : null;
             if (object == null || parser.nextToken() != null) {
@@ -102,12 +107,7 @@ final class Json {
         if (text.indexOf(0) >= 0) {
             throw new IOException("a string contains NUL");
         }
-        if (Text.isEncodable(text)) {
-            return text;
-        }
-        int[] repaired =
-                text.codePoints().map(c -> Text.isSurrogate(c) ? 0xfffd : c).toArray();
-        return new String(repaired, 0, repaired.length);
+        return text;
     }
 
     static byte[] encode(Map<String, ?> object) {
