@@ -3,8 +3,8 @@
 
 #include "server/member/state.h"
 #include "shared/base/error.h"
-#include "tests/sim/check/check_missing_files.h"
 #include "tests/sim/changes.h"
+#include "tests/sim/check/check_missing_files.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/host.h"
 #include "tests/sim/network.h"

@@ -70,7 +70,7 @@ struct acl_table {
 	uint64_t uses;         /* of all lists */
 	uint64_t hiding_count; /* of the lists in memory that withhold READ from world:anyone */
 	uint64_t used_hiding_count; /* those of them that are in use */
-	uint64_t *dirty;       /* the numbers whose rows must be written or deleted */
+	uint64_t *dirty;            /* the numbers whose rows must be written or deleted */
 	size_t dirty_count, dirty_capacity;
 	struct acl_step *steps;
 	size_t step_count, step_capacity;
