@@ -267,7 +267,8 @@ host_has_silent_agent(const struct host *host)
 bool
 host_is_dead(const struct host *host)
 {
-	return (host_has_agent(host) ? host_has_silent_agent(host) : host->unheard > 0) &&
+	return (host_has_agent(host) ? host_has_silent_agent(host)
+	                             : host->unheard > 0 && !host->has_reachable_member) &&
 	       host->heard == 0;
 }
 

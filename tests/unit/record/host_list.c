@@ -84,6 +84,9 @@ a_host_is_dead_if_nothing_on_it_is_heard(void **state)
 	add_instance("gone", "served", SILENT("_heartbeat"));
 	add_instance("reused", "reused", SILENT("_heartbeat"));
 	add_instance(NULL, "reused", HEARD("ttl"));
+	host_list_add_member(&list, "member", "10.0.0.1", true);
+	add_instance(NULL, "member", SILENT("ttl"));
+	assert_string_equal(state_of("member"), "passing");
 	assert_string_equal(state_of("gone"), "dead");
 	assert_string_equal(state_of("served"), "passing");
 	assert_string_equal(state_of("reused"), "passing");
