@@ -3,6 +3,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "client/record/json_text.h"
 #include "server/base/log.h"
 
 /* Until the next member is tried; it doubles.  That one skips the records that are done. */
@@ -12,7 +13,7 @@ static void
 on_response(void *context, const struct call_response *response)
 {
 	struct shutdown_notice *notice = context;
-	cJSON *json = cJSON_Parse((const char *)response->body.bytes);
+	cJSON *json = json_text_salvage(response->body);
 	const char *warning = cJSON_GetStringValue(cJSON_GetObjectItem(json, "Warning"));
 
 	notice->call = NULL;

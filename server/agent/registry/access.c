@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "client/record/json_access.h"
+#include "client/record/json_text.h"
 #include "server/agent/registry/state.h"
 
 #define UNKNOWN_TOKEN_TEXT "ACL not found"
@@ -118,7 +119,7 @@ mark_shown(const struct registry_request *request, const char *body)
 {
 	enum registry_action action = request->route->action;
 	bool has_checks = action == ACTION_CHECKS, has_node = false;
-	cJSON *rows = cJSON_Parse(body);
+	cJSON *rows = json_text_salvage(slice_of(body));
 	const cJSON *item;
 
 	cJSON_ArrayForEach(item, rows)

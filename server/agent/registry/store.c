@@ -26,6 +26,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include "client/record/json_text.h"
 #include "server/agent/forward/data_file.h"
 #include "server/agent/forward/upstreams.h"
 #include "server/agent/registry/state.h"
@@ -78,7 +79,7 @@ load_entry(struct registry *registry, struct entries *table, const cJSON *json,
 {
 	bool is_check =
 		strcmp(definition_string(json, "kind", error), entry_kind_name(ENTRY_CHECK)) == 0;
-	cJSON *body = cJSON_Parse(definition_string(json, "body", error));
+	cJSON *body = json_text_salvage(slice_of(definition_string(json, "body", error)));
 	struct entry *entry =
 		entries_add(table != NULL ? table : &registry->requests.proposed,
 	                    is_check ? ENTRY_CHECK : ENTRY_SERVICE, body,
@@ -118,7 +119,7 @@ load_table(struct registry *registry, struct entries *table, const cJSON *json, 
 static void
 decode(struct registry *registry, const char *text, struct definition_error *error)
 {
-	cJSON *json = cJSON_Parse(text);
+	cJSON *json = json_text_salvage(slice_of(text));
 	const cJSON *drains = definition_object(json, "drains", error), *item;
 	const char *networks = cJSON_GetStringValue(definition_field(json, "networks"));
 	struct upstreams *members = registry->agent->upstreams;
