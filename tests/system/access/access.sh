@@ -66,6 +66,7 @@ refuses "would have no administrator" synod access enable
 # Rules, in the wrong order and in the right one.
 refuses "expected USER" synod access grant ann / admin
 refuses "unknown permission" synod access grant ann everything /
+refuses "PERMISSIONS is empty" synod access grant ann '' /app
 synod access grant ann admin /
 prints "no such user or role" synod access grant wbe read /app
 refuses "is not a wildcard" synod access grant ann none '/app/secret-*'
