@@ -64,8 +64,8 @@ bool verdict_next_broken_link(const struct synod_status *status, const struct ve
 
 /* True if ERROR is the word of a member that is there, and turned away whoever asked. */
 bool verdict_is_refusal(int error);
-/* Return the summary of a status in which no member has answered, and one has given this ERROR. */
-const char *verdict_refusal_text(int error);
+/* Return the summary of a STATUS in which no member has reported, and set *NEXT to the advice. */
+const char *verdict_nobody(const struct synod_status *status, const char **next);
 
 /* The first such error of STATUS, or SYNOD_OK. */
 int verdict_refusal(const struct synod_status *status);

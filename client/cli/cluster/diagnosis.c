@@ -126,17 +126,15 @@ next_for_bare_quorum(const struct verdict *verdict)
 }
 
 static void
-judge_quorum(struct diagnosis *diagnosis, const struct verdict *verdict, int refusal)
+judge_quorum(struct diagnosis *diagnosis, const struct verdict *verdict,
+             const struct synod_status *status)
 {
+	const char *next, *nobody = verdict_nobody(status, &next);
+
 	if (verdict->is_undecided)
 		add(diagnosis, "ensemble", "status", NEXT_BUSY, VERDICT_UNDECIDED);
-	else if (verdict->voters == 0 && refusal)
-		add(diagnosis, "ensemble", "quorum", error_hint(refusal), "%s",
-		    verdict_refusal_text(refusal));
 	else if (verdict->voters == 0)
-		add(diagnosis, "ensemble", "quorum",
-		    "start `synodd`, or give a member's address with --endpoints",
-		    "no member can be reached");
+		add(diagnosis, "ensemble", "quorum", next, "%s", nobody);
 	else if (!verdict->has_quorum)
 		add(diagnosis, "ensemble", "quorum",
 		    "start the members that are down, with the new addresses in peers if those "
@@ -273,7 +271,7 @@ diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status
 		add(diagnosis, "ensemble", "quorum", NEXT_SAVE_DATA,
 		    "too few voters have their data directories: writes cannot be accepted");
 	else
-		judge_quorum(diagnosis, verdict, verdict_refusal(status));
+		judge_quorum(diagnosis, verdict, status);
 	if (verdict->foreign > 0)
 		add(diagnosis, "ensemble", "identity",
 		    "stop the members of the other ensemble, or remove their addresses from the "

@@ -137,12 +137,9 @@ print_former_addresses(const struct roll_call *roll_call)
 static void
 print_nobody(const struct cli *cli, const struct synod_status *status)
 {
-	int refusal = verdict_refusal(status);
+	const char *next, *text = verdict_nobody(status, &next);
 
-	printf("%s%s%s: %s\n", cli_red(cli),
-	       refusal ? verdict_refusal_text(refusal) : "no member can be reached", cli_plain(cli),
-	       refusal ? error_hint(refusal)
-	               : "start `synodd`, or give a member's address with --endpoints");
+	printf("%s%s%s: %s\n", cli_red(cli), text, cli_plain(cli), next);
 }
 
 static void

@@ -202,6 +202,11 @@ missing_members_are_found(void **state)
 	diagnose_ensemble(&diagnosis, &status, &verdict);
 	only("ensemble", "quorum", "no member can be reached");
 	end(NULL);
+	members[0].error = SYNOD_RETRY; /* it waits for the other founders */
+	verdict_of(&status, &verdict);
+	diagnose_ensemble(&diagnosis, &status, &verdict);
+	only("ensemble", "quorum", "the members that are running cannot serve");
+	end(NULL);
 	members[0].error = SYNOD_WRONG_LOGIN; /* it runs */
 	diagnose();
 	assert_string_equal(next_for("ensemble", "quorum"), error_hint(SYNOD_WRONG_LOGIN));
