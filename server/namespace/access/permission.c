@@ -185,7 +185,7 @@ permission_check(struct namespace *namespace, const struct operation *operation,
 
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
-	/* Whoever enables access control chooses the administrators, whom no ACL binds. */
+	/* The client that enables access control picks the administrators, who bypass ACLs. */
 	if (op_class(operation->op) == OP_CLASS_WRITE &&
 	    path_is_within(operation->path, slice_of(ACCESS_CLOSED_PATH)) &&
 	    !acl_require_key(namespace, answer))

@@ -15,7 +15,7 @@ mkdir "$out"
 echo password | synod -q user add admin
 synod -q access grant admin admin /
 
-# An ACL that lets everybody read needs no key, and neither does one whose node is gone.
+# An ACL that lets all clients read needs no key, and neither does one whose node is gone.
 synod -q create --acl world:anyone:r /public value
 SYNOD_DIGEST=ann:password synod -q create --acl auth::cdrwa /gone value
 synod -q delete /gone

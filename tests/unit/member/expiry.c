@@ -225,7 +225,7 @@ static void
 a_new_leader_grants_leases_a_full_timeout_too(void **state)
 {
 	struct caller keeper;
-	uint64_t lease;
+	uint64_t lease, parted_ms;
 	int leader;
 
 	(void)state;
@@ -233,9 +233,11 @@ a_new_leader_grants_leases_a_full_timeout_too(void **state)
 	lease = grant(&client, 3000);
 	stage_run(stage, 2800);
 	stage_part_first(stage, true);
+	parted_ms = fake_world_now_ms(stage->world);
 	leader = stage_await_other_leader(stage, 0);
 	assert_true(leader > 0);
-	stage_run(stage, 2800);
+	/* A slow election adds time. */
+	stage_run(stage, 2300 + (unsigned)(fake_world_now_ms(stage->world) - parted_ms));
 	caller_open(&keeper, stage, (unsigned)leader);
 	assert_true(keeps(&keeper, 1, lease, 3000));
 	stage_run(stage, 3300);
