@@ -145,6 +145,7 @@ note_signs_of_life(struct host *host, const struct synod_instance *instance, boo
 	host->heard += signs != 0 && !is_unheard;
 	host->failing += signs == SIGN_CHECK && !is_unheard && has_only_failed_checks(instance);
 	host->unheard += is_unheard;
+	host->lacks_heartbeats |= (status.silent_signs & signs & SIGN_HEARTBEAT) != 0;
 	host->silent += is_unheard && status_is_silent(status);
 }
 
@@ -272,12 +273,14 @@ host_is_dead(const struct host *host)
 	       host->heard == 0;
 }
 
+/* An agent's instances fall silent about 20 s before its node does. */
 static bool
 is_unknown(const struct host *host)
 {
-	return health_of(host) == SYNOD_PASSING && !host_has_agent(host) && !host_is_dead(host) &&
+	return health_of(host) == SYNOD_PASSING && !host_is_dead(host) &&
 	       !host->has_reachable_member && host->heard == host->failing &&
-	       (host->failing > 0 || host->identity.is_member);
+	       (host_has_agent(host) ? host->lacks_heartbeats
+	                             : host->failing > 0 || host->identity.is_member);
 }
 
 const char *
@@ -298,10 +301,10 @@ host_reason(const struct host *host)
 		return node->maintenance != NULL ? node->maintenance : "";
 	if (host_has_silent_agent(host))
 		return "its agent is silent";
-	if (is_unknown(host))
+	if (is_unknown(host) && !host_has_agent(host))
 		return host->identity.is_member ? "its member is unreachable"
 		                                : "its instances fail their checks";
-	if (host_is_dead(host))
+	if (is_unknown(host) || host_is_dead(host))
 		return host->silent == host->unheard ? "its instances are silent"
 		                                     : "its instances do not respond";
 	for (size_t i = 0; node != NULL && node->health != SYNOD_PASSING && i < node->check_count;

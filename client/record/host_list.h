@@ -35,6 +35,7 @@ struct host {
 	size_t heard, unheard; /* of its instances */
 	size_t silent;         /* of the unheard ones: the others are shown as draining */
 	size_t failing;        /* of the heard ones: failed checks are their only sign of life */
+	bool lacks_heartbeats; /* for one of its instances */
 	bool has_reachable_member;
 };
 

@@ -137,6 +137,27 @@ a_host_is_unknown_if_nothing_proves_that_it_is_up(void **state)
 	assert_false(host_is_dead(host_list_find(&list, "refused")));
 }
 
+static void
+the_host_of_an_agent_does_not_pass_once_its_heartbeats_stop(void **state)
+{
+	static const char *const names[] = {"crashed", "alive", "returned", "other-silent"};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		add_node(names[i], HEARD("_heartbeat"));
+	add_instance("crashed", "crashed", SILENT("_heartbeat"));
+	add_instance("alive", "alive", HEARD("_heartbeat"));
+	add_instance("returned", "returned", SILENT("_heartbeat"));
+	add_instance("returned", "returned", HEARD("_heartbeat"));
+	add_instance(NULL, "other-silent", SILENT("ttl"));
+	add_instance("crashed", "other-silent", SILENT("_heartbeat"));
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		assert_string_equal(state_of(names[i]), i == 0 ? "unknown" : "passing");
+	assert_string_equal(host_reason(host_list_find(&list, "crashed")),
+	                    "its instances are silent");
+	assert_false(host_is_dead(host_list_find(&list, "crashed")));
+}
+
 int
 main(void)
 {
@@ -149,6 +170,8 @@ main(void)
 			tear_down),
 		cmocka_unit_test_teardown(a_host_is_unknown_if_nothing_proves_that_it_is_up,
 	                                  tear_down),
+		cmocka_unit_test_teardown(
+			the_host_of_an_agent_does_not_pass_once_its_heartbeats_stop, tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
