@@ -115,6 +115,7 @@ a_registration_without_the_proxy_needs_no_heartbeats(void **state)
 	(void)state;
 	machine_record_bind_instance(record, MACHINE("web-1"), why);
 	instance_record_expire(record, HEARTBEAT_CHECK_ID, 0, false, why);
+	assert_string_equal(record->checks[0].output, "Agent not live or unreachable");
 	machine_record_report(record, MACHINE("web-2"), why);
 	assert_int_equal(instance_record_health(record), SYNOD_CRITICAL);
 	assert_int_equal(machine_record_bind_instance(record, MACHINE(""), why), SYNOD_OK);
