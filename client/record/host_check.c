@@ -103,12 +103,18 @@ host_check_is_drain_of(const struct synod_check_result *check, const char *name)
 }
 
 bool
+host_check_drained_node(const struct synod_check_result *check, char name[RECORD_NAME_MAX + 1])
+{
+	return check != NULL && sscanf(check->output, "host %63s", name) == 1 &&
+	       host_check_is_drain_of(check, name);
+}
+
+bool
 host_check_is_drain(const struct synod_check_result *check)
 {
 	char name[RECORD_NAME_MAX + 1];
 
-	return check != NULL && sscanf(check->output, "host %63s", name) == 1 &&
-	       host_check_is_drain_of(check, name);
+	return host_check_drained_node(check, name);
 }
 
 const struct synod_check_result *

@@ -15,6 +15,7 @@
 #define CLIENT_RECORD_HOST_CHECK_H
 
 #include "client/record/instance_record.h"
+#include "client/record/record.h"
 
 struct host_check {
 	enum synod_health status; /* passing: the instance has no such check */
@@ -37,6 +38,10 @@ bool host_check_is_drain_of(const struct synod_check_result *check, const char *
 
 /* Return true if CHECK, which may be NULL, says that any host is drained. */
 bool host_check_is_drain(const struct synod_check_result *check);
+
+/* The same, and store the NAME of that node record. */
+bool host_check_drained_node(const struct synod_check_result *check,
+                             char name[RECORD_NAME_MAX + 1]);
 
 /* Return the check of INSTANCE, or NULL. */
 const struct synod_check_result *host_check_of(const struct synod_instance *instance);

@@ -6,6 +6,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/units.h"
+#include "client/record/host_check.h"
 #include "client/record/instance_status.h"
 
 static const struct table_column columns[] = {
@@ -44,9 +45,15 @@ check_table_add(struct table *table, const struct synod_instance *instance)
 		table_add(table, "-");
 		table_add_text(table, instance->maintenance);
 	}
-	for (size_t i = 0; i < instance->check_count; i++)
-		if (instance->checks[i].source != SYNOD_SOURCE_SELF)
-			add_check(table, instance->id, &instance->checks[i]);
+	for (size_t i = 0; i < instance->check_count; i++) {
+		const struct synod_check_result *check = &instance->checks[i];
+		/* The leader does not update the host's check in a drained record. */
+		bool is_stale =
+			instance->health == SYNOD_DRAINING && check == host_check_of(instance);
+
+		if (check->source != SYNOD_SOURCE_SELF && !is_stale)
+			add_check(table, instance->id, check);
+	}
 }
 
 void

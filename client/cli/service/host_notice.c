@@ -5,8 +5,10 @@
 
 #include "client/cli/util/escape.h"
 #include "client/cli/util/signals.h"
+#include "client/record/host_check.h"
 #include "client/record/instance_status.h"
 #include "client/record/record.h"
+#include "shared/protocol/hosts.h"
 
 #define ADVICE                                                                                     \
 	"\n  `synod host list` shows the reason, and `synod host undrain HOST` ends the drain"
@@ -77,6 +79,30 @@ host_notice_report(struct host_notice *notice, const char *subject)
 		cli_warn(subject, "the drain of its host has ended");
 }
 
+/* The check DRAIN outlasts its host's drain in a drained record, and for a moment afterwards. */
+static bool
+has_ended(struct cli *cli, const struct synod_check_result *drain)
+{
+	struct synod_result *result = NULL;
+	struct decoded_record node = {0};
+	char host[RECORD_NAME_MAX + 1], path[SERVICE_PATH_SIZE];
+	bool is_over;
+	int error;
+
+	if (!host_check_drained_node(drain, host))
+		return false;
+	record_path(path, CONSUL_NODES_DIRECTORY, host);
+	error = synod_get(cli->synod, path, NULL, &result);
+	is_over =
+		error == SYNOD_NOT_FOUND ||
+		(error == SYNOD_OK &&
+	         record_decode(host, (struct slice){result->node.data, result->node.size}, &node) &&
+	         node.record->instance.health != SYNOD_DRAINING);
+	decoded_record_fini(&node);
+	synod_result_free(result);
+	return is_over;
+}
+
 void
 host_notice_once(struct cli *cli, const char *service, const char *id)
 {
@@ -89,7 +115,7 @@ host_notice_once(struct cli *cli, const char *service, const char *id)
 	if (synod_get(cli->synod, path, NULL, &result) == SYNOD_OK &&
 	    record_decode(id, (struct slice){result->node.data, result->node.size}, &decoded))
 		drain = instance_status_of(&decoded.record->instance).host_drain;
-	if (drain != NULL) {
+	if (drain != NULL && !has_ended(cli, drain)) {
 		char *text = escape_line(drain->output);
 
 		cli_warn(id, "%s, so lookups still omit the instance" ADVICE, text);

@@ -102,6 +102,15 @@ synod -q host undrain 127.0.0.2
 until_true has "$out/watching" '^removed  *one '
 kill "$pid"
 
+echo "A drained instance does not show a drain of its host that has ended."
+synod -q host drain 127.0.0.2
+synod service show hosted | grep 'host 127.0.0.2 is drained'
+synod -q service drain hosted one
+synod -q host undrain 127.0.0.2
+synod service show hosted >"$out/shown"
+exits 1 grep 'is drained' "$out/shown"
+[ "$(synod service undrain hosted one 2>&1)" = 'undrained hosted/one' ]
+
 echo "Three instances whose TTLs have expired, and a drained one."
 for id in one:81 two:82 three:83; do add kept "${id%:*}" 3 --port "${id#*:}" --check ttl:5s --initial-status passing; done
 add ttl-drained one 6 --check ttl:5s --initial-status passing

@@ -65,6 +65,29 @@ def a_node_has_one_serf_health(difference: Difference) -> bool:
         (old == new or kept_instances_are_marked(difference._replace(old=old, new=new)))
 
 
+def ended_host_drains_are_not_shown(difference: Difference) -> bool:
+    old = difference.old
+    if difference.request.startswith("synod service undrain"):
+        old = re.sub(r"(?m)^synod: .* is drained, so lookups still omit the instance\n.*\n", "", old)
+    elif difference.request.startswith("synod service show"):
+        for row, name in re.findall(r"(?m)^((\S+)  _host  .*\n)", old):
+            if row not in difference.new and re.search(rf"(?m)^{re.escape(name)}  \S+  draining", old):
+                old = old.replace(row, "")
+    return old != difference.old and kept_instances_are_marked(difference._replace(old=old))
+
+
+def the_host_of_a_reachable_member_is_not_dead(difference: Difference) -> bool:
+    def rows(text: str) -> list[str]:
+        text = re.sub(r" +", " ", text)
+        text = re.sub(r"(?m)^(a \S+ )dead( \d+ )its instances are silent", r"\1passing\2-", text)
+        text = re.sub(r'("host":"a",[^{}]*"state":)"dead","dead":true,"reason":"its instances are silent"',
+                      r'\1"passing","dead":false,"reason":""', text)
+        return sorted(re.split(r',?(?=\{"host":)|\]\}$', text))
+
+    return difference.request.startswith(("GET /v1/hosts", "synod host list")) and \
+        rows(difference.new) == rows(difference.old)
+
+
 RULES: list[Callable[[Difference], bool]] = [
     shorter_hint_of_bad_paths,
     host_drains_name_their_nodes,
@@ -73,4 +96,6 @@ RULES: list[Callable[[Difference], bool]] = [
     curator_omits_critical_and_starting_instances,
     a_sync_names_the_ensemble,
     a_node_has_one_serf_health,
+    ended_host_drains_are_not_shown,
+    the_host_of_a_reachable_member_is_not_dead,
 ]
