@@ -66,7 +66,7 @@ check(const char *subject, const char *problem)
 
 	if (problem == NULL)
 		return;
-	snprintf(text, sizeof text, "%s", subject);
+	snprintf(text, sizeof text, "%.255s", subject);
 	log_defuse(text);
 	fprintf(stderr, "synod-agent: %s: %s; see synod-agent --help\n", text, problem);
 	exit(EXIT_USAGE);
