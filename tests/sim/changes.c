@@ -7,6 +7,7 @@
 #include "client/api/submit.h"
 #include "client/synod.h"
 #include "server/member/state.h"
+#include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/host.h"
 
@@ -165,6 +166,12 @@ changes_join(void *context, const uint8_t *disk_id, struct configuration *config
 	return SYNOD_RETRY;
 }
 
+void
+changes_authorize(struct host *client)
+{
+	CHECK(synod_add_digest(client->handle, "super", "operator") == SYNOD_OK);
+}
+
 /* As `synod member add`, or `replace` for the member called REPLACED. */
 static void
 add(struct world *world, struct host *client, const struct host *newcomer, const char *replaced)
@@ -175,6 +182,7 @@ add(struct world *world, struct host *client, const struct host *newcomer, const
 
 	snprintf(address, sizeof address, "10.0.0.%u:7401", newcomer->index + 1);
 	world_trace(world, client, "makes a place for %s", newcomer->name);
+	changes_authorize(client);
 	if (synod_member_add(client->handle, newcomer->name, address, &options, NULL) != SYNOD_OK)
 		world_fail(world, "client", "the library refused a new member");
 }

@@ -25,6 +25,11 @@ bool changes_are_pending(const struct world *world);
  * Returns it, or NULL if the seed has no room for one. */
 struct host *changes_add_newcomer(struct world *world, const struct host *replaced);
 
+/* The hash of the digest with which an operator bypasses the ACLs of ZooKeeper's clients. */
+#define CHANGES_SUPER_DIGEST "super:50PTL5uPffq+H9AbDUx3SkOIHNQ="
+/* Let CLIENT add members although an ACL hides a node. */
+void changes_authorize(struct host *client);
+
 /* How many members the ensemble begins with. */
 unsigned changes_founders(const struct world *world);
 bool changes_is_newcomer(const struct host *host);

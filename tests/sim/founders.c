@@ -28,12 +28,13 @@ founders_lose_disks(struct world *world)
 	if (world->options.beyond > 0 || world->damaged_count > 0 || (survivor == 0 && count == 1))
 		return false;
 	world->statistics.founders_emptied++;
-	for (unsigned i = 0; i < HOSTS_LIMIT; i++) {
+	for (unsigned i = 0; i < world->options.members; i++) {
 		struct host *host = world->hosts[i];
 
 		if (changes_is_newcomer(host) && survivor == count)
 			continue;
-		host_crash(host, true);
+		/* Its links are reset.  A member that has not noticed the loss would not dial. */
+		host_crash(host, false);
 		host->is_quarantined = i >= count || i == survivor;
 		if (host->is_quarantined)
 			continue;

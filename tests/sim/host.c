@@ -757,6 +757,7 @@ host_fill_options(struct host *host, struct member_options *options)
 	options->placement_slack = 1;
 	options->program_id = drawn->crash_retry_ms != 0;
 	options->crash_retry_ms = (unsigned)drawn->crash_retry_ms;
+	options->super_digest = CHANGES_SUPER_DIGEST;
 	options->levels_behind = check_upgrade_levels_behind(host->world);
 	if (drawn->client_sites)
 		options->site = moves_site_of(host);

@@ -211,16 +211,6 @@ start_event(struct world *world, void *argument, uint64_t incarnation)
 		host_start(host);
 }
 
-/* A founder that was wiped before any vote keeps its id.  Its earlier disk would be a rollback of
- * that member, not the disk of a removed one. */
-static void
-discard_former_disk(struct joiner *joiner)
-{
-	memory_copy_free(joiner->former_disk);
-	joiner->former_disk = NULL;
-	joiner->former_id = 0;
-}
-
 /* Now and then a member is very slow to act on its decision. */
 static void
 act(struct host *host)
@@ -232,8 +222,6 @@ act(struct host *host)
 	world_trace(world, host, founds ? "decides to found the ensemble" : "is admitted");
 	if (founds && world->statistics.slots > 0)
 		world_fail(world, "rejoin", "%s founds a second ensemble", host->name);
-	if (founds)
-		discard_former_disk(joiner_of(host));
 	world->statistics.rejoins += !founds;
 	joiner_of(host)->is_decided = true;
 	world_schedule(world, random_below(random, random_below(random, 5) ? 1000 : 8 * SECOND_US),
@@ -453,7 +441,7 @@ rejoin_on_fatal(struct host *host)
 	return true;
 }
 
-/* A majority of the founders keeps its data, once any member has voted. */
+/* A new ensemble needs every founder.  Later, a majority of them keeps its data. */
 static bool
 may_lose_disk(const struct host *host)
 {
@@ -462,9 +450,8 @@ may_lose_disk(const struct host *host)
 
 	for (unsigned i = 0; i < world->options.members; i++)
 		lacking += i != host->index && world->rejoin->joiners[i].lacks_vote;
-	if (world->statistics.prepares == 0 && world->rejoin->wipes == 0)
-		return !host->is_up || host->member == NULL ||
-		       ballot_is_none(host->member->view.ballot);
+	if (changes_newest(world) == NULL)
+		return false;
 	return lacking <= (changes_founders(world) - 1) / 2;
 }
 
@@ -500,6 +487,7 @@ invite(struct host *host)
 	if (client == NULL)
 		return;
 	snprintf(address, sizeof address, "10.0.0.%u:%u", host->index + 1, PEER_PORT);
+	changes_authorize(client);
 	synod_member_add(client->handle, host->name, address, &options, NULL);
 	host_wake(client);
 }

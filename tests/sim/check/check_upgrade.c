@@ -31,6 +31,7 @@ static void
 enter(struct world *world, enum upgrade_step step)
 {
 	world->upgrade_step = step;
+	world->other_faults++; /* a member that finds itself below the floor closes connections */
 	for (unsigned i = 0; i < world->options.members; i++)
 		if (world->hosts[i]->member != NULL)
 			world->hosts[i]->member->options.levels_behind = 0;
