@@ -104,7 +104,8 @@ class Fixture:
             self.tokens[purpose] = self._set_up("user", "token", "bob", purpose)
         for name in ("ann", "bob", "eve"):
             self._set_up("role", "add", "writers", name)
-        for path in ("/app", "/scratch", "/locks", "/kv", "/services", "/consul", "/zk", "/imported"):
+        for path in ("/app", "/scratch", "/locks", "/kv", "/services", "/consul", "/consul/kv/services", "/zk",
+                     "/imported"):
             self._grant("writers", "read,write,create,delete,lock,watch", path)
         self._grant("reader", "read,watch", "/app")
         self._grant("reader", "none", "/app/secret")

@@ -11,7 +11,8 @@ ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 MEMBER_OPTIONS=(--history-changes 100)
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
-ensemble_user team read,write,create,delete,watch /team read,write,create,delete,watch /consul/kv/services/web read,watch /services
+ensemble_user team read,write,create,delete,watch /team read,write,create,delete,watch /consul/kv/services/web read,watch /services \
+	read,write,create,delete,watch /services/web
 member_stop a
 member_start a --audit "$ENSEMBLE_DIR/a.audit" --audit-writes on
 ensemble_agrees 60

@@ -58,7 +58,7 @@ reports 77
 [ ! -s "$work/log" ]
 
 # Every system test uses the mechanism.
-if grep -LE '^\s*\. tests/.*/(failure|ensemble|cli|lifecycle|pytest|driver|steps|sasl_member|transfers|partial_network|(registry|liveness)/run)\.sh|^exec bash tests/conformance/run\.sh ' \
+if grep -LE '^\s*\. tests/.*/(failure|ensemble|cli|lifecycle|pytest|driver|steps|sasl_member|transfers|partial_network|(registry|liveness)/run)\.sh|^exec bash tests/conformance/run\.sh |^\w+=\w+ exec tests/system/' \
 	tests/system/*/*.sh tests/conformance/run.sh | grep .; then
 	fail "these scripts must source tests/support/failure.sh"
 fi

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/discovery/register/address_check.h"
 #include "client/internal/local.h"
 #include "client/internal/own_address.h"
 #include "client/internal/recipe_support.h"
@@ -243,6 +244,9 @@ uint64_t handle_turns(UNUSED struct synod *synod) { return 0; }
 void handle_await_work(UNUSED struct synod *synod, UNUSED uint64_t turns) { on_model_wait(); }
 void handle_expect_write(UNUSED struct synod *synod) {}
 void handle_interrupt(UNUSED struct synod *synod) {}
+/* The real check asks the kernel, on a timer that never comes to rest. */
+int registration_check_address(UNUSED struct synod_service *service) { return SYNOD_OK; }
+void registration_stop_address_check(UNUSED struct synod_service *service) {}
 /* clang-format on */
 
 /* ---- the ensemble ---- */
