@@ -261,9 +261,8 @@ a_follower_that_was_away_catches_up(void **state)
 
 	(void)state;
 	ensemble_init(&ensemble, 3);
-	for (unsigned i = 0; i < 3; i++)
-		assert_true(ensemble_start(&ensemble, i));
-	assert_true(ensemble_agrees(&ensemble, 30000));
+	assert_true(ensemble_start_all(&ensemble));
+	assert_true(ensemble_leader(&ensemble, 30000) >= 0);
 	assert_int_equal(ensemble_signal(&ensemble, 2, SIGTERM), 0);
 	synod = ensemble_open(&ensemble);
 	for (unsigned i = 0; i < 500; i++) {
