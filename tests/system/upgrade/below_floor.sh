@@ -42,11 +42,12 @@ exits 7 at_c --timeout 1 put /refused value 2>/dev/null
 # Each of these waits for 10 s.
 requests=()
 for path in /v1/tree/app/second '/v1/kv/kv/flagged?stale' '/v1/health/service/db?stale'; do
-	responds '50[03]' "$path" &
+	mkdir "$out/request-${#requests[@]}" # they end together, so each needs its own body
+	out=$out/request-${#requests[@]} responds '50[03]' "$path" &
 	requests+=($!)
 done
 for request in "${requests[@]}"; do
-	wait "$request" || fail "the gateway serves data"
+	wait "$request" || fail "the gateway serves data: $(cat "$out"/request-*/body)"
 done
 levels_are 1 a b c || fail "the level has risen under a leader of 0.9.0"
 
