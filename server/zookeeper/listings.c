@@ -193,6 +193,8 @@ zk_get_children(struct zk_stream *stream, struct zk_call *call, struct jute_read
 	    zk_answer_locally(stream, call, path, call->sets_watch ? PATH_WATCH_CHILDREN : 0))
 		return;
 	call->is_root = path_is_root(path);
+	if (call->is_root && call->opcode == ZK_OP_GET_CHILDREN2)
+		zk_root_take_census(stream); /* cversion depends on the number of children */
 	buffer_append(&call->saved, path.bytes, path.size);
 	ask_first_page(stream, call);
 }

@@ -23,7 +23,8 @@ def results(client, *requests):
 def the_reserved_subtree_is_hidden(client):
     names, stat = client.ok(wire.get_children2("/"))
     assert names == ["leased", "limited", "lock", "zookeeper"], names
-    assert stat == client.ok(wire.exists("/")) and stat.children == len(names)
+    found = client.ok(wire.exists("/"))
+    assert stat == found and stat.children == len(names), (stat, found)
     assert client.ok(wire.count_descendants("/")) == 7
     assert errors(client, wire.exists("/synod"), wire.get_children("/synod"), wire.create("/synod/access/x"),
                   wire.delete("/synod"), wire.create("/synod")) == [wire.NO_NODE] * 4 + [wire.NO_AUTH]
