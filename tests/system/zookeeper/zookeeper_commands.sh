@@ -35,7 +35,7 @@ if have_tool /usr/share/zookeeper/bin/zkServer.sh zookeeper; then
 fi
 
 # Solr's status page is red unless the leader has as many followers as Solr's connect string.
-member_join l "$(synod -q --timeout 60 member add l "127.0.0.1:$(free_port)" --learner)"
+member_join l "$(synod -q --timeout 60 --access-key "$out/a/access.key" member add l "127.0.0.1:$(free_port)" --learner)"
 has_learner() { python3 -Bc 'import sys, wire; print(wire.four_letter(sys.argv[1], "mntr"))' "$address" >"$out/mntr" &&
 	has "$out/mntr" $'^zk_synced_observers\t1$'; }
 until_true has_learner
