@@ -446,22 +446,22 @@ class Migration(unittest.TestCase):
         self.assertTrue(run_import("/busy", "--overwrite")["verified"])
 
     def test_deleted_nodes_do_not_return(self) -> None:
-        write(wire.create("/work"), *(wire.create(f"/work/{name}", b"x") for name in ("done", "edited", "stale")))
-        run_import("/work")
-        synod("delete", "/work/done")
-        synod("delete", "/work/edited")
-        write(wire.set_data("/work/edited", b"y"), wire.delete("/work/stale"))
+        write(wire.create("/todo"), *(wire.create(f"/todo/{name}", b"x") for name in ("done", "edited", "stale")))
+        run_import("/todo")
+        synod("delete", "/todo/done")
+        synod("delete", "/todo/edited")
+        write(wire.set_data("/todo/edited", b"y"), wire.delete("/todo/stale"))
         with tempfile.NamedTemporaryFile() as empty:
             for _ in range(2):
-                self.assertEqual(run_import("/work", "--state", empty.name, status=1)["paths"],
-                                 ["/work/done", "/work/edited", "/work/stale"])
-        write(wire.create("/work/new"))
-        self.assertEqual(run_import("/work", status=1)["paths"], ["/work/done", "/work/edited"])
-        self.assertEqual(set(tree(TARGET, "/work")), {"/work", "/work/new"})
+                self.assertEqual(run_import("/todo", "--state", empty.name, status=1)["paths"],
+                                 ["/todo/done", "/todo/edited", "/todo/stale"])
+        write(wire.create("/todo/new"))
+        self.assertEqual(run_import("/todo", status=1)["paths"], ["/todo/done", "/todo/edited"])
+        self.assertEqual(set(tree(TARGET, "/todo")), {"/todo", "/todo/new"})
 
-        write(wire.create("/work/stale"))  # whose copy the import has deleted itself
-        self.assertEqual(run_import("/work", status=1)["created"], 1)
-        self.assertEqual(run_import("/work", "--overwrite")["created"], 2)
+        write(wire.create("/todo/stale"))  # whose copy the import has deleted itself
+        self.assertEqual(run_import("/todo", status=1)["created"], 1)
+        self.assertEqual(run_import("/todo", "--overwrite")["created"], 2)
 
     def test_all_that_is_left_out_below_zookeeper_is_named(self):
         def create_quota(path):
