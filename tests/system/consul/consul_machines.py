@@ -164,6 +164,9 @@ def scenario(fleet):
     for boot in drained, idle:
         boot.register("late")
     expect("billing", *newcomers)
+    if isinstance(fleet, Synod):  # the node of an address still has the registrations of its earlier machine
+        for boot in newcomers:
+            assert serf_health("/v1/health/state/any", boot) == [("passing", "")], boot.name
     expect("web", steady, rebooted)
     expect("api")
     wait_until(lambda: is_dead(dead) and not is_locked(rebooted), "the crashed machines have lost check and lock")
