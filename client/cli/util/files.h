@@ -12,6 +12,9 @@
 /* Beside it, what else there is to say of the node: see node_file.h. */
 #define FILES_NODE_NAME ".synod-node"
 
+/* The node in which `import --sync` lists the paths that it manages: see transfer/sync.h. */
+#define FILES_SYNC_NAME ".synod-sync"
+
 /* In front of the names of nodes that are called like one of these. */
 #define FILES_ESCAPE ".synod-="
 
