@@ -15,6 +15,18 @@ export default defineConfig(
       ],
     },
   },
+  {
+    files: ['src/*.ts'], // they use timers.ts instead
+    rules: {
+      'no-restricted-globals': ['error', 'setTimeout', 'clearTimeout', 'setInterval', 'setImmediate', 'queueMicrotask'],
+      'no-restricted-imports': ['error', 'node:timers', 'node:timers/promises'],
+      'no-restricted-properties': [
+        'error',
+        { object: 'Date', property: 'now' },
+        { property: 'nextTick', object: 'process' },
+      ],
+    },
+  },
   { files: ['**/*.mjs', '**/*.cjs'], extends: [typescript.configs.disableTypeChecked] },
   { files: ['**/*.cjs'], rules: { '@typescript-eslint/no-require-imports': 'off' } },
 );

@@ -8,6 +8,7 @@ import { toError } from './errors';
 import { type Health, takesTraffic } from './instance';
 import { serviceNames, startTls } from './names';
 import { Notifier, Scope } from './scope';
+import { real } from './timers';
 
 /**
  * A check passes unless it throws or returns `false` or a warning. Every reader of the service can see a warning. An
@@ -167,7 +168,7 @@ export class Checker {
       return false;
     const output = isPrivate ? 'the check function failed' : reason;
     this.reason = reason;
-    this.result = { ...old, status, output, since_ms: status === old.status ? old.since_ms : Date.now() };
+    this.result = { ...old, status, output, since_ms: status === old.status ? old.since_ms : real.wallTime() };
     this.#publishedAt = now();
     return true;
   }

@@ -2,13 +2,13 @@
 
 import os from 'node:os';
 import { performance } from 'node:perf_hooks';
-import { setImmediate } from 'node:timers/promises';
+import { real } from './timers';
 
 const NOISE_MS = 10; // two clocks are not read at the same instant
 const SLICE_MS = 10;
 const readBootLead = () => os.uptime() * 1000 - performance.now();
 const bootLead = readBootLead();
-let wallLead = Date.now() - performance.now();
+let wallLead = real.wallTime() - performance.now();
 let suspended = 0;
 
 /**
@@ -17,7 +17,7 @@ let suspended = 0;
  */
 export function now(): number {
   const monotonic = performance.now();
-  const jump = Date.now() - monotonic - wallLead;
+  const jump = real.wallTime() - monotonic - wallLead;
   wallLead += jump;
   if (Math.abs(jump) > NOISE_MS) {
     const total = process.platform === 'linux' ? readBootLead() - bootLead : suspended + jump;
@@ -62,7 +62,7 @@ export class TimeSlice {
   }
 
   async next(): Promise<void> {
-    await setImmediate();
+    await new Promise(real.setImmediate);
     this.#began = performance.now();
   }
 }

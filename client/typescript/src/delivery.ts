@@ -3,11 +3,8 @@
 // Node runs the continuations of all resolved promises before any timer or socket. Hundreds of responses can arrive
 // together, so short computations after each would add up to one long block. All clients of a thread share the queue.
 
-import timers from 'node:timers';
 import { TimeSlice } from './clock';
-
-// A test's fake timers must not stop the queue for all later tests.
-const [nextTick, setImmediate] = [process.nextTick.bind(process), timers.setImmediate];
+import { real } from './timers';
 
 const waiting = new Set<() => void>();
 const afterSlice = new Set<() => void>();
@@ -32,12 +29,12 @@ function deliverNext(): void {
 }
 
 function scheduleNext(): void {
-  nextTick(deliverNext);
+  real.nextTick(deliverNext);
 }
 
 function endSlice(): void {
   state = waiting.size === 0 ? 'idle' : 'scheduled';
-  if (state === 'scheduled') setImmediate(beginSlice);
+  if (state === 'scheduled') real.setImmediate(beginSlice);
   for (const action of afterSlice) {
     afterSlice.delete(action);
     action();
@@ -50,12 +47,12 @@ export function deliveryTurn(): Promise<void> {
     waiting.add(resolve);
     if (state !== 'idle') return;
     state = 'scheduled';
-    nextTick(beginSlice);
+    real.nextTick(beginSlice);
   });
 }
 
 /** Runs an action after the current code, and after the results that are being delivered with it. */
 export function afterDeliveries(action: () => void): void {
   if (state === 'delivering') afterSlice.add(action);
-  else nextTick(action);
+  else real.nextTick(action);
 }

@@ -9,6 +9,7 @@ import { now } from './clock';
 import type { Instance } from './instance';
 import { serviceNames } from './names';
 import { abortError, type Scope } from './scope';
+import { real } from './timers';
 
 /** Programs often time out through an AbortController, so an abort after this long counts against the instance. */
 const HANG_MS = 1000;
@@ -80,7 +81,7 @@ class Router {
           if (hasResponded) this.#onBodyError(instance, controller.aborted);
           else if (!isCallers) this.#report(false);
           const mayRepeat = !isCallers && !hasConnected && !service.life.error && targets.instances.length > 1;
-          if (mayRepeat) queueMicrotask(() => attempt(targets.without(instance)));
+          if (mayRepeat) real.queueMicrotask(() => attempt(targets.without(instance)));
           else handler.onResponseError?.(controller, error);
         },
       });
@@ -107,6 +108,15 @@ class Router {
   }
 }
 
+/**
+ * The dispatcher is an own property, because a wrapper around fetch, such as that of Next.js, copies the options.
+ * A plain copy would lose the method, headers and body of a Request that is passed as the options.
+ */
+function withDispatcher(init: RequestInit, dispatcher: unknown): RequestInit {
+  const get = (copy: object, key: string): unknown => Reflect.get(Object.hasOwn(copy, key) ? copy : init, key);
+  return new Proxy({ ...init, dispatcher }, { get });
+}
+
 export function createFetch(service: Service, tls: ConnectionOptions): typeof fetch {
   const base = fetch; // the program may replace the global one with the result
   let agent: Agent | undefined;
@@ -117,10 +127,7 @@ export function createFetch(service: Service, tls: ConnectionOptions): typeof fe
     const signal = init?.signal === undefined ? ownSignal : init.signal;
     const router = new Router(service, tls.servername ?? service.name, signal);
     const dispatcher: unknown = (agent ??= createAgent(service.life, tls)).compose(router.intercept);
-    // A copy would lose the method, headers and body of a Request that is passed as `init`.
-    const get = (target: object, key: string): unknown =>
-      key === 'dispatcher' ? dispatcher : Reflect.get(target, key);
-    return base(input, new Proxy(init ?? {}, { get })).catch((error: unknown) => {
+    return base(input, withDispatcher(init ?? {}, dispatcher)).catch((error: unknown) => {
       router.onFailure();
       throw error;
     });

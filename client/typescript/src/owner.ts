@@ -4,6 +4,7 @@ import { setMaxListeners } from 'node:events';
 import { clamp, now } from './clock';
 import type { Connection } from './connection';
 import { SynodError } from './errors';
+import { real } from './timers';
 
 /** A session or a lease that the client renews. */
 export class Owner {
@@ -119,6 +120,6 @@ export class Hold {
     }
     this.owner.dependents.delete(this.end);
     // Listeners may call the client, so they must not run in the middle of its work.
-    if (this.#checked) queueMicrotask(this.#checked.update);
+    if (this.#checked) real.queueMicrotask(this.#checked.update);
   };
 }

@@ -3,6 +3,7 @@
 
 import { now } from './clock';
 import { SynodError } from './errors';
+import { real } from './timers';
 
 const MAX_TIMER_MS = 2 ** 31 - 1; // Node runs a longer timer at once
 
@@ -54,7 +55,8 @@ export class Scope extends Notifier {
     } else if (parent) {
       this.#unlink = onAbort(parent, () => this.cancel(abortError(parent)));
     }
-    if (timeoutMs <= MAX_TIMER_MS) this.#timer = setTimeout(() => this.cancel(new SynodError('TIMEOUT')), timeoutMs);
+    if (timeoutMs <= MAX_TIMER_MS)
+      this.#timer = real.setTimeout(() => this.cancel(new SynodError('TIMEOUT')), timeoutMs);
   }
 
   cancel(error = new SynodError('CLOSED')): void {
@@ -66,7 +68,7 @@ export class Scope extends Notifier {
 
   /** Frees the timer and the parent's listener. Each scope needs this call or `cancel`. */
   detach(): void {
-    clearTimeout(this.#timer);
+    real.clearTimeout(this.#timer);
     this.#unlink?.();
   }
 
@@ -80,11 +82,11 @@ export class Scope extends Notifier {
     wakers.push(this);
     return new Promise((resolve) => {
       const wake = () => {
-        clearTimeout(timer);
+        real.clearTimeout(timer);
         for (const waker of wakers) waker.delete(wake);
         resolve(!this.error);
       };
-      const timer = ms <= MAX_TIMER_MS ? setTimeout(wake, Math.max(ms, 0)) : undefined;
+      const timer = ms <= MAX_TIMER_MS ? real.setTimeout(wake, Math.max(ms, 0)) : undefined;
       for (const waker of wakers) waker.add(wake);
     });
   }

@@ -12,6 +12,7 @@ import { afterDeliveries } from '../dist/delivery';
 import type { Client, SynodError, Term } from '../dist/index';
 import { NameTable } from '../dist/names';
 import { Scope } from '../dist/scope';
+import { real } from '../dist/timers';
 import { block, countChildren, listen, run, startMember, until } from './support';
 
 /** Returns tests that each notice a loss by themselves, at their first use. */
@@ -41,7 +42,7 @@ test('after a blocked event loop, a loss shows before any timer has run', async 
 
 test('a pause between the readings of the two clocks is not a suspension', (t) => {
   const [wall, lead] = [Date.now, now() - performance.now()];
-  t.mock.method(Date, 'now', () => (block(1000), wall()), { times: 1 });
+  t.mock.method(real, 'wallTime', () => (block(1000), wall()), { times: 1 });
   now();
   assert.ok(now() - performance.now() - lead < 500);
 });
@@ -51,7 +52,7 @@ test('suspended time counts, but setting the clock does not', async (t) => {
   const [{ signal }, other] = [await client.lock('/lock'), await client.lock('/other')];
   const [wall, uptime] = [Date.now, os.uptime];
   let [wallJump, suspended] = [0, 0];
-  t.mock.method(Date, 'now', () => wall() + wallJump + suspended);
+  t.mock.method(real, 'wallTime', () => wall() + wallJump + suspended);
   t.mock.method(os, 'uptime', () => uptime() + suspended / 1000);
   for (wallJump of [3_600_000, -3_600_000]) assert.equal(signal.aborted, false);
   const notified = once(other.signal, 'abort');

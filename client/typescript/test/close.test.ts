@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import type { Client, Lock, Term } from '../dist/index';
 import { Latch } from '../dist/scope';
+import { real } from '../dist/timers';
 import { countChildren, startMember, until } from './support';
 
 type Work = (grant: Lock | Term) => unknown;
@@ -123,7 +124,7 @@ test('a nested lock gets a hint', async (t) => {
   const client = await (await startMember(t)).connect({ sessionTimeoutMs: 60_000, log: (line) => lines.push(line) });
   await client.lock('/lock');
   await assert.rejects(client.lock('/lock', { timeoutMs: 1 }), /not reentrant/);
-  const timers = t.mock.method(globalThis, 'setTimeout');
+  const timers = t.mock.method(real, 'setTimeout');
   const waiter = assert.rejects(client.lock('/lock'), { code: 'CLOSED' });
   (timers.mock.calls.find((call) => call.arguments[1] === 60_000)!.arguments[0] as () => void)();
   await client.close();

@@ -102,6 +102,21 @@ test('a large service is loaded without blocking the event loop', async () => {
   assert.ok(seen.length > 0 && seen.length < nodes.length && catalog.usable().length === nodes.length);
 });
 
+test('fetch works under a wrapper that copies or changes the options', async (t) => {
+  const original = fetch;
+  const wrappers: (typeof fetch)[] = [
+    (input, init) => original(input, { ...init, body: 'new' }),
+    (input, init) => original(input, Object.assign(init!, { body: 'new' })),
+    (input, init) => original(new Request(input, { ...init, body: 'new' })),
+  ];
+  const wrapped = t.mock.method(globalThis, 'fetch');
+  for (const wrapper of wrappers) {
+    wrapped.mock.mockImplementation(wrapper);
+    const response = await (await serve(t, echo)).fetch('http://web/x', Object.freeze({ method: 'PUT', body: 'old' }));
+    assert.equal(await response.text(), 'PUT web /x new');
+  }
+});
+
 test('fetch has the standard behaviour', async (t) => {
   const elsewhere = `127.0.0.1:${await listen(t, http.createServer(echo))}`;
   const web = await serve(t, (request, response) => {

@@ -109,3 +109,15 @@ test('a member below level 7 is refused', async (t) => {
     message: /older than 0\.8\.0/,
   });
 });
+
+test('fake timers stop neither keepalives nor timeouts, and fake time loses no lock', async (t) => {
+  const client = await (await startMember(t)).connect({ sessionTimeoutMs: 60_000 });
+  const lock = await client.lock('/lock');
+  const renew = t.mock.method(Keepalive.prototype, 'renew');
+  t.mock.timers.enable();
+  t.mock.timers.tick(3_600_000);
+  while (renew.mock.callCount() < 3) await client.put('/data', '', { if: lock.guard });
+  await assert.rejects(client.lock('/lock', { timeoutMs: 1 }), { code: 'TIMEOUT' });
+  t.mock.timers.reset();
+  assert.equal(lock.error, undefined);
+});
