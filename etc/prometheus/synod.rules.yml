@@ -73,6 +73,14 @@ groups:
           summary: "p99 journal sync latency is {{ $value | humanizeDuration }} on {{ $labels.instance }}"
           next: "Move the data directory to a faster or dedicated disk."
 
+      - alert: SynodMemberSlow
+        expr: avg_over_time(synod_is_slow[5m]) > 0.5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is much slower than the other members"
+          next: "Run `synod doctor`. It says whether the member's storage, its pauses or its links are the cause."
+
       - alert: SynodStalls
         expr: synod_member_longest_stall_seconds > 1
         labels: {severity: warning}

@@ -19,6 +19,7 @@ tests:
       - {series: 'synod_disk_reserve_bytes{job="synod", instance="a"}', values: '67108864x40'}
       - {series: 'synod_journal_sync_duration_seconds_bucket{job="synod", instance="a", le="0.003"}', values: '0+150x40'}
       - {series: 'synod_journal_sync_duration_seconds_bucket{job="synod", instance="a", le="+Inf"}', values: '0+150x40'}
+      - {series: 'synod_is_slow{job="synod", instance="a"}', values: '0x32 1x7'}
       - {series: 'synod_member_longest_stall_seconds{job="synod", instance="a"}', values: '0.02x40'}
       - {series: 'synod_member_round_trip_seconds{job="synod", instance="a", member="b"}', values: '0.0005x40'}
       - {series: 'synod_member_certificate_ends{job="synod", instance="a"}', values: '2592000x40'}
@@ -35,6 +36,7 @@ tests:
       - {eval_time: 10m, alertname: SynodMemberLags}
       - {eval_time: 10m, alertname: SynodDiskNearlyFull}
       - {eval_time: 10m, alertname: SynodSlowSyncs}
+      - {eval_time: 10m, alertname: SynodMemberSlow}
       - {eval_time: 10m, alertname: SynodStalls}
       - {eval_time: 10m, alertname: SynodCertificateEnds}
       - {eval_time: 10m, alertname: SynodClientCertificateExpires}
@@ -62,6 +64,7 @@ tests:
       - {series: 'synod_journal_sync_duration_seconds_bucket{job="synod", instance="b", le="0.06"}', values: '0x40'}
       - {series: 'synod_journal_sync_duration_seconds_bucket{job="synod", instance="b", le="0.1"}', values: '0+150x40'}
       - {series: 'synod_journal_sync_duration_seconds_bucket{job="synod", instance="b", le="+Inf"}', values: '0+150x40'}
+      - {series: 'synod_is_slow{job="synod", instance="b"}', values: '1x36 0 1x2'}
       - {series: 'synod_member_longest_stall_seconds{job="synod", instance="b"}', values: '1.5x40'}
       - {series: 'synod_member_round_trip_seconds{job="synod", instance="b", member="a"}', values: '0.15x40'}
       - {series: 'synod_member_round_trip_seconds{job="synod", instance="b", member="c"}', values: '0.02x40'}
@@ -116,6 +119,13 @@ tests:
             exp_annotations:
               summary: p99 journal sync latency is 99.6ms on b
               next: "Move the data directory to a faster or dedicated disk."
+      - eval_time: 10m
+        alertname: SynodMemberSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod, instance: b}
+            exp_annotations:
+              summary: b is much slower than the other members
+              next: "Run `synod doctor`. It says whether the member's storage, its pauses or its links are the cause."
       - eval_time: 10m
         alertname: SynodStalls
         exp_alerts:

@@ -34,6 +34,8 @@ struct tallies {
 	struct tally checkpoints;             /* of the database */
 	atomic_uint_fast64_t stale_responses; /* from a gateway's cache, without a quorum */
 	atomic_uint_fast64_t hash_mismatches; /* connected members with another state */
+	/* See server/member/fitness.h. */
+	atomic_uint_fast64_t lateness_ppm, is_slow;
 	/* Memory, in bytes. */
 	atomic_uint_fast64_t node_cache, write_buffer, held_history, log_cache;
 };

@@ -36,7 +36,8 @@ void placement_forget(struct placement *placement, const struct client *client);
 void placement_tick(struct member *member);
 
 /*
- * The member is stopping: tell more of its clients to move to any member that has room.  Returns
+ * The member is stopping or has retired (fitness.h): tell more of its clients to move to any member
+ * that has room.  Returns
  * false once there is nothing to wait for: all have left, no member has room, or none has left
  * during a whole round.
  */

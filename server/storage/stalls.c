@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "shared/base/check.h"
@@ -17,7 +18,8 @@ struct stalls {
 	pthread_mutex_t mutex; /* of what follows; taken only where something took long */
 	struct stall longest[STALLS_KEPT];
 	struct stall latest[STALLS_KEPT];
-	unsigned next; /* of the latest */
+	unsigned next;      /* of the latest */
+	struct stall pause; /* the latest of the whole process */
 };
 
 const char *
@@ -74,6 +76,18 @@ least(struct stalls *stalls, uint64_t now_us)
 	return least;
 }
 
+/* Work that lasted little longer than a pause during it is not to blame. */
+static void
+blame_pause(struct stall *stall, const struct stall *pause)
+{
+	uint64_t begin_us =
+		MAX(stall->end_us - stall->duration_us, pause->end_us - pause->duration_us);
+	uint64_t end_us = MIN(stall->end_us, pause->end_us);
+
+	if (end_us > begin_us && 4 * (end_us - begin_us) >= 3 * stall->duration_us)
+		stall->cause = STALL_PROCESSOR;
+}
+
 static void
 keep(struct stalls *stalls, enum stall_cause cause, uint64_t duration_us, uint64_t end_us)
 {
@@ -81,6 +95,7 @@ keep(struct stalls *stalls, enum stall_cause cause, uint64_t duration_us, uint64
 	struct stall *place;
 
 	pthread_mutex_lock(&stalls->mutex);
+	blame_pause(&stall, &stalls->pause);
 	stalls->latest[stalls->next++ % STALLS_KEPT] = stall;
 	place = least(stalls, end_us);
 	if (is_old(place, end_us) || place->duration_us < duration_us)
@@ -93,6 +108,24 @@ stalls_note(struct stalls *stalls, enum stall_cause cause, uint64_t duration_us)
 {
 	if (stalls && duration_us >= STALL_MIN_US)
 		keep(stalls, cause, duration_us, clock_now_us(stalls->clock));
+}
+
+void
+stalls_note_pause(struct stalls *stalls, uint64_t duration_us)
+{
+	struct stall pause;
+
+	if (stalls == NULL)
+		return;
+	pause = (struct stall){STALL_PROCESSOR, duration_us, clock_now_us(stalls->clock)};
+	pthread_mutex_lock(&stalls->mutex);
+	stalls->pause = pause;
+	for (unsigned i = 0; i < STALLS_KEPT; i++) {
+		blame_pause(&stalls->longest[i], &pause);
+		blame_pause(&stalls->latest[i], &pause);
+	}
+	pthread_mutex_unlock(&stalls->mutex);
+	keep(stalls, pause.cause, duration_us, pause.end_us);
 }
 
 /* ---- telling ---- */

@@ -45,6 +45,9 @@ void stalls_free(struct stalls *stalls);
 /* Something has just ended that took so long; forgotten at once if that is nothing. */
 void stalls_note(struct stalls *stalls, enum stall_cause cause, uint64_t duration_us);
 
+/* The whole process has just resumed after a pause, which also explains the stalls during it. */
+void stalls_note_pause(struct stalls *stalls, uint64_t duration_us);
+
 /* Those that are kept, the longest first.  ROWS has room for 2 * STALLS_KEPT; returns how many.
  * *NOW_US, on the same clock. */
 size_t stalls_list(struct stalls *stalls, struct stall *rows, uint64_t *now_us);

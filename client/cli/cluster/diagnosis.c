@@ -13,6 +13,7 @@
 #include "client/cli/util/units.h"
 #include "shared/base/error.h"
 #include "shared/protocol/missing_files.h"
+#include "shared/protocol/slow_member.h"
 #include "shared/zookeeper/principal.h"
 
 #define DAY_S           86400
@@ -317,6 +318,7 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 {
 	const char *dns_action = action_in(member->problem, "DNS cannot answer: ");
 	const char *sasl_action = action_in(member->problem, "SASL logins ");
+	const char *slow_action = action_in(member->problem, SLOW_MEMBER);
 	char why[VERDICT_WHY_SIZE];
 
 	if (verdict_is_foreign(verdict, member) && verdict_is_idle(verdict, member, why))
@@ -343,6 +345,9 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 		    (int)strcspn(member->problem, ";"), member->problem);
 	else if (sasl_action != NULL)
 		add(diagnosis, member->name, "sasl", sasl_action, "%.*s",
+		    (int)strcspn(member->problem, ";"), member->problem);
+	else if (slow_action != NULL)
+		add(diagnosis, member->name, "health", slow_action, "%.*s",
 		    (int)strcspn(member->problem, ";"), member->problem);
 	else if (member->problem && strstr(member->problem, "name lookup of ") != NULL)
 		add(diagnosis, member->name, "health",

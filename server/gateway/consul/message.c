@@ -77,7 +77,7 @@ knows_leader(const struct exchange *exchange)
 
 	if (!exchange_has(exchange, "stale"))
 		return true; /* the read was linearizable */
-	return (readiness == NULL || atomic_load(&readiness->state) == READINESS_OK) &&
+	return (readiness == NULL || readiness_is_in_sync(atomic_load(&readiness->state))) &&
 	       (client->synod == NULL || synod_problem(client->synod, NULL, 0) == SYNOD_OK);
 }
 
