@@ -1,4 +1,4 @@
-/* The two things done with every entry of a directory tree: store it, or compare it. */
+/* What is done with the entries of a directory tree: store, compare, or collect them for a sync. */
 #ifndef CLIENT_CLI_IMPORT_H
 #define CLIENT_CLI_IMPORT_H
 
@@ -25,6 +25,7 @@ struct import {
 	struct cli *cli;
 	struct synod_read_options read;
 	bool compares;
+	bool syncs;
 	bool follows;
 	struct pipeline pipeline;
 	struct progress progress;
@@ -42,7 +43,7 @@ struct import {
 	/* Counted by the walk. */
 	uint64_t unchanged;
 	uint64_t expiring;
-	uint64_t repositories; /* .git and the like */
+	uint64_t repositories; /* .git and the like; in a sync, all names with a leading dot */
 	uint64_t links;
 	uint64_t specials;
 	uint64_t large;
@@ -53,6 +54,8 @@ struct import {
 	size_t counter_count;
 	struct import_entry *deferred; /* a stack of the open directories that have an ACL */
 	size_t deferred_count;
+	struct import_entry *collected; /* for a sync */
+	size_t collected_count, collected_capacity;
 	struct import_write *batch;
 	size_t batch_count;
 	size_t batch_bytes;

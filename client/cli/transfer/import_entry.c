@@ -103,13 +103,13 @@ import_compare_names(const void *a, const void *b)
 	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* The system's own node, and what lives with its owner, are in no export. */
+/* The system's own node, the list of a sync, and what lives with its owner, are in no export. */
 static bool
 needs_a_file(const struct import_entry *directory, const struct synod_node *child)
 {
 	if (strcmp(directory->path, "/") == 0 && strcmp(child->path, "synod") == 0)
 		return false;
-	return !node_file_is_living(&child->stat);
+	return strcmp(child->path, FILES_SYNC_NAME) != 0 && !node_file_is_living(&child->stat);
 }
 
 /* For a long name, the names of DIRECTORY have its hash. */

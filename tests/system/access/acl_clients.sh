@@ -77,6 +77,18 @@ holder -q acl set /restored/public auth::r
 refuses 'differ in their ACL' holder import --compare "$copy" /restored
 grep -q 'public: the node has an ACL' "$out"
 
+# A sync needs permissions only on its subtree, shows no value before its ACL, and forgets no node that is hidden from it.
+SYNOD_CREDENTIALS=$ENSEMBLE_PKI/admin/credentials ensemble_user ci read,write,create,delete,watch /deep/synced
+SYNOD_CREDENTIALS=$ENSEMBLE_PKI/admin/credentials synod -q create /deep
+as_user ci holder -q import --sync "$copy" /deep/synced
+equal "$(holder acl get -r /deep/synced | sed s,^/deep/synced,, | grep -v synod-sync)" "$(holder acl get -r /app | sed s,^/app,,)"
+equal "$(synod log -r /deep | grep -c s3cret)" 0
+as_user ci holder -q import --sync --dry-run "$copy" /deep/synced
+as_user ci refuses 'does not permit reading' synod import --sync "$copy" /deep/synced
+SYNOD_CREDENTIALS=$ENSEMBLE_PKI/admin/credentials synod -q access grant ci none /deep/synced/public
+rm "$copy/public"
+as_user ci refuses DENIED holder import --sync "$copy" /deep/synced
+
 sed -i 's/cdrwa/everything/' "$copy/secret/.synod-node"
 refuses 'not imported' synod import "$copy" /damaged
 refuses NOT_FOUND synod stat /damaged/secret

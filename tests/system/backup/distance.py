@@ -90,6 +90,30 @@ def check_subtrees() -> None:
     assert {node["stat"]["kind"] for node in json.loads(synod("ls", "--json", "/ttl"))} == {"persistent"}
 
 
+def check_sync() -> None:
+    """The round trips for one changed file do not depend on the number of nodes."""
+    round_trips = []
+    for directories in 1, 100:
+        top, path = OUT / f"sync-{directories}", f"/sync-{directories}"
+        for i in range(directories):
+            (top / f"{i:02}").mkdir(parents=True)
+            for j in range(100):
+                (top / f"{i:02}" / f"{j:02}").write_text(f"{i} {j}")
+        if directories > 1:
+            refused = subprocess.run([SYNOD, "-e", MEMBER, "import", "--sync", top, path], capture_output=True, text=True)
+            assert refused.returncode == 2 and "10,000 operations" in refused.stderr, refused
+            assert path[1:] not in synod("ls", "/").split()
+            synod("import", top, path)
+        synod("import", "--sync", top, path)
+        (top / "00" / "00").write_text("changed")
+        with CountingRelay() as relay:
+            report = json.loads(synod("import", "--sync", "--json", top, path, endpoint=relay.address))
+        assert [change["path"] for change in report["changes"]] == [f"{path}/00/00"], report
+        round_trips.append(relay.round_trips)
+    print("sync round trips:", round_trips)
+    assert 0 < max(round_trips) < 40
+
+
 def check_backups() -> None:
     (OUT / "large").mkdir()
     for i in range(12):
@@ -108,3 +132,4 @@ def check_backups() -> None:
 
 check_subtrees()
 check_backups()
+check_sync()
