@@ -27,6 +27,14 @@ export_count_probes(const char *path, struct slice data)
 	return count;
 }
 
+bool
+export_file_has_flags(const char *relative, struct slice data)
+{
+	return path_is_within(slice_of(relative), slice_of(KV_METADATA_PATH)) &&
+	       slice_equal(path_name(slice_of(relative)), slice_of(KV_FLAGS)) && data.size > 0 &&
+	       data.bytes[0] != '0';
+}
+
 static bool
 skip_listing(void *context, const char *path, uint64_t depth, const struct synod_result *result)
 {

@@ -8,6 +8,9 @@
 /* Return the number of checks that need a definition, if DATA at PATH is an instance's record. */
 size_t export_count_probes(const char *path, struct slice data);
 
+/* Return true if DATA holds a key's flags, given its RELATIVE path in an export of the root. */
+bool export_file_has_flags(const char *relative, struct slice data);
+
 /* Return 0, or an exit code after a message if keys at or below PATH have Consul flags. */
 int export_check_flags(struct cli *cli, const char *path, const struct synod_read_options *read);
 

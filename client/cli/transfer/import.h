@@ -24,6 +24,7 @@ struct import_counter {
 struct import {
 	struct cli *cli;
 	struct synod_read_options read;
+	const char *top;
 	bool compares;
 	bool syncs;
 	bool follows;
@@ -49,7 +50,8 @@ struct import {
 	uint64_t large;
 	uint64_t bad_names;
 	uint64_t unreadable;
-	uint64_t named; /* problems printed */
+	uint64_t lost_flags; /* of Consul's keys */
+	uint64_t named;      /* problems printed */
 	struct import_counter *counters;
 	size_t counter_count;
 	struct import_entry *deferred; /* a stack of the open directories that have an ACL */

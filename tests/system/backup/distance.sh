@@ -19,3 +19,16 @@ synod export /plain "$out/plain" 2>"$out/said"
 [ ! -s "$out/said" ] || fail "a needless warning: $(cat "$out/said")"
 exits 1 synod export /flagged "$out/flagged" 2>"$out/said"
 has "$out/said" 'flags of 1 key are not exported.*consul kv export' || fail "no warning: $(cat "$out/said")"
+
+# An export of the root has the flags.  An import at / keeps them, and one elsewhere fails.
+for path in /app /ttl /large /sync-1 /sync-100; do synod -q delete -r $path; done
+member_curl a admin '/v1/kv/plain/zero?flags=0' -f -o /dev/null -X PUT -d value
+synod -q export / "$out/root"
+for sync in '' --sync; do
+	exits 1 synod -q import $sync "$out/root" "/moved$sync" 2>"$out/said"
+	[ "$(grep -c 'flagged/deep/key/!flags: not imported: Consul flags' "$out/said")" = 1 ] || fail "$(cat "$out/said")"
+	exits 1 has "$out/said" plain
+done
+member_curl a admin '/v1/kv/flagged?recurse' -f -o /dev/null -X DELETE
+synod -q import "$out/root" /
+member_curl a admin /v1/kv/flagged/deep/key -f | grep -q '"Flags": *7,'
