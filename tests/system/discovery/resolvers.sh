@@ -30,6 +30,7 @@ done
 curl -fsS -T "$base/service-[1-$count]" "http://$http/v1/agent/service/register?[1-$count]"
 "$SYNOD_BIN/synod" register web --port "$port" --address 127.0.0.1 >"$base/web.log" 2>&1 &
 MEMBER_PID[web]=$!
+for i in {1..5}; do synod -q service add twins --address 127.0.0.1 --port "808$i"; done
 until_true synod resolve web
 
 run_haproxy() {
@@ -52,15 +53,18 @@ run_haproxy() {
 		    server-template web 10 _web._tcp.service.synod resolvers synod
 		backend many
 		    server-template many 100 _many._tcp.service.synod resolvers synod
+		backend twins
+		$(sed -n '/server-template/{s/web/twins/g; s/ check$//; p}' docs/using/dns.md)
 	END
 	haproxy -db -f "$out/haproxy.cfg" >"$out/haproxy.log" 2>&1 &
 	local proxy=$!
 	until_true curl -fsS "http://127.0.0.1:$listen/file"
 	# shellcheck disable=SC2317
-	all_are_up() { # some more than once, if an answer took long
-		[ "$(sed -n 's|.* \(many/[^ ]*\) .*is UP/READY.*|\1|p' "$out/haproxy.log" | sort -u | wc -l)" = "$count" ]
+	are_up() { # are_up BACKEND COUNT: some more than once, if an answer took long
+		[ "$(sed -n "s|.* \($1/[^ ]*\) .*is UP/READY.*|\1|p" "$out/haproxy.log" | sort -u | wc -l)" = "$2" ]
 	}
-	until_true all_are_up
+	until_true are_up many "$count"
+	until_true are_up twins 5 # the manual's line, with instances that share a host
 	kill "$proxy"
 }
 
