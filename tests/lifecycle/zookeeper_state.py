@@ -234,9 +234,10 @@ class ZooKeeperState:
             self.ensemble.cli_refuses("DENIED", "get", path, member=member)
         self.ensemble.cli_refuses("DENIED", "delete", "-r", "/zk", member=member)
         expect("/zk/local", self.ensemble.cli("get", "/zk/local", member=member), "for this host")
-        history = self.ensemble.cli("--json", "log", "-r", "/zk", member=member).encode()
-        if b"zk/watched" in history:  # a restore and bulk writes end the history
-            expect_no_secret("the history", history)
+        history = self.ensemble.run("--json", "log", "-r", "/zk", member=member)
+        expect("the history is read, or gone", history.returncode == 0 or "COMPACTED" in history.stderr, True)
+        if "zk/watched" in history.stdout:  # a restore and bulk writes end the history
+            expect_no_secret("the history", history.stdout.encode())
 
     def check_protection_http(self, member):
         certified = ["tree/zk/certified"] if "/zk/certified" in self.model.nodes else []

@@ -38,4 +38,22 @@ for i in {1..9}; do
 done
 synod delete -r /group -q
 tells 2162 /group
+synod log /never 2>&1 | cmp - /dev/null
+
+# A trimmed history says where it begins, and fails if it has nothing to show.
+member_stop a
+MEMBER_OPTIONS+=(--history-changes 100)
+member_start a
+is_trimmed() {
+	seq -f 'put /many/%g y' 100 | setup_synod -q txn
+	! synod log /large/1
+}
+until_true is_trimmed
+refuses 1 'the history begins at revision [0-9]*, after any changes of this path (COMPACTED)' log /large/1
+refuses 1 'the history begins at revision [0-9]* (COMPACTED)' log /large/1 --from 2
+revision=$(synod put --json /large/1 again | sed 's/.*"revision":\([0-9]*\).*/\1/')
+synod log /large/1 >"$out/log" 2>"$out/said"
+has "$out/log" again
+has "$out/said" 'the history begins at revision'
+synod log /large/2 --from "$revision" 2>&1 | cmp - /dev/null
 echo "a history of every length was told"
