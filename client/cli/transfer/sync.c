@@ -96,7 +96,7 @@ read_acls(struct sync *sync)
 	int code;
 
 	for (const struct sync_item *item = sync->items; item < sync->items + sync->count; item++)
-		if (item->node != NULL && (item->file != NULL || item->is_listed) &&
+		if (item->node != NULL && (item->file != NULL || item->line != NULL) &&
 		    item->node->stat.has_data && item->node->data == NULL)
 			return cli_fail(sync->cli, item->path, SYNOD_DENIED,
 			                &(struct synod_result){
@@ -191,11 +191,17 @@ add_data(struct writes *writes, const struct sync_item *item)
 static void
 add_acl(struct writes *writes, const struct sync_item *item)
 {
-	struct write *write = add(writes, SYNOD_OP_SET_ACL, item->path, item->node, NULL, 0);
+	static const struct synod_acl_entry anyone = {SYNOD_ACL_ALL, "world", "anyone"};
+	static const struct synod_acl open = {&anyone, 1};
+	struct write *write;
 
-	write->options.acl = &item->file->acl;
-	if (item->sets_data) /* that operation had the condition, and has changed the node */
-		write->options.condition_count = 0;
+	if (!item->sets_data)
+		add(writes, SYNOD_OP_CHECK, item->path, item->node, NULL, 0);
+	write = add(writes, SYNOD_OP_SET_ACL, item->path, NULL, NULL, 0);
+	write->options.acl = item->file->acl.count > 0 ? &item->file->acl : &open;
+	write->condition = (struct synod_condition){
+		.kind = SYNOD_IF_ACL_VERSION,
+		.number = item->node != NULL ? item->node->stat.access_version : 0};
 }
 
 /*

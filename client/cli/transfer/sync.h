@@ -7,6 +7,10 @@
  *     synod import --sync, format 1, read at revision 1042
  *     db
  *     db/host
+ *     db/password<TAB>1
+ *
+ * A number means that the node's ACL is from its file, and is its access_version.  The top is
+ * always listed, and has a line, with an empty path, only for that number.
  *
  * Only listed nodes are deleted.  A node was edited if it was modified after the revision in the
  * first line, other than together with the list.  That revision precedes the list's own, because
@@ -27,14 +31,20 @@ enum sync_action {
 	SYNC_ACTIONS,
 };
 
+struct sync_line {
+	char *path; /* the whole one */
+	bool has_acl;
+	uint64_t access_version;
+};
+
 /* A path that has a file, a node or a line in the list. */
 struct sync_item {
 	const char *path;
 	const struct import_entry *file; /* or NULL */
 	struct snapshot_node *node;      /* or NULL */
 	struct sync_item *parent;        /* NULL for the top, or if the parent is no item */
-	bool is_listed;
-	bool is_held; /* by a Consul session */
+	const struct sync_line *line;    /* or NULL */
+	bool is_held;                    /* by a Consul session */
 
 	/* Set by sync_decide(). */
 	enum sync_action action;
@@ -54,7 +64,7 @@ struct sync {
 
 	const struct snapshot_node *list; /* or NULL */
 	uint64_t list_read_at;
-	char **listed; /* whole paths, with the top */
+	struct sync_line *listed; /* the first is the top's */
 	size_t listed_count;
 
 	struct sync_item *items; /* each before what is below it */

@@ -23,11 +23,25 @@ is_special(const struct synod_stat *stat)
 	return stat->kind != SYNOD_PERSISTENT || stat->owner != 0;
 }
 
-static void
+static struct sync_line *
 add_listed(struct sync *sync, size_t *capacity, char *path)
 {
 	MUST_RESERVE(sync->listed, *capacity, sync->listed_count + 1);
-	sync->listed[sync->listed_count++] = path;
+	sync->listed[sync->listed_count] = (struct sync_line){.path = path};
+	return &sync->listed[sync->listed_count++];
+}
+
+static bool
+parse_line(struct sync *sync, size_t *capacity, char *text)
+{
+	const char *relative = strsep(&text, "\t");
+	struct sync_line *line =
+		relative[0] == '\0' ? sync->listed
+				    : add_listed(sync, capacity, files_join(sync->top, relative));
+
+	line->has_acl |= text != NULL;
+	return path_check(slice_of(line->path), NULL) == SYNOD_OK &&
+	       (text == NULL || number_parse(text, &line->access_version));
 }
 
 static bool
@@ -41,12 +55,8 @@ parse_list(struct sync *sync)
 	                number_parse(line + strlen(LIST_HEAD), &sync->list_read_at);
 
 	add_listed(sync, &capacity, must_copy(sync->top));
-	while (is_valid && (line = strsep(&rest, "\n")) != NULL) {
-		if (line[0] == '\0')
-			continue;
-		add_listed(sync, &capacity, files_join(sync->top, line));
-		is_valid = path_check(slice_of(sync->listed[sync->listed_count - 1]), NULL) == 0;
-	}
+	while (is_valid && (line = strsep(&rest, "\n")) != NULL)
+		is_valid = parse_line(sync, &capacity, line);
 	/* A list that was copied from another ensemble can name any revision. */
 	if (sync->list_read_at > sync->list->stat.modified)
 		sync->list_read_at = 0;
@@ -54,12 +64,24 @@ parse_list(struct sync *sync)
 	return is_valid;
 }
 
+static bool
+file_has_acl(const struct sync_item *item)
+{
+	return item->file != NULL && item->file->acl.count > 0;
+}
+
+static bool
+list_has_acl(const struct sync_item *item)
+{
+	return item->line != NULL && item->line->has_acl;
+}
+
 /* A node that cannot be deleted yet stays listed, so that a later sync deletes it. */
 static bool
 belongs_in_list(const struct sync_item *item)
 {
 	return item->file != NULL ||
-	       (item->is_listed && item->node != NULL && item->action != SYNC_DELETE);
+	       (item->line != NULL && item->node != NULL && item->action != SYNC_DELETE);
 }
 
 char *
@@ -70,9 +92,16 @@ sync_format_list(const struct sync *sync)
 	FILE *out = must(open_memstream(&text, &size));
 
 	fprintf(out, LIST_HEAD "%" PRIu64 "\n", sync->snapshot.revision);
-	for (size_t i = 1; i < sync->count; i++)
-		if (belongs_in_list(&sync->items[i]))
-			fprintf(out, "%s\n", sync->items[i].path + strlen(sync->top) + 1);
+	for (const struct sync_item *item = sync->items; item < sync->items + sync->count; item++) {
+		const char *relative = item->path + strlen(sync->top) + (item != sync->items);
+
+		if (file_has_acl(item))
+			fprintf(out, "%s\t%" PRIu64 "\n", relative,
+			        (item->node != NULL ? item->node->stat.access_version : 0) +
+			                item->sets_acl);
+		else if (item != sync->items && belongs_in_list(item))
+			fprintf(out, "%s\n", relative);
+	}
 	fclose(out);
 	return must(text);
 }
@@ -107,7 +136,7 @@ merge_items(struct sync *sync)
 		}
 		last->file = next->file != NULL ? next->file : last->file;
 		last->node = next->node != NULL ? next->node : last->node;
-		last->is_listed |= next->is_listed;
+		last->line = next->line != NULL ? next->line : last->line;
 	}
 	return 0;
 }
@@ -166,7 +195,7 @@ sync_match(struct sync *sync, const struct import_entry *files, size_t count)
 			(struct sync_item){.path = files[i].path, .file = &files[i]};
 	for (size_t i = 0; i < sync->listed_count; i++)
 		sync->items[sync->count++] =
-			(struct sync_item){.path = sync->listed[i], .is_listed = true};
+			(struct sync_item){.path = sync->listed[i].path, .line = &sync->listed[i]};
 	code = merge_items(sync);
 	if (code == 0)
 		find_parents(sync);
@@ -177,7 +206,7 @@ void
 sync_fini(struct sync *sync)
 {
 	for (size_t i = 0; i < sync->listed_count; i++)
-		free(sync->listed[i]);
+		free(sync->listed[i].path);
 	free(sync->listed);
 	free(sync->items);
 	snapshot_fini(&sync->snapshot);
@@ -194,7 +223,7 @@ sync_writes(const struct sync_item *item)
 static bool
 is_newer_than_list(const struct sync *sync, const struct sync_item *item)
 {
-	return item->is_listed && item->node != NULL &&
+	return item->line != NULL && item->node != NULL &&
 	       item->node->stat.modified > sync->list_read_at &&
 	       item->node->stat.modified != sync->list->stat.modified;
 }
@@ -217,19 +246,27 @@ has_same_data(const struct snapshot_node *node, const struct import_entry *file)
 	return node_state_has_data(&state, (struct slice){file->bytes, file->size});
 }
 
-/* A file without an ACL leaves that of its node alone. */
+/* A file without an ACL removes only one that a sync has set. */
 static bool
-has_same_acl(const struct snapshot_node *node, const struct import_entry *file)
+has_same_acl(const struct sync_item *item)
 {
 	char *wanted;
 	bool is_same;
 
-	if (file->acl.count == 0)
-		return true;
-	wanted = acl_list_format(&file->acl, "\n" NODE_FILE_ACL_KEY);
-	is_same = strcmp(wanted, node->acl != NULL ? node->acl : OPEN_ACL) == 0;
+	if (!file_has_acl(item))
+		return !list_has_acl(item) || item->node->stat.acl_summary == 0;
+	wanted = acl_list_format(&item->file->acl, "\n" NODE_FILE_ACL_KEY);
+	is_same = strcmp(wanted, item->node->acl != NULL ? item->node->acl : OPEN_ACL) == 0;
 	free(wanted);
 	return is_same;
+}
+
+/* Return true if the node's ACL is not what the last sync has left. */
+static bool
+has_edited_acl(const struct sync_item *item)
+{
+	return list_has_acl(item) ? item->node->stat.access_version != item->line->access_version
+	                          : item->node->stat.acl_summary != 0;
 }
 
 static void
@@ -238,12 +275,12 @@ decide_with_file(struct sync_item *item)
 	if (item->node == NULL) {
 		item->action = SYNC_CREATE;
 		item->sets_data = true;
-		item->sets_acl = item->file->acl.count > 0;
+		item->sets_acl = file_has_acl(item);
 		return;
 	}
 	item->sets_data = !has_same_data(item->node, item->file) ||
 	                  item->node->stat.sequence < item->file->about.sequence;
-	item->sets_acl = !has_same_acl(item->node, item->file);
+	item->sets_acl = !has_same_acl(item);
 	item->action = item->sets_data || item->sets_acl ? SYNC_UPDATE : SYNC_NONE;
 }
 
@@ -254,7 +291,7 @@ decide_without_file(struct sync_item *item)
 	const struct synod_stat *stat = &item->node->stat;
 
 	item->action = SYNC_KEEP;
-	item->reason = item->is_listed ? protected_because(item) : "no sync wrote it";
+	item->reason = item->line != NULL ? protected_because(item) : "no sync wrote it";
 	if (item->reason != NULL)
 		return;
 	if (item->deleted_children == stat->children) {
@@ -271,14 +308,27 @@ static void
 find_obstacle(const struct sync *sync, struct sync_item *item)
 {
 	if (item->node == NULL)
-		item->reason = item->is_listed ? "deleted since the last sync" : NULL;
+		item->reason = item->line != NULL ? "deleted since the last sync" : NULL;
 	else if ((item->reason = protected_because(item)) != NULL)
 		item->is_protected = true;
-	else if (!item->is_listed)
+	else if (item->line == NULL)
 		item->reason = "differs from its file, and no sync wrote it";
 	else if (is_newer_than_list(sync, item))
 		item->reason = "changed since the last sync";
+	else if (item->sets_acl && has_edited_acl(item))
+		item->reason = "has an ACL that no sync has set";
 	item->is_edited = item->reason != NULL && !item->is_protected;
+}
+
+/* An edit that the files have caught up with is recorded too, so that it stops no later sync. */
+static bool
+outdates_list(const struct sync *sync, const struct sync_item *item)
+{
+	if (sync_writes(item) || (item->line != NULL) != belongs_in_list(item))
+		return true;
+	return item->file != NULL &&
+	       (is_newer_than_list(sync, item) || file_has_acl(item) != list_has_acl(item) ||
+	        (file_has_acl(item) && has_edited_acl(item)));
 }
 
 void
@@ -292,7 +342,7 @@ sync_decide(struct sync *sync)
 		                           .file = item->file,
 		                           .node = item->node,
 		                           .parent = item->parent,
-		                           .is_listed = item->is_listed,
+		                           .line = item->line,
 		                           .is_held = item->is_held};
 	for (size_t i = sync->count; i-- > 0;) {
 		struct sync_item *item = &sync->items[i];
@@ -308,9 +358,6 @@ sync_decide(struct sync *sync)
 		sync->counts[item->action]++;
 		sync->protected_count += item->is_protected;
 		sync->removed += item->file == NULL && sync_writes(item);
-		/* An edit that the files have caught up with must not stop a later sync. */
-		sync->is_list_outdated |= sync_writes(item) ||
-		                          item->is_listed != belongs_in_list(item) ||
-		                          (item->file != NULL && is_newer_than_list(sync, item));
+		sync->is_list_outdated |= outdates_list(sync, item);
 	}
 }

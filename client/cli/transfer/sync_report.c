@@ -123,8 +123,8 @@ static bool
 is_shown(const struct sync_item *item)
 {
 	return item->action != SYNC_NONE &&
-	       (item->file != NULL || item->is_listed || item->parent == NULL ||
-	        item->parent->file != NULL || item->parent->is_listed);
+	       (item->file != NULL || item->line != NULL || item->parent == NULL ||
+	        item->parent->file != NULL || item->parent->line != NULL);
 }
 
 static void

@@ -9,6 +9,9 @@ ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 
+unprivileged=()
+[ "$(id -u)" != 0 ] || unprivileged=(setpriv --bounding-set '-dac_override,-dac_read_search')
+
 # start NAME: $dir and $top, in step, with the files db/host, db/port, a, b and c.
 start() {
 	dir=$out/$1 top=/$1
@@ -181,6 +184,15 @@ files() {
 	syncs 0 --follow
 	is b changed
 	rm "$dir/b"
+	printf x >"$dir/b"
+	for unreadable in b db; do
+		chmod 0 "$dir/$unreadable"
+		exits 1 "${unprivileged[@]}" "$SYNOD_BIN/synod" import --sync --force "$dir" "$top" 2>"$out/said"
+		said 'not imported: Permission denied'
+		chmod 700 "$dir/$unreadable"
+	done
+	is b changed
+	rm "$dir/b"
 	mkfifo "$dir/b"
 	stops 1 'not a regular file'
 	rm "$dir/b"
@@ -203,6 +215,15 @@ files() {
 	syncs 0
 	[ "$(synod acl get "$top/db")" = world:anyone:ra ]
 	[ "$(field sequence db)" -ge 40 ]
+	stops 0 '^0 created, 0 updated'
+	synod -q acl set "$top/db" world:anyone:rwa
+	stops 4 '/files/db: has an ACL that no sync has set'
+	syncs 0 --overwrite
+	rm "$dir/db/.synod-node"
+	printf 'acl: world:anyone:cdrw\n' >"$dir/.synod-node"
+	syncs 0
+	[ "$(synod acl get "$top/db")" = world:anyone:cdrwa ]
+	synod -q acl set "$top/db" world:anyone:rwa
 	stops 0 '^0 created, 0 updated'
 
 	synod -q quota set "$top" --nodes 20
