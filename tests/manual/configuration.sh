@@ -33,3 +33,7 @@ run 'Read consistency'
 printed '^db2.example.org'
 run 'Importing and exporting files'
 expect '^6432$' synod get /staging/db/port
+run 'Synchronizing a directory'
+printed '^  +db2'
+printed '^status 1$'
+expect '^db2$' synod get /shop/db/host
