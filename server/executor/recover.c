@@ -54,13 +54,14 @@ repair_source(const struct executor *executor)
 static void
 log_rebuild(const struct executor *executor, const char *what)
 {
+	sqlite3 *db = executor->is_down ? NULL : database_handle(executor->database);
 	char text[DAMAGE_TEXT_SIZE] = "";
 
-	if (!executor->is_down && !damage_describe(database_handle(executor->database), text))
+	if (db != NULL && !damage_describe(db, text))
 		snprintf(text, sizeof text, "%s", namespace_why(executor->namespace));
-	log_error("%s: the database is corrupt (%s): moving the database aside and rebuilding it "
+	log_error("%s: the database is %s (%s): moving the database aside and rebuilding it "
 	          "from the journal or from another member",
-	          what, text);
+	          what, db != NULL ? damage_word(db) : "corrupt", text);
 }
 
 /*
@@ -125,9 +126,9 @@ on_corruption(struct executor *executor, const char *what)
 		return;
 	if (!damage_describe(database_handle(executor->database), text))
 		snprintf(text, sizeof text, "a page cannot be read");
-	log_error("%s: the database is corrupt (%s): using it until a snapshot arrives from "
+	log_error("%s: the database is %s (%s): using it until a snapshot arrives from "
 	          "another member",
-	          what, text);
+	          what, damage_word(database_handle(executor->database)), text);
 	executor->is_corrupt = true;
 	go_down(executor);
 }

@@ -51,20 +51,35 @@ find_table(sqlite3 *db, char *name, size_t size)
 	sqlite3_finalize(pages);
 }
 
+static struct pages_damage
+last_damage(sqlite3 *db)
+{
+	struct pages_damage damage = damage_in(db, SQLITE_FCNTL_FILE_POINTER);
+
+	return damage.page != 0 ? damage : damage_in(db, SQLITE_FCNTL_JOURNAL_POINTER);
+}
+
+const char *
+damage_word(sqlite3 *db)
+{
+	return last_damage(db).is_unreadable ? "unreadable" : "corrupt";
+}
+
 bool
 damage_describe(sqlite3 *db, char *text)
 {
-	struct pages_damage damage = damage_in(db, SQLITE_FCNTL_FILE_POINTER);
-	char table[64];
+	struct pages_damage damage = last_damage(db);
+	char table[64] = "";
 
 	if (damage.page == 0)
-		damage = damage_in(db, SQLITE_FCNTL_JOURNAL_POINTER);
-	if (damage.page == 0)
 		return false;
-	find_table(db, table, sizeof table);
-	snprintf(text, DAMAGE_TEXT_SIZE, "%s %lu at offset %lu is damaged%s%s",
+	if (!damage.is_unreadable)
+		find_table(db, table, sizeof table);
+	snprintf(text, DAMAGE_TEXT_SIZE, "%s %lu at offset %lu %s%s%s",
 	         damage.is_in_log ? "WAL frame" : "page", (unsigned long)damage.page,
-	         (unsigned long)damage.offset, table[0] ? ", in table " : "", table);
+	         (unsigned long)damage.offset,
+	         damage.is_unreadable ? "causes an I/O error; check the disk" : "is damaged",
+	         table[0] ? ", in table " : "", table);
 	return true;
 }
 

@@ -12,6 +12,9 @@
  * False: nothing. */
 bool damage_describe(sqlite3 *db, char *text);
 
+/* Return "unreadable" if that was an error of the disk, and otherwise "corrupt". */
+const char *damage_word(sqlite3 *db);
+
 /*
  * Call EACH with the path of every node that cannot be read, because it stands on a damaged page
  * or is reached through one.  Reads all nodes.  If what is

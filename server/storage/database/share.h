@@ -25,6 +25,7 @@ struct pages_damage {
 	uint64_t page; /* from 1; 0: none was met */
 	uint64_t offset;
 	bool is_in_log;
+	bool is_unreadable; /* the disk reported an error */
 };
 
 struct share {

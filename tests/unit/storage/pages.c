@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -238,6 +239,49 @@ a_changed_page_is_damage_and_no_data(void **state)
 	char damage[DAMAGE_TEXT_SIZE];
 	assert_true(damage_describe(database_handle(database), damage));
 	assert_string_equal(damage, "page 101 at offset 409600 is damaged, in table t");
+	assert_string_equal(damage_word(database_handle(database)), "corrupt");
+}
+
+static ssize_t
+fail_read(int fd, void *bytes, size_t size, off_t offset)
+{
+	if (offset != 100 * PAGES_SIZE)
+		return pread(fd, bytes, size, offset);
+	errno = EIO;
+	return -1;
+}
+
+/* SQLite uses one of the two calls. */
+static void
+replace_reads(sqlite3_syscall_ptr call)
+{
+	sqlite3_vfs *vfs = sqlite3_vfs_find("unix");
+
+	if (vfs->xGetSystemCall(vfs, "pread") != NULL)
+		vfs->xSetSystemCall(vfs, "pread", call);
+	if (vfs->xGetSystemCall(vfs, "pread64") != NULL)
+		vfs->xSetSystemCall(vfs, "pread64", call);
+}
+
+static void
+an_error_of_the_disk_is_named(void **state)
+{
+	char damage[DAMAGE_TEXT_SIZE];
+	int result;
+
+	(void)state;
+	fill_protected();
+	database_close(database);
+	database = NULL;
+	assert_int_equal(database_open(path, NULL, &database, why), SYNOD_OK);
+	replace_reads((sqlite3_syscall_ptr)fail_read);
+	result = try("SELECT sum(length(data)) FROM t");
+	replace_reads(NULL);
+	assert_int_equal(result, SQLITE_CORRUPT);
+	assert_true(damage_describe(database_handle(database), damage));
+	assert_string_equal(damage,
+	                    "page 101 at offset 409600 causes an I/O error; check the disk");
+	assert_string_equal(damage_word(database_handle(database)), "unreadable");
 }
 
 static void
@@ -885,6 +929,7 @@ main(void)
 		TEST(a_start_that_is_ended_meanwhile_is_followed_by_one_without),
 		TEST(without_them_it_is_as_sqlite_alone_makes_it),
 		TEST(a_changed_page_is_damage_and_no_data),
+		TEST(an_error_of_the_disk_is_named),
 		TEST(a_changed_checksum_is_damage_too),
 		TEST(a_changed_header_is_found_at_the_start),
 		TEST(a_page_in_the_place_of_another_is_damage),
