@@ -129,6 +129,23 @@ keeps_the_longest_of_five_minutes_and_the_latest(void **state)
 	assert_int_equal(rows[0].cause, STALL_COMMIT);
 }
 
+/* Either thread may be the first to notice that the process has resumed. */
+static void
+a_pause_is_not_blamed_on_the_work_that_it_interrupts(void **state)
+{
+	(void)state;
+	stalls_note(stalls, STALL_CHECKPOINT, 2050 * MS);
+	stalls_note_pause(stalls, 2000 * MS);
+	stalls_note(stalls, STALL_SYNC, 2010 * MS);
+	assert_int_equal(list(), 3);
+	for (unsigned i = 0; i < 3; i++)
+		assert_int_equal(rows[i].cause, STALL_PROCESSOR);
+	now_us += 1000 * MS;
+	stalls_note(stalls, STALL_COMMIT, 3000 * MS);
+	list();
+	assert_int_equal(rows[0].cause, STALL_COMMIT);
+}
+
 static void
 without_a_place_to_keep_them_nothing_happens(void **state)
 {
@@ -151,6 +168,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(names_what_took_long_and_forgets_the_rest, setup,
 	                                        teardown),
+		cmocka_unit_test_setup_teardown(
+			a_pause_is_not_blamed_on_the_work_that_it_interrupts, setup, teardown),
 		cmocka_unit_test_setup_teardown(small_things_in_a_row_add_up, setup, teardown),
 		cmocka_unit_test_setup_teardown(keeps_the_longest_of_five_minutes_and_the_latest,
 	                                        setup, teardown),
