@@ -467,7 +467,7 @@ void
 host_relieve(struct host *host)
 {
 	memset(host->stalled_until_us, 0, sizeof host->stalled_until_us);
-	host->late_until_us = host->fixed_sync_us = 0;
+	host->late_until_us = host->fixed_sync_us = host->link_delay_us = 0;
 }
 
 /* ---- crashing ---- */

@@ -79,6 +79,7 @@ struct host {
 	bool is_copying; /* the log of its database, just now */
 	uint64_t slow_disk_until_us, slow_disk_us;
 	uint64_t fixed_sync_us; /* added to each sync of the journal and the promise files */
+	uint64_t link_delay_us; /* of its links to other members, in each direction */
 	bool is_syncing;
 	uint64_t slow_executor_until_us, slow_executor_us;
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -213,13 +214,16 @@ travel(struct memory_stream *stream, size_t size)
 {
 	const struct world *world = stream->place->world;
 	const struct network *network = world->network;
-	uint64_t *arrival_us;
+	uint64_t *arrival_us, distance_us;
 
-	if (network->distance_us == 0 || stream->peer == NULL)
+	if (stream->peer == NULL)
+		return;
+	distance_us = network->distance_us + MAX(host_at(stream->place)->link_delay_us,
+	                                         host_at(stream->peer->place)->link_delay_us);
+	if (distance_us == 0)
 		return;
 	arrival_us = &stream->peer->last_arrival_us;
-	if (*arrival_us < world->now_us + network->distance_us)
-		*arrival_us = world->now_us + network->distance_us;
+	*arrival_us = MAX(*arrival_us, world->now_us + distance_us);
 	if (network->bytes_per_s > 0)
 		*arrival_us += size * SECOND_US / network->bytes_per_s;
 }

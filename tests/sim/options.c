@@ -635,6 +635,12 @@ draw_sites(struct options *options, struct random *random)
 	options->apply_us = ONE_OF(20, 50, 1000);
 	options->snapshot_lag = 0;
 	options->f_wipe = options->f_rot = options->f_lose = options->f_misdirect = 0;
+	if (random_below(random, 8) != 0)
+		return;
+	options->wide = WIDE_SLOW_MEMBERS;
+	options->sites = ONE_OF(1, 2);
+	options->heartbeat_ms = 50;
+	options->election_ms = 250;
 }
 
 static void

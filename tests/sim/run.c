@@ -43,7 +43,7 @@
 #define PROGRESS_US      (60 * SECOND_US)
 #define CONVERGE_US      (60 * SECOND_US)
 #define SCRUB_US         (20 * SECOND_US)
-#define SITES_US         (300 * SECOND_US)
+#define SITES_US         (700 * SECOND_US)
 
 static struct world *running;
 
@@ -270,6 +270,8 @@ advance(struct run *run)
 			return !check_receiving_advance(world, &run->scenario);
 		if (world->options.wide == WIDE_PARTIAL_FAULTS)
 			return !check_partial_advance(world, &run->scenario);
+		if (world->options.wide == WIDE_SLOW_MEMBERS)
+			return !check_fitness_advance(world, &run->scenario);
 		return world->options.wide == WIDE_LEADER_SITE
 		               ? !check_leader_site_advance(world, &run->scenario)
 		               : !check_window_advance(world, &run->scenario);

@@ -15,6 +15,7 @@ enum wide_scenario {
 	WIDE_LEADER_SITE,
 	WIDE_LARGE_VALUES,
 	WIDE_PARTIAL_FAULTS,
+	WIDE_SLOW_MEMBERS,
 };
 
 /* Members take the sites in turn.  Empty if the seed has none. */
@@ -36,6 +37,7 @@ bool sites_has_scenario(const struct world *world);
 bool check_window_advance(struct world *world, void **state);
 bool check_receiving_advance(struct world *world, void **state);
 bool check_partial_advance(struct world *world, void **state);
+bool check_fitness_advance(struct world *world, void **state);
 bool check_leader_site_advance(struct world *world, void **state);
 
 #endif
