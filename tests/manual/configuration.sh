@@ -34,6 +34,6 @@ printed '^db2.example.org'
 run 'Importing and exporting files'
 expect '^6432$' synod get /staging/db/port
 run 'Synchronizing a directory'
-printed '^  +db2'
+printed '^  [+]db2'
 printed '^status 1$'
 expect '^db2$' synod get /shop/db/host

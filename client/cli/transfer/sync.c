@@ -273,7 +273,7 @@ commit(const struct sync *sync, const struct synod_transaction *transaction, uin
 	const char *subject = sync->top;
 	int code = 0;
 
-	if (result != NULL && result->failed_index >= 0 &&
+	if (error != SYNOD_OK && result != NULL && result->failed_index >= 0 &&
 	    (size_t)result->failed_index < transaction->then_count)
 		subject = transaction->then_operations[result->failed_index].path;
 	if (error == SYNOD_OK)

@@ -100,7 +100,8 @@ def check_sync() -> None:
             for j in range(100):
                 (top / f"{i:02}" / f"{j:02}").write_text(f"{i} {j}")
         if directories > 1:
-            refused = subprocess.run([SYNOD, "-e", MEMBER, "import", "--sync", top, path], capture_output=True, text=True)
+            refused = subprocess.run([SYNOD, "-e", MEMBER, "import", "--sync", top, path],
+                                     capture_output=True, text=True)
             assert refused.returncode == 2 and "10,000 operations" in refused.stderr, refused
             assert path[1:] not in synod("ls", "/").split()
             synod("import", top, path)
