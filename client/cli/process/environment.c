@@ -9,6 +9,9 @@
 #include "client/cli/local_member.h"
 #include "client/cli/util/memory.h"
 
+/* "ENDPOINTS CREDENTIALS": the two variables as a command got them, if synod chose the first. */
+#define INHERITED "SYNOD_INHERITED"
+
 struct environment {
 	char **entries;
 	size_t count;
@@ -61,8 +64,65 @@ set_file(struct environment *environment, const char *name, const char *file)
 	free(directory);
 }
 
-/* SYNOD_ENDPOINTS would also override the endpoints of a command that has credentials of its own,
- * so it is set only if the command could not find the ensemble otherwise. */
+static const char *
+own_value(const char *name)
+{
+	const char *value = getenv(name);
+
+	return value != NULL ? value : "";
+}
+
+static const char *
+value_in(const struct environment *environment, const char *name)
+{
+	size_t size = strlen(name);
+
+	for (size_t i = 0; i < environment->count; i++)
+		if (strncmp(environment->entries[i], name, size) == 0 &&
+		    environment->entries[i][size] == '=')
+			return environment->entries[i] + size + 1;
+	return "";
+}
+
+/* Return the credentials with which another synod has set SYNOD_ENDPOINTS, or NULL if none has. */
+static const char *
+inherited_credentials(void)
+{
+	const char *endpoints = own_value("SYNOD_ENDPOINTS"), *inherited = own_value(INHERITED);
+	size_t size = strlen(endpoints);
+
+	return strncmp(inherited, endpoints, size) == 0 && inherited[size] == ' '
+	               ? inherited + size + 1
+	               : NULL;
+}
+
+void
+environment_drop_inherited(const struct cli *cli)
+{
+	const char *inherited = inherited_credentials(), *own = own_value("SYNOD_CREDENTIALS");
+
+	if (inherited != NULL &&
+	    (cli->options.given[OPTION_CREDENTIALS] ||
+	     (own[0] != '\0' && strcmp(own, inherited) != 0)) &&
+	    cli_credentials(cli)->endpoints[0] != '\0')
+		unsetenv("SYNOD_ENDPOINTS");
+}
+
+static void
+mark_inherited(struct environment *environment, const struct cli *cli)
+{
+	bool is_set_by_user = !cli->options.given[OPTION_ENDPOINTS] &&
+	                      own_value("SYNOD_ENDPOINTS")[0] != '\0' &&
+	                      inherited_credentials() == NULL;
+	char *mark = must_format("%s %s", cli_endpoints(cli),
+	                         value_in(environment, "SYNOD_CREDENTIALS"));
+
+	set(environment, INHERITED, is_set_by_user ? NULL : mark);
+	free(mark);
+}
+
+/* In a library, SYNOD_ENDPOINTS also overrides the credentials file that a program names, so it is
+ * set only if the command could not find the ensemble otherwise. */
 static bool
 needs_endpoints(const struct cli *cli)
 {
@@ -102,6 +162,7 @@ environment_for_command(const struct cli *cli, char *const *variables)
 	for (char **own = environ; *own != NULL; own++)
 		append(&environment, must_copy(*own));
 	set_connection(&environment, cli);
+	mark_inherited(&environment, cli);
 	for (; *variables != NULL; variables++) {
 		unset(&environment, *variables);
 		append(&environment, must_copy(*variables));

@@ -1,4 +1,4 @@
-/* The environment of a command that `synod run`, `lock`, `elect` or `watch` starts. */
+/* The environment of a command that `synod run`, `lock`, `elect`, `watch` or `follow` starts. */
 #ifndef CLIENT_CLI_ENVIRONMENT_H
 #define CLIENT_CLI_ENVIRONMENT_H
 
@@ -10,5 +10,9 @@
  */
 char **environment_for_command(const struct cli *cli, char *const *variables);
 void environment_free(char **environment);
+
+/* If another synod has set SYNOD_ENDPOINTS, and this command has a credentials file of its own with
+ * endpoints, unset the variable.  Call it before there are threads. */
+void environment_drop_inherited(const struct cli *cli);
 
 #endif

@@ -199,6 +199,26 @@ commands_inherit_the_connection() {
 	(unset SYNOD_ENDPOINTS && exits 1 "${wrapper[0]}" --credentials "$OLDPWD/file" "${wrapper[@]:1}" printenv SYNOD_ENDPOINTS)
 }
 
+# The file `other` names a port on which no member listens.
+own_credentials_beat_inherited_endpoints() {
+	local members=$SYNOD_ENDPOINTS stat=("$SYNOD_BIN/synod" stat /)
+	for kind in lock run watch; do
+		use "$kind"
+		wrapper=("${wrapper[0]}" -e "$members" "${wrapper[@]:1}")
+		echo 'endpoints = 127.0.0.1:1' >other
+		"${wrapper[@]}" "${stat[@]}" --credentials other --timeout 0.2 2>log || true
+		has log 'endpoints: 127.0.0.1:1$'
+		"${wrapper[@]}" env SYNOD_CREDENTIALS=other "${stat[@]}" --timeout 0.2 2>log || true
+		has log 'endpoints: 127.0.0.1:1$'
+	done
+	sed -n "s,^\(authority\|certificate\|key\) = ,&${SYNOD_CREDENTIALS%/*}/,p" "$SYNOD_CREDENTIALS" | tee -a other >no-endpoints
+	# Endpoints that the user has given still override a file, also through two wrappers.
+	"${stat[@]}" --credentials other
+	synod lock /outer -- "${stat[@]}" --credentials other
+	SYNOD_CREDENTIALS=other "${wrapper[@]}" "$SYNOD_BIN/synod" lock /inner -- "${stat[@]}"
+	"${wrapper[@]}" "${stat[@]}" --credentials no-endpoints
+}
+
 SYNOD_BIN=$(realpath "$SYNOD_BIN")
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
@@ -209,7 +229,8 @@ synod access grant ann all /
 parts_start compressor_finishes_under_the_lock worker_completes_its_shutdown reload_reaches_only_the_command \
 	killed_descendants_are_reported interrupted_descendants_are_no_success lost_lock_stops_all_descendants \
 	lost_lock_stops_all_threads threads_of_descendants_are_killed stopped_threads_keep_the_lock \
-	stopped_process_of_the_caller_gets_no_hangup commands_inherit_the_connection
+	stopped_process_of_the_caller_gets_no_hangup commands_inherit_the_connection \
+	own_credentials_beat_inherited_endpoints
 parts_wait || fail "see above"
 
 # A member that does not respond is not a holder.
