@@ -6,7 +6,6 @@
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "client/cli/cli.h"
@@ -79,29 +78,6 @@ watch_command_fini(struct watch_command *command)
 
 /* ---- running it ---- */
 
-/* SIZE bytes that a command can read as its standard input; -1 with errno. */
-static int
-input_of(const void *data, size_t size)
-{
-	int file = memfd_create("synod", MFD_CLOEXEC);
-
-	for (size_t done = 0; file >= 0 && done < size;) {
-		ssize_t written = write(file, (const char *)data + done, size - done);
-
-		if (written < 0) {
-			int error = errno;
-
-			close(file);
-			errno = error;
-			return -1;
-		}
-		done += (size_t)written;
-	}
-	if (file >= 0)
-		lseek(file, 0, SEEK_SET);
-	return file;
-}
-
 static int
 run(struct watch_command *command, const struct synod_change *change, const char *kind,
     const char *cause)
@@ -114,7 +90,7 @@ run(struct watch_command *command, const struct synod_change *change, const char
 		must_format("SYNOD_CAUSE=%s", cause),
 		NULL,
 	};
-	int input = input_of(change->data, change->size);
+	int input = child_input(change->data, change->size);
 	struct child child;
 	int error = input < 0 ? errno
 	                      : child_start(&child, command->cli, command->words, variables, input);

@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -121,6 +122,28 @@ child_start(struct child *child, const struct cli *cli, char **words, char *cons
 	return 0;
 }
 
+int
+child_input(const void *data, size_t size)
+{
+	int file = memfd_create("synod", MFD_CLOEXEC);
+
+	for (size_t done = 0; file >= 0 && done < size;) {
+		ssize_t written = write(file, (const char *)data + done, size - done);
+
+		if (written < 0) {
+			int error = errno;
+
+			close(file);
+			errno = error;
+			return -1;
+		}
+		done += (size_t)written;
+	}
+	if (file >= 0)
+		lseek(file, 0, SEEK_SET);
+	return file;
+}
+
 /* ---- waiting ---- */
 
 /* The child has ended and is not yet collected, so its number is still its own. */
@@ -172,15 +195,25 @@ child_forward(const struct child *child, int signal)
 		kill(child->pid, signal);
 }
 
+/* Some commands, such as timeout(1), leave the job for a process group of their own. */
+static void
+signal_own_group(const struct child *child, int signal)
+{
+	if (!child->is_collected && child->group != child->pid && getpgid(child->pid) == child->pid)
+		kill(-child->pid, signal);
+}
+
 void
 child_send(struct child *child, int signal)
 {
-	if (child->place == CHILD_APART)
+	if (child->place == CHILD_APART) {
 		kill(-child->pid, signal);
-	else if (offspring_can_be_seen())
+	} else if (offspring_can_be_seen()) {
 		offspring_signal(child->group, signal);
-	else
+		signal_own_group(child, signal);
+	} else {
 		kill(child->pid, signal);
+	}
 }
 
 /* Nothing of it may be left at the end of its time, wherever it has gone. */
@@ -281,6 +314,10 @@ take_signal(struct child *child, unsigned wait_ms)
 		child_forward(child, signal);
 		return;
 	}
+	if (child->keeps_hangup && signal == SIGHUP && !is_typed) {
+		child->has_hangup = true;
+		return;
+	}
 	child->signal = signal;
 	if (signal == SIGKILL) {
 		if (child->abandoned_ns == 0)
@@ -288,6 +325,8 @@ take_signal(struct child *child, unsigned wait_ms)
 		terminate(child);
 	} else if (!is_typed || child->place == CHILD_APART) {
 		child_send(child, signal);
+	} else {
+		signal_own_group(child, signal);
 	}
 }
 
@@ -316,14 +355,24 @@ supervise(struct child *child, const struct child_limits *limits)
 	take_signal(child, wait_ms);
 }
 
+bool
+child_poll(struct child *child, int *code)
+{
+	if (!child_has_ended(child, code)) {
+		supervise(child, NULL);
+		return false;
+	}
+	child_collect(child);
+	return true;
+}
+
 int
 child_wait(struct child *child)
 {
 	int code;
 
-	while (!child_has_ended(child, &code))
-		supervise(child, NULL);
-	child_collect(child);
+	while (!child_poll(child, &code))
+		continue;
 	return code;
 }
 

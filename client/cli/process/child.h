@@ -32,6 +32,8 @@ struct child {
 	bool is_terminated;
 	bool is_killed;
 	bool is_collected;
+	bool keeps_hangup; /* set by the caller: a SIGHUP that was sent only sets has_hangup */
+	bool has_hangup;
 	int signal;            /* the last stop signal; 0: none */
 	uint64_t abandoned_ns; /* when our front was killed; 0: it lives */
 };
@@ -51,8 +53,14 @@ struct cli;
 int child_start(struct child *child, const struct cli *cli, char **words, char *const *variables,
                 int input);
 
+/* Return a descriptor from which a command can read SIZE bytes of DATA, or -1 with errno. */
+int child_input(const void *data, size_t size);
+
 /* Wait until the child exits.  Returns its exit code, or 128 + the signal that ended it. */
 int child_wait(struct child *child);
+
+/* The same for a moment only.  Returns true, and sets *CODE, if the child has exited. */
+bool child_poll(struct child *child, int *code);
 
 struct child_limits {
 	unsigned (*remaining_ms)(void *context); /* for how long the lock is guaranteed */

@@ -219,6 +219,18 @@ own_credentials_beat_inherited_endpoints() {
 	"${wrapper[@]}" "${stat[@]}" --credentials no-endpoints
 }
 
+# timeout(1) moves to a process group of its own.
+signals_reach_a_command_that_has_left_the_group() {
+	for kind in lock watch; do
+		use "$kind"
+		wrapper+=(timeout 600)
+		start 'trap "touch stopped; exit" TERM; touch ready; await_go'
+		kill "$pid"
+		until_true test -e stopped
+		wait "$pid" || true
+	done
+}
+
 SYNOD_BIN=$(realpath "$SYNOD_BIN")
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
@@ -230,7 +242,7 @@ parts_start compressor_finishes_under_the_lock worker_completes_its_shutdown rel
 	killed_descendants_are_reported interrupted_descendants_are_no_success lost_lock_stops_all_descendants \
 	lost_lock_stops_all_threads threads_of_descendants_are_killed stopped_threads_keep_the_lock \
 	stopped_process_of_the_caller_gets_no_hangup commands_inherit_the_connection \
-	own_credentials_beat_inherited_endpoints
+	own_credentials_beat_inherited_endpoints signals_reach_a_command_that_has_left_the_group
 parts_wait || fail "see above"
 
 # A member that does not respond is not a holder.
