@@ -20,9 +20,8 @@ write_check(struct json_writer *json, const struct synod_check_result *check)
 }
 
 void
-json_instance(struct json_writer *json, const char *key, const struct synod_instance *instance)
+json_instance_fields(struct json_writer *json, const struct synod_instance *instance)
 {
-	json_open(json, key, '{');
 	json_string(json, "id", instance->id);
 	json_string(json, "address", instance->address);
 	json_number(json, "port", instance->port);
@@ -39,6 +38,13 @@ json_instance(struct json_writer *json, const char *key, const struct synod_inst
 	for (size_t i = 0; i < instance->metadata_count; i++)
 		json_string(json, instance->metadata[i].name, instance->metadata[i].value);
 	json_close(json, '}');
+}
+
+void
+json_instance(struct json_writer *json, const char *key, const struct synod_instance *instance)
+{
+	json_open(json, key, '{');
+	json_instance_fields(json, instance);
 	json_number(json, "owner", instance->owner);
 	json_number(json, "created", instance->created);
 	json_number(json, "modified", instance->modified);

@@ -8,4 +8,7 @@
 void json_instance(struct json_writer *json, const char *key,
                    const struct synod_instance *instance);
 
+/* Write only the fields that say how to call the instance, into an open object. */
+void json_instance_fields(struct json_writer *json, const struct synod_instance *instance);
+
 #endif

@@ -25,6 +25,17 @@ cache_is_closed(struct synod_cache *cache)
 	return is_closed;
 }
 
+uint64_t
+cache_count_loads(struct synod_cache *cache)
+{
+	uint64_t loads;
+
+	monitor_lock(&cache->monitor);
+	loads = cache->loads;
+	monitor_unlock(&cache->monitor);
+	return loads;
+}
+
 /* The monitor is held. */
 static void
 note_staleness(struct synod_cache *cache, bool is_stale)
@@ -122,12 +133,13 @@ cache_set_error(struct synod_cache *cache, int error, const char *message)
 
 /* Replace the published tree by a copy of the draft.  Returns false if the cache is closed. */
 static bool
-install_draft(struct synod_cache *cache, uint64_t revision, bool *is_initial)
+install_draft(struct synod_cache *cache, uint64_t revision, bool is_reloaded, bool *is_initial)
 {
 	bool is_open;
 
 	monitor_lock(&cache->monitor);
 	cache->published = (struct synod_snapshot){cache_tree_copy(&cache->feed.draft), revision};
+	cache->loads += is_reloaded;
 	*is_initial = !cache->is_loaded;
 	is_open = !cache->is_closed;
 	if (is_open) {
@@ -155,7 +167,7 @@ cache_publish(struct synod_cache *cache, uint64_t revision, bool is_reloaded)
 		free(difference.changes);
 		return SYNOD_NO_MEMORY;
 	}
-	is_open = install_draft(cache, revision, &update.is_initial);
+	is_open = install_draft(cache, revision, is_reloaded, &update.is_initial);
 	update.changes = difference.changes;
 	update.change_count = difference.count;
 	if (is_open && wants_changes && (update.is_initial || update.change_count > 0))

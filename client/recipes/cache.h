@@ -57,6 +57,7 @@ struct synod_cache {
 	struct monitor monitor;
 	struct synod_hook *hook; /* NULL once it is gone, after which the handle may be freed */
 	struct synod_snapshot published;
+	uint64_t loads;
 	bool is_loaded;
 	bool is_stale;
 	bool is_closed;       /* by the application, or with the handle */
@@ -72,6 +73,9 @@ struct synod_cache {
 
 void cache_unrefer(struct synod_cache *cache);
 bool cache_is_closed(struct synod_cache *cache);
+
+/* Return how many published trees were loaded, and not derived from their predecessors. */
+uint64_t cache_count_loads(struct synod_cache *cache);
 
 /* Publish the draft as the state of REVISION, and run the callbacks.  IS_RELOADED: it was not
  * derived from the published tree.  Returns SYNOD_OK, or SYNOD_NO_MEMORY without any effect. */

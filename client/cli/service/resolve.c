@@ -10,6 +10,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
+#include "client/cli/util/outage.h"
 #include "client/cli/util/outlet.h"
 #include "client/cli/util/signals.h"
 #include "client/cli/util/units.h"
@@ -17,15 +18,10 @@
 #include "client/record/instance_status.h"
 #include "client/record/record.h"
 #include "client/record/usable.h"
-#include "shared/base/clock.h"
 
-#define HEAR_MS       30000
-#define LOOK_MS       1000
-#define AWAY_AFTER_MS 1500
-#define PROBLEM_SIZE  512
-
-/* A member without a quorum is left again after a moment: that is no news of the ensemble. */
-#define FRESH_AFTER_MS 5000
+#define HEAR_MS      30000
+#define LOOK_MS      1000
+#define PROBLEM_SIZE 512
 
 struct lookup {
 	struct cli *cli;
@@ -98,6 +94,7 @@ static int
 read_lookup(struct lookup *lookup)
 {
 	struct cli *cli = lookup->cli;
+	struct synod_read_options read = {0};
 	int code;
 
 	if (cli->word_count == 0)
@@ -106,6 +103,9 @@ read_lookup(struct lookup *lookup)
 	code = check_discovery_name(cli, "a service", lookup->service);
 	if (code == 0)
 		code = check_options(cli);
+	if (code == 0)
+		code = cli_read_options(cli, &read);
+	lookup->options.allow_stale = read.consistency == SYNOD_LOCAL;
 	return code ? code : read_words(lookup);
 }
 
@@ -253,8 +253,11 @@ await(const struct lookup *lookup)
 	    waits && lookup->healths != ANY_HEALTH)
 		await_match(lookup, deadline_ns);
 	synod_resolver_status(lookup->resolver, &status);
-	if (status.revision != 0 && status.error != SYNOD_DENIED)
+	if (status.revision != 0 && status.error != SYNOD_DENIED) {
+		if (lookup->options.allow_stale)
+			outage_warn_if_local(lookup->cli, lookup->service);
 		return 0;
+	}
 	synod_resolver_problem(lookup->resolver, why, sizeof why);
 	if (status.error == SYNOD_OK)
 		status.error = synod_problem(lookup->cli->synod, why, sizeof why);
@@ -348,11 +351,7 @@ struct follow {
 	const struct lookup *lookup;
 	struct listing view; /* what was shown */
 	struct synod_resolver_status status;
-	uint64_t since_ns;
-	bool was_warned;
-	bool is_stale;     /* as it was printed */
-	uint64_t old_ms;   /* Unix time since when, if it is stale */
-	uint64_t heard_ns; /* since when the ensemble is heard again; 0: it is not */
+	struct outage outage;
 };
 
 static void
@@ -378,47 +377,6 @@ print_change(void *context, const char *kind, const struct synod_instance *insta
 }
 
 static void
-tell_stale(struct follow *follow, const struct synod_resolver_status *now)
-{
-	char problem[512] = "";
-	char since[UNIT_TEXT_SIZE];
-
-	follow->is_stale = true;
-	follow->old_ms = clock_wall_ms(clock_real()) - now->age_ms;
-	print_change(follow, "stale", NULL);
-	synod_problem(follow->lookup->cli->synod, problem, sizeof problem);
-	if (now->error != SYNOD_OK)
-		snprintf(problem, sizeof problem, "%s", synod_error_text(now->error));
-	cli_warn(follow->lookup->service, "results are stale, last updated %s: %s",
-	         format_time(since, follow->old_ms),
-	         problem[0] ? problem : "the member has not confirmed them");
-}
-
-static void
-tell_fresh(struct follow *follow)
-{
-	follow->is_stale = false;
-	print_change(follow, "fresh", NULL);
-	cli_warn(follow->lookup->service, "results are up to date again after %.1f s",
-	         (double)(clock_wall_ms(clock_real()) - follow->old_ms) / 1000);
-}
-
-static void
-print_staleness(struct follow *follow, const struct synod_resolver_status *now)
-{
-	if (now->is_stale) {
-		follow->heard_ns = 0;
-		if (!follow->is_stale)
-			tell_stale(follow, now);
-	} else if (follow->is_stale && follow->heard_ns == 0) {
-		follow->heard_ns = monotonic_ns();
-	} else if (follow->is_stale &&
-	           monotonic_ns() - follow->heard_ns >= FRESH_AFTER_MS * NANOSECONDS_PER_MS) {
-		tell_fresh(follow);
-	}
-}
-
-static void
 print_error(struct follow *follow, int error)
 {
 	char why[PROBLEM_SIZE];
@@ -434,25 +392,13 @@ print_error(struct follow *follow, int error)
 static void
 print_status(struct follow *follow, const struct synod_resolver_status *now)
 {
-	print_staleness(follow, now);
+	if (now->is_stale ? outage_note_stale(&follow->outage, now->age_ms, now->error)
+	                  : outage_note_current(&follow->outage))
+		print_change(follow, now->is_stale ? "stale" : "fresh", NULL);
 	if (now->brake_holds != follow->status.brake_holds)
 		print_change(follow, now->brake_holds ? "held" : "released", NULL);
 	print_error(follow, now->error);
 	follow->status = *now;
-}
-
-static void
-warn_away(struct follow *follow)
-{
-	char problem[512] = "";
-
-	if (follow->was_warned ||
-	    monotonic_ns() - follow->since_ns < AWAY_AFTER_MS * NANOSECONDS_PER_MS)
-		return;
-	follow->was_warned = true;
-	synod_problem(follow->lookup->cli->synod, problem, sizeof problem);
-	cli_warn(follow->lookup->service, "no response from the ensemble yet; endpoints: %s",
-	         problem[0] ? problem : cli_endpoints(follow->lookup->cli));
 }
 
 static void
@@ -466,7 +412,7 @@ look(struct follow *follow)
 		if (now.error != SYNOD_OK)
 			print_error(follow, now.error);
 		else
-			warn_away(follow);
+			outage_note_waiting(&follow->outage);
 		return;
 	}
 	print_status(follow, &now);
@@ -488,8 +434,9 @@ on_change(void *context, struct synod_resolver *resolver)
 static int
 follow_changes(const struct lookup *lookup)
 {
-	struct follow follow = {.lookup = lookup, .since_ns = monotonic_ns()};
+	struct follow follow = {.lookup = lookup};
 
+	outage_init(&follow.outage, lookup->cli, lookup->service);
 	/* A signal ends us by itself, also while nobody reads what we print. */
 	while (!ferror(stdout) && !outlet_is_broken()) {
 		look(&follow);

@@ -17,6 +17,15 @@ monotonic_ns(void)
 	return (uint64_t)now.tv_sec * NANOSECONDS_PER_SECOND + (uint64_t)now.tv_nsec;
 }
 
+/* Return the time until DEADLINE_NS, rounded up, or 0 if it has passed. */
+static inline uint64_t
+monotonic_left_ms(uint64_t deadline_ns)
+{
+	uint64_t now_ns = monotonic_ns();
+
+	return deadline_ns > now_ns ? (deadline_ns - now_ns) / NANOSECONDS_PER_MS + 1 : 0;
+}
+
 /* Returns early when a signal arrives. */
 static inline void
 monotonic_sleep_ms(unsigned ms)

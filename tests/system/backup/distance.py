@@ -115,6 +115,24 @@ def check_sync() -> None:
     assert 0 < max(round_trips) < 40
 
 
+def check_follow() -> None:
+    """After check_sync(): a change in 10,000 nodes reaches the command with one read for each other path."""
+    words = "follow", "/sync-100", "/sync-1", "--service", "web", "--", "jq", "-c", "[.nodes[].data] | [length, .[-1]]"
+    reader = "--credentials", os.environ["ENSEMBLE_PKI"] + "/reader/credentials"  # its permissions are checked per node
+    with CountingRelay() as relay, \
+            subprocess.Popen([SYNOD, "-e", relay.address, *reader, *words], stdout=subprocess.PIPE) as follow:
+        try:
+            assert json.loads(follow.stdout.readline()) == [10203, "99 99"]
+            start = relay.round_trips
+            (OUT / "sync-100" / "99" / "99").write_text("followed")
+            synod("import", "--sync", OUT / "sync-100", "/sync-100")
+            assert json.loads(follow.stdout.readline()) == [10203, "followed"]
+        finally:
+            follow.terminate()
+    print("follow round trips:", start, "to start,", relay.round_trips - start, "for a change")
+    assert 0 < start < 100 and relay.round_trips - start < 40  # with room for pings
+
+
 def check_backups() -> None:
     (OUT / "large").mkdir()
     for i in range(12):
@@ -134,3 +152,4 @@ def check_backups() -> None:
 check_subtrees()
 check_backups()
 check_sync()
+check_follow()

@@ -8,7 +8,8 @@ ENSEMBLE_GATEWAYS=yes
 . tests/support/cli.sh
 
 ensemble_start a || fail "no member"
-export SYNOD_ENDPOINTS=$ENDPOINTS
+ensemble_user reader read,watch /
+export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI
 out=$ENSEMBLE_DIR
 PYTHONPATH=tests/support python3 -B tests/system/backup/distance.py "$SYNOD_BIN/synod" "$ENDPOINTS" "$out"
 

@@ -104,6 +104,7 @@ every_name() {
 # The second word of some commands depends on the first.
 second_words() {
 	completes $'synod service show \t' 'synod service show ended ' # not @nodes
+	completes $'synod follow / --service en\t' 'synod follow / --service ended '
 	completes $'synod role pre\tpro\t' 'synod role preset prometheus '
 	completes $'synod cert rot\tsw\t' 'synod cert rotate switch '
 	completes $'synod bench gap --r\t' 'synod bench gap --record ' # --rounds belongs to other workloads
@@ -127,6 +128,7 @@ bash_completes() {
 	completes $'synod get /twins/\\$\t' 'synod get /twins/\$\(touch\ ran\)'
 	completes $'synod service rem\ten\t' 'synod service remove ended '
 	completes $'synod quota rem\t/on\t' 'synod quota remove /only'
+	completes $'synod follow /twins /on\t' 'synod follow /twins /only'
 	second_words
 	every_name closed
 	shell_end

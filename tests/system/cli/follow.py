@@ -1,0 +1,243 @@
+"""The cases of follow.sh."""
+import itertools
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import tempfile
+import threading
+
+from driver import DIRECTORY, PKI, case, run, synod
+from relays import Relay
+from synod import Client
+from waiting import wait_until
+
+PROGRAM = os.environ["SYNOD_BIN"] + "/synod"
+READER = f"--credentials={PKI}/reader/credentials"
+
+# Records its input, waits while the file `hold` exists, and fails while `fail` does.
+HANDLER = """
+trap 'touch stopped; exit 143' TERM
+[ ! -e fail ] || status=9
+cat >>inputs
+while [ -e hold ]; do sleep 0.05; done
+exit ${status:-0}
+"""
+
+
+class Follower:
+    def __init__(self, *words, files=()):
+        self.directory = pathlib.Path(tempfile.mkdtemp(dir=DIRECTORY))
+        for name in "inputs", *files:
+            (self.directory / name).touch()
+        with open(self.directory / "log", "w") as log:
+            self.process = subprocess.Popen(
+                ["env", "--default-signal=HUP", PROGRAM, "follow", *words, "--", "sh", "-c", HANDLER],
+                cwd=self.directory, stderr=log)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, failure, *_):
+        self.process.terminate()
+        status = self.process.wait(120)
+        assert failure or status == 0, (status, self.log())
+
+    def __truediv__(self, name):
+        return self.directory / name
+
+    def log(self):
+        return (self / "log").read_text()
+
+    def inputs(self):
+        return [json.loads(line) for line in (self / "inputs").read_text().split("\n")[:-1]]
+
+    def values(self, path):
+        return [each["nodes"].get(path, {}).get("data") for each in self.inputs()]
+
+    def until(self, condition):
+        wait_until(condition, lambda: f"{self.inputs()[-3:]}\n{self.log()}")
+
+    def gets(self, path, value):
+        self.until(lambda: self.values(path)[-1:] == [value])
+
+    def says(self, text):
+        self.until(lambda: text in self.log())
+
+
+def once(*words, **options):
+    return synod("follow", "--once", *words, "--", "cat", **options)
+
+
+def add_instance(service, name):
+    synod("service", "add", service, "--id", name, "--address", "10.0.0.5", "--port", "80")
+
+
+@case("setup")
+def nodes_and_instances_that_several_cases_read():
+    synod("put", "-p", "/doc/b/text", "one")
+    synod("put", "/doc/.synod-sync", "hidden")
+    synod("put", "/doc/binary", "-", stdin="\0")
+    synod("put", "/doc-2", "")
+    add_instance("doc", "up")
+    add_instance("doc", "drained")
+    synod("service", "drain", "doc", "drained")
+
+
+@case("healthy")
+def the_document_has_each_node_and_available_instance_once():
+    text = once("/doc-2", "/doc/b", "--service", "none", "/missing", "/doc", "/doc", "--service=doc", "--service=doc")
+    assert text == json.dumps({
+        "nodes": {"/doc": {"data": None}, "/doc/b": {"data": None}, "/doc/b/text": {"data": "one"},
+                  "/doc/binary": {"data_base64": "AA=="}, "/doc-2": {"data": ""}},
+        "services": {"doc": [{"id": "up", "address": "10.0.0.5", "port": 80, "state": "passing", "suspect": False,
+                              "weight": 100, "zone": "", "version": "", "tags": [], "metadata": {}}], "none": []},
+    }, separators=(",", ":")) + "\n", text
+
+
+@case("healthy")
+def once_exits_like_its_command_and_refuses_bad_arguments():
+    synod("follow", "--once", "/doc", "--", "/bin/sh", "-c", "exit 42", code=42)
+    synod("follow", "--once", "/doc", "--", "/no/such/program", code=127)
+    assert "COMMAND is missing" in synod("follow", "/doc", "/bin/cat", code=2)
+    assert "COMMAND is missing" in synod("follow", "/doc", "--", code=2)
+    assert "nothing to follow" in synod("follow", "--", "cat", code=2)
+    assert "BAD_PATH" in synod("follow", "/doc", "relative", "--", "cat", code=2)
+    synod("follow", "--service", "a/b", "--", "cat", code=2)
+    synod("follow", "--consistency", "some", "/doc", "--", "cat", code=2)
+
+
+@case("healthy")
+def several_paths_are_of_one_revision_while_writes_never_pause():
+    paths, is_over = [f"/cut-{number}" for number in range(6)], threading.Event()
+
+    def write():
+        for number in itertools.takewhile(lambda _: not is_over.is_set(), itertools.count()):
+            client.transact([("put", path, str(number)) for path in paths])
+
+    with Client() as client, Follower("--settle", "0", "/quiet", *paths) as eager, Follower(*paths) as patient:
+        writer = threading.Thread(target=write)
+        writer.start()
+        try:
+            eager.until(lambda: len(eager.inputs()) >= 100)
+            patient.until(lambda: len(patient.inputs()) >= 2)
+        finally:
+            is_over.set()
+            writer.join()
+        for follower in eager, patient:
+            follower.gets(paths[0], synod("get", paths[0]).strip())
+            for values in zip(*map(follower.values, paths)):
+                assert len(set(values)) == 1, values
+
+
+@case("healthy")
+def changes_during_a_run_are_merged_and_an_equal_state_is_skipped():
+    synod("put", "/burst", "first")
+    with Follower("/burst", "--settle", "0", files=["hold"]) as follower:
+        follower.gets("/burst", "first")
+        for value in "second", "third":
+            synod("put", "/burst", value)
+        assert follower.values("/burst") == ["first"]
+        (follower / "hold").unlink()
+        follower.gets("/burst", "third")
+        synod("put", "/burst", "third")
+        synod("delete", "/burst")
+        follower.gets("/burst", None)
+        assert follower.values("/burst").count("third") == 1
+
+
+@case("healthy")
+def a_burst_waits_for_quiet_but_the_start_and_a_hangup_do_not():
+    synod("put", "/settle", "first")
+    with Follower("/settle", "--settle", "1h", files=["hold"]) as follower:
+        follower.gets("/settle", "first")
+        synod("put", "/settle", "second")
+        follower.process.send_signal(signal.SIGHUP)  # during the run, which it must not end
+        (follower / "hold").unlink()
+        follower.until(lambda: len(follower.inputs()) == 2)
+        follower.process.send_signal(signal.SIGHUP)
+        follower.until(lambda: follower.values("/settle") == ["first"] * 3)
+        assert "failed" not in follower.log()
+
+
+@case("healthy")
+def a_failed_command_is_retried_and_gets_an_earlier_input_again():
+    synod("put", "/retry", "good")
+    with Follower("/retry", files=["fail"]) as follower:
+        follower.says("failed with exit status 9")
+        (follower / "fail").unlink()
+        follower.says("succeeded")
+        (follower / "fail").touch()
+        synod("put", "/retry", "bad")
+        follower.gets("/retry", "bad")
+        (follower / "fail").unlink()
+        synod("put", "/retry", "good")
+        follower.gets("/retry", "good")
+
+
+@case("healthy")
+def a_stop_reaches_the_running_command():
+    with Follower("/doc", files=["hold"]) as follower:
+        follower.until(follower.inputs)
+    assert (follower / "stopped").exists()
+
+
+@case("healthy")
+def a_denial_is_reported_and_is_no_empty_result():
+    synod("put", "/secret", "1")
+    add_instance("secret", "one")
+    for path, words in ("/secret", ["/secret"]), ("/services/secret", ["--service", "secret"]):
+        for permissions in "none", "read", "watch":
+            synod("access", "grant", "reader", permissions, path)
+            assert "DENIED" in once(READER, *words, code=1)
+        synod("access", "grant", "reader", "read,watch", path)
+    for path in "/secret", "/services/secret":
+        with Follower(READER, "/secret", "--service", "secret") as follower:
+            follower.until(follower.inputs)
+            synod("access", "grant", "reader", "none", path)
+            follower.says("DENIED")
+            synod("put", "/secret", path)
+            follower.process.send_signal(signal.SIGHUP)
+            follower.until(lambda: len(follower.inputs()) == 2)
+            synod("access", "grant", "reader", "read,watch", path)
+            follower.gets("/secret", path)
+            assert all(each["nodes"] and each["services"]["secret"] for each in follower.inputs())
+
+
+@case("healthy")
+def an_outage_is_reported_and_is_no_empty_result():
+    synod("put", "/outage", "before")
+    with Relay(os.environ["SYNOD_ENDPOINTS"].split(",")[0]) as relay:
+        relay.is_down = True
+        words = "-e", relay.address, "--moves", "off", "/outage", "--service", "doc"
+        once("--timeout", "0.3", *words, code=7)
+        with Follower(*words) as follower:
+            follower.says("no response from the ensemble yet")
+            assert not follower.inputs()
+            relay.is_down = False
+            follower.gets("/outage", "before")
+
+
+def warns(command, *words):
+    done = subprocess.run([PROGRAM, command, READER, "--consistency=local", *words], capture_output=True, check=True)
+    assert b"10.0.0.5" in done.stdout, done
+    return b"one member's own data, which may be out of date" in done.stderr
+
+
+@case("healthy")
+def local_reads_with_a_quorum_give_no_warning():
+    wait_until(lambda: not warns("resolve", "doc"))  # a busy machine may be too slow to confirm them
+    wait_until(lambda: not warns("follow", "--once", "/doc", "--service", "doc", "--", "cat"))
+
+
+@case("without_quorum")
+def only_local_reads_work_without_a_quorum_and_they_say_so():
+    wait_until(lambda: warns("resolve", "doc"))
+    assert warns("resolve", "doc", "--pick", "random")
+    assert warns("follow", "--once", "/doc", "/outage", "--service", "doc", "--", "cat")
+    synod("resolve", "doc", "--timeout", "0.5", code=7)
+    once("--timeout", "0.5", "/doc", code=7)
+
+
+run(workers=3)
