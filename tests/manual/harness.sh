@@ -46,6 +46,9 @@ OUTPUT=/dev/null
 block_count=0
 exec 3>&1
 
+# A page redefines this to stop programs that SIGKILL would not end completely.
+stop_programs() { :; }
+
 finish() {
 	local status=$? jobs
 	exec >&3 2>&3
@@ -54,6 +57,7 @@ finish() {
 		echo "FAILED: $PAGE.md, in or after $STEP, which printed:"
 		tail -n 20 "$OUTPUT"
 	fi
+	stop_programs "$status"
 	mapfile -t jobs < <(jobs -pr)
 	kill_own KILL "${jobs[@]}" 2>/dev/null
 	ensemble_cleanup

@@ -10,7 +10,7 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 
-PATH=$PATH:$PWD/build/ci/consul/bin
+PATH=$PATH:/usr/sbin:$PWD/build/ci/consul/bin
 need_tool curl
 need_tool jq
 need_tool sqlite3
@@ -35,13 +35,14 @@ run_page() {
 	fi
 }
 
-for page in ${MANUAL_PAGES:-deployment backup consul-migration security libraries certificates upgrades monitoring troubleshooting comparison \
+for page in ${MANUAL_PAGES:-deployment git-to-nginx backup consul-migration security libraries certificates upgrades monitoring troubleshooting comparison \
 	getting-started service-discovery rolling-deployments leader-election locks configuration limits zookeeper \
 	zookeeper-migration rejoining python python-testing README}; do
 	if [ "$page" = comparison ]; then
 		have_tool etcd etcd-server || continue
 		have_tool etcdctl etcd-client || continue
 	fi
+	[ "$page" != git-to-nginx ] || { have_tool nginx nginx-light && have_tool git; } || continue
 	[ "$page" != consul-migration ] || have_tool consul || continue
 	[ "$(jobs -pr | wc -l)" -lt 3 ] || wait -n || true
 	run_page "$page" &

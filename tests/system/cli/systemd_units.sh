@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The manual's units for `synod run`, `lock` and `elect`, under a real systemd and with the permissions that the manual names.
+# The manual's units for `synod run`, `lock`, `elect` and `follow`, under a real systemd and with the manual's permissions.
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
@@ -40,10 +40,15 @@ while not os.path.exists("go"):
     time.sleep(0.05)
 END
 
-# install_unit NAME PAGE: also creates its user, credentials and program, and sets `files` to the program's directory.
-install_unit() {
+# copy_unit NAME PAGE
+copy_unit() {
 	# shellcheck disable=SC2016 # the backquotes are Markdown
 	sed -n '/^```ini$/,/^```$/{ /^```/!p }' "docs/using/$2.md" >"$root/etc/systemd/system/$1.service"
+}
+
+# install_unit NAME PAGE: also creates its user, credentials and program, and sets `files` to the program's directory.
+install_unit() {
+	copy_unit "$@"
 	cp -r "$ENSEMBLE_PKI/$1" "$root/etc/"
 	install "$root/usr/local/bin/program" "$root/usr/local/bin/$1"
 	on "$HOST" sh -ec "useradd -r $1; mkdir /srv/$1; touch /srv/$1/health; chown -R $1 /etc/$1 /srv/$1; systemctl daemon-reload"
@@ -95,3 +100,19 @@ until_true logged start
 synod delete -r /leaders/mailer
 until_true awk '/start/ { count++ } END { exit count != 2 }' "$files/log"
 stops_under_its_lock mailer /leaders/mailer
+
+have_tool /usr/sbin/nginx nginx-light || exit 0
+ensemble_user proxy read,watch /site read,watch /services/web
+synod -q put -p /site/server.conf 'server { listen 8000; return 204; }'
+copy_unit synod-nginx git-to-nginx
+cp -r "$ENSEMBLE_PKI/proxy" "$root/etc/synod-nginx"
+install examples/nginx/synod-nginx "$root/usr/local/bin"
+rm -f "$root"/etc/nginx/sites-enabled/*
+systemctl daemon-reload
+systemctl start nginx synod-nginx
+until_true on "$HOST" curl -fsS http://127.0.0.1:8000/
+rm "$root/etc/nginx/conf.d/synod.conf"
+systemctl reload synod-nginx
+until_true test -e "$root/etc/nginx/conf.d/synod.conf"
+systemctl stop synod-nginx
+state_is synod-nginx inactive
