@@ -11,6 +11,7 @@ import json
 import os
 import pathlib
 import queue
+import re
 import select
 import signal
 import ssl
@@ -253,7 +254,11 @@ class Migration(unittest.TestCase):
         self.assertGreater(report["created"], 0)
         self.assertGreater(report["deleted"], 0)
         self.assertTrue(run_import("/big", source=relay.address)["verified"])
-        self.assert_copied("/big")
+        # A child that was created during a pass can raise its parent's counter twice, and cversion follows the counter.
+        copied, source = (tree(address, "/big", stats=True) for address in (TARGET, SERVER.address))
+        for path in filter(re.compile(r"/big(/w\d)?").fullmatch, source):
+            self.assertGreaterEqual(copied[path][2].pop("cversion"), source[path][2].pop("cversion"))
+        self.assertEqual(copied, source)
 
     def test_nodes_of_other_clients_are_kept(self):
         write(wire.create("/mix"), *(wire.create(f"/mix/{name}", b"old") for name in ("taken", "edited", "gone")))
