@@ -72,11 +72,18 @@ write_back(struct executor *executor)
 	struct namespace *namespace = executor->namespace;
 	uint64_t now_ms = clock_now_ms(executor->options.clock);
 	bool had_deferred = namespace_has_deferred(namespace);
-	int error;
+	bool has_dropped = false;
+	int error = SYNOD_OK;
 
+	/* The new history then reuses the pages of the old, and the file need not grow. */
+	if (executor->is_space_low || executor->lacks_room)
+		error = namespace_limit_history(namespace, HISTORY_BYTES_WHEN_FULL, &has_dropped);
+	if (has_dropped)
+		database_want_checkpoint(executor->database);
 	executor->lacks_deferring_space =
 		database_free_bytes(executor->database) < namespace_deferring_space(namespace);
-	error = namespace_sweep(namespace, sweep_mode_at(executor, now_ms));
+	if (error == SYNOD_OK)
+		error = namespace_sweep(namespace, sweep_mode_at(executor, now_ms));
 	if (had_deferred && !namespace_has_deferred(namespace) &&
 	    executor->options.mode != ACTOR_MANUAL)
 		heap_trim();
@@ -188,12 +195,21 @@ commit_now(struct executor *executor)
 	executor->committed_ms = clock_now_ms(executor->options.clock);
 }
 
+/*
+ * On a full disk, this tries once for each timed attempt.  If that has rolled back, the first part
+ * of the replayed writes may fit although all of them did not, and then frees its journal.
+ */
 void
 commit_if_large(struct executor *executor)
 {
-	if (!executor->is_down && !executor->lacks_room &&
-	    !copying_hold_commits(&executor->copying) && has_enough_to_commit(executor))
-		commit_now(executor);
+	if (executor->is_down || copying_hold_commits(&executor->copying) ||
+	    !has_enough_to_commit(executor))
+		return;
+	if (executor->lacks_room &&
+	    !(executor->may_commit_part && namespace_has_large_changes(executor->namespace)))
+		return;
+	executor->may_commit_part = false;
+	commit_now(executor);
 }
 
 static bool
@@ -211,8 +227,10 @@ commit_if_due(struct executor *executor, uint64_t now_ms)
 	if (!executor->is_down && !copying_hold_commits(&executor->copying) &&
 	    (namespace_is_dirty(executor->namespace) || executor->wants_checkpoint ||
 	     database_is_shrinking(executor->database) || is_draining(executor, now_ms)) &&
-	    now_ms >= executor->committed_ms + executor->commit_wait_ms)
+	    now_ms >= executor->committed_ms + executor->commit_wait_ms) {
 		commit_now(executor);
+		executor->may_commit_part = executor->is_down;
+	}
 }
 
 /*

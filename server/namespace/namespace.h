@@ -223,6 +223,8 @@ int namespace_flush_deferred(struct namespace *namespace);
 
 /* Enough has gathered that a commit should not wait for the time to come. */
 MEMBER_LOCAL bool namespace_wants_commit(const struct namespace *namespace);
+/* The same, but only for the size of what is uncommitted. */
+MEMBER_LOCAL bool namespace_has_large_changes(const struct namespace *namespace);
 MEMBER_LOCAL unsigned
 namespace_changed_nodes(const struct namespace *namespace); /* to write back now */
 /* Something is applied and not committed. */

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -102,8 +103,12 @@ code_of(const struct database *database, int result)
 }
 
 static const char *
-advice(int error)
+advice(const struct database *database, int error)
 {
+	int number = database->handle != NULL ? sqlite3_system_errno(database->handle) : 0;
+
+	if (number == EMFILE || number == ENFILE)
+		return ". Raise the limit of open files";
 	switch (error) {
 	case SYNOD_CORRUPT: return "";
 	case SYNOD_NO_SPACE: return ". Free space on its file system";
@@ -129,7 +134,7 @@ explain(const struct database *database, int result, char *why)
 		         "data directory instead",
 		         database->path);
 	else
-		snprintf(why, WHY_SIZE, "%s: %s%s", database->path, words, advice(error));
+		snprintf(why, WHY_SIZE, "%s: %s%s", database->path, words, advice(database, error));
 	return error;
 }
 
@@ -246,6 +251,29 @@ room_for_commit(const struct database *database, uint64_t freed)
 	if (room >= COMMIT_FREE_BYTES || (all > 0 && room >= all / SPACE_SMALL_SHARE / 2))
 		return room;
 	return 0;
+}
+
+/*
+ * Allocate the space by which a checkpoint will extend the main file.  If the log or the journal
+ * took that space, no checkpoint could finish, and only a checkpoint frees those two.
+ */
+static bool
+reserve_checkpoint_space(const struct database *database)
+{
+	off_t size = (off_t)(database_pages(database) * PAGE_BYTES);
+	struct stat file;
+
+	if (database->descriptor < 0 || fstat(database->descriptor, &file) != 0 ||
+	    size <= file.st_size)
+		return true;
+	off_t missing = size - MAX(file.st_size, file.st_blocks * S_BLKSIZE);
+
+	/* A refused allocation may keep what it got, which would leave nothing for the journal. */
+	if (missing > 0 && (uint64_t)missing > free_bytes(database, NULL))
+		return false;
+	return fallocate(database->descriptor, FALLOC_FL_KEEP_SIZE, file.st_size,
+	                 size - file.st_size) == 0 ||
+	       !quota_is_errno(errno);
 }
 
 bool
@@ -592,7 +620,7 @@ database_open(const char *path, const char *vfs, struct database **database, cha
 	int result = pages_open(resolved, vfs, flags, NULL, &opened->handle);
 
 	opened->vfs = vfs ? check_strdup(vfs) : NULL;
-	opened->descriptor = vfs ? -1 : open(resolved, O_RDONLY | O_CLOEXEC);
+	opened->descriptor = vfs ? -1 : open(resolved, O_RDWR | O_CLOEXEC);
 	opened->resolved = resolved;
 	if (result == SQLITE_OK)
 		result = configure(opened);
@@ -661,6 +689,10 @@ database_commit(struct database *database)
 	if (database->holders == 0)
 		result = shrink_step(&database->shrink, database->handle, room,
 		                     &database->wants_checkpoint);
+	if (result == SQLITE_OK && !reserve_checkpoint_space(database)) {
+		sqlite3_exec(database->handle, "ROLLBACK", NULL, NULL, NULL);
+		return SYNOD_CLOSED;
+	}
 	if (result == SQLITE_OK)
 		result = sqlite3_exec(database->handle, "COMMIT", NULL, NULL, NULL);
 	if (result != SQLITE_OK) {

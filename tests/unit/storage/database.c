@@ -373,6 +373,21 @@ full_disk_commits_into_the_unused_part_of_the_log(void **state)
 	assert_int_equal(database_commit(database), SYNOD_OK);
 }
 
+/* Otherwise the journal could take that space, and no checkpoint would ever free either. */
+static void
+a_commit_allocates_the_space_for_its_checkpoint(void **state)
+{
+	struct stat status;
+
+	(void)state;
+	run("CREATE TABLE large (id INTEGER PRIMARY KEY, bytes BLOB)");
+	fill(1000);
+	assert_false(database_is_settled(database));
+	assert_int_equal(stat(path, &status), 0);
+	assert_true((uint64_t)status.st_size < database_pages(database) * 4096);
+	assert_true((uint64_t)status.st_blocks * 512 >= database_pages(database) * 4096);
+}
+
 int
 main(void)
 {
@@ -381,6 +396,7 @@ main(void)
 		TEST(a_transaction_is_always_open),
 		TEST(nearly_full_disk_gets_space_back_with_the_first_commit),
 		TEST(full_disk_commits_into_the_unused_part_of_the_log),
+		TEST(a_commit_allocates_the_space_for_its_checkpoint),
 		TEST(keeps_what_was_committed_and_nothing_else),
 		TEST(survives_the_death_of_the_process),
 		TEST(is_set_up_as_the_header_says),
