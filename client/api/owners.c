@@ -83,6 +83,17 @@ read_page(struct slice result, struct owners_block *block)
 	return cursor_finish(&cursor);
 }
 
+static bool
+is_from_leader(struct slice result)
+{
+	struct cursor cursor;
+	struct fields fields;
+
+	cursor_init(&cursor, result);
+	fields = fields_enter(&cursor, 2);
+	return fields_next(&fields) && cursor_bool(&cursor);
+}
+
 /* ---- asking ---- */
 
 static void
@@ -162,7 +173,7 @@ synod_owners(struct synod *synod, unsigned timeout_ms, struct synod_owners **own
 	write_body(&body, 0);
 	error = body.failed ? SYNOD_NO_MEMORY
 	                    : query_all(synod, OP_SESSIONS, buffer_slice(&body), timeout_ms,
-	                                &answers, &count);
+	                                is_from_leader, &answers, &count);
 	if (error == SYNOD_OK)
 		error = choose(answers, count, &best, &address);
 	if (error == SYNOD_OK && best == NULL)

@@ -31,6 +31,7 @@ struct round {
 	struct question *questions;
 	unsigned count;
 	unsigned open_count;
+	query_is_final *is_final; /* may be NULL */
 	struct buffer login;
 	struct buffer hello;
 	unsigned timeout_ms;
@@ -77,7 +78,13 @@ leave(struct round *round)
 static void
 on_end(struct question *question)
 {
-	leave(question->context);
+	struct round *round = question->context;
+
+	if (question->error == SYNOD_OK && round->is_final != NULL &&
+	    round->is_final(question->result))
+		for (unsigned i = 0; i < round->count; i++)
+			question_settle(&round->questions[i], SYNOD_CLOSED, NULL);
+	leave(round);
 }
 
 /* ---- the actor ---- */
@@ -355,14 +362,15 @@ round_fini(struct round *round)
 	buffer_fini(&round->login);
 }
 
-int
-query(struct synod *synod, struct answer *answers, unsigned count, uint8_t op, struct slice body,
-      unsigned timeout_ms)
+static int
+query_until(struct synod *synod, struct answer *answers, unsigned count, uint8_t op,
+            struct slice body, unsigned timeout_ms, query_is_final *is_final)
 {
 	struct round round;
 	bool is_possible = round_init(&round, synod, count, timeout_ms);
 
 	if (is_possible) {
+		round.is_final = is_final;
 		prepare(&round, answers, op, body);
 		run(&round, &round.start_item);
 	}
@@ -371,6 +379,13 @@ query(struct synod *synod, struct answer *answers, unsigned count, uint8_t op, s
 		take_answers(&round, answers);
 	round_fini(&round);
 	return is_possible ? reason_of(synod) : SYNOD_NO_MEMORY;
+}
+
+int
+query(struct synod *synod, struct answer *answers, unsigned count, uint8_t op, struct slice body,
+      unsigned timeout_ms)
+{
+	return query_until(synod, answers, count, op, body, timeout_ms, NULL);
 }
 
 /* ---- a series ---- */
@@ -471,12 +486,12 @@ answers_new(struct synod *synod, unsigned *count)
 
 int
 query_all(struct synod *synod, uint8_t op, struct slice body, unsigned timeout_ms,
-          struct answer **answers, unsigned *count)
+          query_is_final *is_final, struct answer **answers, unsigned *count)
 {
 	*answers = answers_new(synod, count);
 	if (*answers == NULL)
 		return SYNOD_NO_MEMORY;
-	return query(synod, *answers, *count, op, body, timeout_ms);
+	return query_until(synod, *answers, *count, op, body, timeout_ms, is_final);
 }
 
 void

@@ -54,9 +54,13 @@ int series_next(struct series *series, struct answer *answer);
 /* Close the connection.  Accepts NULL. */
 void series_free(struct series *series);
 
-/* Ask every endpoint that is known; *ANSWERS has *COUNT of them.  Free with answers_free(). */
+/* Does one member's RESULT make those of the others unnecessary? */
+typedef bool query_is_final(struct slice result);
+
+/* Ask every endpoint that is known; *ANSWERS has *COUNT of them.  Free with answers_free().  Once
+ * IS_FINAL (may be NULL) accepts a result, the answers that are still due are SYNOD_CLOSED. */
 int query_all(struct synod *synod, uint8_t op, struct slice body, unsigned timeout_ms,
-              struct answer **answers, unsigned *count);
+              query_is_final *is_final, struct answer **answers, unsigned *count);
 void answers_free(struct answer *answers, unsigned count);
 
 /* One for each endpoint that is known, without an answer yet; NULL without memory. */

@@ -138,7 +138,7 @@ ask(struct synod *synod, const char *endpoint, struct slice body, unsigned timeo
     struct answer **answers, unsigned *count)
 {
 	if (endpoint == NULL)
-		return query_all(synod, OP_STATUS, body, timeout_ms, answers, count);
+		return query_all(synod, OP_STATUS, body, timeout_ms, NULL, answers, count);
 	*count = 1;
 	*answers = calloc(1, sizeof **answers);
 	if (*answers == NULL)
@@ -265,38 +265,6 @@ knows_a_leader(const struct synod_members *members)
 	return false;
 }
 
-static void
-members_replace(struct members_block **best, struct members_block *block)
-{
-	synod_members_free(*best != NULL ? &(*best)->members : NULL);
-	*best = block;
-}
-
-/* Of all answers the first from a member that knows a leader, else the first; none: SYNOD_OK, too.
- */
-static int
-choose_members(const struct answer *answers, unsigned count, struct members_block **best)
-{
-	int error = SYNOD_OK;
-
-	for (unsigned i = 0; i < count; i++) {
-		struct members_block *block;
-
-		if (answers[i].error != SYNOD_OK)
-			continue;
-		block = calloc(1, sizeof *block);
-		if (block == NULL)
-			return SYNOD_NO_MEMORY;
-		error = read_members(block, answers[i].result);
-		if (error == SYNOD_OK && (*best == NULL || (knows_a_leader(&block->members) &&
-		                                            !knows_a_leader(&(*best)->members))))
-			members_replace(best, block);
-		else
-			synod_members_free(&block->members);
-	}
-	return *best != NULL ? SYNOD_OK : error;
-}
-
 /* Only the leader knows how far the others are; a follower knows of itself. */
 static const char *
 better_address(const struct synod_members *members)
@@ -312,6 +280,56 @@ better_address(const struct synod_members *members)
 			address = member->client_address;
 	}
 	return known > 1 || members->member_count < 2 ? NULL : address;
+}
+
+/* 2: the leader's own list; 1: one that names a leader; 0: any other. */
+static unsigned
+rank_of(const struct synod_members *members)
+{
+	if (!knows_a_leader(members))
+		return 0;
+	return better_address(members) == NULL ? 2 : 1;
+}
+
+static bool
+is_complete(struct slice result)
+{
+	struct members_block block = {0};
+	bool is_leaders = read_members(&block, result) == SYNOD_OK && rank_of(&block.members) == 2;
+
+	arena_fini(&block.arena);
+	return is_leaders;
+}
+
+static void
+members_replace(struct members_block **best, struct members_block *block)
+{
+	synod_members_free(*best != NULL ? &(*best)->members : NULL);
+	*best = block;
+}
+
+/* Choose the first answer of the highest rank.  Returns SYNOD_OK also if there is none. */
+static int
+choose_members(const struct answer *answers, unsigned count, struct members_block **best)
+{
+	int error = SYNOD_OK;
+
+	for (unsigned i = 0; i < count; i++) {
+		struct members_block *block;
+
+		if (answers[i].error != SYNOD_OK)
+			continue;
+		block = calloc(1, sizeof *block);
+		if (block == NULL)
+			return SYNOD_NO_MEMORY;
+		error = read_members(block, answers[i].result);
+		if (error == SYNOD_OK && 
+		    (*best == NULL || rank_of(&block->members) > rank_of(&(*best)->members)))
+			members_replace(best, block);
+		else
+			synod_members_free(&block->members);
+	}
+	return *best != NULL ? SYNOD_OK : error;
 }
 
 /* Through a follower: ask its leader.  If that does not answer, what is known has to do. */
@@ -344,7 +362,7 @@ synod_members(struct synod *synod, unsigned timeout_ms, struct synod_members **m
 	pack_array(&body, 0);
 	error = body.failed ? SYNOD_NO_MEMORY
 	                    : query_all(synod, OP_MEMBERS, buffer_slice(&body), timeout_ms,
-	                                &answers, &count);
+	                                is_complete, &answers, &count);
 	if (error == SYNOD_OK)
 		error = choose_members(answers, count, &best);
 	if (error == SYNOD_OK && best == NULL)

@@ -231,7 +231,7 @@ respond_with_token(struct exchange *exchange, const char *user)
 void
 consul_token_self(struct exchange *exchange)
 {
-	struct synod *synod = worker_blocking_synod(exchange, consul_token_self);
+	struct synod *synod = worker_blocking_synod(exchange, WORKER_BLOCKING, consul_token_self);
 	struct synod_access *access = NULL;
 	int error;
 

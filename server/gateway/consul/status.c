@@ -210,31 +210,31 @@ respond_with_health(struct exchange *exchange, const struct synod_members *membe
 void
 consul_status_leader(struct exchange *exchange)
 {
-	worker_run_blocking(exchange, consul_status_leader, NULL, write_leader);
+	worker_run_blocking(exchange, WORKER_LEADER, consul_status_leader, NULL, write_leader);
 }
 
 void
 consul_status_peers(struct exchange *exchange)
 {
-	worker_run_blocking(exchange, consul_status_peers, NULL, write_peers);
+	worker_run_blocking(exchange, WORKER_LEADER, consul_status_peers, NULL, write_peers);
 }
 
 void
 consul_raft_configuration(struct exchange *exchange)
 {
-	worker_run_blocking(exchange, consul_raft_configuration, NULL, write_raft_configuration);
+	worker_run_blocking(exchange, WORKER_LEADER, consul_raft_configuration, NULL, write_raft_configuration);
 }
 
 void
 consul_agent_members(struct exchange *exchange)
 {
-	worker_run_blocking(exchange, consul_agent_members, NULL, write_members);
+	worker_run_blocking(exchange, WORKER_LEADER, consul_agent_members, NULL, write_members);
 }
 
 void
 consul_autopilot_health(struct exchange *exchange)
 {
-	struct synod *synod = worker_blocking_synod(exchange, consul_autopilot_health);
+	struct synod *synod = worker_blocking_synod(exchange, WORKER_LEADER, consul_autopilot_health);
 	struct synod_members *members = NULL;
 	int error;
 

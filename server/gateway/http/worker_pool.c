@@ -2,10 +2,12 @@
 #include "server/gateway/http/worker_pool.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "server/gateway/http/context_table.h"
 #include "server/gateway/http/server.h"
 #include "shared/base/check.h"
+#include "shared/net/file_reserve.h"
 
 #define TICK_MS 1000
 
@@ -15,6 +17,8 @@ static const struct {
 } kinds[] = {
 	[WORKER_LARGE] = {"http-large", 90000},       /* longer than Prometheus's scrape interval */
 	[WORKER_BLOCKING] = {"http-blocking", 20000}, /* thousands of users may each have one */
+	[WORKER_LEADER] = {"http-leader", 20000},
+	[WORKER_ALL_MEMBERS] = {"http-members", 20000},
 };
 
 struct job {
@@ -108,10 +112,6 @@ run_job(struct worker *worker, struct job *job)
 {
 	struct exchange *exchange = &job->copy;
 
-	if (atomic_load(&job->is_cancelled)) {
-		job_fail(job, SYNOD_CANCELLED, NULL);
-		return;
-	}
 	synod_trace_use(exchange->trace.text);
 	job->handler(exchange);
 	synod_trace_use(NULL);
@@ -121,6 +121,71 @@ run_job(struct worker *worker, struct job *job)
 		    (atomic_load(&job->is_cancelled) || atomic_load(&worker->loop.is_closing)))
 			exchange->on_gone(exchange);
 	}
+}
+
+static bool
+is_same_request(const struct job *job, const struct job *other)
+{
+	const struct exchange *a = &job->copy, *b = &other->copy;
+	bool is_same = job->handler == other->handler && a->parameter_count == b->parameter_count;
+
+	for (unsigned i = 0; is_same && i < a->parameter_count; i++)
+		is_same = strcmp(a->parameters[i].name, b->parameters[i].name) == 0 &&
+		          strcmp(a->parameters[i].value, b->parameters[i].value) == 0;
+	return is_same;
+}
+
+/* Move the waiting jobs that are the same as JOB to TWINS. */
+static void
+take_twins(struct worker *worker, const struct job *job, struct job_queue *twins)
+{
+	struct job_queue others = STAILQ_HEAD_INITIALIZER(others);
+	struct job *other;
+
+	pthread_mutex_lock(&worker->mutex);
+	while ((other = STAILQ_FIRST(&worker->waiting)) != NULL) {
+		struct job_queue *queue = is_same_request(job, other) ? twins : &others;
+
+		STAILQ_REMOVE_HEAD(&worker->waiting, link);
+		STAILQ_INSERT_TAIL(queue, other, link);
+	}
+	STAILQ_CONCAT(&worker->waiting, &others);
+	pthread_mutex_unlock(&worker->mutex);
+}
+
+static void
+copy_outcome(const struct job *job, struct job *twin)
+{
+	struct buffer text = BUFFER_EMPTY;
+
+	if (job->error != SYNOD_OK) {
+		job_fail(twin, job->error, job->why);
+		return;
+	}
+	buffer_append(&twin->copy.fields, job->copy.fields.bytes, job->copy.fields.size);
+	buffer_append(&text, job->text.bytes, job->text.size);
+	job_answer(twin, job->status, job->type, &text);
+}
+
+/* Only jobs that were waiting before the run share it, so no response predates its request. */
+static void
+serve(struct worker *worker, struct job *job)
+{
+	struct job_queue twins = STAILQ_HEAD_INITIALIZER(twins);
+	struct job *twin;
+
+	if (atomic_load(&job->is_cancelled)) {
+		job_fail(job, SYNOD_CANCELLED, NULL);
+	} else {
+		if (worker->kind >= WORKER_LEADER)
+			take_twins(worker, job, &twins);
+		run_job(worker, job);
+	}
+	while ((twin = pop(worker, &twins)) != NULL) {
+		copy_outcome(job, twin);
+		push(worker, &worker->finished, twin);
+	}
+	push(worker, &worker->finished, job);
 }
 
 static void *
@@ -141,8 +206,7 @@ run(void *context)
 			event_loop_turn(&worker->loop, TICK_MS);
 			continue;
 		}
-		run_job(worker, job);
-		push(worker, &worker->finished, job);
+		serve(worker, job);
 		event_loop_wake(&server->loop);
 	}
 	user_context_disconnect(&worker->user);
@@ -232,6 +296,11 @@ submit(struct exchange *exchange, enum worker_kind kind, exchange_handler *handl
 
 	if (worker == NULL)
 		worker = user->workers.workers[kind] = worker_new(user, kind);
+	if ((!worker->has_thread || kind >= WORKER_LEADER) &&
+	    file_reserve_is_reached(FILE_USE_WORK)) {
+		exchange_fail(exchange, SYNOD_BUSY, "this member is out of file descriptors");
+		return;
+	}
 	if (worker->job_count == WORKER_JOBS_MAX || !ensure_thread(worker)) {
 		exchange_fail(exchange, SYNOD_BUSY, NULL);
 		return;
@@ -252,13 +321,13 @@ worker_submit(struct exchange *exchange, exchange_handler *handler)
 }
 
 struct synod *
-worker_blocking_synod(struct exchange *exchange, exchange_handler *handler)
+worker_blocking_synod(struct exchange *exchange, enum worker_kind kind, exchange_handler *handler)
 {
 	struct member_client *client = &exchange->user->client;
 	int error = SYNOD_OK;
 
 	if (exchange->job == NULL) {
-		submit(exchange, WORKER_BLOCKING, handler);
+		submit(exchange, kind, handler);
 		return NULL;
 	}
 	if (client->synod == NULL)
@@ -269,13 +338,13 @@ worker_blocking_synod(struct exchange *exchange, exchange_handler *handler)
 }
 
 void
-worker_run_blocking(struct exchange *exchange, exchange_handler *handler, const char *type,
+worker_run_blocking(struct exchange *exchange, enum worker_kind kind, exchange_handler *handler, const char *type,
                     blocking_job *write_body)
 {
 	struct json_writer body = {0};
 	int error;
 
-	if (worker_blocking_synod(exchange, handler) == NULL)
+	if (worker_blocking_synod(exchange, kind, handler) == NULL)
 		return;
 	error = write_body(exchange, &body);
 	if (error != SYNOD_OK)

@@ -1,9 +1,9 @@
 /*
  * Worker threads for requests that would hold up the event loop.
  *
- * Each user has up to two workers, which start on demand and end when idle: one builds large
- * responses, and one makes blocking calls.  They are separate because a blocking call can take as
- * long as the slowest member.  A worker runs one job at a time.  It calls the route's handler
+ * Each user has up to one worker of each kind, which starts on demand and ends when idle.  The
+ * kinds differ in what a job may wait for, so that none queues behind a wait for a member that it
+ * does not need.  A worker runs one job at a time.  It calls the route's handler
  * again with a copy of the exchange, whose `job` is set and whose context has its own handle.
  */
 #ifndef SERVER_GATEWAY_HTTP_WORKER_POOL_H
@@ -15,8 +15,11 @@
 #define WORKER_JOBS_MAX  100 /* per worker; further jobs fail with SYNOD_BUSY */
 
 enum worker_kind {
-	WORKER_LARGE,
-	WORKER_BLOCKING,
+	WORKER_LARGE,    /* builds large responses */
+	WORKER_BLOCKING, /* waits for this member */
+	/* The jobs of these two wait for other members, so identical ones in the queue share a run. */
+	WORKER_LEADER,
+	WORKER_ALL_MEMBERS,
 	WORKER_KINDS,
 };
 
@@ -65,12 +68,12 @@ typedef int blocking_job(const struct exchange *exchange, struct json_writer *bo
 
 /* Answer EXCHANGE with what WRITE_BODY writes, as TYPE (NULL: JSON).  HANDLER is the caller,
  * which is called again on the worker. */
-void worker_run_blocking(struct exchange *exchange, exchange_handler *handler, const char *type,
+void worker_run_blocking(struct exchange *exchange, enum worker_kind kind, exchange_handler *handler, const char *type,
                          blocking_job *write_body);
 
 /* For a handler that chooses the status itself.  On the worker, return the handle for blocking
  * calls.  Otherwise return NULL: HANDLER is called again there, or the exchange has failed. */
-struct synod *worker_blocking_synod(struct exchange *exchange, exchange_handler *handler);
+struct synod *worker_blocking_synod(struct exchange *exchange, enum worker_kind kind, exchange_handler *handler);
 
 /* ---- for exchange.c: record the outcome of a job ---- */
 

@@ -63,5 +63,5 @@ access_get(struct exchange *exchange)
 	if (exchange_has(exchange, "login") && user_context_is_anonymous(exchange->user))
 		exchange_fail(exchange, SYNOD_WRONG_LOGIN, "the request has no credentials");
 	else
-		worker_run_blocking(exchange, access_get, NULL, write_access);
+		worker_run_blocking(exchange, WORKER_BLOCKING, access_get, NULL, write_access);
 }

@@ -47,7 +47,7 @@ access_reader_run(struct exchange *exchange, exchange_handler *handler,
 
 	if (!request_read_options(exchange, &reader.options))
 		return;
-	reader.synod = worker_blocking_synod(exchange, handler);
+	reader.synod = worker_blocking_synod(exchange, WORKER_BLOCKING, handler);
 	if (reader.synod == NULL)
 		return;
 	json_open(&reader.json, NULL, '{');

@@ -146,7 +146,7 @@ write_status(const struct exchange *exchange, struct json_writer *json)
 void
 status_get(struct exchange *exchange)
 {
-	worker_run_blocking(exchange, status_get, NULL, write_status);
+	worker_run_blocking(exchange, WORKER_ALL_MEMBERS, status_get, NULL, write_status);
 }
 
 /* Only the leader knows the progress of the others. */
@@ -196,5 +196,5 @@ write_members(const struct exchange *exchange, struct json_writer *json)
 void
 members_get(struct exchange *exchange)
 {
-	worker_run_blocking(exchange, members_get, NULL, write_members);
+	worker_run_blocking(exchange, WORKER_LEADER, members_get, NULL, write_members);
 }

@@ -370,7 +370,7 @@ write_metrics(const struct exchange *exchange, struct json_writer *json)
 void
 metrics_get(struct exchange *exchange)
 {
-	worker_run_blocking(exchange, metrics_get,
+	worker_run_blocking(exchange, WORKER_BLOCKING, metrics_get,
 	                    "application/openmetrics-text; version=1.0.0; charset=utf-8",
 	                    write_metrics);
 }

@@ -55,7 +55,7 @@ sessions_get(struct exchange *exchange)
 	int error = SYNOD_NO_MEMORY;
 
 	if (exchange->path[0] == '\0' || strcmp(exchange->path, "/") == 0) {
-		worker_run_blocking(exchange, sessions_get, NULL, write_sessions);
+		worker_run_blocking(exchange, WORKER_LEADER, sessions_get, NULL, write_sessions);
 		return;
 	}
 	if (!exchange_id(exchange, &id))
