@@ -19,12 +19,13 @@ import kazoo.client
 import kazoo.exceptions
 
 from agent import response_of
-from machines import CLIENT_HOSTS, FILE_SERVICE_PORT, PATIENCE_S, SPARE_HOST, ClientHost, endpoints
+from machines import CHANGING_NODE, CLIENT_HOSTS, FILE_SERVICE_PORT, PATIENCE_S, SPARE_HOST, ClientHost, endpoints
 from monitor import Monitor, Unavailable
 from protocol import Adapter, Failure
 from waiting import wait_until
 
 SESSION_TIMEOUT_S = 10  # the default of the libraries and of kazoo
+VALUE = "x" * 2000  # more than one packet
 
 _ports = itertools.count(9000)
 _instance_at = {(address, FILE_SERVICE_PORT): f"file-{name}" for name, address in (*CLIENT_HOSTS.items(), SPARE_HOST)}
@@ -82,6 +83,7 @@ class Library(Bystander):
         self.client.register(service="web", instance=self.name, address=host.address, port=self.add_instance())
         self.resolver = self.client.resolve(service="web")
         self.watch = self.client.watch(path=f"{self.path}/writes", scope="subtree")
+        self.cache = self.client.cache(path=CHANGING_NODE)
         for probe in self.lock, self.election, self.write:
             self.repeat(probe)
 
@@ -106,7 +108,7 @@ class Library(Bystander):
 
     def write(self) -> None:
         path = f"{self.path}/writes/{next(self._numbers)}"
-        revision = self.client.put(path=path, data="x", guard_path=f"{self.path}/lock",
+        revision = self.client.put(path=path, data=VALUE, guard_path=f"{self.path}/lock",
                                    guard_token=self.held["token"])["revision"]
         self.monitor.acknowledged(path)
         while (event := self.watch.next())["revision"] < revision:
@@ -139,6 +141,7 @@ class ZooKeeper(Bystander):
         with host.entered():  # its threads stay there
             self.client.start(PATIENCE_S)
         self.client.ensure_path(f"{self.path}/writes")
+        self.client.DataWatch(CHANGING_NODE, lambda *_: None)
         record = {"name": "web", "id": self.name, "address": host.address, "port": self.add_instance(),
                   "registrationTimeUTC": 1, "serviceType": "DYNAMIC"}
         self.nodes = {f"{self.path}/lock": b"", f"/services/web/{self.name}": json.dumps(record).encode()}
@@ -163,7 +166,7 @@ class ZooKeeper(Bystander):
     def write(self) -> None:
         path, fired = f"{self.path}/writes/{next(self._numbers)}", threading.Event()
         self.client.exists(path, watch=lambda _: fired.set())  # kazoo also calls it at a disconnection
-        self.client.create(path, b"x")
+        self.client.create(path, VALUE.encode())
         self.monitor.acknowledged(path)
         assert fired.wait(PATIENCE_S), "its watch has skipped a write"
 
@@ -241,7 +244,7 @@ class Consul(Bystander):
 
     def write(self) -> None:
         number = next(self._numbers)
-        path, value = f"{self.path}/writes/{number}", base64.b64encode(str(number).encode()).decode()
+        path, value = f"{self.path}/writes/{number}", base64.b64encode(f"{number}{VALUE}".encode()).decode()
         with self._blocking_query(f"{self.keys}/latest") as result:
             assert self.call("PUT", "/v1/txn", json.dumps([{"KV": {"Verb": "set", "Key": key[1:], "Value": value}}
                                                            for key in (path, f"{self.path}/latest")]))

@@ -40,6 +40,28 @@ def _loss(kind: str, percent: int) -> Fault:
     return Fault(kind, f"loses {percent} % of its packets", lambda network, host: network.lose_packets(host, percent))
 
 
+def _one_way_loss(direction: str, percent: int) -> Fault:
+    return Fault("one-way loss", f"loses {percent} % of its {direction} packets", lambda network, host:
+                 network.lose_packets(host, percent, direction == "incoming", direction == "outgoing"))
+
+
+def _slow_disk(network: SiteNetwork, member: DistantHost) -> None:
+    assert isinstance(member, Member)
+    member.slow_disk_flag.touch()
+    network.at_repair(member.slow_disk_flag.unlink)
+
+
+def _congestion(mbit_per_s: int, queue_s: float) -> Fault:
+    return Fault("congestion", f"has downloads that fill a link of {mbit_per_s} Mbit/s with a queue of {queue_s} s",
+                 lambda network, host: network.congest(host, f"host-{host.name}", mbit_per_s, queue_s))
+
+
+def _pauses(paused_s: float, running_s: float) -> Fault:
+    stop, resume = _signal(signal.SIGSTOP), _signal(signal.SIGCONT)
+    return Fault("pauses", f"pauses for {paused_s} s after every {running_s} s", lambda network, host:
+                 network.alternate(lambda: stop(network, host), paused_s, lambda: resume(network, host), running_s))
+
+
 def _member_faults(draws: random.Random, member_count: int) -> list[Fault]:
     """One fault of each kind."""
     distances = sorted(draws.sample(range(1, member_count), draws.randint(1, member_count - 1)))
@@ -63,6 +85,10 @@ def _member_faults(draws: random.Random, member_count: int) -> list[Fault]:
             host, network.others(host), f"meta length > {LARGE_PACKET_BYTES}")),
         Fault("flapping", f"has a link that is down for {down_s} s and up for {up_s} s",
               lambda network, host: network.flap(host, down_s, up_s)),
+        _one_way_loss(draws.choice(["incoming", "outgoing"]), draws.randrange(10, 61, 10)),
+        Fault("slow disk", "takes 1.5 s for each sync", _slow_disk),
+        _congestion(draws.choice([2, 10]), draws.choice([0.6, 1, 2])),
+        _pauses(draws.choice([0.2, 0.4, 1, 2, 3]), draws.choice([0.2, 0.5, 1, 2])),
     ]
 
 
@@ -99,7 +125,8 @@ class Round:
         hosts |= {f"follower {place}": member for place, member in enumerate(followers, 1)}
         hosts |= {f"client host {place}": host for place, host in enumerate(site.hosts, 1)}
         try:
-            for role, fault in self.faults:
+            # The downloads must connect before another fault cuts their host off.
+            for role, fault in sorted(self.faults, key=lambda each: each[1].kind != "congestion"):
                 log(f"{hosts[role].name}, {role}, {fault.text}")
                 fault.apply(network, hosts[role])
             time.sleep(max(fault.seconds for _, fault in self.faults))

@@ -24,6 +24,7 @@ MEMBERS = {name: f"10.78.0.{number}" for number, name in enumerate("abcde"[:int(
 CLIENT_HOSTS = {"web1": "10.78.0.11", "web2": "10.78.0.12"}
 SPARE_HOST = "web3", "10.78.0.13"  # it runs only until it loses power
 FILE_SERVICE_PORT = 8080
+CHANGING_NODE = "/app/changing"  # the administrator writes it, so its events arrive also while a bystander is stuck
 PATIENCE_S = 120  # only a failing run waits this long
 
 
@@ -82,6 +83,7 @@ class Member(DistantHost):
         super().__init__(name, address)
         self.directory, self.programs = DIRECTORY / name, programs
         self.config, self.data = self.directory / "synod.conf", self.directory / "data"
+        self.slow_disk_flag = self.directory / "slow-disk"  # its syncs are slow while this file exists
         install_certificates(name, self.directory)
         install(self.config, (PKI / name / "synod.conf").read_text() + f"""
 http = "{address}:7480"
@@ -97,9 +99,10 @@ zookeeper = "{address}:2181"
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager, open(f"{self.directory}.log", "a") as log:
             manager.bind(str(notify))
             manager.settimeout(PATIENCE_S)
+            variables = {"NOTIFY_SOCKET": str(notify), "LD_PRELOAD": str(DIRECTORY / "slow_sync.so"),
+                         "SLOW_SYNC_FILE": str(self.slow_disk_flag)}
             self.process = self.start(str(self.programs / "synodd"), "-f", str(self.config), stdin=subprocess.DEVNULL,
-                                      stdout=log, stderr=log, env={**os.environ, "NOTIFY_SOCKET": str(notify)},
-                                      start_new_session=True)
+                                      stdout=log, stderr=log, env=os.environ | variables, start_new_session=True)
             while b"READY=1" not in manager.recv(4096):
                 pass
 
@@ -180,6 +183,7 @@ class Site:
         synod("access", "grant", "agent", "read,write,create,delete", "/services/@nodes")
 
     def _add_data(self) -> None:
+        synod("put", "-p", CHANGING_NODE, "0")
         for number in range(8):
             synod("put", "-p", f"/app/large/{number}", "--file", self._large_value())
         run(Path("tests/support/shared_catalog.sh").resolve(), PROGRAMS / "synod")

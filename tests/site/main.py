@@ -19,7 +19,8 @@ from typing import Callable
 import synod
 from bystanders import SESSION_TIMEOUT_S, Bystander, Consul, Dns, Library, ZooKeeper
 from faults import Round
-from machines import ADMIN, DIRECTORY, MEMBERS, PATIENCE_S, PROGRAMS, DistantHost, Site, endpoints, install
+from machines import (ADMIN, CHANGING_NODE, DIRECTORY, MEMBERS, PATIENCE_S, PROGRAMS, DistantHost, Site, endpoints,
+                      install)
 from monitor import Cost, Monitor
 from procedures import STEPS, Scene
 from protocol import Adapter
@@ -49,6 +50,10 @@ def start_bystanders(site: Site, monitor: Monitor) -> list[Bystander]:
     cost = monitor.take_cost()  # the first lookups may precede the registrations
     assert not cost.locks and not cost.faults, cost.findings()
     return bystanders
+
+
+def change_node(admin: synod.Client) -> None:
+    admin.put(CHANGING_NODE, str(time.time()), timeout=PATIENCE_S)
 
 
 def list_children(admin: synod.Client, path: str) -> list[str]:
@@ -129,6 +134,7 @@ def rehearse(names: list[str]) -> bool:
     site, monitor = Site(Path(os.environ["RELEASE_BIN"]) if "upgrade" in names else PROGRAMS), Monitor()
     scene = Scene(site, monitor, start_bystanders(site, monitor))
     admin = synod.Client(endpoints(7400), credentials=str(ADMIN))
+    monitor.repeat("administrator write", lambda: change_node(admin), pause_s=1)
     print("Bystanders:", *sorted(bystander.name for bystander in scene.bystanders))
     print(ROW.format("STEP", "TOOK", "LOCKS LOST", "INSTANCES MISSING", "WRITES LOST", "LONGEST WAIT", "OF"))
     costs: list[Cost] = []

@@ -14,6 +14,7 @@ for name in SEED FIRST ROUNDS; do
 	[[ ${!name:-} =~ ^[0-9]*$ ]] || fail "$name is '${!name}', but must be a number"
 done
 need_tool nft nftables
+need_tool tc iproute2
 need_module dnslib python3-dnslib
 need_module kazoo python3-kazoo
 need_module pytest python3-pytest
@@ -30,6 +31,7 @@ fi
 
 ensemble_prepare
 export ENSEMBLE_DIR
+"${CC:-cc}" -D_GNU_SOURCE -shared -fPIC -o "$ENSEMBLE_DIR/slow_sync.so" tests/preload/slow_sync.c
 mkdir "$ENSEMBLE_DIR/adapters"
 build_adapters "$ENSEMBLE_DIR/adapters"
 
