@@ -14,6 +14,7 @@
 #include "server/health/probe_state.h"
 #include "server/health/target.h"
 #include "shared/base/array.h"
+#include "shared/net/file_reserve.h"
 #include "shared/net/budget.h"
 
 #define EVENTS_MAX   64
@@ -227,6 +228,8 @@ fail_to_connect(struct probe *probe, int error)
 	if (error == ETIMEDOUT || error == EHOSTUNREACH || error == EHOSTDOWN ||
 	    error == ENETUNREACH)
 		outcome = PROBE_UNREACHABLE;
+	if (error == EMFILE || error == ENFILE)
+		outcome = PROBE_NOT_RUN;
 	probe_finish(probe, outcome, "cannot connect: %s", strerrordesc_np(error));
 }
 
@@ -458,9 +461,10 @@ prober_make_room(struct prober *prober)
 {
 	struct probe *oldest = TAILQ_FIRST(&prober->probes);
 
-	if (prober->probe_count < prober->options.probes_max)
+	if (prober->probe_count < prober->options.probes_max &&
+	    !file_reserve_is_reached(FILE_USE_WORK))
 		return true;
-	if (next_waiting(prober) != NULL ||
+	if (oldest == NULL || next_waiting(prober) != NULL ||
 	    prober->loop->now_ms < oldest->started_ms + EVICTABLE_MS)
 		return false;
 	log_warning("aborting the slowest health checks: %zu probes are in flight; raise "

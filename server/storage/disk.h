@@ -79,6 +79,9 @@ struct disk *disk_real(void);
 
 /* disk_real()'s why operation. */
 const char *disk_real_why(void);
+
+/* Did the latest failure, on any thread, come from a lack of file descriptors? */
+bool disk_real_lacked_descriptors(void);
 /* Another thread has failed for this one, and said WHY. */
 void disk_real_failed(const char *why);
 

@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,11 +38,20 @@ real(struct disk_file *file)
 	return (struct real_file *)file;
 }
 
+static atomic_bool lacked_descriptors;
+
+bool
+disk_real_lacked_descriptors(void)
+{
+	return lacked_descriptors;
+}
+
 /* Remember what failed in words, and return the code for NUMBER, an errno. */
 static int
 failure(const char *operation, const char *path, int number)
 {
 	snprintf(last_failure, sizeof last_failure, "%s %s: %s", operation, path, strerror(number));
+	lacked_descriptors = number == EMFILE || number == ENFILE;
 	switch (number) {
 	case ENOENT: return SYNOD_NOT_FOUND;
 	case EEXIST: return SYNOD_EXISTS;

@@ -4,8 +4,7 @@
  * When the process has no descriptor left, accept() fails again and again, and those
  * who ask wait without a word.  So one descriptor is kept in reserve: it is given up
  * to accept them one at a time, to tell each why it is turned away, and to close.
- * Where the owner has nothing to say they wait.  Either way we look again a little
- * later whether there is room.
+ * The same happens to a connection that would take a descriptor of file_reserve.h.
  *
  * A paced listener accepts one connection per turn of the poller, so that a storm of handshakes
  * delays the other sockets by about one handshake.  It also waits until the owner has started that
@@ -19,12 +18,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/file_reserve.h"
 #include "shared/net/transport_epoll.h"
 #include "shared/net/wildcard.h"
 
@@ -43,9 +42,6 @@
 /* A paced listener gets a connection with its first bytes, or after this long.  Connections that
  * are still silent cost nothing to accept, and would later begin their handshakes together. */
 #define DEFER_S 1
-
-/* Descriptors that are not given to connections, where there are enough. */
-#define FILES_KEPT 32
 
 struct epoll_listener {
 	struct listener base;
@@ -106,7 +102,7 @@ keep_reserve(struct epoll_listener *listener)
 {
 	int fd;
 
-	if (listener->reserve.fd >= 0 || listener->handler->on_no_room == NULL)
+	if (listener->reserve.fd >= 0)
 		return;
 	fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	if (fd >= 0)
@@ -140,7 +136,8 @@ say_farewell(struct epoll_listener *listener, struct epoll_stream *accepted)
 	struct stream *stream = &accepted->base;
 
 	listener->farewell = accepted;
-	epoll_write(stream, listener->handler->on_no_room(listener->context));
+	if (listener->handler->on_no_room != NULL)
+		epoll_write(stream, listener->handler->on_no_room(listener->context));
 	epoll_stream_retain(accepted);
 	epoll_start(stream, &farewell, listener);
 	epoll_finish(stream);
@@ -167,20 +164,6 @@ turn_away(struct epoll_listener *listener)
 	}
 	say_farewell(listener, stream);
 	return true;
-}
-
-/* The system gives the lowest free number: one near the limit says that hardly any is left, and
- * what is left is for the files that this process has yet to open. */
-static bool
-is_last_room(const struct epoll_listener *listener, const struct epoll_stream *stream)
-{
-	struct rlimit limit;
-
-	if (listener->handler->on_no_room == NULL || getrlimit(RLIMIT_NOFILE, &limit) != 0)
-		return false;
-	rlim_t kept = limit.rlim_cur / 16 < FILES_KEPT ? limit.rlim_cur / 16 : FILES_KEPT;
-
-	return (rlim_t)stream->socket.descriptor.fd >= limit.rlim_cur - kept;
 }
 
 /* ---- inside the poller ---- */
@@ -214,7 +197,7 @@ accept_more(struct epoll_listener *listener)
 	for (unsigned i = 0; i < ACCEPTS_MAX && may_accept(listener); i++) {
 		struct epoll_stream *stream = accept_one(listener);
 
-		if (stream != NULL && is_last_room(listener, stream)) {
+		if (stream != NULL && file_reserve_contains(stream->socket.descriptor.fd, FILE_USE_CLIENT)) {
 			say_farewell(listener, stream);
 		} else if (stream != NULL) {
 			keep_reserve(listener);

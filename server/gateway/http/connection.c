@@ -394,8 +394,6 @@ static const struct stream_handler handler = {NULL, on_data, on_close};
 void
 http_connection_accept(struct http_server *server, struct stream *stream)
 {
-	static const char full[] = "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 5\r\n"
-				   "Content-Length: 0\r\nConnection: close\r\n\r\n";
 	struct http_connection *connection = check_calloc(1, sizeof *connection);
 
 	connection->server = server;
@@ -406,7 +404,7 @@ http_connection_accept(struct http_server *server, struct stream *stream)
 	set_state(connection, server->connection_count > HTTP_CONNECTIONS_MAX ? HTTP_CLOSING
 	                                                                      : HTTP_READING_HEAD);
 	if (connection->state == HTTP_CLOSING)
-		stream_write(stream, slice_of(full));
+		stream_write(stream, slice_of(HTTP_FULL_RESPONSE));
 	if (stream->ops->allow_half_close != NULL)
 		stream->ops->allow_half_close(stream);
 	stream_start(stream, &handler, connection);

@@ -20,6 +20,9 @@
 #include "shared/net/transport.h"
 
 #define HTTP_CONNECTIONS_MAX 10000
+#define HTTP_FULL_RESPONSE \
+	"HTTP/1.1 503 Service Unavailable\r\nRetry-After: 5\r\nContent-Length: 0\r\n" \
+	"Connection: close\r\n\r\n"
 
 #define STATUS_LINE_START    "HTTP/1.1 "
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/base/log.h"
 #include "server/gateway/http/api.h"
 #include "server/gateway/http/backlog.h"
 #include "server/gateway/http/connection.h"
@@ -16,6 +17,7 @@
 #include "shared/net/poller.h"
 #include "shared/tls/transport_tls.h"
 
+#define NO_ROOM_LOG_INTERVAL_MS 10000
 #define TICK_MS         1000
 #define RENEWAL_POLL_MS 20 /* while a lease is being renewed */
 #define DRAIN_MS        1000
@@ -55,8 +57,21 @@ on_listener_closed(void *context)
 	server->is_listener_closed = true;
 }
 
-static const struct listener_handler listener_handler = {.on_accept = on_accept,
-                                                         .on_close = on_listener_closed};
+static struct slice
+on_no_room(void *context)
+{
+	struct http_server *server = context;
+
+	if (server->loop.now_ms >= server->no_room_log_ms) {
+		server->no_room_log_ms = server->loop.now_ms + NO_ROOM_LOG_INTERVAL_MS;
+		log_warning("refusing HTTP clients: out of file descriptors; raise the limit "
+		            "(LimitNOFILE= in the systemd unit, or ulimit -n)");
+	}
+	return slice_of(HTTP_FULL_RESPONSE);
+}
+
+static const struct listener_handler listener_handler = {
+	.on_accept = on_accept, .on_close = on_listener_closed, .on_no_room = on_no_room};
 
 /* ---- the loop ---- */
 

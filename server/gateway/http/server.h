@@ -49,6 +49,7 @@ struct http_server {
 	struct transport *tls_transport; /* NULL: plain HTTP only */
 	char tls_required_response[300];
 	struct listener *listener;
+	uint64_t no_room_log_ms; /* when a lack of descriptors may be logged again */
 	bool is_listener_closed;
 	char address[300];
 

@@ -15,6 +15,7 @@
 #include "server/network/peer/transport_nng_direct.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/file_reserve.h"
 #include "shared/net/address.h"
 #include "shared/net/wildcard.h"
 
@@ -220,7 +221,7 @@ acceptor_on_aio(void *argument)
 		acceptor_go_on(acceptor, result);
 	if (pipe != NULL)
 		stream = stream_tcp_accepted(listener->transport, pipe);
-	if (stream != NULL && listener->is_closing) {
+	if (stream != NULL && (listener->is_closing || file_reserve_is_reached(FILE_USE_PEER))) {
 		stream_release(stream);
 		stream = NULL;
 	}
