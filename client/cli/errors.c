@@ -65,12 +65,11 @@ cli_usage(const struct cli *cli, const char *format, ...)
 }
 
 int
-cli_check_wildcard(const struct cli *cli, const char *name)
+cli_refuse_mistake(const struct cli *cli, const char *mistake)
 {
-	if (strchr(name, '*') == NULL || cli->options.given[OPTION_FORCE])
+	if (mistake == NULL || cli->options.given[OPTION_FORCE])
 		return 0;
-	return cli_usage(cli, "'*' in %s is not a wildcard; if it is part of the name, add --force",
-	                 name);
+	return cli_usage(cli, "%s; if you mean exactly this, add --force", mistake);
 }
 
 /* The library rejects an invalid path without a message, so repeat its check here. */

@@ -178,6 +178,8 @@ json_lock_begin(struct json_writer *json, const char *path, const struct synod_s
 	json_open(json, NULL, '{');
 	json_string(json, "lock", path);
 	json_number(json, "holders_max", lock->kind == SYNOD_LOCK ? lock->mode : 1);
+	if (lock->kind == SYNOD_LOCK && lock->ttl_ms != 0)
+		json_number(json, "delay_ms", lock->ttl_ms);
 	json_open(json, "contenders", '[');
 }
 

@@ -10,6 +10,7 @@
 #include "client/cli/util/show.h"
 #include "client/cli/util/units.h"
 #include "client/json/quota.h"
+#include "shared/protocol/mistakes.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/quota.h"
 
@@ -252,7 +253,7 @@ begin_change(struct cli *cli, bool is_set)
 		return cli_usage(cli, "a limit is missing: give --nodes, --bytes or both");
 	if (!is_set && (has_limits || options->given[OPTION_SOFT]))
 		return cli_usage(cli, "remove deletes the whole quota and takes no limits");
-	if (is_set && cli_check_wildcard(cli, cli->words[0]) != 0)
+	if (is_set && cli_refuse_mistake(cli, mistake_in_name(cli->words[0])) != 0)
 		return EXIT_USAGE;
 	return cli_open(cli);
 }

@@ -136,9 +136,8 @@ grant(struct lease_step *step)
 		end_step(update, SYNOD_OK, NULL);
 		return;
 	}
-	error = lease_grant_call(update->synod, check->ttl_ms,
-	                         update->options.origin != NULL ? "TTL check" : NULL,
-	                         update->options.origin, &call, NULL);
+	error = lease_grant_call(update->synod, check->ttl_ms, "TTL check", update->options.origin,
+	                         &call, NULL);
 	if (error != SYNOD_OK)
 		end_step(update, error, NULL);
 }

@@ -153,6 +153,24 @@ add_match(struct host_page *page, const void *row)
 /* ---- all hosts ---- */
 
 static bool
+has_instance_in_state(const struct host_page *page, const struct host *host, const char *word)
+{
+	unsigned wanted = 1U << INSTANCE_SUSPECT;
+
+	if (strcasecmp(word, "silent") != 0 && !instance_states_parse(word, &wanted))
+		return false;
+	for (size_t i = 0; i < host->instance_count; i++) {
+		enum instance_state state =
+			status_column(entry_status(entry_of(page, host->instances[i])));
+
+		/* "draining" and "passing" select hosts by their own state. */
+		if (state < INSTANCE_DRAINING && (wanted & 1U << state) != 0)
+			return true;
+	}
+	return false;
+}
+
+static bool
 host_contains(const struct host *host, const char *word)
 {
 	bool is_found = strcasestr(host->identity.name, word) != NULL ||
@@ -169,7 +187,8 @@ static bool
 host_matches(const struct host_page *page, const struct host *host)
 {
 	for (unsigned i = 0; i < page->base.query.word_count; i++)
-		if (!host_contains(host, page->base.query.words[i]))
+		if (!host_contains(host, page->base.query.words[i]) &&
+		    !has_instance_in_state(page, host, page->base.query.words[i]))
 			return false;
 	return true;
 }
@@ -181,8 +200,7 @@ urgency_of(const struct host_page *page, const struct host *host)
 	const char *state = host_state_name(host);
 
 	for (size_t i = 0; i < host->instance_count && strcmp(state, "passing") == 0; i++)
-		if (status_column(entry_status(entry_of(page, host->instances[i]))) <=
-		    INSTANCE_WARNING)
+		if (entry_is_failing(entry_of(page, host->instances[i])))
 			return "failing";
 	return state;
 }
@@ -253,7 +271,7 @@ collect_instances(struct catalog_document *document)
 			const struct catalog_instance *entry = entry_of(page, host->instances[i]);
 
 			if (status_column(entry_status(entry)) == state &&
-			    inventory_query_matches(&page->base.query, entry->service, entry))
+			    inventory_query_finds(&page->base.query, entry->service, entry))
 				add_match(page, entry);
 		}
 	}

@@ -20,6 +20,21 @@ entry_status(const struct catalog_instance *entry)
 	return status;
 }
 
+/* An instance whose check has never passed stays in the state "starting". */
+bool
+entry_is_failing(const struct catalog_instance *entry)
+{
+	enum instance_state state = status_column(entry_status(entry));
+
+	for (size_t i = 0; state == INSTANCE_STARTING && i < entry->instance.check_count; i++) {
+		const struct synod_check_result *check = &entry->instance.checks[i];
+
+		if (check->status == SYNOD_CRITICAL && check->source != SYNOD_SOURCE_INITIAL)
+			return true;
+	}
+	return state <= INSTANCE_WARNING;
+}
+
 bool
 instance_states_parse(const char *text, unsigned *states)
 {
@@ -130,18 +145,34 @@ contains(const char *text, const char *word)
 	return text != NULL && strcasestr(text, word) != NULL;
 }
 
+/* Return true if WORD is NAME=VALUE. */
 static bool
-pair_contains(const struct synod_pair *pair, const char *word)
+is_pair(const char *word, const char *name, const char *value)
 {
-	size_t size = strlen(pair->name);
+	size_t size = strlen(name);
 
-	return contains(pair->name, word) || contains(pair->value, word) ||
-	       (strncasecmp(word, pair->name, size) == 0 && word[size] == '=' &&
-	        contains(pair->value, word + size + 1));
+	return strncmp(word, name, size) == 0 && word[size] == '=' &&
+	       strcmp(word + size + 1, value) == 0;
 }
 
-bool
-instance_contains(const struct catalog_instance *entry, const char *word)
+/* A tag may itself have the form NAME=VALUE. */
+static bool
+has_pair(const struct catalog_instance *entry, const char *word)
+{
+	const struct synod_instance *instance = &entry->instance;
+	bool is_found = entry->is_well_formed && (is_pair(word, "zone", instance->zone) ||
+	                                          is_pair(word, "version", instance->version));
+
+	for (size_t i = 0; i < entry->consul_tag_count && !is_found; i++)
+		is_found = is_pair(word, "tag", entry->consul_tags[i]) ||
+		           strcmp(word, entry->consul_tags[i]) == 0;
+	for (size_t i = 0; i < instance->metadata_count && !is_found; i++)
+		is_found = is_pair(word, instance->metadata[i].name, instance->metadata[i].value);
+	return is_found;
+}
+
+static bool
+has_text(const struct catalog_instance *entry, const char *word)
 {
 	const struct synod_instance *instance = &entry->instance;
 	char endpoint[ADDRESS_TEXT_SIZE];
@@ -152,10 +183,17 @@ instance_contains(const struct catalog_instance *entry, const char *word)
 	for (size_t i = 0; i < entry->consul_tag_count && !is_found; i++)
 		is_found = contains(entry->consul_tags[i], word);
 	for (size_t i = 0; i < instance->metadata_count && !is_found; i++)
-		is_found = pair_contains(&instance->metadata[i], word);
+		is_found = contains(instance->metadata[i].name, word) ||
+		           contains(instance->metadata[i].value, word);
 	for (size_t i = 0; i < instance->check_count && !is_found; i++)
 		is_found = contains(instance->checks[i].name, word) ||
 		           contains(instance->checks[i].output, word);
 	return is_found ||
 	       contains(address_text(endpoint, instance->address, instance->port), word);
+}
+
+bool
+instance_contains(const struct catalog_instance *entry, const char *word)
+{
+	return strchr(word, '=') != NULL ? has_pair(entry, word) : has_text(entry, word);
 }

@@ -8,6 +8,9 @@
 
 struct instance_status entry_status(const struct catalog_instance *entry);
 
+/* Return true if ENTRY needs an operator's attention. */
+bool entry_is_failing(const struct catalog_instance *entry);
+
 /* Parse comma-separated names of states into a set of bits.  Return false for another word. */
 bool instance_states_parse(const char *text, unsigned *states);
 
@@ -20,8 +23,8 @@ void instance_state_write(struct json_writer *json, const char *key,
                           const struct catalog_view *view, const struct catalog_grant *grant,
                           const struct catalog_instance *entry);
 
-/* Return true if WORD occurs in a field of ENTRY, in any letter case.  NAME=TEXT also matches the
- * metadata NAME if its value contains TEXT. */
+/* Return true if WORD occurs in a field of ENTRY, in any letter case.  NAME=VALUE must match
+ * exactly, as in lookups. */
 bool instance_contains(const struct catalog_instance *entry, const char *word);
 
 #endif

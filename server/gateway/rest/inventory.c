@@ -11,7 +11,7 @@
 #include "shared/base/check.h"
 #include "shared/protocol/outage.h"
 
-#define NAMES_MAX 50 /* distinct tags or zones of one service */
+#define NAMES_MAX 50 /* distinct tags, zones or empty services */
 
 /* A service or a record that passes the filters. */
 struct match {
@@ -19,28 +19,39 @@ struct match {
 	enum instance_state state;
 };
 
-struct inventory {
-	struct inventory_page base;
-	struct match *matches; /* by name */
-	size_t match_count, match_capacity;
-	struct instance_counts counts; /* of all services, whatever the filters say */
-	size_t service_count;
-};
-
-/* ---- the summary of a service ---- */
-
 /* Sorted and distinct. */
 struct names {
 	const char *items[NAMES_MAX];
 	size_t count;
 };
 
+struct inventory {
+	struct inventory_page base;
+	struct match *matches; /* by name */
+	size_t match_count, match_capacity;
+	struct totals {
+		struct instance_counts found; /* by the filters other than the state */
+		/* The others cover all services, whatever the filters say. */
+		struct instance_counts counts;
+		size_t services, failing;
+		struct names empty;
+	} totals;
+};
+
+/* ---- the summary of a service ---- */
+
+/* The first record in the most urgent state. */
+struct most_urgent {
+	const struct catalog_instance *entry;
+	enum instance_state state;
+};
+
 struct summary {
 	const struct inventory *inventory;
-	struct instance_counts counts;
-	const struct catalog_instance *worst; /* the first in the most urgent state */
-	enum instance_state state;            /* of `worst` */
-	bool has_match, is_protected;
+	struct instance_counts counts, found;
+	struct most_urgent worst, match;
+	size_t matching, failing;
+	bool is_protected;
 	struct names *tags, *zones; /* NULL: not wanted */
 };
 
@@ -79,28 +90,42 @@ add_details(struct summary *summary, const struct synod_instance *instance,
 	summary->is_protected |= status.is_kept;
 }
 
+static void
+keep_most_urgent(struct most_urgent *kept, const struct catalog_instance *entry,
+                 struct instance_status status)
+{
+	if (kept->entry == NULL || status_column(status) < kept->state)
+		*kept = (struct most_urgent){entry, status_column(status)};
+}
+
 static bool
 add_to_summary(void *context, const struct catalog_instance *entry)
 {
 	struct summary *summary = context;
-	const struct inventory *inventory = summary->inventory;
+	const struct inventory_page *page = &summary->inventory->base;
 	struct instance_status status = entry_status(entry);
-	enum instance_state state = status_column(status);
 
-	if (!catalog_permits_instance(inventory->base.grant, ACCESS_READ, entry))
+	if (!catalog_permits_instance(page->grant, ACCESS_READ, entry))
 		return true;
 	instance_counts_add(&summary->counts, status);
-	if (summary->worst == NULL || state < summary->state) {
-		summary->worst = entry;
-		summary->state = state;
-	}
-	if (summary->tags == NULL)
-		summary->has_match =
-			summary->has_match ||
-			inventory_query_matches(&inventory->base.query, entry->service, entry);
-	else if (entry->is_well_formed)
+	summary->failing += entry_is_failing(entry);
+	keep_most_urgent(&summary->worst, entry, status);
+	if (summary->tags != NULL && entry->is_well_formed)
 		add_details(summary, &entry->instance, status);
+	if (page->name != NULL || !inventory_query_finds(&page->query, entry->service, entry))
+		return true;
+	instance_counts_add(&summary->found, status);
+	if (inventory_query_wants(&page->query, status)) {
+		summary->matching++;
+		keep_most_urgent(&summary->match, entry, status);
+	}
 	return true;
+}
+
+static bool
+is_empty(const struct catalog_service *service)
+{
+	return service == NULL || service->counts.healthy + service->counts.kept == 0;
 }
 
 /* Write the fields that describe the service NAME as a whole.  It need not exist. */
@@ -128,9 +153,15 @@ write_summary(const struct inventory *inventory, const char *name, struct json_w
 	          service != NULL && service->counts.kept > 0 && service->uses_kept);
 	names_write(json, "tags", &tags);
 	names_write(json, "zones", &zones);
-	if (summary.worst != NULL && summary.state != INSTANCE_PASSING)
+	json_bool(json, "empty", is_empty(service));
+	if (summary.worst.entry != NULL && summary.worst.state != INSTANCE_PASSING)
 		instance_state_write(json, "worst", inventory->base.document.view,
-		                     inventory->base.grant, summary.worst);
+		                     inventory->base.grant, summary.worst.entry);
+	if (summary.match.entry == NULL)
+		return;
+	json_number(json, "matching", summary.matching);
+	instance_state_write(json, "match", inventory->base.document.view, inventory->base.grant,
+	                     summary.match.entry);
 }
 
 /* ---- pages ---- */
@@ -157,6 +188,15 @@ add_page(struct inventory *inventory)
 }
 
 static void
+begin_page(const struct inventory *inventory, struct json_writer *json)
+{
+	inventory_page_begin(&inventory->base, inventory->match_count, json);
+	json_open(json, "found", '{');
+	instance_counts_write(json, &inventory->totals.found);
+	json_close(json, '}');
+}
+
+static void
 free_inventory(struct catalog_document *document)
 {
 	struct inventory *inventory = (struct inventory *)document;
@@ -167,25 +207,35 @@ free_inventory(struct catalog_document *document)
 
 /* ---- all services ---- */
 
+static void
+add_counts(struct instance_counts *sum, const struct instance_counts *counts)
+{
+	for (unsigned state = 0; state < INSTANCE_STATES; state++) {
+		sum->all[state] += counts->all[state];
+		sum->silent[state] += counts->silent[state];
+	}
+}
+
 static bool
 collect_service(void *context, const struct catalog_service *service)
 {
 	struct inventory *inventory = context;
-	struct summary summary = {.inventory = inventory, .state = INSTANCE_PASSING};
+	struct summary summary = {.inventory = inventory, .worst.state = INSTANCE_PASSING};
 
 	if (!catalog_document_afford(&inventory->base.document, service->counts.instances + 1))
 		return false;
 	catalog_each_instance(inventory->base.document.view, service->name, add_to_summary,
 	                      &summary);
-	inventory->service_count++;
-	for (unsigned state = 0; state < INSTANCE_STATES; state++) {
-		inventory->counts.all[state] += summary.counts.all[state];
-		inventory->counts.silent[state] += summary.counts.silent[state];
-	}
-	if (summary.worst != NULL
-	            ? summary.has_match
+	inventory->totals.services++;
+	inventory->totals.failing += summary.failing;
+	add_counts(&inventory->totals.counts, &summary.counts);
+	add_counts(&inventory->totals.found, &summary.found);
+	if (is_empty(service))
+		names_add(&inventory->totals.empty, service->name);
+	if (summary.worst.entry != NULL
+	            ? summary.matching > 0
 	            : inventory_query_matches_empty(&inventory->base.query, service->name))
-		add_match(inventory, service, summary.state);
+		add_match(inventory, service, summary.worst.state);
 	return true;
 }
 
@@ -194,8 +244,8 @@ collect_services(struct catalog_document *document)
 {
 	struct inventory *inventory = (struct inventory *)document;
 
-	inventory->match_count = inventory->service_count = 0;
-	memset(&inventory->counts, 0, sizeof inventory->counts);
+	inventory->match_count = 0;
+	inventory->totals = (struct totals){0};
 	catalog_each_permitted_service(document->view, inventory->base.grant, ACCESS_READ,
 	                               collect_service, inventory);
 	add_page(inventory);
@@ -206,9 +256,11 @@ begin_services(const struct catalog_document *document, struct json_writer *json
 {
 	const struct inventory *inventory = (const struct inventory *)document;
 
-	inventory_page_begin(&inventory->base, inventory->match_count, json);
-	json_number(json, "total", inventory->service_count);
-	instance_counts_write(json, &inventory->counts);
+	begin_page(inventory, json);
+	json_number(json, "total", inventory->totals.services);
+	instance_counts_write(json, &inventory->totals.counts);
+	json_number(json, "failing", inventory->totals.failing);
+	names_write(json, "empty_services", &inventory->totals.empty);
 	json_open(json, "services", '[');
 }
 
@@ -236,10 +288,14 @@ static bool
 collect_record(void *context, const struct catalog_instance *entry)
 {
 	struct inventory *inventory = context;
+	struct instance_status status = entry_status(entry);
 
-	if (catalog_permits_instance(inventory->base.grant, ACCESS_READ, entry) &&
-	    inventory_query_matches(&inventory->base.query, "", entry))
-		add_match(inventory, entry, status_column(entry_status(entry)));
+	if (!catalog_permits_instance(inventory->base.grant, ACCESS_READ, entry) ||
+	    !inventory_query_finds(&inventory->base.query, "", entry))
+		return true;
+	instance_counts_add(&inventory->totals.found, status);
+	if (inventory_query_wants(&inventory->base.query, status))
+		add_match(inventory, entry, status_column(status));
 	return true;
 }
 
@@ -251,6 +307,7 @@ collect_records(struct catalog_document *document)
 		catalog_get_service(document->view, inventory->base.name);
 
 	inventory->match_count = 0;
+	inventory->totals = (struct totals){0};
 	if (service == NULL || !catalog_document_afford(document, service->counts.instances))
 		return;
 	catalog_each_instance(document->view, service->name, collect_record, inventory);
@@ -262,7 +319,7 @@ begin_records(const struct catalog_document *document, struct json_writer *json)
 {
 	const struct inventory *inventory = (const struct inventory *)document;
 
-	inventory_page_begin(&inventory->base, inventory->match_count, json);
+	begin_page(inventory, json);
 	json_open(json, "service", '{');
 	write_summary(inventory, inventory->base.name, json);
 	json_close(json, '}');

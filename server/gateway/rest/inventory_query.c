@@ -139,15 +139,9 @@ inventory_page_free(struct inventory_page *page)
 }
 
 bool
-inventory_query_matches(const struct inventory_query *query, const char *service,
-                        const struct catalog_instance *entry)
+inventory_query_finds(const struct inventory_query *query, const char *service,
+                      const struct catalog_instance *entry)
 {
-	struct instance_status status = entry_status(entry);
-
-	if ((query->states & 1U << status_state(status)) == 0)
-		return false;
-	if (query->has_silent && query->is_silent != status_is_silent(status))
-		return false;
 	if (query->id != NULL && strcmp(query->id, entry->instance.id) != 0)
 		return false;
 	if (query->filter != NULL &&
@@ -158,6 +152,13 @@ inventory_query_matches(const struct inventory_query *query, const char *service
 		    !instance_contains(entry, query->words[i]))
 			return false;
 	return true;
+}
+
+bool
+inventory_query_wants(const struct inventory_query *query, struct instance_status status)
+{
+	return (query->states & 1U << status_state(status)) != 0 &&
+	       (!query->has_silent || query->is_silent == status_is_silent(status));
 }
 
 bool

@@ -42,11 +42,15 @@ void inventory_page_begin(const struct inventory_page *page, size_t matching,
 /* Free PAGE, and with it the route's structure. */
 void inventory_page_free(struct inventory_page *page);
 
-/* Return true if ENTRY passes all filters.  A word may also occur in SERVICE, unless it is "". */
-bool inventory_query_matches(const struct inventory_query *query, const char *service,
-                             const struct catalog_instance *entry);
+/* Return true if ENTRY passes the filters other than its state.  A word may also occur in SERVICE,
+ * unless it is "". */
+bool inventory_query_finds(const struct inventory_query *query, const char *service,
+                           const struct catalog_instance *entry);
 
-/* The same for a service without instances. */
+/* Return true if STATUS passes the filters `state` and `silent`. */
+bool inventory_query_wants(const struct inventory_query *query, struct instance_status status);
+
+/* Return true if a service without instances passes all filters. */
 bool inventory_query_matches_empty(const struct inventory_query *query, const char *service);
 
 /* Return true if the match with this index is on the requested page. */

@@ -12,6 +12,8 @@ struct reading {
 	struct synod_read_options options;
 	struct synod_stat stat;
 	struct buffer value;
+	bool has_read_delay;
+	uint64_t delay_ms;       /* that is stored outside the lock's node */
 	struct json_writer json; /* begun if there is a Consul holder */
 	lock_read_done *done;
 	void *context;
@@ -52,15 +54,47 @@ is_lockable(const struct synod_stat *stat, uint64_t children)
 	return stat->kind == SYNOD_LOCK || (stat->kind == SYNOD_PERSISTENT && children == 0);
 }
 
+static void on_contenders(void *context, const struct synod_result *result);
+
+static void
+on_delay(void *context, const struct synod_result *result)
+{
+	struct reading *reading = context;
+
+	if (result->error == SYNOD_OK)
+		reading->delay_ms = result->node.stat.ttl_ms;
+	fail_if(reading, list(reading, reading->path, on_contenders));
+}
+
+/* The delay of a Consul session, or of a lock that was deleted, has a node of its own. */
+static int
+read_delay(struct reading *reading)
+{
+	struct synod_read_options options = reading->options;
+	struct kv_text path;
+
+	reading->has_read_delay = true;
+	options.call.done = on_delay;
+	kv_metadata_of(slice_of(reading->path), &path);
+	kv_text_join(&path, slice_of(KV_DELAY));
+	return synod_stat(reading->synod, path.bytes, &options, NULL);
+}
+
 static void
 on_contenders(void *context, const struct synod_result *result)
 {
 	struct reading *reading = context;
-	const struct synod_stat *stat = &result->node.stat;
+	struct synod_stat lock = result->node.stat;
+	const struct synod_stat *stat = &lock;
 
 	if (result->error == SYNOD_OK && !is_lockable(stat, result->child_count)) {
 		fail_if(reading, SYNOD_NOT_A_LOCK);
 		return;
+	}
+	if (result->child_count > 0 && result->children[0].stat.token == 0 && lock.ttl_ms == 0) {
+		if (!reading->has_read_delay && read_delay(reading) == SYNOD_OK)
+			return;
+		lock.ttl_ms = reading->delay_ms;
 	}
 	/* The lock may have passed from the Consul session to a contender between the reads. */
 	if (reading->json.text.size == 0 ||

@@ -7,6 +7,7 @@
 #include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
+#include "shared/protocol/mistakes.h"
 #include "shared/protocol/quota.h"
 
 #define EXACT_NUMBER_MAX 9007199254740991.0 /* 2^53 - 1: JSON parsers round larger integers */
@@ -128,7 +129,8 @@ quota_put(struct exchange *exchange)
 	                              .soft_percent = QUOTA_SOFT_PERCENT};
 	struct buffer definition = BUFFER_EMPTY;
 
-	if (!request_check_short_path(exchange) || !read_limits(exchange, &limits))
+	if (!request_check_short_path(exchange) || !read_limits(exchange, &limits) ||
+	    request_refuse_mistake(exchange, mistake_in_name(request_path(exchange))))
 		return;
 	quota_format(&definition, &limits);
 	CHECK(!definition.failed);

@@ -113,6 +113,16 @@ request_check_short_path(struct exchange *exchange)
 }
 
 bool
+request_refuse_mistake(struct exchange *exchange, const char *mistake)
+{
+	if (mistake == NULL || exchange_has(exchange, "force"))
+		return false;
+	exchange_refuse(exchange, 400, mistake,
+	                "if you mean exactly this, add the parameter force");
+	return true;
+}
+
+bool
 request_read_options(struct exchange *exchange, struct synod_read_options *options)
 {
 	const char *consistency = exchange_parameter(exchange, "consistency");

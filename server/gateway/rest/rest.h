@@ -49,6 +49,9 @@ void request_on_updated(void *context, const struct synod_result *result);
 /* Can the request's path have rules and a quota?  Return false after responding with an error. */
 bool request_check_short_path(struct exchange *exchange);
 
+/* Return true after refusing the request, if MISTAKE is not NULL and `force` is not given. */
+bool request_refuse_mistake(struct exchange *exchange, const char *mistake);
+
 /* Write "rights": [...]. */
 void access_write_rights(struct json_writer *json, uint64_t rights);
 

@@ -1,5 +1,6 @@
 /* /v1/rules: lists, sets and removes access rules. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/record/json_access.h"
@@ -8,6 +9,8 @@
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/protocol/access.h"
+#include "shared/protocol/login.h"
+#include "shared/protocol/mistakes.h"
 #include "shared/protocol/path.h"
 
 /* ---- listing ---- */
@@ -84,6 +87,74 @@ on_changed(void *context, const struct synod_result *result)
 	}
 }
 
+/* The search for the subject of a rule that has been set. */
+struct subject_search {
+	struct exchange *exchange;
+	uint64_t revision;
+	size_t searched; /* of the folders that could have it */
+};
+
+static void on_subject(void *context, const struct synod_result *result);
+
+static void
+end_search(struct subject_search *search, bool is_unknown)
+{
+	struct json_writer json = {0};
+
+	json_open(&json, NULL, '{');
+	json_number(&json, "revision", search->revision);
+	if (is_unknown)
+		json_string(&json, "warning", UNKNOWN_SUBJECT_WARNING);
+	json_close(&json, '}');
+	exchange_answer_json(search->exchange, 200, &json);
+	free(search);
+}
+
+static void
+continue_search(struct subject_search *search)
+{
+	static const char *const folders[] = {ACCESS_USERS_PATH, ACCESS_ROLES_PATH};
+	const struct synod_read_options options = {.call = {.done = on_subject, .context = search}};
+	const char *subject = exchange_parameter(search->exchange, "subject");
+	struct synod *synod = exchange_synod(search->exchange);
+	char path[sizeof ACCESS_USERS_PATH + ACCESS_NAME_MAX + 1];
+
+	if (search->searched == sizeof folders / sizeof folders[0]) {
+		end_search(search, true);
+		return;
+	}
+	snprintf(path, sizeof path, "%s/%.*s", folders[search->searched++], ACCESS_NAME_MAX,
+	         subject);
+	if (synod == NULL || synod_stat(synod, path, &options, NULL) != SYNOD_OK)
+		end_search(search, false);
+}
+
+/* The administrator of a subtree may not see the users, and gets no warning. */
+static void
+on_subject(void *context, const struct synod_result *result)
+{
+	if (result->error == SYNOD_NOT_FOUND)
+		continue_search(context);
+	else
+		end_search(context, false);
+}
+
+static void
+on_put(void *context, const struct synod_result *result)
+{
+	const char *subject = exchange_parameter(context, "subject");
+	struct subject_search *search;
+
+	if (result->error != SYNOD_OK || !access_name_is_good(slice_of(subject), NULL) ||
+	    strcmp(subject, LOGIN_USER_DNS) == 0) {
+		on_changed(context, result);
+		return;
+	}
+	search = check_malloc(sizeof *search);
+	*search = (struct subject_search){.exchange = context, .revision = result->revision};
+	continue_search(search);
+}
+
 /* Return the rule's subject, or NULL after responding with an error.  Only a rule for the root can
  * lock the administrators out, and the command line checks for that. */
 static const char *
@@ -157,8 +228,7 @@ static int
 put_rule(struct exchange *exchange, const char *subject, const char *rights)
 {
 	static const struct synod_write_options with_parents = {.make_parents = true};
-	const struct synod_write_options options = {
-		.call = {.done = on_changed, .context = exchange}};
+	const struct synod_write_options options = {.call = {.done = on_put, .context = exchange}};
 	const char *path = request_path(exchange);
 	struct buffer place = BUFFER_EMPTY, rule = BUFFER_EMPTY;
 	const struct synod_operation operations[] = {
@@ -191,7 +261,8 @@ rule_put(struct exchange *exchange)
 	unsigned rights;
 	int error;
 
-	if (subject == NULL || !read_rights(exchange, &rights))
+	if (subject == NULL || !read_rights(exchange, &rights) ||
+	    request_refuse_mistake(exchange, mistake_in_rule(subject, request_path(exchange))))
 		return;
 	error = put_rule(exchange, subject, access_format(rights, text));
 	if (error != SYNOD_OK)

@@ -1,5 +1,4 @@
 /* /v1/sessions: lists and ends sessions and leases. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "client/json/ensemble.h"
@@ -58,7 +57,7 @@ sessions_get(struct exchange *exchange)
 		worker_run_blocking(exchange, WORKER_LEADER, sessions_get, NULL, write_sessions);
 		return;
 	}
-	if (!exchange_id(exchange, &id))
+	if (!exchange_id(exchange, &id) || !request_read_options(exchange, &options))
 		return;
 	synod = exchange_synod(exchange);
 	if (synod != NULL)
@@ -67,32 +66,14 @@ sessions_get(struct exchange *exchange)
 		exchange_fail(exchange, error, NULL);
 }
 
-struct end_request {
-	struct exchange *exchange;
-	uint64_t id;
-	bool is_lease;
-};
-
 static void
 on_ended(void *context, const struct synod_result *result)
 {
-	struct end_request *request = context;
-	struct exchange *exchange = request->exchange;
-	struct synod_call call = {.done = on_ended, .context = request};
+	struct exchange *exchange = context;
 	struct json_writer json = {0};
 
-	/* The id may belong to a lease instead of a session; only the ensemble knows. */
-	if (result->error == SYNOD_NO_LEASE && !request->is_lease) {
-		request->is_lease = true;
-		if (synod_lease_revoke(exchange->user->client.synod, request->id, &call, NULL) ==
-		    SYNOD_OK)
-			return;
-	}
-	free(request);
-	if (result->error != SYNOD_OK) {
-		exchange_fail(exchange, result->error, result->message);
+	if (request_has_failed(exchange, result))
 		return;
-	}
 	json_open(&json, NULL, '{');
 	json_number(&json, "revision", result->revision);
 	json_number(&json, "deleted", result->deleted);
@@ -100,25 +81,30 @@ on_ended(void *context, const struct synod_result *result)
 	exchange_answer_json(exchange, 200, &json);
 }
 
-void
-sessions_delete(struct exchange *exchange)
+static void
+end_owner(struct exchange *exchange, bool is_lease)
 {
+	const struct synod_call call = {.done = on_ended, .context = exchange};
 	struct synod *synod = exchange_synod(exchange);
-	struct end_request *request;
-	struct synod_call call = {.done = on_ended};
-	uint64_t id;
 	int error = SYNOD_NO_MEMORY;
+	uint64_t id;
 
 	if (!exchange_id(exchange, &id))
 		return;
-	request = malloc(sizeof *request);
-	call.context = request;
-	if (request != NULL && synod != NULL) {
-		*request = (struct end_request){exchange, id, false};
-		error = synod_session_end(synod, id, &call, NULL);
-	}
-	if (error != SYNOD_OK) {
-		free(request);
+	if (synod != NULL)
+		error = (is_lease ? synod_lease_revoke : synod_session_end)(synod, id, &call, NULL);
+	if (error != SYNOD_OK)
 		exchange_fail(exchange, error, NULL);
-	}
+}
+
+void
+sessions_delete(struct exchange *exchange)
+{
+	end_owner(exchange, false);
+}
+
+void
+leases_delete(struct exchange *exchange)
+{
+	end_owner(exchange, true);
 }

@@ -71,6 +71,8 @@ synod access grant ann admin /
 prints "no such user or role" synod access grant wbe read /app
 refuses "is not a wildcard" synod access grant ann none '/app/secret-*'
 refuses "is not a wildcard" synod access grant 'web-*' none /app
+refuses "ends with a space" synod access grant ann none '/app/secret '
+refuses "no effect in /synod" synod access grant ann read /synod/access
 synod access grant --force ann none '/app/secret-*'
 synod access revoke ann '/app/secret-*'
 synod access revoke wbe /app

@@ -67,7 +67,12 @@ def inventory_searches_and_filters():
     assert names("?state=malformed,starting") == ["web", "fleet"] and names("?tag=blue") == ["web"]
     assert names("?search=API+disk") == ["api"] and names("?search=web+disk") == []
     assert ids("fleet?search=10.1.39.250:8080") == ["fleet-09999"] == ids("fleet?id=fleet-09999")
-    assert len(ids("fleet?search=rack%3Dr399")) == 25
+    for word, count in ("rack=r399", 25), ("rack=r39", 25), ("rack=R39", 0), ("zone=east", 5000), ("tag=canary", 10):
+        assert get("admin", f"/v1/inventory/fleet?limit=1&search={word.replace('=', '%3D')}")["matching"] == count, word
+    found = get("admin", "/v1/inventory?search=rack%3Dr39")
+    assert [(row["worst"]["id"], row["match"]["id"], row["matching"]) for row in found["services"]] == [
+        ("fleet-09001", "fleet-00039", 25)]
+    assert sum(found["found"]["counts"].values()) == 25 and found["failing"] == 3 and found["empty_services"] == []
     assert len(ids("fleet?tag=canary&zone=west")) == 10 and ids("fleet?tag=canary&zone=east") == []
     for query in "?state=well", "?state=", "?offset=-1", "?search=" + "a+" * 9, "/api/api-1":
         get("admin", "/v1/inventory" + query, 400)
@@ -174,6 +179,15 @@ def only_administrators_change_rules():
     for target, body in (("/?subject=admin", {"rights": []}), ("/team", {"rights": []}), ("/team?subject=bob", {}),
                          ("/team?subject=a/b", {"rights": []}), ("/team?subject=bob", {"rights": ["fly"]})):
         ask("admin", "PUT", "/v1/rules" + target, body, 400)
+    for target in ("/a*?subject=bob", "/a?subject=b*", "/a%20?subject=bob", "/a%C2%A0/b?subject=bob",
+                   "/a?subject=bob%20", "/synod/access?subject=bob"):
+        ask("admin", "PUT", "/v1/rules" + target, {"rights": []}, 400)
+        ask("admin", "PUT", f"/v1/rules{target}&force", {"rights": []})
+        ask("admin", "DELETE", "/v1/rules" + target)
+    for target in ("/a%20b?subject=bob", "/synod/leases/ann?subject=shoppers", "/a?subject=everyone", "/a?subject=dns",
+                   "/a?subject=lead", "/a?subject=nobody"):
+        assert ("warning" in ask("admin", "PUT", "/v1/rules" + target, {"rights": []})) == target.endswith("nobody")
+        ask("admin", "DELETE", "/v1/rules" + target)
     synod("put", "-p", "/synod/access/rules/wrong-key/bob", "read")
     assert [rule["rights"] for rule in get("admin", "/v1/rules")["rules"] if rule["malformed"]] == [[]]
     listed = json.loads(synod("--json", "access", "show"))["rules"]
@@ -189,9 +203,20 @@ def only_administrators_change_quotas():
     assert (quota["nodes_max"], quota["soft_percent"]) == (1, 50) and "bytes_max" not in quota
     for body in {}, {"nodes_max": -1}, {"nodes_max": 1.5}, {"nodes": 1}, {"bytes_max": 1, "soft_percent": 101}:
         ask("admin", "PUT", "/v1/quotas/team", body, 400)
+    for path in "/team*", "/team%20", "/synod/access":
+        ask("admin", "PUT", "/v1/quotas" + path, {"nodes_max": 1}, 400)
     ask("lead", "DELETE", "/v1/quotas/team", status=403)
     ask("admin", "DELETE", "/v1/quotas/team")
     ask("admin", "DELETE", "/v1/quotas/team", status=404)
+
+
+@case
+def a_route_ends_only_its_own_kind_of_owner():
+    lease = ask("admin", "POST", "/v1/leases?ttl=3600", status=201)["id"]
+    session = next(owner["id"] for owner in get("admin", "/v1/sessions") if owner["kind"] == "session")
+    ask("admin", "DELETE", f"/v1/sessions/{lease}", status=404)
+    ask("admin", "DELETE", f"/v1/leases/{session}", status=404)
+    ask("admin", "DELETE", f"/v1/leases/{lease}")
 
 
 run(in_order=True)

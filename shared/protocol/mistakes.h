@@ -1,0 +1,20 @@
+/*
+ * Names and paths that are valid, but are probably not what an administrator means.  The commands
+ * and the REST API refuse them in rules and quotas, unless the change is forced.
+ *
+ * The functions return a static text that describes the mistake, or NULL.
+ */
+#ifndef SHARED_PROTOCOL_MISTAKES_H
+#define SHARED_PROTOCOL_MISTAKES_H
+
+/* TEXT is a name or a path. */
+const char *mistake_in_name(const char *text);
+
+const char *mistake_in_rule(const char *subject, const char *path);
+
+/* The warning about a rule for a subject that is neither a user nor a role. */
+#define UNKNOWN_SUBJECT_WARNING                                                                    \
+	"no such user or role: the rule applies to any client whose certificate has this name, "   \
+	"or whose SASL login is mapped to it"
+
+#endif
