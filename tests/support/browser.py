@@ -6,15 +6,19 @@ import shutil
 import subprocess
 import tempfile
 
-from waiting import wait_until
+from waiting import retry, wait_until
 
 KEYS = {"Enter": (13, "\r"), "Tab": (9, ""), "/": (191, "/")}
+
+
+class Navigated(Exception):
+    """The document was replaced while it was answering a request."""
 
 
 class Browser:
     """`faults` collects exceptions and log entries, and `password_dialogs` counts the browser's own login dialogs."""
 
-    def __init__(self, program):
+    def __init__(self, program, preferences=None, home=None):
         to_browser, self.out = os.pipe()
         self.into, from_browser = os.pipe()
 
@@ -26,6 +30,10 @@ class Browser:
 
         # A new profile keeps the developer's own out of the test; Chromium refuses remote debugging without one.
         self.profile = tempfile.mkdtemp(prefix="synod-browser-")
+        if preferences:
+            os.mkdir(os.path.join(self.profile, "Default"))
+            with open(os.path.join(self.profile, "Default", "Preferences"), "w") as file:
+                json.dump(preferences, file)
         self.log = tempfile.TemporaryFile("w+", errors="replace")
         options = ["--headless", "--user-data-dir=" + self.profile, "--remote-debugging-pipe", "--disable-gpu",
                    "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
@@ -33,11 +41,13 @@ class Browser:
         if os.geteuid() == 0:
             options.append("--no-sandbox")  # Chromium does not start as root with its sandbox
         self.process = subprocess.Popen([program, *options], close_fds=False, preexec_fn=take_pipes,
-                                        stderr=self.log)
+                                        stderr=self.log, env={**os.environ, "HOME": home} if home else None)
         os.close(to_browser)
         os.close(from_browser)
         self.number, self.session, self.rest = 0, None, b""
         self.faults, self.password_dialogs, self.dialog_text, self.question = [], 0, "", ""
+        self.accepts, self.dialogs = True, []  # the response to dialogs, and the types of those that have opened
+        self.lost_method = None  # while Fetch is enabled for responses, those to this method are lost
         target = self.ask("Target.createTarget", url="about:blank")["targetId"]
         self.session = self.ask("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         for part in "Page", "Runtime", "Log":
@@ -65,7 +75,10 @@ class Browser:
     def react(self, event, parameters):
         if event == "Page.javascriptDialogOpening":
             self.question = parameters["message"]
-            self.tell("Page.handleJavaScriptDialog", accept=True, promptText=self.dialog_text)
+            self.dialogs.append(parameters["type"])
+            self.tell("Page.handleJavaScriptDialog", accept=self.accepts, promptText=self.dialog_text)
+        elif event == "Fetch.requestPaused" and parameters["request"]["method"] == self.lost_method:
+            self.tell("Fetch.failRequest", requestId=parameters["requestId"], errorReason="ConnectionReset")
         elif event == "Fetch.requestPaused":
             self.tell("Fetch.continueRequest", requestId=parameters["requestId"])
         elif event == "Fetch.authRequired":
@@ -85,6 +98,8 @@ class Browser:
             text, self.rest = self.rest.split(b"\0", 1)
             answer = json.loads(text)
             if answer.get("id") == number:
+                if "navigated" in answer.get("error", {}).get("message", ""):
+                    raise Navigated(answer)
                 assert "error" not in answer, answer
                 return answer["result"]
             self.react(answer.get("method"), answer.get("params"))
@@ -115,7 +130,16 @@ class Browser:
         is_same_document = "loaderId" not in self.ask("Page.navigate", url=url)
         if is_same_document:
             self.ask("Page.reload")
-        self.wait("!window.isOld && document.readyState === 'complete'")
+        retry(lambda: self.wait("!window.isOld && document.readyState === 'complete'"), Navigated)
+
+    def show(self, fragment, *texts, absent=()):
+        """Open a page of the console, and wait until it has loaded `texts`."""
+        self.value(f"""new Promise((resolve) => {{
+            if (location.hash === {json.dumps(fragment)}) return resolve();
+            addEventListener("hashchange", () => resolve(), {{ once: true }});
+            location.hash = {json.dumps(fragment)};
+        }})""")
+        self.see(*texts, absent=("Loading…", *absent))
 
     def key(self, name):
         code, text = KEYS[name]
@@ -129,8 +153,8 @@ class Browser:
                   f"(e.ariaLabel ?? e.labels?.[0]?.innerText ?? e.innerText).trim() === {json.dumps(name)}))")
 
     def press(self, name):
-        """Activate a button or a link with the keyboard."""
-        self.focus("button, a", name)
+        """Activate a button or a link with the keyboard, once its last action has ended."""
+        self.focus("button:not([aria-busy], form[aria-busy] *), a", name)
         self.key("Enter")
 
     def fill(self, label, text):
@@ -144,6 +168,19 @@ class Browser:
     def use_scheme(self, scheme):
         self.ask("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
 
-    def save_picture(self, path):
-        with open(path, "wb") as file:
-            file.write(base64.b64decode(self.ask("Page.captureScreenshot")["data"]))
+    def save_pictures(self, name):
+        """If the variable PICTURES names a directory, save a light, a dark and a narrow screenshot there."""
+        if not os.environ.get("PICTURES"):
+            return
+        for scheme, width in ("light", 1280), ("dark", 1280), ("light", 390):
+            self.use_scheme(scheme)
+            self.resize(width, 900)
+            path = os.path.join(os.environ["PICTURES"], f"{name}-{scheme if width > 390 else 'narrow'}.png")
+            with open(path, "wb") as file:
+                file.write(base64.b64decode(self.ask("Page.captureScreenshot")["data"]))
+        self.resize(1300, 900)
+
+    def assert_no_faults(self):
+        """Refused requests are expected.  Exceptions and violations of the Content-Security-Policy are not."""
+        assert all(fault.get("entry", {}).get("source") in ("network", "recommendation") for fault in self.faults), (
+            self.faults)

@@ -20,30 +20,10 @@ from waiting import wait_until
 
 PROGRAM, HTTP_A, HTTP_B = sys.argv[1:4]
 PID_A, PID_B, PID_C = map(int, sys.argv[4:7])
-PICTURES = os.environ.get("PICTURES")
 ADMIN = web.Client(HTTP_A, "admin")
 FITS = "document.documentElement.scrollWidth <= innerWidth"
 UNNAMED = """[...document.querySelectorAll("input, textarea, button, a")].filter((e) => e.checkVisibility() &&
     !(e.ariaLabel || e.labels?.length || e.innerText.trim())).length"""
-
-
-def picture(name):
-    if not PICTURES:
-        return
-    for scheme, width in ("light", 1280), ("dark", 1280), ("light", 390):
-        browser.use_scheme(scheme)
-        browser.resize(width, 900)
-        browser.save_picture(os.path.join(PICTURES, f"{name}-{scheme if width > 390 else 'narrow'}.png"))
-    browser.resize(1300, 900)
-
-
-def show(fragment, *texts, absent=()):
-    browser.value(f"""new Promise((resolve) => {{
-        if (location.hash === {json.dumps(fragment)}) return resolve();
-        addEventListener("hashchange", () => resolve(), {{ once: true }});
-        location.hash = {json.dumps(fragment)};
-    }})""")
-    browser.see(*texts, absent=("Loading…", *absent))
 
 
 def log_in(token):
@@ -147,6 +127,8 @@ def services_are_searched_and_filtered_by_keyboard():
     browser.ask("Input.insertText", text="rack=r399")
     browser.see("fleet", absent=("job-00",))
     browser.press("fleet")
+    browser.see("fleet-00399", "25 passing", absent=("fleet-00048",))
+    show("#/services/fleet", "fleet-00048")
     browser.press("Next")
     browser.see("51–100 of 10,000", "fleet-00049")
     assert browser.value("document.activeElement.innerText") == "Next"
@@ -318,9 +300,12 @@ def nodes_are_edited_without_lost_updates():
     ADMIN.ok("PUT", "/v1/tree/lines", "theirs")
     browser.see("theirs")
     browser.press("Save")
-    news("the node has changed")
+    news("another client has changed the node")
     assert browser.value("document.querySelector('textarea').value") == "mine"
     assert ADMIN.ok("GET", "/v1/tree/lines") == b"theirs"
+    browser.press("Cancel")
+    ADMIN.ok("PUT", "/v1/tree/lines", "one\r\ntwo\n")
+    browser.see("its line endings are not all LF or all CRLF", absent=("Edit",))
 
 
 def children_are_paged_created_and_deleted():
@@ -352,6 +337,8 @@ def rules_and_quotas_are_changed():
     browser.fill("User or role", "bob")
     browser.fill("Path", "/reports")
     browser.key("Enter")
+    browser.see("bob at /reports")
+    browser.wait("!document.querySelector('form[aria-busy]')")
     browser.see("/reports", "Remove", where="table")
     assert ADMIN.ok("GET", "/v1/access/reports?user=bob")["rights"] == ["read"]
     browser.press("Remove")
@@ -377,8 +364,10 @@ def rules_and_quotas_are_changed():
 def computations_are_exact():
     assert call("json", r"""m.indentJson('{"a":"\\"{,","a":[{},[1]]}')""") == (
         '{\n  "a": "\\"{,",\n  "a": [\n    {},\n    [\n      1\n    ]\n  ]\n}')
-    assert call("diff", "m.diffLines('a\\nb\\nc\\nd', 'a\\nc\\nx\\nd').map((line) => line.join(''))") == [
+    assert call("diff", "m.diffLines('a\\nb\\nc\\nd', 'a\\nc\\nx\\nd').lines.map((line) => line.join(''))") == [
         " a", "-b", " c", "+x", " d"]
+    emoji = "\U0001f469\u200d\U0001f4bb"
+    assert call("../ui/dom", f"m.visible('{emoji} a\u200db')") == emoji + " a\\u200db"
     assert call("api", """m.parseJson('{"id":9007199254740993}').id""") == "9007199254740993"
 
     def reading(ms, member, fast, total):
@@ -433,7 +422,7 @@ def a_revoked_token_ends_the_login():
 class Proxy(http.server.BaseHTTPRequestHandler):
     """Serves member b's console below /ensemble/.
 
-    A headless browser cannot choose a client certificate, so a cookie stands for it: a browser omits both or neither.
+    The headless shell cannot choose a client certificate, so a cookie stands for it: a browser omits both or neither.
     """
 
     def do_GET(self):
@@ -490,12 +479,14 @@ def without_access_control_there_is_no_login():
 def data_without_a_quorum_is_never_shown_as_current():
     log_in(new_token("admin"))
     browser.see("api-1", absent=("Not current",))
+    lease = ADMIN.ok("GET", "/v1/locks/leader")["contenders"][0]["session"]
     for pid in PID_B, PID_C:
         os.kill(pid, signal.SIGSTOP)
     try:
         browser.see("No quorum", where="#banner")
         assert browser.count(".live:not(.stale)") == 0
         show("#/nodes/shop/colour", "yellow", "Not current")
+        show(f"#/sessions/{lease}", "/leader/", "Not current")
         show("#/", "The ensemble is unavailable", "Member b: unreachable", "disk full", "Not current")
         picture("no-quorum")
     finally:
@@ -543,13 +534,12 @@ TESTS = (
 )
 
 browser = Browser(PROGRAM)
+show, picture = browser.show, browser.save_pictures
 try:
     for test in TESTS:
         start = time.monotonic()
         test()
-        # Refused requests are expected.  Exceptions and violations of the Content-Security-Policy are not.
-        assert all(fault.get("entry", {}).get("source") in ("network", "recommendation") for fault in browser.faults), (
-            browser.faults)
+        browser.assert_no_faults()
         print(f"{test.__name__} ok, {time.monotonic() - start:.1f} s", flush=True)
 finally:
     browser.close()

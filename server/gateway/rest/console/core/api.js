@@ -85,8 +85,8 @@ export async function request(path, { query = {}, method = "GET", body, headers,
   }).catch(() => Promise.reject(noResponse(method)));
   if (response.ok) return response;
   const error = await response.json().catch(() => null); // a proxy's error is not JSON
-  // A hint adds nothing to a message that has details, and those about logins are for the command line.
-  const needsHint = error?.hint && !error.message.includes(": ") && response.status !== 401 && response.status !== 403;
+  // A hint adds nothing to a message that has details, and those about logins or parameters are for other clients.
+  const needsHint = error?.hint && !error.message.includes(": ") && ![400, 401, 403].includes(response.status);
   const hint = needsHint ? ": " + error.hint : "";
   throw new ApiError(
     error?.error ?? "HTTP",

@@ -1,58 +1,88 @@
-// A line diff, based on the longest common subsequence.
+// A line diff in linear space: Myers, "An O(ND) Difference Algorithm and Its Variations", section 4b.
 
-const CELLS_MAX = 1e6; // beyond it, the part that differs is shown as replaced
+const STEPS_MAX = 1e7; // enough for about 4,000 changed lines
 
 /** @typedef {[" " | "-" | "+", string]} Line */
 
 /**
- * @param {Line[0]} sign
- * @param {string[]} lines
- * @returns {Line[]}
+ * Return a point on a shortest edit path, where the searches from both ends meet, or null if BUDGET is used up.  A and
+ * B differ in their first and in their last elements.
+ * @param {Int32Array} a
+ * @param {Int32Array} b
+ * @param {{steps: number}} budget
+ * @returns {?[number, number]}
  */
-const marked = (sign, lines) => lines.map((line) => [sign, line]);
-
-/**
- * @param {string[]} a
- * @param {string[]} b
- * @returns {Line[]}
- */
-function align(a, b) {
-  if ((a.length + 1) * (b.length + 1) > CELLS_MAX) return marked("-", a).concat(marked("+", b));
-  const longest = Array.from({ length: a.length + 1 }, () => new Uint32Array(b.length + 1));
-  for (let i = a.length - 1; i >= 0; i--) {
-    for (let j = b.length - 1; j >= 0; j--) {
-      longest[i][j] = a[i] === b[j] ? longest[i + 1][j + 1] + 1 : Math.max(longest[i + 1][j], longest[i][j + 1]);
+function middle(a, b, budget) {
+  const [n, m] = [a.length, b.length];
+  const zero = Math.ceil((n + m) / 2) + 1; // the index of diagonal 0
+  // The furthest x on each diagonal k = x - y.  The backward search counts both from the end.
+  const [forward, backward] = [0, 1].map(() => new Int32Array(2 * zero + 1).fill(-1));
+  forward[zero + 1] = backward[zero + 1] = 0;
+  for (let d = 0; budget.steps > 0; d++) {
+    for (const own of [forward, backward]) {
+      const isForward = own === forward;
+      const other = isForward ? backward : forward;
+      for (let k = -d + 2 * Math.max(0, d - m); k <= d - 2 * Math.max(0, d - n); k += 2) {
+        const start = Math.max(own[zero + k + 1], own[zero + k - 1] + 1);
+        let x = start;
+        while (x < n && x - k < m && (isForward ? a[x] === b[x - k] : a[n - 1 - x] === b[m - 1 - x + k])) x++;
+        own[zero + k] = x;
+        budget.steps -= 1 + x - start;
+        const opposite = other[zero + n - m - k] ?? -1;
+        if (isForward === ((n + m) % 2 === 1) && opposite >= 0 && x + opposite >= n)
+          return isForward ? [x, x - k] : [n - x, m - x + k];
+      }
     }
   }
-  /** @type {Line[]} */
-  const lines = [];
-  for (let i = 0, j = 0; i < a.length || j < b.length;) {
-    if (i < a.length && a[i] === b[j]) {
-      lines.push([" ", a[i++]]);
-      j++;
-    } else if (j === b.length || (i < a.length && longest[i + 1][j] >= longest[i][j + 1])) {
-      lines.push(["-", a[i++]]);
-    } else {
-      lines.push(["+", b[j++]]);
-    }
-  }
-  return lines;
+  return null;
 }
 
 /**
- * @param {string} before
- * @param {string} after
- * @returns {Line[]}
+ * Append to SIGNS the edits that turn A into B.
+ * @param {Int32Array} a
+ * @param {Int32Array} b
+ * @param {{steps: number}} budget
+ * @param {Line[0][]} signs
  */
-export function diffLines(before, after) {
-  const [a, b] = [before, after].map((text) => (text === "" ? [] : text.split("\n")));
+function align(a, b, budget, signs) {
+  const add = (/** @type {Line[0]} */ sign, /** @type {number} */ count) => {
+    for (let i = 0; i < count; i++) signs.push(sign);
+  };
   const shorter = Math.min(a.length, b.length);
   let head = 0;
   let tail = 0;
   while (head < shorter && a[head] === b[head]) head++;
-  while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
-  return marked(" ", a.slice(0, head)).concat(
-    align(a.slice(head, a.length - tail), b.slice(head, b.length - tail)),
-    marked(" ", a.slice(a.length - tail)),
-  );
+  while (head + tail < shorter && a[a.length - 1 - tail] === b[b.length - 1 - tail]) tail++;
+  [a, b] = [a.subarray(head, a.length - tail), b.subarray(head, b.length - tail)];
+  const point = a.length > 0 && b.length > 0 && middle(a, b, budget);
+  add(" ", head);
+  if (point) {
+    align(a.subarray(0, point[0]), b.subarray(0, point[1]), budget, signs);
+    align(a.subarray(point[0]), b.subarray(point[1]), budget, signs);
+  } else {
+    add("-", a.length);
+    add("+", b.length);
+  }
+  add(" ", tail);
+}
+
+/**
+ * Without `isMinimal` the search took too long, and some unchanged lines may be marked as removed and added.
+ * @param {string} before
+ * @param {string} after
+ * @returns {{lines: Line[], isMinimal: boolean}}
+ */
+export function diffLines(before, after) {
+  const [a, b] = [before, after].map((text) => (text === "" ? [] : text.split("\n")));
+  const numbers = new Map([...a, ...b].map((line, i) => [line, i]));
+  const numbered = (/** @type {string[]} */ lines) => Int32Array.from(lines, (line) => numbers.get(line) ?? 0);
+  const budget = { steps: STEPS_MAX };
+  const signs = /** @type {Line[0][]} */ ([]);
+  align(numbered(a), numbered(b), budget, signs);
+  let [i, j] = [0, 0];
+  const lines = signs.map((sign) => {
+    if (sign === " ") j++;
+    return /** @type {Line} */ ([sign, sign === "+" ? b[j++] : a[i++]]);
+  });
+  return { lines, isMinimal: budget.steps > 0 };
 }

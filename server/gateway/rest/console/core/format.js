@@ -17,6 +17,15 @@ export const rounded = (value) => SHORT.format(value);
  */
 export const plural = (count, one, many = one + "s") => `${number(count)} ${count === 1 ? one : many}`;
 
+/**
+ * List the first few NAMES.
+ * @param {string[]} names
+ */
+export const someOf = (names) => names.slice(0, 5).join(", ") + (names.length > 5 ? " and others" : "");
+
+/** @param {string} text */
+export const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
 /** @param {number} bytes */
 export function size(bytes) {
   const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
@@ -28,7 +37,7 @@ export function size(bytes) {
  * @param {string} text
  */
 export function parseSize(text) {
-  const match = /^(\d+(?:\.\d+)?) *(?:([KMGT])(?:iB)?|B)?$/i.exec(text.trim());
+  const match = /^(\d+(?:\.\d+)?) *(?:([KMGT])(?:i?B)?|B)?$/i.exec(text.trim());
   return match ? Math.round(Number(match[1]) * 1024 ** " KMGT".indexOf(match[2]?.toUpperCase() ?? " ")) : NaN;
 }
 

@@ -1,4 +1,5 @@
 // Reads the newest changes of a node.  The API lists the oldest first.
+import { ignoring } from "./api.js";
 import { read } from "./connection.js";
 import { apiUrl } from "./paths.js";
 
@@ -27,3 +28,18 @@ export function historyReader(path) {
     return { changes: cached, total: all.length, withheld };
   };
 }
+
+/**
+ * @param {string} path
+ * @returns {Promise<import("./types.js").Stat | undefined>}
+ */
+export const statIfExists = async (path) =>
+  (await read(apiUrl("/v1/tree", path), { stat: true }).catch(ignoring("NOT_FOUND")))?.stat;
+
+/**
+ * The history stores no times, but a node has those of its creation and its last change.  0: unknown.
+ * @param {import("./types.js").Id} revision
+ * @param {import("./types.js").Stat | undefined} stat
+ */
+export const timeOfRevision = (revision, stat) =>
+  revision === stat?.modified ? stat.modified_ms : revision === stat?.created ? stat.created_ms : 0;

@@ -25,10 +25,13 @@
  */
 /**
  * @typedef {Counted & {name: string, protected: boolean, uses_silent: boolean, tags: string[], zones: string[],
- *   worst?: ServiceRecord}} Service
+ *   empty: boolean, worst?: ServiceRecord, matching?: number, match?: ServiceRecord}} Service
  */
-/** @typedef {Counted & {matching: number, total: number, services: Service[]}} ServiceList */
-/** @typedef {{matching: number, service: Service, records: ServiceRecord[]}} RecordList */
+/**
+ * @typedef {Counted & {matching: number, total: number, found: Counted, failing: number, empty_services: string[],
+ *   services: Service[]}} ServiceList
+ */
+/** @typedef {{matching: number, found: Counted, service: Service, records: ServiceRecord[]}} RecordList */
 /**
  * @typedef {Counted & {host: string, address: string, member: boolean, agent: boolean,
  *   state: State | "dead" | "unknown", dead: boolean, reason: string, path: string, services: string[]}} Host
@@ -37,8 +40,9 @@
 /** @typedef {{matching: number, host?: Host, node?: Instance, records: ServiceRecord[]}} HostRecords */
 
 /**
- * @typedef {{modified: Id, version: number, created_ms: number, modified_ms: number, owner: Id, has_data: boolean,
- *   data_size: number, children: number, kind: string, ttl_ms?: number, has_acl?: boolean, client?: Client}} Stat
+ * @typedef {{created: Id, modified: Id, version: number, created_ms: number, modified_ms: number, owner: Id,
+ *   has_data: boolean, data_size: number, children: number, kind: string, ttl_ms?: number, has_acl?: boolean,
+ *   client?: Client}} Stat
  */
 /**
  * @typedef {{revision: Id, kind: string, path: string, version: number, cause: string, previous_owner?: Id,
@@ -48,7 +52,7 @@
  * @typedef {Client & {contender: string, holds: boolean, mode: string, token: Id, session: Id, value?: ?string,
  *   value_base64?: string}} Contender
  */
-/** @typedef {{lock: string, holders_max: number, contenders: Contender[]}} Lock */
+/** @typedef {{lock: string, holders_max: number, delay_ms?: number, contenders: Contender[]}} Lock */
 /** @typedef {{user?: ?string, address?: ?string, client_name?: ?string, age_ms?: ?number}} Client */
 /** @typedef {Client & {id: Id, kind?: string, timeout_ms?: number, remaining_ms?: number}} Owner */
 /**

@@ -1,9 +1,9 @@
 // The changes of a subtree, as they happen.
 import { connection } from "../core/connection.js";
 import { followEvents } from "../core/events.js";
-import { clock } from "../core/format.js";
+import { clock, number } from "../core/format.js";
 import { apiUrl } from "../core/paths.js";
-import { code, dim, excerpt, make, nodeLink, notice, text, toolbar } from "../ui/dom.js";
+import { code, dim, excerpt, make, nodeLink, notice, remark, text, toolbar } from "../ui/dom.js";
 import { onLeave } from "../ui/live.js";
 import { morph } from "../ui/morph.js";
 import { nodeHeading } from "../ui/node_heading.js";
@@ -68,8 +68,10 @@ export function changesPage(route) {
       onEvent(name, event) {
         if (name === "end") watch.endReason = event.message;
         watch.hasGap ||= name === "state";
-        const changes = /** @type {Row[]} */ (event.changes ?? []).slice(-ROWS_MAX);
+        const changes = /** @type {Row[]} */ (event.changes ?? []);
+        count += Math.max(0, changes.length - ROWS_MAX);
         rows = changes
+          .slice(-ROWS_MAX)
           .map((change) => ({ ...change, key: ++count, receivedMs: Date.now() }))
           .reverse()
           .concat(rows)
@@ -81,7 +83,8 @@ export function changesPage(route) {
     morph(status, make("div", {}, describe(watch)));
     if (watch.isPaused || drawn === count) return;
     drawn = count;
-    morph(list, make("div", {}, changeTable(rows)));
+    const note = count > ROWS_MAX && remark(`Only the newest ${ROWS_MAX} of ${number(count)} changes are shown.`);
+    morph(list, make("div", {}, note, changeTable(rows)));
   }, DRAW_MS);
   onLeave(stop);
   onLeave(() => clearInterval(timer));

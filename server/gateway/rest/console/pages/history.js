@@ -1,6 +1,6 @@
 // The retained changes of a node, each as the difference to the version before it.
-import { size } from "../core/format.js";
-import { historyReader } from "../core/history.js";
+import { size, time } from "../core/format.js";
+import { historyReader, statIfExists, timeOfRevision } from "../core/history.js";
 import { diffView, plainView } from "../ui/data.js";
 import { badge, dim, make, remark, text } from "../ui/dom.js";
 import { Filters } from "../ui/filters.js";
@@ -29,9 +29,10 @@ function difference(change, previous) {
 
 /**
  * @param {Change} change
+ * @param {number} ms  0: unknown
  * @param {import("../ui/dom.js").Content} content
  */
-const entry = (change, content) =>
+const entry = (change, ms, content) =>
   make(
     "article",
     { class: "change", "data-key": `${change.revision} ${change.kind} ${change.version}` },
@@ -41,7 +42,7 @@ const entry = (change, content) =>
       `Revision ${change.revision} `,
       badge(change.kind === "deleted" ? "bad" : "neutral", change.kind),
       " ",
-      dim(`version ${change.version}`, change.cause !== "request" && `, ${change.cause}`),
+      dim(`version ${change.version}`, change.cause !== "request" && `, ${change.cause}`, ms > 0 && `, ${time(ms)}`),
     ),
     content,
   );
@@ -63,9 +64,12 @@ export function historyPage(route) {
   };
   const load = async () => {
     const { changes, total, withheld } = await readHistory(filters.offset, filters.pageSize + 1);
+    const stat = await statIfExists(route.path);
     return [
       total === 0 && remark("The retained history has no change of this node."),
-      changes.slice(0, filters.pageSize).map((change, i) => entry(change, body(change, changes[i + 1]))),
+      changes
+        .slice(0, filters.pageSize)
+        .map((change, i) => entry(change, timeOfRevision(change.revision, stat), body(change, changes[i + 1]))),
       filters.pager(total),
       withheld && remark(text(withheld)),
     ];

@@ -1,12 +1,12 @@
 // One instance: why it is in its state, its checks with their last failures, its metadata and its past.
-import { ignoring, request } from "../core/api.js";
+import { request } from "../core/api.js";
 import { read } from "../core/connection.js";
 import { duration, endpoint, time } from "../core/format.js";
-import { historyReader } from "../core/history.js";
+import { historyReader, statIfExists, timeOfRevision } from "../core/history.js";
 import { instanceEvents } from "../core/instance_events.js";
 import { apiUrl, joinPath } from "../core/paths.js";
 import { may } from "../core/rights.js";
-import { actionButton, dangerButton } from "../ui/actions.js";
+import { dangerButton, drainToggle, succeeded } from "../ui/actions.js";
 import {
   badge,
   chips,
@@ -28,6 +28,7 @@ import {
   hostLink,
   ownChecks,
   protectionNotice,
+  REASON_IS_CUT,
   reasons,
   serviceLink,
   shownState,
@@ -44,29 +45,57 @@ const EVENTS_SHOWN = 30;
 
 /** @typedef {import("../core/types.js").Check} Check */
 /** @typedef {import("../core/types.js").ServiceRecord} ServiceRecord */
+/** @typedef {import("../core/types.js").Stat} Stat */
 /** @typedef {import("../core/instance_events.js").InstanceEvent} InstanceEvent */
+
+/**
+ * Return the drained host that keeps RECORD out of service.  The leader copies the drain into the record with a delay.
+ * @param {ServiceRecord} record
+ */
+async function drainedHostOf({ host, host_drain }) {
+  if (host_drain || !host) return host_drain?.host;
+  const result = await read("/v1/hosts/" + encodeURIComponent(host), { limit: 1 });
+  return result.host?.state === "draining" && host;
+}
+
+/**
+ * Return what an operator would not expect after starting or ending the drain of an instance.
+ * @param {ServiceRecord} record
+ * @param {boolean} isDrain
+ * @param {string} reason
+ */
+async function drainWarnings({ service: name, id }, isDrain, reason) {
+  /** @type {import("../core/types.js").RecordList} */
+  const { service, records } = await read(apiUrl("/v1/inventory", name), { id });
+  const stored = records[0]?.instance?.maintenance ?? reason;
+  if (isDrain)
+    return [
+      service.empty && `Lookups now return no instance of: ${name}.`,
+      stored.length < reason.length && REASON_IS_CUT,
+    ];
+  const host = records[0] && (await drainedHostOf(records[0]));
+  return [host && `Host ${host} is drained, so lookups still omit the instance.`];
+}
 
 /**
  * @param {string} path  /SERVICE/ID
  * @param {ServiceRecord} record
  */
-function actions(path, { id, instance, consul_id }) {
+function actions(path, record) {
+  const { id, instance, consul_id } = record;
   const node = joinPath("/services", path);
-  /** @type {(route: string, method: string, done: string, body?: string) => Promise<string>} */
-  const send = (route, method, done, body) => request(apiUrl(route, path), { method, body }).then(() => done);
-  const drain = async () => {
-    const reason = prompt(`Lookups will no longer return ${id}. Reason for the drain:`);
-    if (reason === null) return undefined;
-    return send("/v1/drains", "PUT", "Drained.", JSON.stringify(reason ? { reason } : {}));
-  };
-  const warning = " If a running agent registered it, it will return: drain it, or deregister it at that agent.";
-  const question = `Deregister ${id}?${consul_id ? warning : ""}`;
-  const mayDrain = instance && may("write", node);
   const isDraining = instance?.state === "draining";
+  /** @type {Parameters<typeof drainToggle>[2]} */
+  const changeDrain = async (options, reason) => {
+    await request(apiUrl("/v1/drains", path), options);
+    const warnings = await drainWarnings(record, !isDraining, reason).catch(() => ["Its effect could not be checked."]);
+    return succeeded(isDraining ? "Undrained." : "Drained.", ...warnings);
+  };
+  const deregister = () => request(apiUrl("/v1/services", path), { method: "DELETE" }).then(() => "Deregistered.");
+  const warning = " If a running agent registered it, it will return: drain it, or deregister it at that agent.";
   return toolbar(
-    mayDrain && !isDraining && actionButton("Drain", drain),
-    mayDrain && isDraining && actionButton("Undrain", () => send("/v1/drains", "DELETE", "Undrained.")),
-    may("delete", node) && dangerButton("Deregister", question, () => send("/v1/services", "DELETE", "Deregistered.")),
+    instance && may("write", node) && drainToggle(id, isDraining, changeDrain),
+    may("delete", node) && dangerButton("Deregister", `Deregister ${id}?${consul_id ? warning : ""}`, deregister),
   );
 }
 
@@ -79,7 +108,7 @@ function lastFailure(check, events) {
   const failure = events.find((event) => event.check === check.id && event.status !== "passing");
   return failure
     ? [text(failure.output || failure.status), make("br"), dim(time(failure.ms))]
-    : dim("none in the retained history");
+    : dim("none in the recent history");
 }
 
 /**
@@ -105,8 +134,11 @@ const checkTable = (rows, events) =>
     ],
   );
 
-/** @param {InstanceEvent[]} events */
-const eventTable = (events) =>
+/**
+ * @param {InstanceEvent[]} events
+ * @param {Stat | undefined} stat
+ */
+const eventTable = (events, stat) =>
   table(
     {
       label: "Status changes",
@@ -116,7 +148,7 @@ const eventTable = (events) =>
     },
     [
       ["Revision", (event) => event.revision, "number"],
-      ["Time", (event) => time(event.ms), "fixed"],
+      ["Time", (event) => time(event.ms || timeOfRevision(event.revision, stat)), "fixed"],
       ["Subject", (event) => (event.check ? ["Check ", text(event.name || event.check)] : "Instance")],
       [
         "Status",
@@ -137,11 +169,11 @@ const eventTable = (events) =>
  * @param {string} path
  * @param {ServiceRecord} record
  * @param {InstanceEvent[]} events
+ * @param {Stat | undefined} stat
  */
-async function describe(path, record, events) {
+function describe(path, record, events, stat) {
   const { instance } = record;
   const metadata = Object.entries(instance?.metadata ?? {});
-  const node = await read(apiUrl("/v1/tree/services", path), { stat: true }).catch(ignoring("NOT_FOUND"));
   return [
     make(
       "div",
@@ -158,7 +190,7 @@ async function describe(path, record, events) {
       ["Version", instance?.version && text(instance.version)],
       ["Tags", instance && instance.tags.length > 0 && chips(instance.tags)],
       ["Owner", instance && ownerLink(instance.owner)],
-      ...nodeOwnerFacts(node?.stat),
+      ...nodeOwnerFacts(stat),
       ["Record", nodeLink(joinPath("/services", path))],
     ]),
     actions(path, record),
@@ -182,12 +214,18 @@ export function instancePage({ parts: [name, ...rest], path }) {
     /** @type {import("../core/types.js").RecordList} */
     const { service, records } = await read(apiUrl("/v1/inventory", name), { id });
     const [record] = records;
-    const { changes, withheld } = await readHistory(0, CHANGES_READ);
+    const { changes, total, withheld } = await readHistory(0, CHANGES_READ);
     const events = instanceEvents(changes);
+    const stat = await statIfExists(joinPath("/services", path));
     return [
       protectionNotice(service),
-      record ? await describe(path, record, events) : notice("neutral", "This instance is not registered."),
-      section("Status changes", eventTable(events), withheld && remark(text(withheld))),
+      record ? describe(path, record, events, stat) : notice("neutral", "This instance is not registered."),
+      section(
+        "Status changes",
+        eventTable(events, stat),
+        (events.length > EVENTS_SHOWN || total > CHANGES_READ) && remark("Only the newest changes are shown."),
+        withheld && remark(text(withheld)),
+      ),
     ];
   };
   return [heading(link("#/services", "Services"), " / ", serviceLink(name), " / ", text(id)), live(load)];

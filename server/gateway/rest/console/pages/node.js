@@ -1,11 +1,12 @@
 // One node of the tree: its metadata, its data and its children.
 import { hasCode, request } from "../core/api.js";
 import { read } from "../core/connection.js";
-import { duration, number, plural, size, time } from "../core/format.js";
+import { capitalized, duration, number, size, time } from "../core/format.js";
 import { apiUrl, isWithin, joinPath, pageUrl, parentOf } from "../core/paths.js";
 import { may } from "../core/rights.js";
 import { actionForm, dangerButton, field, input, pathInput } from "../ui/actions.js";
 import { facts, make, notice, section, text, toolbar } from "../ui/dom.js";
+import { editorSlot } from "../ui/editor.js";
 import { Filters } from "../ui/filters.js";
 import { grantTable } from "../ui/grants.js";
 import { live } from "../ui/live.js";
@@ -45,7 +46,7 @@ const describe = (stat) =>
  * @param {Stat} stat
  */
 function deleteButton(path, stat) {
-  const below = stat.children > 0 ? ` and all its descendants (${plural(stat.children, "child", "children")})` : "";
+  const below = stat.children > 0 ? " and all its descendants" : "";
   return dangerButton("Delete node", `Delete ${path}${below}?`, async () => {
     await request(apiUrl("/v1/tree", path), { method: "DELETE", query: { recurse: stat.children > 0 } });
     location.hash = pageUrl("nodes", parentOf(path));
@@ -104,7 +105,7 @@ async function loadLock(path, filters) {
 function explainFailure(path, error) {
   if (hasCode(error, "NOT_FOUND")) return notice("neutral", "This node does not exist.");
   if (!hasCode(error, "DENIED") || !(error instanceof Error)) throw error;
-  return [notice("neutral", "Permission denied: ", text(error.message)), section("Your paths", grantTable(path))];
+  return [notice("neutral", text(capitalized(error.message))), section("Your paths", grantTable(path))];
 }
 
 /** @param {import("../core/paths.js").Route} route */
@@ -147,7 +148,7 @@ export function nodePage(route) {
   return [
     nodeHeading(route),
     live(loadNode),
-    data.editor,
+    editorSlot(path),
     children,
     make("div", { class: "forms" }, create, jumpForm()),
   ];

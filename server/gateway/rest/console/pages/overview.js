@@ -1,20 +1,21 @@
 // The landing page: health, load and what needs attention.  A user who cannot read the root first sees their own paths.
 import { ignoring, requestText } from "../core/api.js";
 import { connection, read } from "../core/connection.js";
-import { latency, number, plural, rounded } from "../core/format.js";
-import { isAnonymous, may, mayReadServices } from "../core/rights.js";
+import { latency, number, plural, rounded, someOf } from "../core/format.js";
+import { isAnonymous, may, mayReadServices, rootsWith } from "../core/rights.js";
 import { parseReading, sampleBetween } from "../core/traffic.js";
 import { chart } from "../ui/chart.js";
-import { heading, link, make, remark, section, text } from "../ui/dom.js";
+import { heading, link, make, notice, remark, section, text } from "../ui/dom.js";
 import { ensembleSummary, loadStatus } from "../ui/ensemble.js";
 import { grantTable } from "../ui/grants.js";
-import { countOf, FAILING } from "../ui/health.js";
+import { countOf } from "../ui/health.js";
 import { live } from "../ui/live.js";
 import { isNearlyFull, loadQuotas, QUOTA_COLUMNS } from "../ui/quota.js";
 import { serviceTable } from "../ui/service_table.js";
 import { table } from "../ui/table.js";
 
 const ROWS_SHOWN = 5;
+const NOTABLE_STATES = "critical,malformed,suspect,warning,starting"; // a drain is no failure
 const WINDOW_MS = 120000; // of the charts
 
 /** @type {import("../core/traffic.js").Reading | undefined} */
@@ -103,23 +104,27 @@ async function loadTraffic() {
   );
 }
 
+/** @param {import("../core/types.js").ServiceList} list */
+function verdict({ failing, counts, total, empty_services: empty }) {
+  if (failing > 0) return `, of which ${number(failing)} ${failing === 1 ? "needs" : "need"} attention.`;
+  if (counts.starting > 0) return `, of which ${plural(counts.starting, "is", "are")} still starting.`;
+  return total > 0 && empty.length === 0 ? ". None is failing." : ".";
+}
+
 /** @param {string} state  of the services to list; "": any */
 async function loadServices(state) {
   /** @type {?import("../core/types.js").ServiceList} */
   const list = await read("/v1/inventory", { state, limit: ROWS_SHOWN }).catch(ignoring("DENIED"));
   if (!list) return null;
-  const failing = countOf(list.counts, FAILING);
   return section(
     "Services",
     remark(
       link("#/services", plural(list.total, "service")),
       ` with ${plural(countOf(list.counts), "instance")}`,
-      failing > 0
-        ? `, of which ${number(failing)} ${failing === 1 ? "needs" : "need"} attention.`
-        : list.total > 0
-          ? ". None is failing."
-          : ".",
+      verdict(list),
     ),
+    list.empty_services.length > 0 &&
+      notice("warn", "Lookups return no instance of: ", text(someOf(list.empty_services)), "."),
     serviceTable(list.services, ""),
     list.matching > ROWS_SHOWN && remark(link("#/services", `${number(list.matching - ROWS_SHOWN)} more`)),
   );
@@ -148,6 +153,7 @@ const narrowOverview = () => [
     ),
     mayReadServices() && (await loadServices("")),
     await loadFullQuotas(),
+    rootsWith("read").more && remark("You have too many paths to check the quotas of all."),
   ]),
 ];
 
@@ -163,5 +169,5 @@ export const overviewPage = () =>
           make("h2", {}, "Load on member ", text(connection.identity?.member ?? "")),
           live(loadTraffic, { needsQuorum: false }),
         ),
-        live(async () => [mayReadServices() && (await loadServices(FAILING.join())), await loadFullQuotas()]),
+        live(async () => [mayReadServices() && (await loadServices(NOTABLE_STATES)), await loadFullQuotas()]),
       ];

@@ -1,9 +1,10 @@
 // The user's own permissions.  Administrators also see and change the rules, and check another user's permissions.
 import { request, requestJson } from "../core/api.js";
 import { connection, read } from "../core/connection.js";
+import { capitalized } from "../core/format.js";
 import { apiUrl, joinPath } from "../core/paths.js";
-import { isAdministrator, RIGHTS, rootsWith } from "../core/rights.js";
-import { actionForm, dangerButton, field, input, pathInput } from "../ui/actions.js";
+import { isAdministrator, may, RIGHTS, rootsWith } from "../core/rights.js";
+import { actionForm, dangerButton, field, input, pathInput, succeeded } from "../ui/actions.js";
 import { badge, code, heading, make, nodeLink, notice, remark, section, text, toolbar } from "../ui/dom.js";
 import { Filters } from "../ui/filters.js";
 import { grantTable, rightChips } from "../ui/grants.js";
@@ -11,6 +12,18 @@ import { live } from "../ui/live.js";
 import { table } from "../ui/table.js";
 
 /** @typedef {import("../core/types.js").Rule} Rule */
+
+/** @param {Rule} rule */
+const keyOf = (rule) => `${rule.subject} ${rule.path}`;
+
+/** @param {Rule} rule */
+const removeButton = ({ path, subject }) =>
+  path !== "/" &&
+  may("admin", path) &&
+  dangerButton("Remove", `Remove the rule for ${subject} at ${path}?`, async () => {
+    await request(apiUrl("/v1/rules", path), { method: "DELETE", query: { subject } });
+    return "The rule is removed.";
+  });
 
 /** @type {import("../ui/table.js").Column<Rule>[]} */
 const RULE_COLUMNS = [
@@ -21,18 +34,14 @@ const RULE_COLUMNS = [
     (rule) => (rule.malformed ? badge("bad", "malformed: grants nothing") : rightChips(rule.rights)),
     "wide",
   ],
+  ["Action", removeButton, "fixed"],
 ];
 
-/** @param {Rule} rule */
-const keyOf = (rule) => `${rule.subject} ${rule.path}`;
-
-/** @param {Rule} rule */
-const removeButton = ({ path, subject }) =>
-  path !== "/" &&
-  dangerButton("Remove", `Remove the rule for ${subject} at ${path}?`, async () => {
-    await request(apiUrl("/v1/rules", path), { method: "DELETE", query: { subject } });
-    return "The rule is removed.";
-  });
+/**
+ * @param {{user: string, path: string}} question
+ * @returns {Promise<{closed: boolean, rights: string[], rules: Rule[]}>}
+ */
+const loadAccess = ({ user, path }) => requestJson(apiUrl("/v1/access", path), { query: { user } });
 
 /**
  * With the filter "subject", list the rules that apply to that user or role.
@@ -54,28 +63,42 @@ async function loadRules(filters) {
   const { rows, pager } = filters.select(rules, (rule) => [rule.path, rule.subject, rule.rights]);
   return [
     subject && toolbar(filters.toggle("subject", subject, ["Rules that apply to ", text(subject)])),
-    table({ label: "Rules", rows, key: keyOf, empty: "No rules." }, [
-      ...RULE_COLUMNS,
-      ["Action", removeButton, "fixed"],
-    ]),
+    table({ label: "Rules", rows, key: keyOf, empty: "No rules found." }, RULE_COLUMNS),
     pager,
   ];
 }
 
-function grantSection() {
+/**
+ * Warn if a rule with RIGHTS does not decide what its subject may do.
+ * @param {{user: string, path: string}} question
+ * @param {string[]} rights
+ */
+async function otherRights(question, rights) {
+  const access = await loadAccess(question).catch(() => null);
+  if (!access || !access.closed) return access ? "It has no effect while access control is disabled." : undefined;
+  const others = rights.includes("admin") ? [] : access.rights.filter((right) => !rights.includes(right));
+  return others.length > 0 && `Other rules still give ${question.user} these permissions there: ${others.join(", ")}.`;
+}
+
+/** @param {{user: string, path: string}} asked  receives the rule that is set */
+function grantSection(asked) {
   const subject = input({ required: true });
   const path = pathInput();
   const boxes = RIGHTS.map((right) => make("input", { type: "checkbox", value: right, checked: right === "read" }));
   const grant = async () => {
-    if ((subject.value + path.value).includes("*"))
-      throw new Error('"*" is not a wildcard. If it is part of the name, use synod access grant --force.');
     const rights = boxes.filter((box) => box.checked).map((box) => box.value);
-    await request(apiUrl("/v1/rules", path.value), {
+    const rule = { user: subject.value, path: joinPath(path.value) };
+    const { warning } = await requestJson(apiUrl("/v1/rules", rule.path), {
       method: "PUT",
-      query: { subject: subject.value },
+      query: { subject: rule.user },
       body: JSON.stringify({ rights }),
     });
-    return `${subject.value} now has ${rights.join(", ") || "no permission"} at ${joinPath(path.value)}.`;
+    Object.assign(asked, rule);
+    return succeeded(
+      `The rule for ${rule.user} at ${rule.path} now gives ${rights.join(", ") || "no permission"}.`,
+      warning && capitalized(warning) + ".",
+      await otherRights(rule, rights),
+    );
   };
   return section(
     "Set a rule",
@@ -99,15 +122,14 @@ function grantSection() {
   );
 }
 
-function checkSection() {
+/** @param {{user: string, path: string}} asked */
+function checkSection(asked) {
   const user = input({ required: true });
   const path = pathInput();
-  let asked = { user: "", path: "" };
   const load = async () => {
     const { user: name, path: at } = asked;
     if (!name) return null;
-    /** @type {{rights: string[], rules: Rule[]}} */
-    const { rights, rules } = await requestJson(apiUrl("/v1/access", at), { query: { user: name } });
+    const { rights, rules } = await loadAccess(asked);
     return [
       notice("neutral", text(name), " at ", text(at), ": ", rightChips(rights)),
       table({ label: "Rules that apply", rows: rules, key: keyOf, empty: "No rule applies." }, RULE_COLUMNS),
@@ -119,7 +141,7 @@ function checkSection() {
       "Check",
       async () => {
         apiUrl("/v1/access", path.value); // throws if the path is invalid
-        asked = { user: user.value, path: joinPath(path.value) };
+        Object.assign(asked, { user: user.value, path: joinPath(path.value) });
         return undefined;
       },
       field("User", user),
@@ -132,6 +154,7 @@ function checkSection() {
 /** @param {import("../core/paths.js").Route} route */
 export function permissionsPage(route) {
   const filters = new Filters(route);
+  const asked = { user: "", path: "" };
   return [
     heading("Permissions"),
     !connection.identity?.closed &&
@@ -143,6 +166,6 @@ export function permissionsPage(route) {
           live(async () => grantTable()),
           remark("Permissions apply to the whole subtree, unless a deeper rule or a node's ACL restricts them."),
         ),
-    rootsWith("admin").roots.length > 0 && [grantSection(), checkSection()],
+    rootsWith("admin").roots.length > 0 && [grantSection(asked), checkSection(asked)],
   ];
 }

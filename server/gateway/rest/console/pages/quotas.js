@@ -1,7 +1,8 @@
 // Quotas with their usage.  Administrators also set and remove them.
 import { request } from "../core/api.js";
+import { read } from "../core/connection.js";
 import { parseSize } from "../core/format.js";
-import { apiUrl } from "../core/paths.js";
+import { apiUrl, joinPath } from "../core/paths.js";
 import { isAdministrator, rootsWith } from "../core/rights.js";
 import { actionForm, dangerButton, field, input, pathInput } from "../ui/actions.js";
 import { heading, remark, section, toolbar } from "../ui/dom.js";
@@ -42,17 +43,30 @@ async function load(filters) {
   ];
 }
 
+/**
+ * As in `synod quota set`, an empty field keeps the limit.
+ * @param {HTMLInputElement} box
+ * @param {number | undefined} old
+ * @param {(text: string) => number} parse
+ */
+const limitOf = ({ value }, old, parse) => (value === "" ? old : value === "none" ? undefined : parse(value));
+
 function setSection() {
   const path = pathInput();
   const bytes = input({ placeholder: "64M" });
-  const nodes = input({ type: "number", min: 0 });
-  const soft = input({ type: "number", min: 10, max: 100, value: 80, required: true });
+  const nodes = input({ pattern: "\\d+|none", title: "A number, or none" });
+  const soft = input({ type: "number", min: 10, max: 100 });
   const set = async () => {
+    /** @type {{quotas: import("../core/types.js").Quota[]}} */
+    const { quotas } = await read(apiUrl("/v1/quotas", path.value));
+    const old = quotas.find((quota) => quota.path === joinPath(path.value));
     const limits = {
-      nodes_max: nodes.value ? Number(nodes.value) : undefined,
-      bytes_max: bytes.value ? parseSize(bytes.value) : undefined,
-      soft_percent: Number(soft.value),
+      nodes_max: limitOf(nodes, old?.nodes_max, Number),
+      bytes_max: limitOf(bytes, old?.bytes_max, parseSize),
+      soft_percent: limitOf(soft, old?.soft_percent, Number),
     };
+    if ((limits.nodes_max ?? limits.bytes_max) === undefined)
+      throw new Error("Give a node limit, a data limit or both.");
     if (Number.isNaN(limits.bytes_max)) throw new Error("The data limit must be a size, such as 500000, 64M or 2G.");
     await request(apiUrl("/v1/quotas", path.value), { method: "PUT", body: JSON.stringify(limits) });
     return "The quota is set.";
@@ -67,7 +81,7 @@ function setSection() {
       field("Data limit", bytes),
       field("Warn at (%)", soft),
     ),
-    remark("It replaces the path's quota. An empty field means no limit."),
+    remark("An empty field keeps the present setting, and “none” removes a limit. A new quota warns at 80%."),
   );
 }
 

@@ -28,7 +28,8 @@ const CHOICES_SHOWN = 12; // the search finds the other tags and zones
  */
 function choices(filters, name, title, values) {
   const shown = [...new Set([...values.slice(0, CHOICES_SHOWN), filters.get(name)])].filter(Boolean);
-  return shown.length > 0 && [dim(title), shown.map((value) => filters.toggle(name, value, text(value)))];
+  const toggles = shown.map((value) => filters.toggle(name, value, text(value)));
+  return shown.length > 0 && [dim(title), toggles, values.length > shown.length && dim("…")];
 }
 
 /**
@@ -38,7 +39,7 @@ function choices(filters, name, title, values) {
 async function load(name, filters) {
   const query = Object.fromEntries(["search", "tag", "zone"].map((filter) => [filter, filters.get(filter)]));
   /** @type {import("../core/types.js").RecordList} */
-  const { service, records, matching } = await read(apiUrl("/v1/inventory", name), {
+  const { service, records, matching, found } = await read(apiUrl("/v1/inventory", name), {
     ...query,
     ...stateQuery(filters.get("state")),
     offset: filters.offset,
@@ -46,7 +47,7 @@ async function load(name, filters) {
   });
   const empty = countOf(service.counts) === 0 ? "This service has no instances." : "No instance matches.";
   return [
-    toolbar(stateToggles(filters, shownCounts(service))),
+    toolbar(stateToggles(filters, shownCounts(found))),
     toolbar(choices(filters, "zone", "Zone", service.zones), choices(filters, "tag", "Tag", service.tags)),
     protectionNotice(service),
     table({ label: "Instances", rows: records, key: (record) => record.id, empty }, [

@@ -8,16 +8,17 @@ import { serviceTable } from "../ui/service_table.js";
 
 /** @param {Filters} filters */
 async function load(filters) {
+  const filter = { search: filters.get("search"), state: filters.get("state") };
   /** @type {import("../core/types.js").ServiceList} */
   const list = await read("/v1/inventory", {
-    search: filters.get("search"),
-    ...stateQuery(filters.get("state")),
+    search: filter.search,
+    ...stateQuery(filter.state),
     offset: filters.offset,
     limit: filters.pageSize,
   });
   return [
-    toolbar(stateToggles(filters, shownCounts(list))),
-    serviceTable(list.services, list.total === 0 ? "No services are registered." : "No service matches."),
+    toolbar(stateToggles(filters, shownCounts(list.found))),
+    serviceTable(list.services, list.total === 0 ? "No services are registered." : "No service matches.", filter),
     filters.pager(list.matching),
   ];
 }

@@ -37,8 +37,12 @@ function collectUsers({ users, tokens, roles }, subjects) {
   return [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** @param {unknown[]} items */
-const others = (items) => items.length > ITEMS_SHOWN && dim(`and ${items.length - ITEMS_SHOWN} more`);
+/** @param {import("../ui/dom.js").Contents} items */
+const folded = (items) => [
+  items.slice(0, ITEMS_SHOWN),
+  items.length > ITEMS_SHOWN &&
+    make("details", {}, make("summary", {}, `${items.length - ITEMS_SHOWN} more`), items.slice(ITEMS_SHOWN)),
+];
 
 /** @param {Token} token */
 const describeToken = (token) =>
@@ -83,15 +87,15 @@ async function load(filters) {
       filters.toggle("show", "roles", `Roles (${accounts.roles.length})`),
     ),
     showsRoles
-      ? table({ label: "Roles", rows: roles.rows, key: (role) => role.name, empty: "No roles." }, [
+      ? table({ label: "Roles", rows: roles.rows, key: (role) => role.name, empty: "No roles found." }, [
           ["Role", (role) => rulesLink(role.name)],
-          ["Users", (role) => [chips(role.users.slice(0, ITEMS_SHOWN)), others(role.users)], "wide"],
+          ["Users", (role) => folded(chips(role.users)), "wide"],
         ])
-      : table({ label: "Users", rows: users.rows, key: (user) => user.name, empty: "No users." }, [
+      : table({ label: "Users", rows: users.rows, key: (user) => user.name, empty: "No users found." }, [
           ["User", (user) => rulesLink(user.name)],
           ["Secrets", secretsOf, "fixed"],
           ["Roles", (user) => chips(user.roles)],
-          ["Tokens", (user) => [user.tokens.slice(0, ITEMS_SHOWN).map(describeToken), others(user.tokens)], "wide"],
+          ["Tokens", (user) => folded(user.tokens.map(describeToken)), "wide"],
         ]),
     showsRoles ? roles.pager : users.pager,
     remark(

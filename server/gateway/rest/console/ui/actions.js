@@ -13,8 +13,7 @@ const FAILURE_MS = 20000;
  */
 
 let timer = 0;
-/** @type {WeakSet<EventTarget>} */
-const running = new WeakSet();
+let unusedReason = ""; // of a drain that has failed
 
 /**
  * @param {string} message
@@ -24,19 +23,21 @@ function report(message, tone) {
   const news = byId("news");
   setChildren(news, message);
   news.className = tone;
+  news.onclick = () => setChildren(news);
   clearTimeout(timer);
   timer = setTimeout(() => setChildren(news), tone === "good" ? SUCCESS_MS : FAILURE_MS);
 }
 
 /**
- * A second click is ignored while the first is in flight.
+ * A click is ignored while an earlier one is in flight.  So is the second of a double click, because another row may
+ * have moved under the pointer.
  * @param {Work} work
  */
 const handlerFor = (work) => async (/** @type {Event} */ event) => {
   const source = event.currentTarget;
   event.preventDefault();
-  if (!source || running.has(source)) return;
-  running.add(source);
+  if (!(source instanceof Element) || source.ariaBusy || (event instanceof MouseEvent && event.detail > 1)) return;
+  source.ariaBusy = "true";
   try {
     const message = await work();
     if (typeof message === "string") report(message, "good");
@@ -44,16 +45,45 @@ const handlerFor = (work) => async (/** @type {Event} */ event) => {
   } catch (error) {
     report(messageOf(error), "bad");
   }
-  running.delete(source);
+  source.ariaBusy = null;
   refreshPage();
 };
 
 /**
  * @param {string} label
  * @param {Work} work
+ * @param {string} key  buttons that replace each other share it, and so keep the focus
  */
-export const actionButton = (label, work) =>
-  make("button", { type: "button", "data-key": label, onclick: handlerFor(work) }, label);
+export const actionButton = (label, work, key = label) =>
+  make("button", { type: "button", "data-key": key, onclick: handlerFor(work) }, label);
+
+/**
+ * The button that drains SUBJECT or ends its drain.  Both name it in a question first.
+ * @param {string} subject
+ * @param {boolean} isDrained
+ * @param {(options: import("../core/api.js").Options, reason: string) => ReturnType<Work>} send
+ */
+export function drainToggle(subject, isDrained, send) {
+  const undrain = async () =>
+    confirm(visible(`Return ${subject} to service?`)) ? send({ method: "DELETE" }, "") : undefined;
+  const drain = async () => {
+    const reason = prompt(visible(`Lookups will no longer return ${subject}. Reason for the drain:`), unusedReason);
+    if (reason === null) return undefined;
+    unusedReason = reason;
+    const outcome = await send({ method: "PUT", body: JSON.stringify(reason ? { reason } : {}) }, reason);
+    unusedReason = "";
+    return outcome;
+  };
+  return actionButton(isDrained ? "Undrain" : "Drain", isDrained ? undrain : drain, "drain");
+}
+
+/**
+ * The outcome of an action that succeeded, with those WARNINGS that apply.
+ * @param {string} message
+ * @param {(string | false | undefined)[]} warnings
+ */
+export const succeeded = (message, ...warnings) =>
+  warnings.some(Boolean) ? { warning: [message, ...warnings].filter(Boolean).join(" ") } : message;
 
 /**
  * A button that first asks QUESTION.

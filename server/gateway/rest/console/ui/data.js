@@ -30,13 +30,15 @@ export function jsonView(data) {
 }
 
 /**
- * JSON is compared in its indented form, unless only its white space has changed.
+ * JSON is compared in its indented form, unless only its white space has changed.  CRLF is shown only if the line
+ * endings differ.
  * @param {string} a
  * @param {string} b
  */
 function comparable(a, b) {
   const indented = [indentJson(a), indentJson(b)];
-  return indented[0] === indented[1] && (isJson(a) || isJson(b)) ? [a, b] : indented;
+  const texts = indented[0] === indented[1] && (isJson(a) || isJson(b)) ? [a, b] : indented;
+  return texts.some((text) => /(?<!\r)\n/.test(text)) ? texts : texts.map((text) => text.replaceAll("\r\n", "\n"));
 }
 
 /**
@@ -46,7 +48,7 @@ function comparable(a, b) {
 export function diffView(before, after) {
   if (before === after) return remark(after === "" ? "No data." : "The data is unchanged.");
   const [a, b] = comparable(before, after);
-  const lines = diffLines(a, b);
+  const { lines, isMinimal } = diffLines(a, b);
   const shown = [];
   let skipped = 0;
   for (const [i, [sign, line]] of lines.entries()) {
@@ -63,6 +65,15 @@ export function diffView(before, after) {
       make("div", { class: sign === "+" ? "added" : sign === "-" ? "removed" : undefined }, `${sign} ${line}`),
     );
   }
-  const rest = plural(skipped, shown.length < DIFF_LINES_MAX ? "unchanged line" : "more line");
-  return block([shown, skipped > 0 && make("div", { class: "dim" }, `  … ${rest}`)]);
+  const isCut = skipped > 0 && lines.slice(-skipped).some(([sign]) => sign !== " ");
+  const count = (/** @type {string} */ wanted) => plural(lines.filter(([sign]) => sign === wanted).length, "line");
+  return [
+    !isMinimal && remark("The versions differ too much to align: unchanged lines may appear as removed and added."),
+    isCut &&
+      remark(`Only the beginning is shown. In all, the difference removes ${count("-")} and adds ${count("+")}.`),
+    block([
+      shown,
+      skipped > 0 && make("div", { class: "dim" }, `  … ${plural(skipped, isCut ? "more line" : "unchanged line")}`),
+    ]),
+  ];
 }

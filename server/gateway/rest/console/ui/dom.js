@@ -7,9 +7,14 @@ import { pageUrl } from "../core/paths.js";
 /** @typedef {"good" | "warn" | "bad" | "neutral"} Tone */
 
 const INVISIBLE = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]/g;
+const JOINER_IN_EMOJI = /(?<=\p{ExtPict}[\ufe0f\p{EMod}]?)\u200d(?=\p{ExtPict})/uy;
 
 /** @param {string} text */
-export const visible = (text) => text.replace(INVISIBLE, (c) => "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0"));
+export const visible = (text) =>
+  text.replace(INVISIBLE, (c, /** @type {number} */ position) => {
+    JOINER_IN_EMOJI.lastIndex = position;
+    return JOINER_IN_EMOJI.test(text) ? c : "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0");
+  });
 
 /**
  * @param {Element} parent

@@ -14,8 +14,14 @@ const TYPING_MS = 200;
  * @param {boolean} isEnabled
  * @param {() => void} onclick
  */
-export const pageButton = (label, isEnabled, onclick) =>
-  make("button", { "aria-disabled": String(!isEnabled), onclick: () => isEnabled && onclick() }, label);
+export function pageButton(label, isEnabled, onclick) {
+  const turn = (/** @type {Event} */ { currentTarget }) => {
+    const list = /** @type {Element} */ (currentTarget).closest("section, .live");
+    if (list && list.getBoundingClientRect().top < 0) list.scrollIntoView();
+    onclick();
+  };
+  return make("button", { "aria-disabled": String(!isEnabled), onclick: (event) => isEnabled && turn(event) }, label);
+}
 
 export class Filters {
   #query;
@@ -41,6 +47,7 @@ export class Filters {
    */
   set(name, value) {
     this.#query.delete("offset");
+    this.#query.delete("after");
     if (value) this.#query.set(name, value);
     else this.#query.delete(name);
     history.replaceState(null, "", (location.hash.split("?")[0] || "#/") + (String(this.#query) && "?" + this.#query));

@@ -3,7 +3,8 @@ import { connection, logOut } from "../core/connection.js";
 import { credentials } from "../core/credentials.js";
 import { pageUrl, parseRoute } from "../core/paths.js";
 import { grants, isAdministrator, isAnonymous, mayReadServices, rootsWith } from "../core/rights.js";
-import { byId, link, make, text } from "./dom.js";
+import { byId, link, make, nodeLink, text } from "./dom.js";
+import { unsavedPaths } from "./editor.js";
 import { morph } from "./morph.js";
 
 /** @returns {[string, string | false][]}  the title of each page, and its URL if it is of use to this user */
@@ -61,5 +62,7 @@ function warning() {
 export function showFrame() {
   morph(/** @type {Element} */ (document.querySelector("nav")), make("div", {}, navigation()));
   morph(byId("who"), make("div", {}, account()));
+  const unsaved = unsavedPaths().map((path) => [" ", nodeLink(path)]);
+  morph(byId("unsaved"), make("div", {}, unsaved.length > 0 && ["You have unsaved changes:", unsaved]));
   morph(byId("banner"), make("div", {}, warning()));
 }

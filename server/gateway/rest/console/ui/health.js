@@ -26,17 +26,13 @@ const TONES = new Map([
 ]);
 const STATES = [...TONES.keys()];
 
-/** @type {State[]} */
-export const FAILING = ["critical", "malformed", "suspect", "warning"];
+export const REASON_IS_CUT = "Only the first 4 KiB of the reason are stored.";
 
 /** @param {State} state */
 export const toneOf = (state) => TONES.get(state) ?? "bad";
 
-/**
- * @param {Counts} counts
- * @param {State[]} states
- */
-export const countOf = (counts, states = STATES) => states.reduce((sum, state) => sum + counts[state], 0);
+/** @param {Counts} counts */
+export const countOf = (counts) => STATES.reduce((sum, state) => sum + counts[state], 0);
 
 /**
  * The word that the manual and the commands use for a state of the API.
@@ -198,7 +194,7 @@ export function mainReason(record) {
 }
 
 /** @param {Service} service */
-export const mayBeDown = (service) => service.protected && service.counts.passing === 0;
+const mayBeDown = (service) => service.protected && service.counts.passing === 0;
 
 /** @param {Service} service */
 export const isDrainedEmpty = ({ counts }) => counts.draining > 0 && counts.draining === countOf(counts);

@@ -1,16 +1,24 @@
 // The state of a host, and the buttons that drain it.
 import { requestJson } from "../core/api.js";
+import { someOf } from "../core/format.js";
 import { may } from "../core/rights.js";
-import { actionButton } from "./actions.js";
-import { badge, excerpt, visible } from "./dom.js";
+import { drainToggle, succeeded } from "./actions.js";
+import { badge, excerpt } from "./dom.js";
+import { countOf, REASON_IS_CUT } from "./health.js";
 
 /** @typedef {import("../core/types.js").Host} Host */
+
+/** @param {Host} host */
+const servesNothing = ({ state, counts }) =>
+  state === "passing" && counts.passing + counts.warning === 0 && countOf(counts) > counts.draining;
 
 /**
  * @param {Host} host
  * @returns {import("./dom.js").Tone}
  */
-export function hostTone({ state }) {
+export function hostTone(host) {
+  const { state } = host;
+  if (servesNothing(host)) return "warn";
   if (state === "dead" || state === "critical") return "bad";
   return state === "passing" ? "good" : state === "warning" || state === "unknown" ? "warn" : "neutral";
 }
@@ -25,36 +33,31 @@ export const hostBadges = (host) => [
 ];
 
 /** @param {Host} host */
-export function hostReason({ state, reason }) {
+export function hostReason(host) {
+  const { state, reason } = host;
+  if (servesNothing(host)) return "None of its instances is passing.";
   if (state === "draining") return reason ? ["Drained: ", excerpt(reason, 240)] : "Drained without a reason.";
   if (state === "dead" || state === "unknown" || reason === "its agent is silent") return `I${reason.slice(1)}.`;
   return reason && ["Check ", excerpt(reason, 60), ` is ${state}.`];
 }
 
-/** @param {string} name */
-const drainUrl = (name) => "/v1/host-drains/" + encodeURIComponent(name);
-
-/** @param {string} name */
-async function drain(name) {
-  const reason = prompt(visible(`Lookups will no longer return any instance on ${name}. Reason for the drain:`));
-  if (reason === null) return undefined;
-  /** @type {{empty_services: string[]}} */
-  const { empty_services: empty } = await requestJson(drainUrl(name), {
-    method: "PUT",
-    body: JSON.stringify(reason ? { reason } : {}),
-  });
-  return empty.length > 0
-    ? { warning: `Drained ${name}. Lookups now return no instance of: ${empty.join(", ")}.` }
-    : `Drained ${name}.`;
-}
-
-/** @param {string} name */
-async function undrain(name) {
-  await requestJson(drainUrl(name), { method: "DELETE" });
-  return `Undrained ${name}.`;
+/**
+ * @param {Host} host
+ * @param {import("../core/api.js").Options} options
+ */
+async function changeDrain({ host, counts }, options) {
+  /** @type {{hosts: string[], empty_services: string[], reason_truncated?: boolean}} */
+  const result = await requestJson("/v1/host-drains/" + encodeURIComponent(host), options);
+  if (options.method === "DELETE") return `Undrained ${someOf(result.hosts)}.`;
+  return succeeded(
+    `Drained ${someOf(result.hosts)}.`,
+    result.empty_services.length > 0 && `Lookups now return no instance of: ${someOf(result.empty_services)}.`,
+    countOf(counts) === 0 && `The drain of ${host} also applies to instances that register later.`,
+    result.reason_truncated && REASON_IS_CUT,
+  );
 }
 
 /** @param {Host} host */
-export const drainButton = ({ host, state, path }) =>
-  may("write", path) &&
-  (state === "draining" ? actionButton("Undrain", () => undrain(host)) : actionButton("Drain", () => drain(host)));
+export const drainButton = (host) =>
+  may("write", host.path) &&
+  drainToggle(`the instances on ${host.host}`, host.state === "draining", (options) => changeDrain(host, options));

@@ -1,7 +1,7 @@
 // Parts of a page that refresh themselves, and that are marked whenever they are not known to be current.
 import { ApiError, messageOf } from "../core/api.js";
 import { connection, onConnectionChange } from "../core/connection.js";
-import { clock } from "../core/format.js";
+import { capitalized, clock } from "../core/format.js";
 import { make, notice, remark, text } from "./dom.js";
 import { morph } from "./morph.js";
 
@@ -88,7 +88,10 @@ export class Live {
    * @param {number} loadedMs
    */
   #show(content, loadedMs) {
+    const focused = document.activeElement;
     morph(this.#content, make("div", {}, content));
+    // A row that moves loses the focus.
+    if (focused instanceof HTMLElement && focused !== document.activeElement) focused.focus({ preventScroll: true });
     this.element.removeAttribute("aria-busy");
     this.#loadedMs = loadedMs;
     this.#failure = "";
@@ -105,7 +108,7 @@ export class Live {
       return;
     }
     const isDenied = error instanceof ApiError && error.code === "DENIED";
-    this.#show(notice("bad", isDenied ? "Permission denied: " : "Cannot load this: ", text(messageOf(error))), 0);
+    this.#show(notice("bad", text(isDenied ? capitalized(error.message) : `Cannot load this: ${messageOf(error)}`)), 0);
     if (!(error instanceof ApiError)) reportError(error);
   }
 

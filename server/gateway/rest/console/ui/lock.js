@@ -1,4 +1,5 @@
 // The holders and the queue of locks.
+import { duration } from "../core/format.js";
 import { badge, dim, excerpt, nodeLink } from "./dom.js";
 import { contenderOwner, ownerColumns } from "./owner.js";
 import { table } from "./table.js";
@@ -21,12 +22,22 @@ export function lockRows(lock) {
 }
 
 /** @param {LockRow} row */
-const state = ({ contender, position }) =>
+const state = ({ lock, contender, position }) =>
   !contender
-    ? badge("neutral", "free")
+    ? badge("neutral", lock.delay_ms ? "delayed" : "free")
     : contender.holds
       ? badge("good", "holding")
       : badge("warn", `waiting #${position}`);
+
+/**
+ * Explain in its first row why a lock is not granted.
+ * @param {LockRow} row
+ */
+function delay({ lock, contender, position }) {
+  if (contender && position !== 1) return null;
+  if (lock.delay_ms) return `Lock delay: nobody gets it for ${duration(lock.delay_ms)} after a holder was lost.`;
+  return contender && !lock.contenders.some(({ holds }) => holds) && "A Consul session or a lock delay blocks it.";
+}
 
 /** @param {LockRow} row */
 function mode({ lock, contender }) {
@@ -40,8 +51,9 @@ function mode({ lock, contender }) {
  */
 export const lockTable = (rows, empty) =>
   table({ label: "Holders and waiters", rows, key: (row) => `${row.contender?.session} ${row.lock.lock}`, empty }, [
-    ["Lock", (row) => rows[rows.indexOf(row) - 1]?.lock !== row.lock && nodeLink(row.lock.lock)],
+    ["Lock", (row) => nodeLink(row.lock.lock)],
     ["State", state, "fixed"],
+    ["Reason", delay, "name"],
     ["Value", ({ contender }) => (contender?.value_base64 ? dim("binary") : excerpt(contender?.value ?? "", 200))],
     ["Mode", mode, "fixed"],
     ["Token", ({ contender }) => contender?.token || null, "number"],

@@ -9,7 +9,8 @@ const keyOf = (node) => (node instanceof Element ? node.getAttribute("data-key")
  */
 function copyAttributes(target, source) {
   for (const name of target.getAttributeNames()) {
-    if (!source.hasAttribute(name) && name !== "open") target.removeAttribute(name); // the user opens <details>
+    // The user opens <details>, and starts actions.
+    if (!source.hasAttribute(name) && name !== "open" && name !== "aria-busy") target.removeAttribute(name);
   }
   for (const { name, value } of source.attributes) {
     if (target.getAttribute(name) !== value) target.setAttribute(name, value);

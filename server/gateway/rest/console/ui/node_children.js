@@ -2,10 +2,9 @@
 import { ignoring } from "../core/api.js";
 import { read } from "../core/connection.js";
 import { number, size, time } from "../core/format.js";
-import { apiUrl, joinPath, pageUrl } from "../core/paths.js";
+import { apiUrl, joinPath, pageUrl, splitPath } from "../core/paths.js";
 import { link, text, toolbar } from "./dom.js";
 import { pageButton } from "./filters.js";
-import { refreshPage } from "./live.js";
 import { ownerLink } from "./owner.js";
 import { table } from "./table.js";
 
@@ -47,15 +46,10 @@ async function exactChild(path, name) {
  * @param {import("./filters.js").Filters} filters
  */
 export function childrenLoader(path, filters) {
-  let cursors = /** @type {string[]} */ ([]);
-  let prefix = ""; // the last name of each earlier page
-  const turnTo = (/** @type {string[]} */ others) => {
-    cursors = others;
-    refreshPage();
-  };
+  const turnTo = (/** @type {string[]} */ cursors) => filters.set("after", cursors.join("/"));
   return async () => {
-    if (prefix !== filters.get("prefix")) [cursors, prefix] = [[], filters.get("prefix")];
-    const earlier = cursors;
+    const prefix = filters.get("prefix");
+    const earlier = splitPath(filters.get("after")); // the last name of each earlier page
     const first = earlier.length === 0 ? await exactChild(path, prefix) : [];
     const page = /** @type {{children: Child[], more: boolean}} */ (
       await read(apiUrl("/v1/tree", path), {
@@ -67,9 +61,10 @@ export function childrenLoader(path, filters) {
     );
     const rows = first.concat(page.children.filter(({ name }) => name.startsWith(prefix)));
     const last = page.children.at(-1)?.name;
+    const empty = prefix ? "No child's name starts with this text." : "No children.";
     const hasMore = page.more && last !== undefined && last.startsWith(prefix);
     return [
-      childTable(path, rows, prefix ? "No child's name starts with this text." : "No children."),
+      childTable(path, rows, earlier.length > 0 ? "No more children." : empty),
       (hasMore || earlier.length > 0) &&
         toolbar(
           pageButton("Previous", earlier.length > 0, () => turnTo(earlier.slice(0, -1))),

@@ -13,7 +13,7 @@ import { badge, dim, make, nodeLink } from "./dom.js";
  * @param {number} used
  * @param {number | undefined} limit
  */
-const percentOf = (used, limit) => (limit === undefined ? 0 : used >= limit ? 100 : (100 * used) / limit);
+const percentOf = (used, limit) => (limit === undefined ? 0 : limit === 0 ? 100 : (100 * used) / limit);
 
 /** @param {Quota} quota */
 const fullness = (quota) => Math.max(percentOf(quota.nodes, quota.nodes_max), percentOf(quota.bytes, quota.bytes_max));
@@ -53,8 +53,8 @@ function usage(quota, used, limit, format) {
     "div",
     { class: "counts" },
     `${format(used)} of ${format(limit)} `,
-    dim(`(${Math.floor(percent)}%)`),
-    bar([[toneAt(quota, percent), percent]], 100),
+    limit > 0 && dim(`(${number(Math.floor(percent))}%)`),
+    bar([[toneAt(quota, percent), Math.min(100, percent)]], 100),
   );
 }
 
