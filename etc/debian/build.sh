@@ -124,25 +124,28 @@ END
 chmod 755 "$work/python3-synod/DEBIAN/prerm"
 
 sysusers="systemd | systemd-standalone-sysusers | systemd-sysusers"
-install -D -m 644 etc/debian/synod-agent.default "$root/etc/default/synod-agent"
+# The files that users edit are not conffiles: dpkg would stop an upgrade with a question whenever their comments change.
+# The first installation copies them from /usr/share.
+install -D -m 644 etc/debian/synod-agent.default "$root/usr/share/synod-agent/default"
+mkdir "$root/usr/share/synod-server"
+mv "$root/etc/synod.conf" "$root/usr/share/synod-server"
+
 package synod-agent net "$curl, ca-certificates, procps, $sysusers" "coordination and service discovery - agent
 This package contains the agent for each client host. It forwards Consul's HTTP API and DNS to the ensemble, registers the
 host's services and runs their health checks. Its systemd unit is not enabled on installation." \
 	usr/sbin/synod-agent usr/share/man/man8/synod-agent.8 usr/lib/sysusers.d/synod-agent.conf \
-	lib/systemd/system/synod-agent.service etc/default/synod-agent
+	lib/systemd/system/synod-agent.service usr/share/synod-agent
 field synod-agent "Suggests: synod"
-echo /etc/default/synod-agent >"$work/synod-agent/DEBIAN/conffiles"
 
 # The backup service runs the synod command, which must understand the server's data.  Reloading needs /bin/kill.
 package synod-server net "$curl, ca-certificates, procps, $sysusers, synod (>= $version)" \
 	"coordination and service discovery - server
 This package contains synodd, which runs one member of an ensemble, and the systemd units for the member and for
 scheduled backups. The units are not enabled on installation." \
-	usr/sbin usr/share/man/man5 usr/share/man/man8 usr/lib/sysusers.d lib/systemd etc/synod.conf
+	usr/sbin usr/share/man/man5 usr/share/man/man8 usr/lib/sysusers.d lib/systemd usr/share/synod-server
 # Only SASL on the ZooKeeper port, and imports that use it, load these plugins.
 sasl="Recommends: libsasl2-modules, libsasl2-modules-gssapi-mit"
 field synod-server "$sasl"
-echo /etc/synod.conf >"$work/synod-server/DEBIAN/conffiles"
 for script in synod-{agent,server}.{postinst,prerm,postrm}; do
 	install -m 755 "etc/debian/$script" "$work/${script%.*}/DEBIAN/${script#*.}"
 done

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The Debian packages on a machine that has never seen this source: install them with dpkg, build programs
-# against them, run the server, remove everything.  The machine is this one under an overlay, which nothing
-# gets through to, in a network of its own.
+# against them, run the server, remove everything, and upgrade from earlier packages.  The machine is this one under
+# an overlay, which nothing gets through to, in a network of its own.
 set -eu
 cd "$(dirname "$0")/../../.."
 : "${MAKE_PROGRAM:=make}" "${BUILD:=$PWD/build}"
@@ -25,7 +25,8 @@ use_packages() {
 	set -x
 	local pid deb names=()
 	ip link set lo up
-	rm -f /etc/dpkg/dpkg.cfg.d/* # images of containers leave out what people read
+	rm -f /etc/dpkg/dpkg.cfg.d/* # images of containers leave out what people read, and answer dpkg's questions
+	rm -f /var/lib/man-db/auto-update # it would index all pages after each installation
 	dpkg -i /packages/*.deb
 	cd /root
 	man -w 1 synod && man -w 8 synodd && man -w 5 synod.conf && man -w 3 synod_put
@@ -71,6 +72,53 @@ with synod.testing.Ensemble() as ensemble:
 }
 export -f use_packages
 
+# install_earlier PACKAGE FILE: up to 0.9.0, the file was a conffile, and its text differed from the present one.
+install_earlier() {
+	local tree=/tmp/$1
+	mkdir -p "$tree/DEBIAN" "$tree${2%/*}"
+	echo "# earlier" >"$tree$2"
+	echo "$2" >"$tree/DEBIAN/conffiles"
+	printf '%s\n' "Package: $1" 'Version: 0.9.0' 'Architecture: all' 'Maintainer: test' 'Description: earlier' >"$tree/DEBIAN/control"
+	dpkg-deb -b "$tree" "$tree.deb"
+	dpkg -i "$tree.deb"
+}
+
+# check_upgrades PACKAGE FILE: standard input is empty, so a question fails the installation.
+check_upgrades() {
+	local change before
+	for change in 'true' "echo '# mine' >>$2" "rm $2"; do
+		install_earlier "$@"
+		sh -c "$change"
+		before=$(cat "$2" 2>&1) || true
+		dpkg -i /packages/"$1"_*.deb
+		[ "$(cat "$2" 2>&1)" = "$before" ] || fail "the upgrade changed $2 after: $change"
+		install_earlier "$@"
+		[ "$change" = "rm $2" ] || [ "$(cat "$2")" = "$before" ] || fail "the rollback changed $2 after: $change"
+		dpkg -P "$1"
+	done
+
+	echo "# provisioned" >"$2"
+	dpkg -i /packages/"$1"_*.deb
+	[ "$(cat "$2")" = "# provisioned" ] || fail "the first installation changed $2"
+	dpkg -P "$1"
+	dpkg -i /packages/"$1"_*.deb
+	cmp "$2" "/usr/share/$1"/*
+	dpkg -P "$1"
+}
+
+upgrade_packages() {
+	local deb
+	for deb in /packages/*.deb; do
+		! dpkg-deb -I "$deb" conffiles 2>/dev/null || fail "an upgrade of $deb could ask about these files"
+	done
+	dpkg -i /packages/synod_*.deb
+	check_upgrades synod-server /etc/synod.conf
+	check_upgrades synod-agent /etc/default/synod-agent
+	dpkg -P synod
+	rm -r /var/lib/synod-service # an upgrade records that this member has data
+}
+export -f install_earlier check_upgrades upgrade_packages
+
 # As root of a mount namespace: the machine below $place/root, its changes in $place/layer/changes.
 make_machine() {
 	local hidden
@@ -87,8 +135,8 @@ make_machine() {
 	mkdir -p "$place/root/packages"
 	mount --bind "$BUILD/package" "$place/root/packages"
 	{
-		declare -f fail use_packages
-		echo use_packages
+		declare -f fail use_packages install_earlier check_upgrades upgrade_packages
+		echo 'use_packages; upgrade_packages </dev/null'
 	} >"$place/root/root/use"
 	env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 chroot "$place/root" bash -eu /root/use
 	# Whiteouts, which are character devices, stand for what was deleted.
