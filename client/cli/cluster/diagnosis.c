@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "client/cli/cluster/place.h"
+#include "client/cli/cluster/roll_call.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/table.h"
 #include "client/cli/util/units.h"
@@ -430,8 +431,8 @@ judge_clock(struct diagnosis *diagnosis, const struct synod_member_status *membe
 }
 
 static void
-judge_silence(struct diagnosis *diagnosis, const struct synod_member_status *member,
-              bool are_all_there)
+judge_silence(struct diagnosis *diagnosis, const struct synod_status *status,
+              const struct synod_member_status *member, bool are_all_there)
 {
 	const char *why =
 		member->problem && member->problem[0] ? member->problem : error_text(member->error);
@@ -450,6 +451,12 @@ judge_silence(struct diagnosis *diagnosis, const struct synod_member_status *mem
 		    "check its log and its disk; if the disk does not recover, stop the member and "
 		    "use `synod member replace`",
 		    "is running but cannot make progress: %s", why);
+	else if (roll_call_responds_elsewhere(status, member))
+		diagnosis_advise(
+			diagnosis, member->endpoint, "address",
+			"that is normal outside a container network; otherwise check the "
+			"member's setting `advertise`",
+			"is advertised by a member that this machine reaches only elsewhere");
 	else if (are_all_there)
 		add(diagnosis, name_of(member), "health",
 		    "remove this address from SYNOD_ENDPOINTS, or from `endpoints` in the "
@@ -514,7 +521,7 @@ diagnose_members(struct diagnosis *diagnosis, const struct synod_status *status,
 		    !verdict_is_foreign(verdict, members[i - 1]))
 			continue;
 		if (members[i]->error)
-			judge_silence(diagnosis, members[i], are_all_there);
+			judge_silence(diagnosis, status, members[i], are_all_there);
 		else
 			judge_member(diagnosis, members[i], verdict, asked);
 	}

@@ -69,6 +69,8 @@ look_at_lookups(const struct synod_status *status, struct diagnosis *diagnosis)
 		struct lookup_state lookup;
 		char found[64];
 
+		if (roll_call_responds_elsewhere(status, &status->members[i]))
+			continue;
 		lookup_inspect(endpoint, NULL, &lookup);
 		snprintf(found, sizeof found, "resolving the host name took %u ms", lookup.took_ms);
 		if (lookup.failure != NULL)
@@ -168,9 +170,9 @@ command_doctor(struct cli *cli)
 	if (code == 0) {
 		here_look(here);
 		diagnose_ensemble(&diagnosis, status, &verdict);
-		look_at_lookups(status, &diagnosis);
-		upgrade_diagnose(&diagnosis, status);
 		roll_call_take(cli, status, &verdict, &roll_call);
+		look_at_lookups(&roll_call.status, &diagnosis);
+		upgrade_diagnose(&diagnosis, status);
 		diagnose_members(&diagnosis, &roll_call.status, &verdict, &asked,
 		                 roll_call.have_all_responded);
 		if (verdict.has_quorum && verdict.leader && verdict.foreign == 0) {

@@ -168,6 +168,19 @@ roll_call_take(struct cli *cli, const struct synod_status *status, const struct 
 	roll_call->members = members;
 }
 
+bool
+roll_call_responds_elsewhere(const struct synod_status *status,
+                             const struct synod_member_status *row)
+{
+	if (row->error == SYNOD_OK || row->name == NULL)
+		return false;
+	for (size_t i = 0; i < status->member_count; i++)
+		if (status->members[i].error == SYNOD_OK &&
+		    strcmp(status->members[i].name, row->name) == 0)
+			return true;
+	return false;
+}
+
 void
 roll_call_fini(struct roll_call *roll_call)
 {

@@ -24,6 +24,10 @@ void roll_call_take(struct cli *cli, const struct synod_status *status,
 void roll_call_compare(const struct synod_status *status, const struct synod_members *members,
                        struct roll_call *roll_call);
 
+/* Return true if ROW did not respond, but its member did at another address in STATUS. */
+bool roll_call_responds_elsewhere(const struct synod_status *status,
+                                  const struct synod_member_status *row);
+
 void roll_call_fini(struct roll_call *roll_call);
 
 #endif

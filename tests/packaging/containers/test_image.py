@@ -78,6 +78,16 @@ def is_healthy(container, service):
     return attempt(*container.exec_prefix(), *service["healthcheck"]["test"][1:]).returncode == 0
 
 
+def address_findings(host):
+    """Return whether each of doctor's findings is fine, by address.  The containers' names do not resolve here."""
+    results = {}
+    report = json.loads(attempt("synod", "--json", "doctor", env=host).stdout or "{}")
+    for finding in report.get("findings", ()):
+        if ":74" in finding["subject"]:
+            results.setdefault(finding["subject"], []).append(finding["fine"])
+    return results
+
+
 def test_compose_serves_the_host_and_survives_new_addresses(image, network):
     file = SOURCE / "etc/container/compose.yaml"
     project = json.loads(run("docker-compose", "-f", file, "config", "--format=json"))
@@ -89,10 +99,12 @@ def test_compose_serves_the_host_and_survives_new_addresses(image, network):
     with compose_up(image, network, services, volumes) as containers:
         assert "unreachable" not in run(*status.split(), "--wait", "60", env=host)
         run("synod", "put", "/colour", "blue", env=host)
+        until(lambda: address_findings(host) == {f"{name}:7400": [True] for name in services})
         assert run("curl", "-fsS", "http://localhost:7480/v1/tree/colour") == "blue"
         assert run(*containers["synod-a"].exec_prefix(), "wget", "-qO-", "http://synod-b:7480/v1/tree/colour") == "blue"
     with compose_up(image, network, services, volumes) as containers:
         containers["synod-a"].stop()
         assert run("synod", "get", "/colour", env=host) == "blue"
+        until(lambda: address_findings(host).get("127.0.0.1:7400") == [False])
         containers["synod-b"].stop()
         until(lambda: not is_healthy(containers["synod-c"], services["synod-c"]))
