@@ -24,14 +24,14 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      # Members share a node only if there are fewer nodes than members.
+      # A pod waits for a node without another member.  Nothing would move it away from one later.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: synod, app.kubernetes.io/component: member}
       topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          nodeTaintsPolicy: Honor
-          labelSelector:
-            matchLabels: {app.kubernetes.io/name: synod, app.kubernetes.io/component: member}
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
@@ -73,6 +73,29 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 4
             failureThreshold: 2
+          # Updates and `kubectl delete pod` ignore the disruption budget, so the pod itself waits until it can be spared.
+          # The timeout leaves the member 10 s of terminationGracePeriodSeconds to stop.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - timeout
+                  - "50"
+                  - sh
+                  - -c
+                  - |
+                    exec >/dev/null 2>&1
+                    # Every node must drop the pod from synod-client before its ports close.
+                    sleep 5
+                    # If this read fails, the member is not part of a quorum.
+                    while synod --timeout 5 stat /; do
+                      if synod --timeout 2 --json status | grep -q '"more_may_fail":[1-9]'; then
+                        # Pods that are told to stop together take turns.  Status 4 means that the node exists.
+                        synod --timeout 5 create --ttl 10 /synod-stopping "$POD_NAME"
+                        [ $? = 4 ] || break
+                      fi
+                      sleep 1
+                    done
           # No CPU limit: throttling delays heartbeats.
           resources:
             requests: {cpu: 250m, memory: 384Mi}

@@ -7,6 +7,7 @@ spec:
       containers:
         - name: synod
           command: [sleep, 365d]
+          lifecycle: null
           startupProbe: null
           livenessProbe: null
           readinessProbe: null
