@@ -24,7 +24,6 @@ gate    asan            alone     800
 gate    tsan            alone     110
 
 nightly clients         waits     250
-nightly more-containers waits     300
 nightly more-install    waits     400
 nightly more-lint       computes  800
 nightly more-simulation computes  800
@@ -33,6 +32,7 @@ nightly fuzz            alone     1200
 nightly more-release    alone     3600
 nightly more-asan       alone     6400
 nightly more-tsan       alone     600
+nightly kubernetes      alone     300
 nightly site            alone     600
 nightly newest          alone     1000
 
@@ -54,8 +54,8 @@ run_setup() { make deps-{containers,fuzz,install,java,lint} && .ci/tools.sh && m
 
 run_clients() { make programs && make -j1 -k check-zookeeper-clients check-consul-clients; }
 
-run_containers() { PYTEST_ADDOPTS="-k 'test_image or test_manifests or test_uninstalling'" make check-containers CLUSTERS=4; }
-run_more-containers() { make check-containers; }
+run_containers() { make check-containers; }
+run_kubernetes() { make check-kubernetes; }
 
 run_install() { make installcheck INSTALL_TESTS=packages; }
 run_more-install() { make installcheck INSTALL_TESTS=sources && make lintian && make check-artifacts; }

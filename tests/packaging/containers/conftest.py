@@ -2,11 +2,8 @@ import re
 
 import pytest
 
-from cluster import Cluster
-from installation import Installation
-from network import GATEWAY, Network
+from network import Network
 from runtime import Image
-from support import run
 
 
 @pytest.fixture(scope="session")
@@ -17,26 +14,6 @@ def network():
 @pytest.fixture(scope="session")
 def image(tmp_path_factory):
     return Image(tmp_path_factory.mktemp("image"))
-
-
-@pytest.fixture(scope="module")
-def installed(request, tmp_path_factory, image, network):
-    directory = tmp_path_factory.mktemp("cluster")
-    # Clients in this mount namespace resolve names as those in a pod do.
-    (directory / "resolv.conf").write_text(f"nameserver {GATEWAY}\n{Cluster.resolver_options('default')}")
-    run("mount", "--bind", directory / "resolv.conf", "/etc/resolv.conf")
-    cluster = Cluster(directory, image, network, getattr(request.module, "SPEED", 1))
-    yield Installation(cluster)
-    cluster.close()
-
-
-@pytest.fixture
-def site(installed):
-    if not (installed.directory / "ensemble").exists():
-        installed.follow("Installing")
-        installed.synod("put", "/kept", "value")
-    yield installed
-    assert not installed.cluster.errors, installed.cluster.errors[0]
 
 
 @pytest.fixture(autouse=True)

@@ -2,7 +2,6 @@
 import contextlib
 import functools
 import itertools
-import os
 import socket
 import threading
 
@@ -10,21 +9,7 @@ import dnslib
 
 from support import run
 
-# The IP versions of this run, which run.sh sets.  The first is the primary one.
-VERSIONS = os.environ["IP_VERSIONS"].split(",")
-
-
-def addresses_of(number: int) -> list[str]:
-    return [f"10.1.0.{number}" if version == "4" else f"fd01::{number}" for version in VERSIONS]
-
-
-GATEWAY = addresses_of(1)[0]
-
-
-def add_addresses(number: int, device: str, *options: str) -> None:
-    for address in addresses_of(number):
-        words = [f"{address}/64", "nodad"] if ":" in address else [f"{address}/24"]
-        run("ip", *options, "address", "add", "dev", device, *words)
+GATEWAY = "10.1.0.1"
 
 
 @functools.cache
@@ -44,13 +29,12 @@ def answer(query: bytes, zone: frozenset[tuple[str, str, str]]) -> bytes:
 class Network:
     def __init__(self):
         self.records = []  # (name, type, data), as in a zone file
-        self.addresses: dict[str, list[str]] = {}  # of each namespace
         self._numbers = itertools.count(2)
         run("ip", "link", "set", "lo", "up")
         # Without an address of its own, a bridge changes it when a port goes.
         run("ip", "link", "add", "bridge0", "address", "02:00:00:00:00:01", "up", "type", "bridge")
-        add_addresses(1, "bridge0")
-        server = socket.socket(socket.AF_INET6 if ":" in GATEWAY else socket.AF_INET, socket.SOCK_DGRAM)
+        run("ip", "address", "add", f"{GATEWAY}/24", "dev", "bridge0")
+        server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         server.bind((GATEWAY, 53))
         threading.Thread(target=self._serve, args=[server], daemon=True).start()
 
@@ -63,15 +47,14 @@ class Network:
     def attach(self):
         """Create a namespace, and return its address, which is also its name.  No address is used twice."""
         number = next(self._numbers)
-        address = addresses_of(number)[0]
-        self.addresses[address] = addresses_of(number)
+        address = f"10.1.0.{number}"
         run("ip", "netns", "add", address)
         run("ip", "link", "add", f"port{number}", "master", "bridge0", "up", "type", "veth",
             "peer", "name", "eth0", "netns", address)
-        # In IPv4-only clusters, a pod has a link-local IPv6 address, only ::1, or no IPv6 at all.
-        if VERSIONS == ["4"] and (scope := (None, "eth0", "all")[number % 3]):
+        # A container has a link-local IPv6 address, only ::1, or no IPv6 at all.
+        if scope := (None, "eth0", "all")[number % 3]:
             run("nsenter", f"--net=/run/netns/{address}", "sysctl", f"net.ipv6.conf.{scope}.disable_ipv6=1")
-        add_addresses(number, "eth0", "-n", address)
+        run("ip", "-n", address, "address", "add", f"{address}/24", "dev", "eth0")
         for link in ("eth0", "lo"):
             run("ip", "-n", address, "link", "set", link, "up")
         return address

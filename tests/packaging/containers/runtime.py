@@ -38,16 +38,16 @@ class Image:
 class Container:
     """`mounts` has triples of a source, a target, and whether the mount is read-only."""
 
-    def __init__(self, image, name, address, command, mounts, environment=(), user=None, groups="", resolver=""):
+    def __init__(self, image, name, address, command, mounts):
         self.name, self.address = name, address
         directory = pathlib.Path(tempfile.mkdtemp(dir=image.directory))
         self._log = directory / "log"
         self._root = shutil.copytree(image.root, directory / "root", True, copy_function=os.link)
-        (self._root / "etc/resolv.conf").write_text(f"nameserver {GATEWAY}\n{resolver}")
+        (self._root / "etc/resolv.conf").write_text(f"nameserver {GATEWAY}\n")
         (self._root / "etc/hosts").write_text(f"127.0.0.1 localhost\n::1 localhost\n{address} {name}\n")
-        variables = [f"{key}={value}" for key, value in {**image.environment, **dict(environment)}.items()]
+        variables = [f"{key}={value}" for key, value in image.environment.items()]
         self._enter = ["setpriv", "--no-new-privs", "env", "-i", *variables, shutil.which("chroot"),
-                       f"--userspec={user or image.user}", f"--groups={groups}", str(self._root)]
+                       f"--userspec={image.user}", "--groups=", str(self._root)]
         steps = [*self._mount_steps(mounts), ["hostname", name], ["exec", *self._enter, *command]]
         with self._log.open("w") as log:
             self._process = subprocess.Popen(
@@ -84,10 +84,10 @@ class Container:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(self._pid, number)
 
-    def stop(self, grace_seconds=60):
+    def stop(self):
         self.send_signal(signal.SIGTERM)
         try:
-            return self._process.wait(grace_seconds)
+            return self._process.wait(60)
         except subprocess.TimeoutExpired:
             self.send_signal(signal.SIGKILL)
             return self._process.wait()

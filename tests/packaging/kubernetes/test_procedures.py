@@ -1,63 +1,99 @@
-"""Follows docs/operating/kubernetes.md.  The tests share one installation, and each leaves three ready members."""
+"""Five nodes with IPv4 and a short DNS cache.  The tests share one installation, and each leaves it healthy."""
 import base64
 import json
 import shutil
 import signal
 import ssl
 import subprocess
+import time
 
 import yaml
 
-from installation import BLOCKS, FOUNDERS, NAMESPACE, Installation
+import cluster
+from cluster import NAMESPACE, Pod
+from installation import BLOCKS, FOUNDERS
 from support import attempt, run, until
 
-SPEED = 15  # a DNS cache of 2 s
+STOP_LIMIT_S = 50  # of the preStop hook
 
 
 def test_installation_is_secured_and_spread_over_the_nodes(site):
-    assert len({pod["spec"]["nodeName"] for pod in site.cluster.api.items(f"{NAMESPACE}/pods")}) == 3
-    assert [site.pod(name).restarts for name in FOUNDERS] == [0, 0, 0]
+    site.voters()
+    assert [Pod(name).restarts for name in FOUNDERS] == [0, 0, 0]
     site.follow("Connecting clients")
     site.synod("service", "add", "web", "--address=10.9.9.9", "--port=80", user="web")
     assert "DENIED" in attempt(*site.command("--json", "get", "/kept", user="web")).stderr
     assert site.synod("-e", "synod-client.synod.svc", "get", "/kept") == "value"
     curl = "cd ensemble/admin; curl -sS --cacert members.crt"
     for host in ("synod-client.synod.svc", "synod-1.synod.synod.svc", "localhost"):
-        url = f"--connect-to localhost::{site.pod('synod-0').address}: https://{host}:7480/v1/tree/kept"
+        url = f"--connect-to localhost::{Pod('synod-0').address}: https://{host}:7480/v1/tree/kept"
         assert site.shell(f"{curl} --cert admin.crt --key admin.key {url}") == "value"
         assert "requires a client certificate" in site.shell(f"{curl} {url}")
 
 
-def test_manifests_own_neither_the_namespace_nor_a_volume(site: Installation) -> None:
+def test_manifests_own_neither_the_namespace_nor_a_volume(site):
     kinds = {name.split("/")[0] for name in site.shell("kubectl get -k . -o name").split()}
     assert "statefulset.apps" in kinds and kinds.isdisjoint({"namespace", "persistentvolumeclaim"})
-    claims = site.cluster.api.items(f"{NAMESPACE}/persistentvolumeclaims")
+    claims = cluster.items("persistentvolumeclaims")
     assert len(claims) == 4 and not any(claim["metadata"].get("ownerReferences") for claim in claims)
     # `kubectl apply --prune` deletes only objects that have this annotation.
     assert "last-applied-configuration" not in json.dumps(claims)
 
 
-def test_rolling_update_keeps_the_locks(site):
-    with site.losing_no_lock():
-        site.follow("Installing", 1)
-    for name in FOUNDERS:
-        assert site.shell(f"kubectl -n synod exec {name} -- synod get /kept") == "value"
+def test_pods_that_are_deleted_together_take_turns(site):
+    with site.losing_nothing(FOUNDERS[1:]):
+        site.shell("kubectl -n synod delete pod synod-1 synod-2 --wait=false")
 
 
-def test_nearly_full_volumes_stop_neither_the_service_nor_an_update(site: Installation) -> None:
-    volumes = list(site.cluster.directory.glob("volume-*"))
+def test_pod_serves_while_the_quorum_needs_it(site):
+    absent, needed = Pod("synod-1"), Pod("synod-2")
+    with site.losing_nothing(FOUNDERS[1:]):
+        site.replace_pods(["synod-1"], f"kubectl cordon {absent.node}; kubectl -n synod delete pod synod-1")
+        site.shell("kubectl -n synod delete pod synod-2 --wait=false")
+        time.sleep(STOP_LIMIT_S / 3)
+        assert site.read_over_http(needed.address) == "value"
+        site.shell(f"kubectl uncordon {absent.node}")
+    assert not has_reached_stop_limit(absent)
+
+
+def has_reached_stop_limit(pod):
+    return any(event["reason"] == "FailedPreStopHook" and event["involvedObject"].get("uid") == pod.uid
+               for event in cluster.items("events"))
+
+
+def test_correcting_an_update_that_is_stuck_at_its_second_pod(site):
+    """The node of synod-1 lacks both new images, and gets the second one later than a stopping pod would wait."""
+    node = Pod("synod-1").node
+    for tag in "stuck", "corrected":
+        cluster.load_image(f"{site.repository}:{tag}", set(cluster.NODES) - {node})
+    with site.losing_nothing():
+        site.shell("sed -i 's/newTag: .*/newTag: stuck/' kustomization.yaml; kubectl apply -k .")
+        until(lambda: Pod("synod-1").waits_for in ("ErrImagePull", "ImagePullBackOff"))
+        healthy = Pod("synod-2")
+        site.edit("kustomization.yaml", "newTag: stuck", "newTag: corrected")
+        correction = BLOCKS["If a pod does not start", 0].replace("POD", "synod-1")
+        with subprocess.Popen(["bash", "-ec", correction], cwd=site.directory) as shell:
+            time.sleep(STOP_LIMIT_S + 10)
+            now = Pod("synod-2")
+            cluster.load_image(f"{site.repository}:corrected", [node])
+        assert shell.returncode == 0
+        assert now.uid == healthy.uid and now.is_ready
+        site.shell("kubectl -n synod rollout status statefulset synod")
+    assert {pod["spec"]["containers"][0]["image"] for pod in cluster.items("pods")} == {f"{site.repository}:corrected"}
+
+
+def test_nearly_full_volumes_stop_neither_the_service_nor_an_update(site):
+    volumes = [cluster.DIRECTORY / claim["spec"]["volumeName"] for claim in cluster.items("persistentvolumeclaims")
+               if claim["metadata"]["name"].startswith("data-")]
     site.synod("put", "/unwanted", "value")
     for volume in volumes:
         run("fallocate", "-l", shutil.disk_usage(volume).free - (20 << 20), volume / "filler")
     until(lambda: "NO_SPACE" in attempt(*site.command("--json", "put", "/more", "value")).stderr)
-    assert all(site.pod(name).probe("readinessProbe") for name in FOUNDERS)
+    assert all(Pod(name).probe("/readyz?rollout") for name in FOUNDERS)
     site.replace_pods(FOUNDERS, "kubectl -n synod rollout restart statefulset synod")
-    until(lambda: all(site.pod(name).is_ready for name in FOUNDERS))
-    addresses = {site.pod(name).address for name in FOUNDERS}
-    until(lambda: {data for name, _, data in site.cluster.network.records if name.startswith("synod-client.")}
-          == addresses)
-    assert site.read_over_http("synod-client.synod.svc") == "value"
-    assert "not ready" in run("curl", "-ksS", f"https://{site.pod('synod-0').address}:7480/readyz")
+    until(lambda: all(Pod(name).is_ready for name in FOUNDERS))
+    assert site.read_over_http() == "value"
+    assert "not ready" in run("curl", "-ksS", f"https://{Pod('synod-0').address}:7480/readyz")
     site.synod("-e", "synod-client.synod.svc", "delete", "/unwanted")
     for volume in volumes:
         (volume / "filler").unlink()
@@ -65,29 +101,29 @@ def test_nearly_full_volumes_stop_neither_the_service_nor_an_update(site: Instal
 
 
 def test_disruption_budget_protects_the_quorum_and_a_killed_member_returns(site):
-    voters, pod = site.voters(), site.pod("synod-2")
+    voters, pod = site.voters(), Pod("synod-2")
     until(lambda: site.may_evict("synod-0"))
-    pod.container.send_signal(signal.SIGSTOP)
-    assert not pod.probe("livenessProbe")
+    pod.send_signal(signal.SIGSTOP)
+    assert not pod.probe("/livez")
     until(lambda: not site.may_evict("synod-0"))
-    pod.container.send_signal(signal.SIGKILL)
-    until(lambda: pod.restarts == 1)
+    pod.send_signal(signal.SIGKILL)
+    until(lambda: Pod("synod-2").restarts == 1)
     assert site.voters() == voters
     until(lambda: site.may_evict("synod-0"))
 
 
 def test_all_pods_get_new_addresses_at_once(site):
-    voters, addresses = site.voters(), {site.pod(name).address for name in FOUNDERS}
-    site.replace_pods(FOUNDERS, "kubectl -n synod delete pod --all --wait=false")
+    voters, addresses = site.voters(), {Pod(name).address for name in FOUNDERS}
+    site.replace_pods(FOUNDERS, "kubectl -n synod delete pod --all --wait=false --now")
     assert site.voters() == voters
-    assert addresses.isdisjoint(site.pod(name).address for name in FOUNDERS)
+    assert addresses.isdisjoint(Pod(name).address for name in FOUNDERS)
     assert site.synod("get", "/kept") == "value"
 
 
-def test_restart_of_all_pods_with_one_lost_volume_does_not_deadlock(site: Installation) -> None:
+def test_restart_of_all_pods_with_one_lost_volume_does_not_deadlock(site):
     site.follow("Installing", 1)
     before = site.voters()
-    site.replace_pods(FOUNDERS, "kubectl -n synod delete pvc/data-synod-0 pod/synod-{0,1,2} --wait=false")
+    site.replace_pods(FOUNDERS, "kubectl -n synod delete pvc/data-synod-0 pod/synod-{0,1,2} --wait=false --now")
     assert site.voters() == {**before, "synod-0": max(before.values()) + 1}
 
 
@@ -100,7 +136,8 @@ def test_leader_that_loses_its_volume_rejoins(site):
 
 
 def test_scaling_to_five_and_back_restarts_no_founder(site):
-    voters, containers = site.voters(), [site.pod(name).container for name in FOUNDERS]
+    voters, containers = site.voters(), [Pod(name).container for name in FOUNDERS]
+    site.shell("kubectl uncordon node4 node5")
     site.follow("Scaling")
     before = site.voters(5)
     site.lose_volumes("synod-3", "synod-4")
@@ -108,11 +145,12 @@ def test_scaling_to_five_and_back_restarts_no_founder(site):
     assert min(after["synod-3"], after["synod-4"]) > max(before.values())
     site.follow("Scaling", 1)
     assert site.voters() == voters
-    assert [container.status() for container in containers] == [None] * 3
+    assert [Pod(name).container for name in FOUNDERS] == containers
+    until(lambda: len(cluster.items("pods")) == 3)
 
 
 def test_renewed_certificates_are_loaded_without_a_restart(site):
-    file, container = site.directory / "ensemble/synod-2/synod-2.crt", site.pod("synod-2").container
+    file, pod = site.directory / "ensemble/synod-2/synod-2.crt", Pod("synod-2")
     if not (site.directory / "ensemble/web").exists():
         site.follow("Connecting clients")
     old = {}
@@ -123,10 +161,10 @@ def test_renewed_certificates_are_loaded_without_a_restart(site):
     site.follow("Renewing certificates")
     site.follow("Renewing certificates", 1)
     assert [path for path, text in old.items() if path.read_text() == text] == []
-    secret = site.cluster.api.request("GET", "/api/v1/namespaces/default/secrets/synod-web")
+    secret = cluster.request("GET", "/api/v1/namespaces/default/secrets/synod-web")
     assert base64.b64decode(secret["data"]["web.crt"]) == (site.directory / "ensemble/web/web.crt").read_bytes()
-    until(lambda: ssl.get_server_certificate((container.address, 7480)) in file.read_text())
-    assert container.status() is None
+    until(lambda: ssl.get_server_certificate((pod.address, 7480)) in file.read_text())
+    assert Pod("synod-2").container == pod.container
 
 
 def scrape_as_pod_monitor(site, directory):
@@ -134,13 +172,13 @@ def scrape_as_pod_monitor(site, directory):
     (endpoint,) = monitor["podMetricsEndpoints"]
     tls, options = endpoint["tlsConfig"], []
     for option, source in (("cacert", tls["ca"]["secret"]), ("cert", tls["cert"]["secret"]), ("key", tls["keySecret"])):
-        secret = site.cluster.api.request("GET", f"{NAMESPACE}/secrets/{source['name']}")
+        secret = cluster.request("GET", f"{NAMESPACE}/secrets/{source['name']}")
         (directory / source["key"]).write_bytes(base64.b64decode(secret["data"][source["key"]]))
         options += [f"--{option}", directory / source["key"]]
     selector = ",".join(f"{key}={value}" for key, value in monitor["selector"]["matchLabels"].items())
-    for resource in site.cluster.api.items(f"{NAMESPACE}/pods?labelSelector={selector}"):
-        pod = site.pod(resource["metadata"]["name"])
-        target = f"{pod.address}:{pod.port(endpoint['port'])}"
+    for resource in cluster.items(f"pods?labelSelector={selector}"):
+        ports = {port["name"]: port["containerPort"] for port in resource["spec"]["containers"][0]["ports"]}
+        target = f"{resource['status']['podIP']}:{ports[endpoint['port']]}"
         yield run("curl", "-fsS", *options, "--connect-to", f"::{target}", "-H", f"Host: {target}",
                   f"{endpoint['scheme']}://{tls['serverName']}{endpoint['path']}")
 
@@ -162,22 +200,22 @@ def test_prometheus_scrapes_every_member(site, tmp_path):
             prometheus.kill()
 
 
-def test_uninstalling_keeps_the_data_and_the_backups(site: Installation) -> None:
+def test_uninstalling_keeps_the_data_and_the_backups(site):
     voters = site.voters()
     site.follow("Backups")
     site.follow("Uninstalling")
-    until(lambda: not site.cluster.api.items(f"{NAMESPACE}/pods"))
+    until(lambda: not cluster.items("pods"))
     site.follow("Uninstalling", 1)
     assert site.voters() == voters
     assert site.synod("get", "/kept") == "value"
     site.follow("Backups", 1)
 
 
-def assert_alive_but_waiting(site, name):
-    pod = site.pod(name)
-    until(lambda: " waiting " in pod.container.log())
-    assert pod.probe("startupProbe") and pod.probe("livenessProbe") and not pod.probe("readinessProbe")
-    assert "founding a new one" not in pod.container.log()
+def assert_alive_but_waiting(name):
+    until(lambda: " waiting " in Pod(name).log() and Pod(name).address)
+    pod = Pod(name)
+    assert pod.probe("/livez") and not pod.probe("/readyz?rollout")
+    assert "founding a new one" not in pod.log()
 
 
 def test_backup_restores_after_all_volumes_are_lost(site):
@@ -187,7 +225,7 @@ def test_backup_restores_after_all_volumes_are_lost(site):
     site.lose_volumes(*FOUNDERS)
     site.follow("Backups", 1)
     for name in FOUNDERS:
-        assert_alive_but_waiting(site, name)
+        assert_alive_but_waiting(name)
     site.follow("Maintenance mode")
     site.follow("Restoring a backup")
     site.follow("Maintenance mode", 1)
@@ -197,12 +235,15 @@ def test_backup_restores_after_all_volumes_are_lost(site):
 
 def test_recovery_after_a_majority_of_the_volumes_is_lost(site):
     site.lose_volumes("synod-1", "synod-2")
-    assert_alive_but_waiting(site, "synod-1")
-    assert site.pod("synod-0").probe("livenessProbe") and not site.pod("synod-0").probe("readinessProbe")
+    assert_alive_but_waiting("synod-1")
+    survivor = Pod("synod-0")
+    until(lambda: not survivor.probe("/readyz?rollout"))
+    assert survivor.probe("/livez")
     site.follow("Maintenance mode")
+    assert not has_reached_stop_limit(survivor)
     site.follow("Recovering from the loss of a majority")
     site.follow("Maintenance mode", 1)
-    until(lambda: site.pod("synod-0").is_ready)
+    until(lambda: Pod("synod-0").is_ready)
     site.follow("Recovering from the loss of a majority", 1)
     site.voters()
     assert site.synod("-e", "synod-2.synod.synod.svc", "get", "/kept") == "value"
