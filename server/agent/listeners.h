@@ -2,6 +2,8 @@
 #ifndef SERVER_AGENT_LISTENERS_H
 #define SERVER_AGENT_LISTENERS_H
 
+#include <stdatomic.h>
+
 #include "server/agent/forward/http_port.h"
 #include "server/agent/settings.h"
 
@@ -12,8 +14,8 @@ struct listeners {
 	struct dns_relay *dns;
 	struct tls *tls;         /* NULL without --https */
 	struct transport *https; /* the same */
-	int64_t renewal_s;       /* from then on, the certificate expires soon */
-	bool has_bad_files;      /* at the last reload */
+	_Atomic int64_t renewal_s;       /* from then on, the certificate expires soon */
+	atomic_bool has_bad_files;      /* at the last reload */
 };
 
 /* Read the certificates and the key, at the start or again.  On failure the previous ones stay. */

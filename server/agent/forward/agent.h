@@ -52,6 +52,8 @@ struct agent {
 	char *credentials; /* the agent's own, as in struct call_options, or NULL */
 	/* For clients' requests that have none, in the same form; or NULL. */
 	char *default_credentials;
+	/* Read the files that options name, for on_files_read().  Runs on another thread. */
+	void (*read_option_files)(void);
 	/* The files were read again.  If they are bad, CONFIG is NULL and WHY has the error.
 	 * Otherwise WHY is empty, and gets the error of a bad token or certificate file. */
 	void (*on_files_read)(const struct agent_config *config, char why[AGENT_WHY_SIZE]);

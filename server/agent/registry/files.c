@@ -105,26 +105,6 @@ registry_validate(struct agent *agent, const struct agent_config *config, char w
 	return is_valid;
 }
 
-void
-files_reload(struct registry *registry, char why[AGENT_WHY_SIZE])
-{
-	const char *directory = registry->agent->config_dir;
-	struct agent_config config = {0};
-	bool is_valid = (directory == NULL || agent_config_read(directory, &config, why)) &&
-	                files_apply(registry, &config, why);
-
-	registry->files.is_reload_due = false;
-	if (is_valid)
-		why[0] = '\0';
-	registry->agent->on_files_read(is_valid ? &config : NULL, why);
-	files_lend_token(registry);
-	if (is_valid)
-		log_info("reloaded the configuration: definitions=%zu", config.count);
-	else
-		log_error("keeping the previous configuration: %s", why);
-	agent_config_fini(&config);
-}
-
 bool
 files_are_pending(const struct registry *registry)
 {

@@ -3,6 +3,7 @@ import contextlib
 import http.server
 import json
 import os
+import pathlib
 import re
 import signal
 import socket
@@ -303,6 +304,24 @@ def a_hung_disk_delays_no_request() -> None:
         with agent:
             agent.ok("GET", "/again")
             assert hung[0].read_text() == host.address and member.address in hung[1].read_text()
+
+
+@case
+def a_reload_from_a_hung_disk_delays_no_request() -> None:
+    member = Member()
+    with Host(29) as host:
+        agent = Agent(host, "web29", [member.address], "--default-token-file", str(token := DIRECTORY / "hung.token"))
+        token.write_text("first")
+        with agent:
+            token.unlink()
+            os.mkfifo(token)
+            with open(token, "r+b", buffering=0) as pipe:  # reading it waits until this is closed
+                agent.process.send_signal(signal.SIGHUP)
+                wait_until(lambda: any(file.resolve() == token for file in
+                                       pathlib.Path(f"/proc/{agent.process.pid}/fd").iterdir()), "the file is opened")
+                agent.ok("GET", "/again")
+                pipe.write(b"second")
+            wait_until(lambda: "reloaded the configuration" in agent.log.read_text(), "the reload ends")
 
 
 @case
