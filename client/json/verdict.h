@@ -62,6 +62,10 @@ struct verdict_link {
 bool verdict_next_broken_link(const struct synod_status *status, const struct verdict *verdict,
                               struct verdict_link *link);
 
+/* Return true if another member reports a working link to MEMBER. */
+bool verdict_is_reached_by_member(const struct synod_status *status,
+                                  const struct synod_member_status *member);
+
 /* True if ERROR is the word of a member that is there, and turned away whoever asked. */
 bool verdict_is_refusal(int error);
 /* Return the summary of a STATUS in which no member has reported, and set *NEXT to the advice. */

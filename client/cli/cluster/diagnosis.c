@@ -121,7 +121,8 @@ static const char *
 next_for_bare_quorum(const struct verdict *verdict)
 {
 	if (verdict->reachable < verdict->voters)
-		return "restart the missing members, or replace them with `synod member replace`";
+		return "bring back the missing members, which may only be slow or cut off; replace "
+		       "one only if its data is lost";
 	if (verdict->taking_part < verdict->voters)
 		return "all voters are running: solve the problems below, and stop no active voter";
 	return "stop no member until all voters reach each other and have caught up";
@@ -430,6 +431,19 @@ judge_clock(struct diagnosis *diagnosis, const struct synod_member_status *membe
 		add(diagnosis, member->name, "clock", NULL, "agrees with this machine's");
 }
 
+/* A host that refuses the connection lacks the process.  A timeout has other causes too. */
+static const char *
+next_for_silence(const struct synod_status *status, const struct synod_member_status *member)
+{
+	if (verdict_is_reached_by_member(status, member))
+		return "it is running, because another member reaches it: check its link for "
+		       "congestion and loss, and the route from this machine";
+	if (member->error == SYNOD_TIMEOUT)
+		return "check that its host is up, that its link is not congested or blocked, and "
+		       "that synodd is not paused";
+	return "start synodd on that host; if it is running, check its log and the network";
+}
+
 static void
 judge_silence(struct diagnosis *diagnosis, const struct synod_status *status,
               const struct synod_member_status *member, bool are_all_there)
@@ -464,8 +478,7 @@ judge_silence(struct diagnosis *diagnosis, const struct synod_status *status,
 		    "no longer belongs to a member: %s, and all members respond at other addresses",
 		    why);
 	else
-		add(diagnosis, name_of(member), "health",
-		    "start synodd on that host; if it is running, check its log and the network",
+		add(diagnosis, name_of(member), "health", next_for_silence(status, member),
 		    "does not respond: %s%s%s", why, is_named ? "; this is member " : "",
 		    is_named ? member->name : "");
 }

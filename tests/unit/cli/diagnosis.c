@@ -10,6 +10,7 @@
 #include "client/cli/cluster/diagnosis.h"
 #include "client/cli/cluster/upgrade.h"
 #include "shared/base/error.h"
+#include "shared/protocol/slow_member.h"
 
 #define NOW_S 1800000000
 #define DAY_S 86400
@@ -232,7 +233,38 @@ a_voter_that_is_cut_off_is_not_to_be_replaced(void **state)
 	end(NULL);
 	members[2] = (struct synod_member_status){.error = SYNOD_TIMEOUT, .endpoint = "b:7400"};
 	diagnose();
-	assert_non_null(strstr(next_for("ensemble", "quorum"), "restart the missing members"));
+	assert_non_null(strstr(next_for("ensemble", "quorum"), "bring back the missing members"));
+}
+
+static void
+a_congested_member_is_not_to_be_started(void **state)
+{
+	static const struct synod_figure link = {"b", 1200000};
+	static const struct synod_figures links = {&link, 1};
+
+	(void)state;
+	members[2] =
+		(struct synod_member_status){.error = SYNOD_IO, .name = "b", .endpoint = "b:7400"};
+	diagnose();
+	assert_non_null(strstr(next_for("b:7400", "health"), "start synodd"));
+	end(NULL);
+	members[2].error = SYNOD_TIMEOUT;
+	diagnose();
+	assert_non_null(strstr(next_for("b:7400", "health"), "not congested"));
+	end(NULL);
+	members[0].round_trip_us = &links;
+	diagnose();
+	assert_non_null(strstr(next_for("b:7400", "health"), "it is running"));
+}
+
+static void
+a_slow_member_gets_the_advice_for_its_cause(void **state)
+{
+	(void)state;
+	members[2].problem = SLOW_PAUSES;
+	diagnose();
+	only("b", "health", "it keeps pausing");
+	assert_non_null(strstr(next_for("b", "health"), "CPU limit"));
 }
 
 static void
@@ -389,6 +421,10 @@ main(void)
 	                                        end),
 		cmocka_unit_test_setup_teardown(each_trouble_of_a_member_is_found, begin, end),
 		cmocka_unit_test_setup_teardown(missing_members_are_found, begin, end),
+		cmocka_unit_test_setup_teardown(a_congested_member_is_not_to_be_started, begin,
+	                                        end),
+		cmocka_unit_test_setup_teardown(a_slow_member_gets_the_advice_for_its_cause, begin,
+	                                        end),
 		cmocka_unit_test_setup_teardown(a_voter_that_is_cut_off_is_not_to_be_replaced,
 	                                        begin, end),
 		cmocka_unit_test_setup_teardown(
