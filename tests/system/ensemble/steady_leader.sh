@@ -5,5 +5,4 @@ set -eu
 # shellcheck source=tests/support/partial_network.sh
 . tests/support/partial_network.sh
 
-"${CC:-cc}" -D_GNU_SOURCE -shared -fPIC -o "$ENSEMBLE_DIR/slow_sync.so" tests/preload/slow_sync.c
 drive_network kept

@@ -51,13 +51,14 @@ class Machine(hosts.Host):
 
 
 class Member(Machine):
-    def __init__(self, number: int, name: str) -> None:
+    def __init__(self, number: int, name: str, programs: Path = BIN) -> None:
         super().__init__(number, name)
+        self.program = str(programs / "synodd")
         self.admin = web.Client(f"{self.address}:{HTTP}", "admin")
         self.launch()
 
     def launch(self, **variables: str) -> None:
-        self.process = self.spawn(str(BIN / "synodd"), "-f", str(PKI / self.name / "synod.conf"), "--data", self.name,
+        self.process = self.spawn(self.program, "-f", str(PKI / self.name / "synod.conf"), "--data", self.name,
                                   "--http", f"{self.address}:{HTTP}", "--zookeeper", f"{self.address}:{ZOOKEEPER}",
                                   env=os.environ | variables)
 
