@@ -2,6 +2,7 @@
 #include "client/session/request.h"
 
 #include "client/base/lock_path.h"
+#include "client/internal/txn_check.h"
 #include "client/session/acl_codec.h"
 #include "shared/base/error.h"
 #include "shared/protocol/check_nodes.h"
@@ -427,6 +428,16 @@ request_txn(struct buffer *out, const struct synod_transaction *transaction,
             const struct synod_guard *guard, const char **why)
 {
 	return encode_txn(out, OP_TXN, transaction, guard, why);
+}
+
+int
+txn_check(const struct synod_transaction *transaction, const char **why)
+{
+	struct buffer encoded = BUFFER_EMPTY;
+	int error = request_txn(&encoded, transaction, NULL, why);
+
+	buffer_fini(&encoded);
+	return error;
 }
 
 int

@@ -8,9 +8,10 @@
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
-#include "client/session/request.h"
+#include "client/internal/txn_check.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/kv_key.h"
+#include "shared/protocol/protocol.h"
 
 #define STATS_MAX 256 /* so many of the longest paths fit one request */
 #define AGAIN     (-1)
@@ -237,11 +238,9 @@ static int
 check_limits(const struct sync *sync, const struct writes *writes,
              const struct synod_transaction *transaction)
 {
-	struct buffer encoded = BUFFER_EMPTY;
 	const char *why = NULL;
-	int error = request_txn(&encoded, transaction, NULL, &why);
+	int error = txn_check(transaction, &why);
 
-	buffer_fini(&encoded);
 	if (strlen(writes->list) > FILES_DATA_SIZE_MAX)
 		return cli_refuse(sync->top, SYNOD_TOO_LARGE,
 		                  "the list of its paths exceeds 1 MiB; nothing was changed",
