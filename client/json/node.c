@@ -164,6 +164,14 @@ contender_holds(const struct synod_stat *contender)
 	return contender->token != 0 || contender->kind == SYNOD_LEASED;
 }
 
+uint64_t
+contender_granted_ms(const struct synod_stat *contender)
+{
+	if (contender->kind == SYNOD_LEASED || contender->token == contender->created)
+		return contender->created_ms;
+	return contender->token == contender->modified ? contender->modified_ms : 0;
+}
+
 const char *
 contender_mode_name(const struct synod_stat *lock, const struct synod_stat *contender)
 {
@@ -194,6 +202,10 @@ json_contender(struct json_writer *json, const struct synod_stat *lock,
 	json_number(json, "token", contender->stat.token);
 	json_number(json, "session", contender->stat.owner);
 	json_number(json, "created_ms", contender->stat.created_ms);
+	if (contender_granted_ms(&contender->stat) != 0)
+		json_number(json, "granted_ms", contender_granted_ms(&contender->stat));
+	else
+		json_string(json, "granted_ms", NULL);
 	json_client(json, contender->owner);
 	json_data(json, "value", contender->data, contender->size);
 	json_close(json, '}');

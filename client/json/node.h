@@ -36,6 +36,10 @@ void json_lock_end(struct json_writer *json, const struct synod_stat *lock,
 /* The holder of a Consul key (consul_lock.h) is a leased node, and has no token. */
 bool contender_holds(const struct synod_stat *contender);
 
+/* Return the Unix time of the grant.  It is 0 for a waiter, and for a holder that waited and has
+ * changed its value since, because a node records only its creation and its last change. */
+uint64_t contender_granted_ms(const struct synod_stat *contender);
+
 /* "exclusive", "shared" or "semaphore". */
 const char *contender_mode_name(const struct synod_stat *lock, const struct synod_stat *contender);
 

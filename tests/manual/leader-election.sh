@@ -4,7 +4,7 @@
 start_single_member
 
 leader_is() {
-	prints "$1" head -n 1 < <(synod locks /leaders/cron | grep host-)
+	prints "$1" synod leader /leaders/cron
 }
 
 run 'Running a command on the leader only'

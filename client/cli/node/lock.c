@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/node/holders.h"
 #include "client/cli/process/child.h"
 #include "client/cli/process/front.h"
 #include "client/cli/process/offspring.h"
@@ -142,15 +143,32 @@ refuse_path(const struct hold *hold, int error, const char *reason, const char *
 	return EXIT_USAGE;
 }
 
+/* The holder is named only if the user may read it, and the ensemble responds soon. */
+static int
+fail_held(const struct hold *hold)
+{
+	struct holders holders = {0};
+	char *holder = NULL;
+	int code;
+
+	if (holders_read(hold->cli->synod, hold->path, RELEASE_MS, &holders) == SYNOD_OK)
+		holder = holders_describe(&holders);
+	code = cli_fail(hold->cli, hold->path, SYNOD_HELD,
+	                &(struct synod_result){.message = holder != NULL ? holder : hold->message});
+	free(holder);
+	holders_fini(&holders);
+	return code;
+}
+
 static int
 fail_acquire(const struct hold *hold, int error)
 {
 	struct synod_result more = {.message = hold->message};
 
 	/* Not the ensemble's silence: others kept the lock for all of --wait. */
-	if (error == SYNOD_TIMEOUT && hold->was_held &&
-	    synod_problem(hold->cli->synod, NULL, 0) == SYNOD_OK)
-		return cli_fail(hold->cli, hold->path, SYNOD_HELD, NULL);
+	if (error == SYNOD_HELD || (error == SYNOD_TIMEOUT && hold->was_held &&
+	                            synod_problem(hold->cli->synod, NULL, 0) == SYNOD_OK))
+		return fail_held(hold);
 	if (error == SYNOD_CONFLICT)
 		return refuse_path(hold, error, "other contenders use a different --holders value",
 		                   "give all contenders the same value");
@@ -161,7 +179,7 @@ fail_acquire(const struct hold *hold, int error)
 	if (strstr(hold->message, "a node below a lock"))
 		return refuse_path(hold, error, "an ancestor is a lock, and locks cannot be nested",
 		                   "choose another path");
-	if (error != SYNOD_HELD && error_exit_code(error) == EXIT_CONFLICT)
+	if (error_exit_code(error) == EXIT_CONFLICT)
 		return refuse_path(hold, error, error_text(error), "choose another path");
 	return cli_fail(hold->cli, hold->path, error, &more);
 }

@@ -4,12 +4,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/node/holders.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
 #include "client/cli/util/show_client.h"
-#include "client/json/consul_lock.h"
 
 #define VALUE_WIDTH 40
 
@@ -31,8 +31,9 @@ static const struct table_column columns[] = {
 };
 
 static const struct table_column long_columns[] = {
-	{"LOCK", false},   {"STATE", false},     {"MODE", false}, {"TOKEN", true},
-	{"SESSION", true}, {"CONTENDER", false}, CLIENT_COLUMNS,  {"VALUE", false},
+	{"LOCK", false},  {"STATE", false},  {"MODE", false},
+	{"TOKEN", true},  {"SESSION", true}, {"CONTENDER", false},
+	{"SINCE", false}, CLIENT_COLUMNS,    {"VALUE", false},
 };
 
 static void
@@ -41,6 +42,7 @@ add_contender(struct survey *survey, const char *path, const struct synod_stat *
 {
 	const struct synod_stat *stat = &contender->stat;
 	char *value = escape_preview(contender->data, contender->size, VALUE_WIDTH);
+	char since[HOLDER_SINCE_SIZE];
 
 	table_add(&survey->table, "%s", path);
 	table_add(&survey->table, "%s", contender_holds(stat) ? "holds" : "waits");
@@ -51,8 +53,10 @@ add_contender(struct survey *survey, const char *path, const struct synod_stat *
 		table_add(&survey->table, "-");
 	table_add(&survey->table, "%" PRIu64, stat->owner);
 	table_add(&survey->table, "%s", contender->path);
-	if (survey->shows_clients)
+	if (survey->shows_clients) {
+		table_add(&survey->table, "%s", holder_since(since, stat));
 		client_cells(&survey->table, contender->owner);
+	}
 	table_add(&survey->table, "%s", value);
 	free(value);
 }
@@ -76,16 +80,8 @@ add_lock(struct survey *survey, const char *path, const struct synod_stat *lock,
 		add_contender(survey, path, lock, &contenders->children[i]);
 	if (holder == NULL && contenders->child_count == 0) {
 		table_add(&survey->table, "%s", path);
-		table_end_row(&survey->table, "free");
+		table_end_row(&survey->table, lock_is_delayed(lock) ? "delayed" : "free");
 	}
-}
-
-static int
-fail_unless_absent(struct survey *survey, const char *path, int error,
-                   const struct synod_result *result)
-{
-	return error && !consul_lock_is_absent(error) ? cli_fail(survey->cli, path, error, result)
-	                                              : 0;
 }
 
 static int
@@ -94,7 +90,9 @@ find_held_keys(struct survey *survey, const char *metadata)
 	const struct synod_read_options options = {.with_stat = true};
 	struct synod_result *result = NULL;
 	int error = synod_list(survey->cli->synod, metadata, &options, &result);
-	int code = fail_unless_absent(survey, metadata, error, result);
+	int code = error && !consul_lock_is_absent(error)
+	                   ? cli_fail(survey->cli, metadata, error, result)
+	                   : 0;
 
 	for (size_t i = 0; !error && code == 0 && i < result->child_count; i++) {
 		char *below;
@@ -114,26 +112,16 @@ static int
 add_node(struct survey *survey, const char *path, const struct synod_stat *stat,
          const struct synod_result *contenders)
 {
-	const struct synod_read_options options = {.with_stat = true, .with_owner = true};
 	bool has_holder = contenders->child_count > 0 && contenders->children[0].stat.token != 0;
-	struct synod_result *key = NULL, *listing = NULL;
-	struct consul_lock lock;
-	struct kv_text metadata;
-	int code, error = SYNOD_NOT_FOUND;
+	struct holders consul = {0};
+	int code, error = SYNOD_OK;
 
-	consul_lock_path(path, &metadata);
 	if (!has_holder && held_keys_has(&survey->held_keys, path))
-		error = synod_get(survey->cli->synod, path, NULL, &key);
-	if (!error)
-		error = synod_list(survey->cli->synod, metadata.bytes, &options, &listing);
-	if (!error &&
-	    consul_lock_init(&lock, listing, (struct slice){key->node.data, key->node.size}))
-		add_lock(survey, path, stat, &lock.holder, contenders);
-	else if (stat->kind == SYNOD_LOCK)
-		add_lock(survey, path, stat, NULL, contenders);
-	code = fail_unless_absent(survey, path, error, listing != NULL ? listing : key);
-	synod_result_free(listing);
-	synod_result_free(key);
+		error = holders_read_consul(survey->cli->synod, path, 0, &consul);
+	if (consul.count > 0 || stat->kind == SYNOD_LOCK)
+		add_lock(survey, path, stat, consul.count > 0 ? consul.nodes[0] : NULL, contenders);
+	code = error ? cli_fail(survey->cli, path, error, consul.failure) : 0;
+	holders_fini(&consul);
 	return code;
 }
 

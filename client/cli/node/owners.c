@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/node/holders.h"
 #include "client/cli/util/confirm.h"
 #include "client/cli/util/outlet.h"
 #include "client/cli/util/show.h"
@@ -356,6 +357,29 @@ command_session_end(struct cli *cli)
 
 /* ---- who ---- */
 
+/* A node without an owner may be a lock, or a key that a Consul session holds. */
+static int
+show_holders_of(struct cli *cli, const char *path, const struct synod_stat *stat)
+{
+	struct holders holders = {0};
+	bool is_lock = stat->kind == SYNOD_LOCK;
+	int error = (is_lock ? holders_read : holders_read_consul)(cli->synod, path, 0, &holders);
+	int code = 0;
+
+	if (error != SYNOD_OK && error != SYNOD_NOT_FOUND)
+		code = cli_fail(cli, path, error, holders.failure);
+	else if (holders.count > 0)
+		holders_print(cli, path, stat, &holders);
+	else if (cli->json)
+		puts("null");
+	else if (is_lock)
+		printf("no owner: the lock is %s\n", lock_is_delayed(stat) ? "delayed" : "free");
+	else
+		printf("no owner: the node is %s\n", node_kind_name(stat->kind));
+	holders_fini(&holders);
+	return code;
+}
+
 int
 command_who(struct cli *cli)
 {
@@ -372,10 +396,8 @@ command_who(struct cli *cli)
 		code = cli_fail(cli, path, error, result);
 	else if (result->node.stat.owner)
 		code = show_owner_of(cli, path, &result->node);
-	else if (cli->json)
-		puts("null");
 	else
-		printf("no owner: the node is %s\n", node_kind_name(result->node.stat.kind));
+		code = show_holders_of(cli, path, &result->node.stat);
 	synod_result_free(result);
 	return code;
 }

@@ -44,7 +44,6 @@ static const struct habit commands_elsewhere[] = {
 	{"health", "status"},
 	{"ping", "status"},
 	{"endpoint", "status"},
-	{"leader", "status"},
 	{"members", "member list"},
 	{"nodes", "member list"},
 	{"operator", "member"},

@@ -154,10 +154,13 @@ locks() {
 	exits 126 synod lock /locks/a -- /etc/passwd 2>/dev/null
 
 	# Held: others are turned away or wait; somebody ends the session, and the command with it.
-	spawn lock lock --value me /locks/a -- sleep 100
+	spawn lock --client-name nightly lock --value me /locks/a -- sleep 100
 	until_true is_held /locks/a
 	refuses 4 HELD lock --wait 0 /locks/a -- true
 	refuses 4 HELD lock --wait 5 /locks/a -- true
+	until_true eval 'synod lock --wait 0.1 /locks/a -- true 2>&1 | grep ": session [0-9]*, client nightly, .*, since 20.*(HELD)"'
+	[ "$(field client_name synod who /locks/a)" = nightly ]
+	synod who --json /locks/a | grep -q '"holds":true.*"client_name":"nightly"'
 	refuses 2 'different --holders value' lock --holders 2 /locks/a -- true
 	refuses 4 NO_CHILDREN create "/locks/a/$(synod ls /locks/a)/x"
 	refuses 2 'acquire the lock instead' create /locks/a/x
@@ -248,13 +251,20 @@ test_dead() {
 }
 
 elections() {
-	local a
+	local a watch
+	spawn leaders leader --watch /leaders/x
+	watch=$pid
+	until_true test -s "$out/leaders"
+	refuses 3 'no leader' leader /leaders/x
 	spawn a elect /leaders/x --value host-a -- sleep 100
 	a=$pid
 	until_true is_held /leaders/x
 	# shellcheck disable=SC2016
 	spawn b elect /leaders/x --value host-b -- sh -c '"$SYNOD_BIN/synod" locks /leaders/x'
 	until_true test_contenders /leaders/x 2
+	[ "$(synod leader /leaders/x)" = host-a ]
+	synod leader --json /leaders/x | grep -q '^{"token":[1-9].*"value":"host-a"}$'
+	[ "$(synod who /leaders/x | grep -c '^holder: ')" = 1 ]
 	synod locks /leaders | grep -q ' holds .*"host-a"$'
 	[ "$(synod locks /leaders/x | awk '{ print NF, $7 }' | xargs)" = '7 VALUE 7 host-a 7 host-b' ] # as in every release
 	synod locks --json /leaders/x | grep -q '"lock":"/leaders/x","holders_max":1,"contenders":\[{'
@@ -263,6 +273,9 @@ elections() {
 	ends 0 "$pid"
 	has "$out/b" ' holds .*"host-b"$'
 	[ "$(synod locks /leaders/x | awk 'NR == 2 { print $2 }')" = free ]
+	[ "$(synod who /leaders/x)" = 'no owner: the lock is free' ]
+	until_true eval "tr '\n' , <$out/leaders | grep -x ',host-a,host-b,,'"
+	kill "$watch"
 }
 
 bad_input() {

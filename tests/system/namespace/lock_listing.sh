@@ -39,6 +39,8 @@ lists ann /app/db/leader /app/db/leader=leader
 lists admin /consul /consul/kv/services/web=web
 [ "$(synod locks | grep -c " holds  *exclusive  *- .* consul:$session ")" = 6 ]
 [ "$(synod locks /app/db/leader | awk '{ print NF, $7 }' | xargs)" = '7 VALUE 7 leader' ]
+synod who /app/db/leader | grep -qx "holder: consul:$session"
+synod who /app/free | grep -q '^no owner'
 member_curl a ann /v1/locks/app/db/leader -f | jq -e '.contenders[0] | .holds and .user == "admin" and .address == null'
 [ "$(member_curl a ann /v1/locks/app/acl -o /dev/null -w '%{http_code}')" = 403 ]
 member_curl a ann /v1/locks/app/free -f | jq -e '.contenders == []'
@@ -52,3 +54,25 @@ put "/v1/locks/app/db/leader?lease=$lease&wait=0.01" next
 lists ann /app/db/leader "/app/db/leader=leader /app/db/leader=next?"
 put "/v1/kv/app/db/leader?release=$session" leader
 until_true eval '(lists ann /app/db/leader /app/db/leader=next)'
+
+# The time of the grant is not that of the request, and a new value does not change it.
+granted() { synod locks --json "$1" | jq -e ".[0].contenders[0] | $2"; }
+granted /app/db/leader '.granted_ms > .created_ms'
+synod -q set "/app/db/leader/$(synod ls /app/db/leader)" proclaimed
+granted /app/db/leader '.granted_ms == null'
+synod locks -l /app/db/leader | grep -q ' holds .* <=20[0-9T:-]*Z '
+synod -q set "/app/db/job/$(synod ls /app/db/job)" proclaimed
+granted /app/db/job '.granted_ms == .created_ms'
+synod locks -l /app/db/job | grep -q ' holds .* 20[0-9T:-]*Z '
+
+# A lock that a delay blocks is not shown as free.
+put "/v1/locks/delayed?lease=$lease&delay=600" native
+synod -q lease revoke "$lease"
+until_true eval 'synod who /delayed | grep -qx "no owner: the lock is delayed"'
+[ "$(synod locks /delayed | awk 'NR == 2 { print $2 }')" = delayed ]
+
+# A leader that the user may not see is not reported as absent.
+as_user ann exits 1 synod leader /orders/17
+ensemble_user bob read /orders
+as_user bob exits 3 synod leader /orders/17
+as_user bob exits 1 synod leader --watch /orders/17
