@@ -10,10 +10,10 @@
 
 struct resolvers;
 
-/* Open a resolver for each of the COUNT NAMES.  Returns 0 or an exit code; close *RESOLVERS either
+/* Open a resolver for each of the COUNT NAMES.  Returns 0 or an exit code; close *RESULT either
  * way. */
 int resolvers_open(const struct source_options *options, const char **names, size_t count,
-                   struct resolvers **resolvers);
+                   struct resolvers **result);
 void resolvers_close(struct resolvers *resolvers); /* accepts NULL */
 
 /* Describe the service that INDEX selects. */

@@ -17,9 +17,10 @@
 
 struct trees;
 
-/* Open a cache for each of the COUNT PATHS.  Returns 0 or an exit code; close *TREES either way. */
+/* Open a cache for each of the COUNT PATHS.  Returns 0 or an exit code; close *RESULT either way.
+ */
 int trees_open(const struct source_options *options, char **paths, size_t count,
-               struct trees **trees);
+               struct trees **result);
 void trees_close(struct trees *trees);
 
 /* Describe the subtree that INDEX selects. */
