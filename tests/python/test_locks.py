@@ -249,6 +249,47 @@ def test_an_exception_at_any_line_of_acquiring_leaves_the_lock_free(client, path
     assert len(tracebacks) > 30 and locks[0].held
 
 
+def interrupted_in_a_call(function, step):
+    """Like interrupted(), but where a signal handler can run: when a function begins, or one in C has returned."""
+    def profile(frame, event, _):
+        nonlocal step
+        is_unguardable = event == "call" and frame.f_back.f_code.co_filename == __file__
+        if event in ("call", "c_return") and frame.f_code.co_filename.startswith(package) and not is_unguardable:
+            step -= 1
+            if step == -1:
+                raise Interrupt
+
+    package = os.path.dirname(synod.__file__)
+    sys.setprofile(profile)
+    try:
+        function()
+    except Interrupt as interrupt:
+        return interrupt
+    finally:
+        sys.setprofile(None)
+    return None
+
+
+@pytest.mark.parametrize("form", ["with", "release", "close", "candidate"])
+def test_a_signal_at_any_step_of_a_block_leaves_the_lock_free(client, other, path, form):
+    def use():
+        if form in ("release", "close"):
+            getattr(holder, form)()
+        else:
+            with holder:
+                pass
+
+    tracebacks = []
+    while True:
+        holder = client.candidate(path) if form == "candidate" else client.lock(path, wait=WAIT)
+        assert holder.next(WAIT) if form == "candidate" else holder.held
+        tracebacks.append(interrupted_in_a_call(use, len(tracebacks)))
+        other.lock(path, wait=WAIT).release()
+        if tracebacks[-1] is None:
+            break
+    assert len(tracebacks) > 10
+
+
 def test_wrong_arguments_are_refused(client, path):
     for arguments in {"value": 1}, {"wait": "1"}, {"holders": 1.5}, {"on_lost": 1}:
         with pytest.raises(TypeError):

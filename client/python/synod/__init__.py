@@ -28,7 +28,8 @@ statistics() and problem() never block.  Under gevent, waits poll every 1 to 20 
 opening a client.
 
 Signals.  Ctrl-C, or any signal whose handler raises, interrupts the main thread's call.  A write that was
-already sent may still be applied.  Cancel interrupts the calls of other threads.
+already sent may still be applied.  Cancel interrupts the calls of other threads.  Python cannot protect the first
+instruction of a `with` block's entry and exit: an exception there leaves its lock held until the client closes.
 
 Leaving a block.  A `with` block that ends by Ctrl-C, SystemExit or cancellation waits at most a second for its
 clean-up.  That of a client or candidate also waits for the work of other threads and tasks; a further Ctrl-C ends that
@@ -36,8 +37,9 @@ wait without releasing.  In an outage, closing a client waits up to a second for
 candidate, registration, lease or claim ends after about two seconds, without an error.  The client completes the
 clean-up when it reconnects, or the lease or session expires.
 
-Exit.  Open clients are closed at exit, and daemon threads inside calls end silently.  Their work gets only a tenth of
-the session timeout (0.1 to 5 s) to stop.  os._exit() and the children of multiprocessing skip that, so use `with`.
+Exit.  Open clients are closed at exit, and daemon threads and greenlets inside calls end silently.  Their work gets
+only a tenth of the session timeout (0.1 to 5 s) to stop.  After that a greenlet's locks are released, and a thread's
+are left to expire.  os._exit() and the children of multiprocessing skip all that, so use `with`.
 A collected client is closed, with a ResourceWarning if it held locks, leases, registrations or ephemeral nodes.
 
 Limits.  Calls raise Busy beyond 65,536 requests, takes, additions and barrier waits of a client, and beyond 8 running

@@ -1,6 +1,5 @@
 """The base of the blocking client: waiting in C, the callback thread, and closing."""
 
-import _thread
 import contextvars
 import inspect
 import math
@@ -14,6 +13,7 @@ from . import _handle
 from ._core import (ABORT_WAIT_S, READY_MAX, SLICE_MS, ClientCore, ReadyIds, await_closed, log, log_exception,
                     release_client)
 from ._decoding import FINAL, Record
+from ._green import has_green_threads, is_green
 from ._handle import Handle, Operation, Request, check_cancel
 from ._library import function
 from ._shutdown import Holder
@@ -53,24 +53,14 @@ def _deliver(reference: "weakref.ref[BlockingBase]", id: int, ready: "list[int]"
     return True
 
 
-def _run_callbacks(reference: "weakref.ref[BlockingBase]", id: int, is_green: bool) -> None:
+def _run_callbacks(reference: "weakref.ref[BlockingBase]", id: int, polls: bool) -> None:
     ids = ReadyIds()
     while True:
-        count = _wait_ready(id, 0 if is_green else _IDLE_MS, ids, READY_MAX)
+        count = _wait_ready(id, 0 if polls else _IDLE_MS, ids, READY_MAX)
         if count < 0 or not _deliver(reference, id, ids[:count]):
             return
-        if is_green:
+        if polls:
             time.sleep(0 if count else GREEN_PAUSE_MAX_S)
-
-
-def _has_green_threads() -> bool:
-    """Whether gevent or eventlet has replaced threads.  A wait in C would then stop all of them, so waits poll."""
-    return not inspect.isbuiltin(_thread.start_new_thread)
-
-
-def _has_green_sleep() -> bool:
-    """Whether greenlets may share real threads, as after patch_all(thread=False)."""
-    return str(getattr(time.sleep, "__module__", "")).startswith(("gevent", "eventlet"))
 
 
 class BlockingBase(ClientCore):
@@ -79,6 +69,7 @@ class BlockingBase(ClientCore):
     _callback_thread: Optional[threading.Thread] = None
     _deposing_thread: Optional[threading.Thread] = None  # calls on_deposed while that thread is in on_elected
     _is_green = False
+    _has_green_callbacks = False
     _reports_while_closing = True
     _id_in_delivery = 0  # the object whose events the callback thread is taking and passing on
     _own_deliveries = 0  # how often that was the client itself
@@ -86,10 +77,9 @@ class BlockingBase(ClientCore):
 
     def _start_delivery(self) -> None:
         _handle.subscribe(self._client_id)
-        is_green = _has_green_threads()
-        self._is_green = is_green or _has_green_sleep()
-        thread = threading.Thread(target=_run_callbacks, args=(weakref.ref(self), self._client_id, is_green),
-                                  name="synod", daemon=True)
+        self._is_green, self._has_green_callbacks = is_green(), has_green_threads()
+        thread = threading.Thread(target=_run_callbacks, name="synod", daemon=True,
+                                  args=(weakref.ref(self), self._client_id, self._has_green_callbacks))
         try:
             contextvars.Context().run(thread.start)  # a thread may inherit the trace context and the Cancel token
             self._callback_thread = thread
@@ -266,7 +256,8 @@ class BlockingBase(ClientCore):
         return max(0.0, deadline - time.monotonic())
 
     def _await_callbacks(self, timeout: float) -> None:
-        if self._callback_thread is not None and self._can_await_callbacks():
+        resumes_work = self._has_green_callbacks and _handle.exiting.is_set()  # whose locks have been released
+        if self._callback_thread is not None and self._can_await_callbacks() and not resumes_work:
             self._callback_thread.join(timeout)
         self._reports_while_closing = False
 
@@ -274,7 +265,11 @@ class BlockingBase(ClientCore):
         worker = holder._worker
         if worker is None or not _handle.exiting.is_set():
             return True
-        return worker.is_alive() and worker is not threading.main_thread()
+        if worker is threading.main_thread() or not worker.is_alive():
+            return False
+        if holder._native_id == threading.get_native_id():  # a green thread runs only while the exit handler waits
+            return self._is_within_grace(0.0)
+        return True
 
     def close(self) -> None:
         """End the session, which deletes its ephemeral nodes and releases its locks.

@@ -7,7 +7,6 @@ import ctypes
 import logging
 import os
 import struct
-import threading
 import time
 import warnings
 import weakref
@@ -89,21 +88,20 @@ def _close_all() -> None:
     _handle.exiting.set()  # first, so that a client that is being opened is either found here or sees this
     references = _unreleased.copy()
     clients = [client for client in (reference() for reference in references.values()) if client is not None]
-    for client in [client for client in clients if client._stop_work()]:
-        client._await_work()
-    timeouts = [client._end_after_losses() for client in clients]
-    for id in references:  # an interrupted finalizer has not ended its client
-        _handle.end(id)
-    for id in references:
-        await_closed(id)
+    working = [client for client in clients if client._stop_work()]
+    try:
+        for client in working:
+            client._await_work()
+        timeouts = [client._end_after_losses() for client in clients]
+    finally:  # a signal handler or another greenlet can end those waits
+        for client in clients:
+            client._begin_close()
+        for id in references:  # an interrupted finalizer has not ended its client
+            _handle.end(id)
+        for id in references:
+            await_closed(id)
     for client, timeout in zip(clients, timeouts):
         client._await_callbacks(timeout)
-
-
-def _end_daemon_at_exit() -> None:
-    """Nothing would close a client that a daemon thread opens after the exit handler has begun."""
-    if _handle.exiting.is_set() and threading.current_thread().daemon:
-        raise SystemExit
 
 
 def _after_fork() -> None:
@@ -197,12 +195,12 @@ class ClientCore:
         self._client_id = _handle.new_id()
         try:
             _unreleased[self._client_id] = weakref.ref(self)
-            _end_daemon_at_exit()
+            _handle.end_daemon_at_exit()  # nothing would close this client
             code = _open(self._client_id, options, self._on_loss is not None)
             if code:
                 raise _handle.failure(code, options.endpoints or "open", self._reason())
             self._is_closing = False
-            _end_daemon_at_exit()  # the exit handler may have come before the id existed
+            _handle.end_daemon_at_exit()  # the exit handler may have come before the id existed
             self._start_delivery()
         except BaseException:
             self._is_closing = True
@@ -262,12 +260,15 @@ class ClientCore:
     def _has_work_to_await(self) -> bool:
         """The work gets as long as it would have between a loss and the start of a successor."""
         working = self._working_holders()
-        if not working or self._stop_began is None:
+        if not working:
             return False
         for holder in self._holders.copy().values():
             holder._stop()
         delay = max(holder._delay_s for holder in working) if self._waits_out_delays else 0.0
-        return time.monotonic() < self._stop_began + self._safety_margin() + delay
+        return self._is_within_grace(delay)
+
+    def _is_within_grace(self, delay: float) -> bool:
+        return self._stop_began is not None and time.monotonic() < self._stop_began + self._safety_margin() + delay
 
     def _safety_margin(self) -> float:
         return max(0, int(_margin(self._client_id))) / 1000

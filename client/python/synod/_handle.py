@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Callable, Generic, Optional, TypeVar
 
 from ._arguments import Text
 from ._decoding import Reader, Record
+from ._green import end_greenlet
 from ._library import function
 from .context import current_cancel, current_trace
 from .errors import Cancelled, Closed, Error, Unknown, error_for
@@ -39,10 +40,18 @@ _SmallBuffer = ctypes.c_char * _SMALL_SIZE
 exiting = threading.Event()  # the interpreter is exiting, and the package has closed the clients
 
 
+def end_daemon_at_exit() -> None:
+    """Silently end the calling greenlet or daemon thread if the interpreter is exiting."""
+    if exiting.is_set():
+        end_greenlet()
+        if threading.current_thread().daemon:
+            raise SystemExit
+
+
 def failure(code: int, about: Text = "", message: str = "") -> Error:
     """Return the exception for CODE.  At exit, a daemon thread whose client was closed ends silently instead."""
-    if exiting.is_set() and code in (Closed.code, Unknown.code) and threading.current_thread().daemon:
-        raise SystemExit
+    if code in (Closed.code, Unknown.code):
+        end_daemon_at_exit()
     return error_for(code, about.decode("utf-8", "replace") if isinstance(about, bytes) else about, message)
 
 

@@ -196,16 +196,11 @@ class LockBase(Grant, Holder):
     def _begin_block(self, owner: object) -> None:
         client = self._handle.client
         self._set_owner(owner)
-        if self._is_released:
-            return
-        try:
+        if not self._is_released:
             self._has_block = True
             self._mark_caller()
             client._holders[self._handle.id] = self
             client._check_not_stopping(self.path)
-        except BaseException:
-            self._abandon()
-            raise
 
     def _is_working(self) -> bool:
         return self._has_block and self._handle.id in self._handle.client._holders

@@ -20,6 +20,7 @@ class Holder:
     path: Text
     _delay_s = 0.0  # the lock delay
     _worker: Optional[threading.Thread] = None  # where the work began
+    _native_id = 0  # of the real thread, which green ones share
 
     def _is_working(self) -> bool:
         """Whether work is running under it."""
@@ -35,7 +36,7 @@ class Holder:
 
     def _mark_caller(self) -> None:
         """Note that the current thread or task belongs to the work, so that it never waits for itself."""
-        self._worker = threading.current_thread()
+        self._worker, self._native_id = threading.current_thread(), threading.get_native_id()
         others = [holder for holder in entered_holders() if holder is not self and holder._has_scope()]
         _entered.set(tuple(weakref.ref(holder) for holder in (*others, self)))
 

@@ -13,6 +13,7 @@ from ._blocking import BlockingBase
 from ._core import WORK_POLL_S
 from ._decoding import FINAL
 from ._electing import CandidateBase, Leader, ObserverBase, TermBase, leader_request
+from ._green import current_caller
 from ._handle import Operation
 from ._resource import is_interruption
 from .errors import Closed, Error
@@ -93,19 +94,23 @@ class Candidate(CandidateBase[Term]):
         If on_elected was called, on_deposed follows before the candidate withdraws.  Outside of callbacks this waits
         for that, and then up to TIMEOUT for the ensemble; withdrawing continues in the background after that.
         A loop in another thread gets a tenth of the session timeout plus the delay to finish its term's body."""
-        operation = self._close_after_loop(timeout)
+        try:
+            operation = self._close_after_loop(timeout)
+        except BaseException:  # a signal handler can raise before closing has begun
+            self._begin_close(current_caller())
+            raise
         if operation is not None and not self._client._is_in_callback():
             self._client._outcome(operation, cancellable=False)
 
     def _close_after_loop(self, timeout: Optional[float] = None) -> Optional[Operation]:
-        operation = self._begin_close(threading.current_thread(), timeout)
+        operation = self._begin_close(current_caller(), timeout)
         while self._is_loop_stopping():
             time.sleep(WORK_POLL_S)
         return operation
 
     def __iter__(self) -> Iterator[Term]:
         loop = _Loop(self)
-        self._loop, self._loop_owner = weakref.ref(loop), threading.current_thread()
+        self._loop, self._loop_owner = weakref.ref(loop), current_caller()
         return loop
 
     def __next__(self) -> Term:
@@ -121,7 +126,11 @@ class Candidate(CandidateBase[Term]):
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        operation = self._close_after_loop()
+        try:
+            operation = self._close_after_loop()
+        except BaseException:
+            self._begin_close(current_caller())
+            raise
         if operation is not None and not is_interruption(kind) and not self._client._is_in_callback():
             while self._client._await_exit(operation) is None and self._has_callbacks_due():
                 pass

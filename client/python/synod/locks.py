@@ -10,6 +10,7 @@ from typing import Callable, Iterator, Optional, TypeVar
 from . import _arguments
 from ._arguments import Data, Text
 from ._blocking import BlockingBase
+from ._green import current_caller
 from ._handle import Handle, Operation, check
 from ._locking import Contender, LockBase, _LockHandle, contend_request, withdraw_request
 from ._options import LeaseId
@@ -46,9 +47,9 @@ class Lock(LockBase):
         """A pool thread serves other requests, each in a context of its own, while a block is suspended at a `yield`.
         The block may then resume on any thread."""
         yield from super()._enclosing(owner)
-        thread = threading.current_thread()
+        caller = current_caller()
         for holder in entered_holders():
-            if isinstance(holder, Lock) and holder._key == self._key and holder._worker is thread:
+            if isinstance(holder, Lock) and holder._key == self._key and holder._handle.owner is caller:
                 yield holder._handle
         frame = sys._getframe().f_back if _in_generators else None
         while frame is not None:
@@ -60,8 +61,8 @@ class Lock(LockBase):
         """A worker may acquire a lock for another thread, as in run_in_executor(), so it owns one only in `with`."""
         try:
             self._client = client
-            thread = threading.current_thread()
-            self._request(thread if thread is threading.main_thread() else None)
+            caller = current_caller()
+            self._request(caller if caller is threading.main_thread() else None)
             self._accept(client._await_event(self._handle))
             client._await_states()
             return self
@@ -78,17 +79,17 @@ class Lock(LockBase):
 
         Raises NotHeld if the lock was lost, and Unknown if the ensemble does not respond within TIMEOUT.  Outside a
         callback, it first waits up to 2 seconds for a call of on_lost that is due."""
-        operation = self._release_after_on_lost(timeout)
+        try:
+            operation = self._release_after_on_lost(timeout)
+        except BaseException:
+            self._abandon()
+            raise
         if operation is not None:
             check(self._client._outcome(operation, cancellable=False).error, self.path)
 
     def _release_after_on_lost(self, timeout: Optional[float]) -> Optional[Operation]:
-        try:
-            if self._on_lost is not None:
-                self._client._await_on_lost(self._handle)
-        except BaseException:
-            self._abandon()
-            raise
+        if self._on_lost is not None:
+            self._client._await_on_lost(self._handle)
         return self._begin_release(timeout)
 
     def close(self) -> None:
@@ -97,21 +98,32 @@ class Lock(LockBase):
             self.release()
         except Error:
             pass
+        except BaseException:
+            self._abandon()
+            raise
 
     def __enter__(self: L) -> L:
-        self._begin_block(threading.current_thread())
-        if (frame := sys._getframe(1)).f_code.co_flags & inspect.CO_GENERATOR:
-            self._generator = frame
-            _in_generators[(*self._key, id(frame))] = self
-        return self
+        try:  # a signal handler can raise at any line
+            self._begin_block(current_caller())
+            if (frame := sys._getframe(1)).f_code.co_flags & inspect.CO_GENERATOR:
+                self._generator = frame
+                _in_generators[(*self._key, id(frame))] = self
+            return self
+        except BaseException:
+            self._abandon()
+            raise
 
     def __exit__(self, kind: object, *_: object) -> None:
-        self._generator = None
-        if not is_interruption(kind):
-            if (operation := self._release_after_on_lost(None)) is not None:
-                self._check_exit(kind, self._client._await_exit(operation))
-        elif (operation := self._begin_release(None)) is not None:
-            self._client._await_briefly(operation)  # the child of `multiprocessing` exits without closing its client
+        try:
+            self._generator = None
+            if not is_interruption(kind):
+                if (operation := self._release_after_on_lost(None)) is not None:
+                    self._check_exit(kind, self._client._await_exit(operation))
+            elif (operation := self._begin_release(None)) is not None:
+                self._client._await_briefly(operation)  # a child of `multiprocessing` exits without closing its client
+        except BaseException:
+            self._abandon()
+            raise
 
 
 class Leadership(Lock):
@@ -138,9 +150,9 @@ class LocksMixin(BlockingBase):
         on_lost   called with the lock if it is lost
         delay     for this long after the holder loses the lock without releasing it, nobody gets it
 
-        Each thread counts as one holder.  Locks are not reentrant: a thread that asks for a lock inside that lock's
-        `with` block gets Exists, and so does the main thread if it has acquired the lock without `with`.  While a
-        block is suspended at a `yield`, other requests on its pool thread wait, if each has its own contextvars
+        Each thread or greenlet counts as one holder.  Locks are not reentrant: one that asks for a lock inside that
+        lock's `with` block gets Exists, and so does the main thread if it has acquired the lock without `with`.  While
+        a block is suspended at a `yield`, other requests on its pool thread wait, if each has its own contextvars
         context.  After any exception the lock is neither held nor awaited.
 
         Up to 512 threads or tasks of a client hold one semaphore or shared lock together.  All but one use a lease,

@@ -122,7 +122,11 @@ class Candidate(CandidateBase[Term]):
         return self
 
     async def __aexit__(self, kind: object, *_: object) -> None:
-        operation = self._begin_close(current_task())
+        try:
+            operation = self._begin_close(current_task())
+        except BaseException:  # a signal handler can raise before closing has begun
+            self._begin_close(current_task())
+            raise
         await self._await_loop()
         if operation is not None and not is_interruption(kind) and not self._is_in_callback():
             while await self._client._await_exit(operation) is None and self._has_callbacks_due():

@@ -69,14 +69,22 @@ class Lock(LockBase):
             pass
 
     async def __aenter__(self: L) -> L:
-        self._begin_block(asyncio.current_task())  # asyncio.wait_for() may have acquired it in another task
-        return self
+        try:  # a signal handler can raise at any line
+            self._begin_block(asyncio.current_task())  # asyncio.wait_for() may have acquired it in another task
+            return self
+        except BaseException:
+            self._abandon()
+            raise
 
     async def __aexit__(self, *details: object) -> None:
-        if is_interruption(details[0]):
+        try:
+            if is_interruption(details[0]):
+                self._abandon()
+            elif (operation := self._begin_release(None)) is not None:
+                self._check_exit(details[0], await self._client._await_exit(operation))
+        except BaseException:
             self._abandon()
-        elif (operation := self._begin_release(None)) is not None:
-            self._check_exit(details[0], await self._client._await_exit(operation))
+            raise
 
 
 class Leadership(Lock):
@@ -91,8 +99,21 @@ class _OpeningLock(Opening[L]):
     __slots__ = ()
 
     async def __aenter__(self) -> L:
-        lock = await super().__aenter__()
-        return await lock.__aenter__()
+        try:
+            self._opened = await self._coroutine
+            return await self._opened.__aenter__()
+        except BaseException:
+            if self._opened is not None:
+                self._opened._abandon()
+            raise
+
+    async def __aexit__(self, *details: object) -> None:
+        try:
+            await super().__aexit__(*details)
+        except BaseException:
+            if self._opened is not None:
+                self._opened._abandon()
+            raise
 
 
 class LocksMixin(AsyncBase):
