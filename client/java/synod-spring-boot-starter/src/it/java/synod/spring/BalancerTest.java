@@ -184,6 +184,24 @@ class BalancerTest {
     }
 
     @Test
+    void clientsWithTheTimeoutAskForNoUpgradeAndRedirectOnlyAGet() throws IOException {
+        serve("moved", "east", new AtomicInteger(200));
+        servers.get(0).createContext("/old", exchange -> {
+            exchange.getRequestBody().readAllBytes();
+            exchange.getResponseHeaders().add("Location", "/new");
+            exchange.sendResponseHeaders(exchange.getRequestHeaders().containsKey("Upgrade") ? 400 : 303, -1);
+            exchange.close();
+        });
+        try (ConfigurableApplicationContext context = start(Caller.class, "synod.http.timeout=1m")) {
+            RestTemplate template = context.getBean(RestTemplate.class);
+            assertEquals("east", template.getForObject("http://moved/old", String.class));
+            assertEquals(
+                    "/new",
+                    template.postForLocation("http://moved/old", "order").toString());
+        }
+    }
+
+    @Test
     void theTimeoutEndsAnAttemptAtAnInstanceThatHangs() throws IOException {
         try (ServerSocket frozen = new ServerSocket(0, 10, InetAddress.getLoopbackAddress());
                 ConfigurableApplicationContext context =

@@ -14,6 +14,7 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.cloud.client.loadbalancer.LoadBalanced;
 import org.springframework.http.HttpHeaders;
+import org.springframework.http.HttpMethod;
 import org.springframework.http.HttpStatusCode;
 import org.springframework.http.client.ClientHttpRequestFactory;
 import org.springframework.http.client.ClientHttpResponse;
@@ -36,11 +37,22 @@ final class HttpTimeout implements BeanPostProcessor {
     HttpTimeout(Duration timeout, ConfigurableListableBeanFactory beans) {
         Assert.state(timeout.toMillis() > 0, PROPERTY + " must be positive, as in 5s");
         this.beans = beans;
-        JdkClientHttpRequestFactory limited = new JdkClientHttpRequestFactory(
-                HttpClient.newBuilder().connectTimeout(timeout).build());
-        limited.setReadTimeout(timeout);
+        // Like RestTemplate's default factory, only a GET follows redirects.
+        ClientHttpRequestFactory following = limited(timeout, HttpClient.Redirect.NORMAL);
+        ClientHttpRequestFactory direct = limited(timeout, HttpClient.Redirect.NEVER);
         requests = new InterceptingClientHttpRequestFactory(
-                limited, List.of((request, body, execution) -> receiveAll(execution.execute(request, body), timeout)));
+                (uri, method) -> (HttpMethod.GET.equals(method) ? following : direct).createRequest(uri, method),
+                List.of((request, body, execution) -> receiveAll(execution.execute(request, body), timeout)));
+    }
+
+    private static ClientHttpRequestFactory limited(Duration timeout, HttpClient.Redirect redirects) {
+        JdkClientHttpRequestFactory factory = new JdkClientHttpRequestFactory(HttpClient.newBuilder()
+                .version(HttpClient.Version.HTTP_1_1) // some servers refuse "Upgrade: h2c", or drop the request's body
+                .followRedirects(redirects)
+                .connectTimeout(timeout)
+                .build());
+        factory.setReadTimeout(timeout);
+        return factory;
     }
 
     /** Spring's read timeout does not cover the body in Boot 3.2. */
