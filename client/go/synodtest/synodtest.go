@@ -133,6 +133,30 @@ func (m *Member) Log() string {
 	return string(text)
 }
 
+// ExpireSession ends a client's session as if it had timed out. Its locks and ephemeral nodes are
+// gone on return, and the client learns of that a moment later. It runs the synod command that is
+// beside synodd or in PATH.
+func (m *Member) ExpireSession(ctx context.Context, client *synod.Client) error {
+	session := client.Status().Session
+	if session == 0 {
+		return errors.New("synodtest: the client has no session: it opens one at its first write")
+	}
+	program, err := exec.LookPath(filepath.Join(filepath.Dir(m.command[0]), "synod"))
+	if err != nil {
+		program = "synod"
+	}
+	command := exec.CommandContext(ctx, program, "-e", m.endpoint, "session", "end", fmt.Sprint(session))
+	for _, variable := range append(os.Environ(), "SYNODD_CREDENTIALS_FILE=") {
+		if !strings.HasPrefix(variable, "SYNOD_") {
+			command.Env = append(command.Env, variable)
+		}
+	}
+	if output, err := command.CombinedOutput(); err != nil {
+		return fmt.Errorf("synodtest: cannot end the session: %w\n%s", err, output)
+	}
+	return nil
+}
+
 // Kill ends the member like a crash. Its data and its address stay for Restart.
 func (m *Member) Kill() {
 	m.mu.Lock()

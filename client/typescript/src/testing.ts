@@ -1,12 +1,13 @@
 // Starts a real member for tests: the program that $SYNODD names, or the synodd in PATH or in an sbin directory.
 
 import './bundling';
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
+import { promisify } from 'node:util';
 import { isFile } from './credentials';
 import { ignoring, toError } from './errors';
 import { Client, type ClientOptions } from './index';
@@ -72,6 +73,19 @@ export class Member implements AsyncDisposable {
     const client = await Client.connect({ endpoints: this.endpoint, credentialsFile: null, ...options });
     this.#clients.push(client);
     return client;
+  }
+
+  /**
+   * Ends a client's session as if it had timed out. Its locks and ephemeral nodes are gone when this resolves, and the
+   * client learns of that a moment later. It runs the synod command that is beside synodd or in PATH.
+   */
+  async expireSession(client: Client): Promise<void> {
+    const { session } = client.status;
+    if (!session) throw new Error('the client has no session: it opens one at its first write');
+    const beside = path.join(path.dirname(this.#command[0]!), 'synod');
+    const variables = Object.entries(process.env).filter(([name]) => !name.startsWith('SYNOD_'));
+    const env = { ...Object.fromEntries(variables), SYNODD_CREDENTIALS_FILE: '' };
+    await promisify(execFile)(isFile(beside) ? beside : 'synod', ['-e', this.endpoint, 'session', 'end', `${session}`], { env });
   }
 
   /** Ends the member like a crash. Its data and its address stay for `restart`. */

@@ -7,18 +7,20 @@ import { encodeFrame, Frame } from '../dist/frame';
 import { Client, type SynodError } from '../dist/index';
 import { Keepalive } from '../dist/keepalive';
 import { pack } from '../dist/pack';
-import { block, changesOf, listen, openLink, run, startMember, until } from './support';
+import { block, changesOf, listen, openLink, startMember, until } from './support';
 
 test('status changes arrive in order, until they are cancelled or the client is closed', async (t) => {
   const [member, lines] = [await startMember(t), [] as string[]];
   const client = await member.connect({ sessionTimeoutMs: 60_000, log: (line) => lines.push(line) });
   let calls = 0;
   const cancel = client.onStatusChange(() => assert.fail(`call ${++calls}`));
-  const [changes, { id }] = [changesOf(client), await client.session()];
+  const changes = changesOf(client);
   cancel();
+  await assert.rejects(member.expireSession(client), /no session/);
+  await client.session();
   await member.restart();
   await client.put('/a', '');
-  await run(`${process.env.SYNOD_BIN}/synod`, ['-e', member.endpoint, 'session', 'end', `${id}`], { env: {} });
+  await member.expireSession(client);
   await until(() => changes.includes('session_ended'));
   await client.put('/a', '');
   await client.close();

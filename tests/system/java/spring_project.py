@@ -23,6 +23,8 @@ if sys.argv[3:] == ["gateway"]:
     others = managed("org.springframework.cloud", f"spring-cloud-starter-gateway{flavour}")
 elif sys.argv[3:] == ["recipes"]:
     others = "".join(recipes) + managed("org.springframework", "spring-web")
+    others += managed("org.springframework.boot", "spring-boot-starter-test")
+    others += managed("org.junit.platform", "junit-platform-console")
     others += managed("io.grpc", "grpc-services").replace("</artifactId>", "</artifactId><version>1.63.0</version>")
 else:
     others = (managed("org.springframework.boot", "spring-boot-starter-web")

@@ -70,6 +70,16 @@ class Calls {
     }
 }
 """
+TEST = """package shop;
+import static org.junit.jupiter.api.Assertions.*;
+%s
+@SpringBootApplication
+class Shop {}
+%s
+"""
+TEST_IMPORTS = """org.junit.jupiter.api.* org.junit.jupiter.api.extension.*
+    org.springframework.beans.factory.annotation.* org.springframework.boot.autoconfigure.*
+    org.springframework.boot.test.context.* org.springframework.test.annotation.* synod.* synod.junit.*"""
 
 
 def blocks(section: str, language: str) -> tuple[str, ...]:
@@ -84,13 +94,25 @@ def command(section: str) -> list[str]:
     return [*JAVA, "-cp", f"{JARS}:.", main, *(f"--{each}" for each in properties)]
 
 
+def imports(names: str) -> str:
+    return "".join(f"import {name};\n" for name in names.split())
+
+
+def clean_environment() -> dict[str, str]:
+    """The test starts a member of its own."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("SYNOD_")}
+
+
 def main() -> None:
     os.chdir(DIRECTORY)
-    imports = "".join(f"import {name};\n" for name in IMPORTS.split())
-    source = imports + RETRIES % blocks("Retries and zones", "java") + GRPC % blocks("gRPC", "java")
+    source = imports(IMPORTS) + RETRIES % blocks("Retries and zones", "java") + GRPC % blocks("gRPC", "java")
     Path("Recipes.java").write_text(source)
-    subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-parameters", "-cp", JARS, "Recipes.java"],
-                   check=True)
+    Path("ShopTest.java").write_text(TEST % (imports(TEST_IMPORTS), *blocks("Testing", "java")))
+    subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-parameters", "-cp", JARS, "-d", ".",
+                    "Recipes.java", "ShopTest.java"], check=True)
+    subprocess.run([*JAVA, f"-Djava.io.tmpdir={DIRECTORY}", "-cp", f"{JARS}:.",
+                    "org.junit.platform.console.ConsoleLauncher", "execute", "--fail-if-no-tests",
+                    "-c", "shop.ShopTest"], check=True, env=clean_environment())
     check_zones(Program(command), "Retries and zones")
     check_zone_failures(Program(command), "Retries and zones")
     subprocess.run(command("gRPC"), check=True)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The recipes of docs/using/spring.md for retries and for gRPC, with the oldest and the newest Spring Boot.
+# The recipes of docs/using/spring.md for retries, gRPC and testing, with the oldest and the newest Spring Boot.
 # test: suite=nightly needs=spring-recipes
 set -eu
 # shellcheck source=tests/support/ensemble.sh
@@ -8,6 +8,8 @@ set -eu
 . tests/support/spring.sh
 
 ensemble_start a
+SYNODD=$(realpath "$SYNOD_BIN/synodd")
+export SYNODD
 for version in "${SPRING_VERSIONS[0]}" "$SPRING_NEWEST"; do
 	project=$JAVA_BUILD/spring/$version/recipes
 	[ -f "$project/pom.xml" ] || skip_without "the recipes' dependencies" "make spring-recipes downloads them"

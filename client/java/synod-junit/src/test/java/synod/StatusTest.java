@@ -1,6 +1,7 @@
 package synod;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static synod.StatusChange.Kind.CONNECTED;
 import static synod.StatusChange.Kind.DISCONNECTED;
@@ -35,13 +36,15 @@ class StatusTest {
         assertEquals(CONNECTED, closed.take().kind());
         subscription.close();
 
+        assertThrows(IllegalArgumentException.class, () -> member.expireSession(client));
         client.session();
         assertEquals(CONNECTED, quick.take().kind());
         member.kill();
         assertEquals(ErrorCode.NO_QUORUM, quick.take().reason().orElseThrow().code());
         member.restart();
         assertEquals(CONNECTED, quick.take().kind());
-        client.core.locked(() -> client.core.sessions.close());
+        client.put("/attached", null);
+        member.expireSession(client);
         while (quick.take().kind() != SESSION_ENDED) {
             continue; // a busy machine can cause further reconnections
         }

@@ -39,7 +39,8 @@ public final class SynodMember implements AutoCloseable {
     private final Path directory;
     private final SocketAddress address;
     private final String endpoint;
-    private final List<String> command = new ArrayList<>(List.of("/bin/sh", "-c", SUPERVISOR, "sh", findProgram()));
+    private final String synodd = findServer();
+    private final List<String> command = new ArrayList<>(List.of("/bin/sh", "-c", SUPERVISOR, "sh", synodd));
     private final List<SynodClient> clients = new ArrayList<>();
     private Process process;
 
@@ -87,18 +88,24 @@ public final class SynodMember implements AutoCloseable {
         }
     }
 
-    private static String findProgram() {
+    private static String findServer() {
         String name = Optional.ofNullable(System.getenv("SYNODD"))
                 .filter(value -> !value.isEmpty())
                 .orElse("synodd");
-        String directories =
-                name.contains("/") ? "." : System.getenv().getOrDefault("PATH", "") + ":/usr/local/sbin:/usr/sbin";
+        String directories = name.contains("/") ? "." : searchPath() + ":/usr/local/sbin:/usr/sbin";
+        return findProgram(name, directories, "install the Synod server, or set SYNODD to its path");
+    }
+
+    private static String searchPath() {
+        return System.getenv().getOrDefault("PATH", "");
+    }
+
+    private static String findProgram(String name, String directories, String advice) {
         return Stream.of(directories.split(":"))
                 .map(directory -> Path.of(directory).resolve(name).toAbsolutePath())
                 .filter(file -> Files.isRegularFile(file) && Files.isExecutable(file))
                 .findFirst()
-                .orElseThrow(() -> new IllegalStateException(
-                        "cannot find " + name + ": install the Synod server, or set SYNODD to its path"))
+                .orElseThrow(() -> new IllegalStateException("cannot find " + name + ": " + advice))
                 .toString();
     }
 
@@ -125,6 +132,28 @@ public final class SynodMember implements AutoCloseable {
     public String log() {
         Path file = directory.resolve("log");
         return Files.exists(file) ? new String(unchecked(() -> Files.readAllBytes(file)), UTF_8) : "";
+    }
+
+    /**
+     * Ends a client's session as if it had timed out. Its locks and ephemeral nodes are gone on return, and the client learns
+     * of that a moment later. It runs the synod command that is beside synodd or in PATH.
+     */
+    public void expireSession(SynodClient client) {
+        long session = client.status().session();
+        if (session == 0) {
+            throw new IllegalArgumentException("the client has no session: it opens one at its first write");
+        }
+        String synod =
+                findProgram("synod", Path.of(synodd).getParent() + ":" + searchPath(), "add its directory to PATH");
+        ProcessBuilder builder =
+                new ProcessBuilder(synod, "-e", endpoint, "session", "end", Long.toUnsignedString(session));
+        builder.environment().keySet().removeIf(name -> name.startsWith("SYNOD_"));
+        builder.environment().put("SYNODD_CREDENTIALS_FILE", "");
+        Process tool = unchecked(builder.redirectErrorStream(true)::start);
+        String output = new String(unchecked(tool.getInputStream()::readAllBytes), UTF_8);
+        if (tool.onExit().join().exitValue() != 0) {
+            throw new IllegalStateException("cannot end the session: " + output);
+        }
     }
 
     /** Ends the member like a crash. Its data and its address stay for {@link #restart}. */
