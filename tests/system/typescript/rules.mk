@@ -37,7 +37,7 @@ $(TS_PACKAGE)/built: $(TS_PACKAGE)/installed $(TS_SOURCES) $(wildcard client/typ
 	$(Q)$(TS_ENV) cd $(@D) && tsc && tsc -p test && npm pack --ignore-scripts --pack-destination .. >/dev/null
 	$(Q)touch $@
 
-# Jest and esbuild, for toolchains.sh, and prom-client for outside.sh.  They are not among the package's own tools, which users install.
+# Jest, MSW and esbuild, for toolchains.sh, and prom-client for outside.sh.  They are not among the package's own tools, which users install.
 $(TS_BUILD)/toolchains/installed: $(addprefix tests/system/typescript/toolchains/,package.json package-lock.json) | $(TS_PACKAGE)/installed
 	@echo "  NPM  tests/system/typescript/toolchains"
 	$(Q)mkdir -p $(@D) && cp $^ $(@D)

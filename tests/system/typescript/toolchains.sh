@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The npm package works under Jest with its default settings, and in CommonJS and ESM bundles that have no node_modules.
+# The npm package works under Jest with its default settings and with fake timers, under the wrapped fetch of MSW,
+# and in CommonJS and ESM bundles that have no node_modules.
 # test: suite=nightly needs=typescript-toolchains
 set -eu
 # shellcheck source=tests/support/ensemble.sh
@@ -8,7 +9,7 @@ set -eu
 . tests/support/skip.sh
 # shellcheck source=tests/support/typescript.sh
 . tests/support/typescript.sh
-[ -e "$TYPESCRIPT_BUILD/toolchains/installed" ] || skip_without "Jest and esbuild" "make typescript-toolchains installs them"
+[ -e "$TYPESCRIPT_BUILD/toolchains/installed" ] || skip_without "Jest, MSW and esbuild" "make typescript-toolchains installs them"
 
 ensemble_prepare
 export PATH=$TYPESCRIPT_BUILD/toolchains/node_modules/.bin:$PATH SYNODD=$SYNOD_BIN/synodd TMPDIR=$ENSEMBLE_DIR
@@ -20,6 +21,8 @@ cp tests/system/typescript/toolchains/{package.json,*js} "$project"
 cd "$project"
 
 jest --runInBand --no-watchman
+ln -s "$TYPESCRIPT_BUILD/toolchains/node_modules/msw" node_modules
+[ "$(node wrapped.mjs)" = "done" ] || fail "the package does not work under MSW"
 for target in cjs:cjs esm:mjs; do
 	bundle=$ENSEMBLE_DIR/bundle.${target#*:}
 	esbuild bundle.mjs --bundle --platform=node --format="${target%:*}" --outfile="$bundle" --log-level=warning
