@@ -20,6 +20,7 @@ TARGETS_FOR_go-modules            = go-modules
 TARGETS_FOR_java                  = java-client
 TARGETS_FOR_java-runtimes         = java-runtimes
 TARGETS_FOR_jdk                   = deps-java
+TARGETS_FOR_kotlin                = kotlin-compiler java-client
 TARGETS_FOR_name-rules            = $(B)/name-rules deps-java
 TARGETS_FOR_property              = $(B)/synod-property
 TARGETS_FOR_python-servers        = $(BUILD)/python-servers/installed

@@ -77,6 +77,7 @@
         <version>3.5.4</version>
         <configuration>
           <workingDirectory>${checkout}</workingDirectory>
+          <useModulePath>false</useModulePath>
         </configuration>
       </plugin>
       <plugin>

@@ -31,4 +31,15 @@
       <version>2.21.9</version>
     </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <plugin>
+        <artifactId>maven-javadoc-plugin</artifactId>
+        <configuration>
+          <legacyMode>false</legacyMode>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>

@@ -16,7 +16,7 @@ from zone_failures import check_zone_failures
 
 PROJECTS, RUNNER = sys.argv[2:]
 SECTIONS = [*BODIES, "Futures and cancellation", "Shutting down"]
-PAGE = Page("docs/using/java.md", "java", [*SECTIONS, "Metrics"], ["sh", "xml"])
+PAGE = Page("docs/using/java.md", "java", [*SECTIONS, "Metrics"], ["sh", "xml", "kotlin"])  # kotlin.sh runs the last
 BLOCKS, DEPENDENCIES, (INSTALL, WITHOUT_MAVEN) = PAGE.blocks, PAGE.others["xml"], PAGE.others["sh"]
 HOST_OPTION = re.search(r"`(-Djdk.httpclient[^`]*)`", PAGE.text)[1]
 POM = """<project><modelVersion>4.0.0</modelVersion>
@@ -60,7 +60,15 @@ def build_from_package() -> str:
     write_main("Main.java")
     compile_command, run_command = WITHOUT_MAVEN.splitlines()
     shell(compile_command)
+    check_module_path()
     return run_command
+
+
+def check_module_path() -> None:
+    write("shop/Main.java", "package shop;\n" + Path("Main.java").read_text())
+    write("shop/module-info.java", "module shop { %s }" % re.search(r"`(requires [^`]*)`", PAGE.text)[1])
+    shell('javac -p "$JARS" -d modules shop/*.java')
+    shell('java -p "$JARS:modules" -m shop/shop.Main')
 
 
 def build_from_clone() -> str:
@@ -84,7 +92,8 @@ def build_from_clone() -> str:
 def check_artifacts() -> None:
     installed, = Path(PROJECTS, "../maven").rglob("synod-client")
     for pattern, name in [("*[0-9].jar", "META-INF/LICENSE"), ("*[0-9].jar", "META-INF/README.md"),
-                          ("*-sources.jar", "synod/SynodClient.java"), ("*-javadoc.jar", "synod/SynodClient.html")]:
+                          ("*-sources.jar", "synod/SynodClient.java"),
+                          ("*-javadoc.jar", "synod/synod/SynodClient.html")]:
         assert name in zipfile.ZipFile(next(installed.glob("*/" + pattern))).namelist(), name
 
 

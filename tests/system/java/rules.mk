@@ -45,6 +45,17 @@ $(JAVA_BUILD)/jdk%/complete:
 .PHONY: java-runtimes
 java-runtimes: $(JAVA_BUILD)/jdk21/complete $(JAVA_BUILD)/jdk25/complete
 
+# It has a repository of its own, because Maven's does not support concurrent downloads.
+$(JAVA_BUILD)/kotlin/complete: tests/system/java/kotlin/pom.xml | deps-java
+	@echo "  MVN  $(<D)"
+	$(Q)rm -rf $(@D)/jars
+	$(Q)mvn -B -q -f $< -Dmaven.repo.local=$(@D)/repository \
+		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=$(@D)/jars
+	$(Q)touch $@
+
+.PHONY: kotlin-compiler
+kotlin-compiler: $(JAVA_BUILD)/kotlin/complete
+
 .PHONY: java-client java-package lint-java format-java
 java-client: $(JAVA_BUILD)/adapter.jar $(JAVA_BUILD)/runner/complete
 

@@ -40,8 +40,12 @@ final class CallFuture<T> extends StagedFuture<T> {
     }
 
     /** Returns null for a dependent stage. */
-    private Claim<?> claim() {
+    private Claim claim() {
         return this == operation.future ? operation.claim : null;
+    }
+
+    private boolean isWait() {
+        return this == operation.future && operation.isWait;
     }
 
     private void ask() {
@@ -105,7 +109,7 @@ final class CallFuture<T> extends StagedFuture<T> {
         }
     }
 
-    /** Returns a lock or an event that was handed over just as the wait ended, and otherwise throws the reason. */
+    /** Returns an event that was handed over just as the wait ended, and otherwise throws the reason. */
     private <E extends Exception> T takeLateResult(E reason) throws E, InterruptedException, ExecutionException {
         if (claim() == null || !operation.core.read(claim()::abandon)) {
             throw reason;
@@ -156,7 +160,7 @@ final class CallFuture<T> extends StagedFuture<T> {
         Composition composed = new Composition();
         CallFuture<U> stage = (CallFuture<U>) shield(attach.apply(result -> {
             CompletionStage<U> next = fn.apply(result);
-            if (next instanceof CallFuture<U> inner && inner.claim() != null && inner.getNumberOfDependents() == 0) {
+            if (next instanceof CallFuture<U> inner && inner.isWait() && inner.getNumberOfDependents() == 0) {
                 composed.onStart(inner);
             }
             return next;

@@ -113,12 +113,12 @@ final class GuardedWork {
     }
 
     /** Starts the work on a thread of its own, and releases when its stage completes. A cancellation tells it to stop. */
-    <T> Step<T> runAsync(Scope scope, Function<Lock, ? extends CompletionStage<T>> work) {
+    <T> Step<T> runAsync(Scope scope, Function<Contender, ? extends CompletionStage<T>> work) {
+        scope.unlimit();
         Step<T> result = new Step<>();
         core.threads.start(() -> {
             try {
-                call(() -> work.apply(new Lock(contender)))
-                        .whenComplete((value, failure) -> finishAsync(result, value, failure));
+                call(() -> work.apply(contender)).whenComplete((value, failure) -> finishAsync(result, value, failure));
             } catch (Exception | Error e) {
                 finishAsync(result, null, e);
             }

@@ -67,7 +67,7 @@ public final class LeaderWatch implements AutoCloseable {
 
     /** Like {@link #next()}, as a future that behaves like that of {@link Watch#nextAsync}. */
     public CompletableFuture<Leader> nextAsync() {
-        return nextCall().claimedFuture(Claim.Kind.EVENT);
+        return nextCall().claimedFuture();
     }
 
     /** Ends the watch. It does not block. */

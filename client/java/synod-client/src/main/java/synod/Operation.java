@@ -14,8 +14,10 @@ final class Operation<T> {
     final Core core;
     /** Its result must be closed or cannot be read again, so no stage that would get it may be skipped. */
     boolean isOwned;
-    /** Null unless its result is a lock or an event. */
-    Claim<T> claim;
+    /** It waits for a lock or an event, and is given up with a thenCompose whose function has returned it. */
+    boolean isWait;
+    /** Null unless its result is an event. */
+    Claim claim;
 
     CallFuture<T> future;
 
@@ -64,7 +66,9 @@ final class Operation<T> {
         }
         Step.attempt(() -> body.apply(scope)).onDone((result, failure) -> {
             scope.close();
-            if (claim == null || !claim.withholds(result, failure)) {
+            if (failure == Claim.UNWANTED) {
+                claim.onPause();
+            } else {
                 finish(result, failure);
             }
         });
@@ -73,7 +77,7 @@ final class Operation<T> {
         }
     }
 
-    void finish(T result, SynodException failure) {
+    private void finish(T result, SynodException failure) {
         value = result;
         error = failure;
         isDone = true;
@@ -150,8 +154,9 @@ final class Operation<T> {
     }
 
     /** Returns a future that gets its result only while something waits for it. */
-    CompletableFuture<T> claimedFuture(Claim.Kind kind) {
-        claim = new Claim<>(this, kind);
+    CompletableFuture<T> claimedFuture() {
+        claim = new Claim(this);
+        isWait = true;
         return ownedFuture();
     }
 
@@ -188,7 +193,7 @@ final class Operation<T> {
             }
             onDone = null;
             ErrorCode code = cause instanceof TimeoutException ? ErrorCode.TIMEOUT : ErrorCode.CANCELLED;
-            if (claim != null && claim.drop()) {
+            if (claim != null && claim.endPause()) {
                 finish(null, code.error());
             } else {
                 scope.interrupt(code, null);

@@ -55,6 +55,12 @@ final class Scope {
         return this;
     }
 
+    /** Removes all limits, for steps that follow the wait to which they applied. */
+    void unlimit() {
+        timers.forEach(core.timers::cancel);
+        deadline = 0;
+    }
+
     /** Notes a time at which the caller will cancel. */
     void expectCancellation(long at) {
         core.timers.cancel(defaultTimer);

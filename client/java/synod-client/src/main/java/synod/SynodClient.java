@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * A connection to an ensemble that survives the loss of members. One client is enough for a process. It and the objects
@@ -21,8 +22,8 @@ import java.util.function.Function;
  * UNKNOWN_OUTCOME, and the thread stays interrupted. Each method whose name ends in Async is the same call as a future.
  * Cancelling that, also by orTimeout, gives the call up in the same way. Dependent stages may block, and may call the client.
  *
- * <p>The future of a lock or an event gets its result only when it is asked for it, or has a dependent stage or a waiting
- * thread. So a future that was dropped, for example after a get that timed out, keeps no lock and swallows no event. Of
+ * <p>The future of an event gets its result only when it is asked for it, or has a dependent stage or a waiting
+ * thread. So a future that was dropped, for example after a get that timed out, swallows no event. Of
  * the methods of Java 19, state and resultNow do not count as asking: call isDone first.
  */
 public final class SynodClient implements AutoCloseable {
@@ -306,19 +307,9 @@ public final class SynodClient implements AutoCloseable {
         return lockCall(path, 0, options).unlimited().join();
     }
 
-    /** Like {@link #lock}, as a future. Prefer {@link #withLockAsync}, which leaves no lock to close. */
-    public CompletableFuture<Lock> lockAsync(String path, LockOption... options) {
-        return lockCall(path, 0, options).unlimited().claimedFuture(Claim.Kind.LOCK);
-    }
-
     /** Like {@link #lock}, but fails with HELD instead of waiting for another holder. */
     public Lock tryLock(String path, LockOption... options) {
         return lockCall(path, Wire.TRY, options).join();
-    }
-
-    /** Like {@link #tryLock}, as a future. */
-    public CompletableFuture<Lock> tryLockAsync(String path, LockOption... options) {
-        return lockCall(path, Wire.TRY, options).claimedFuture(Claim.Kind.LOCK);
     }
 
     /**
@@ -342,37 +333,59 @@ public final class SynodClient implements AutoCloseable {
      *
      * <p>Cancelling the future, also by orTimeout, ends the wait, or tells work that has begun to stop, like a loss or the
      * client's close: {@link Lock#isHeld} becomes false, and the function is interrupted if it has not returned.
+     * {@link LockOption#timeout} limits only the wait.
      */
     public <T> CompletableFuture<T> withLockAsync(
             String path, Function<Lock, ? extends CompletionStage<T>> work, LockOption... options) {
-        Objects.requireNonNull(work);
-        LockOption.Values values = new LockOption.Values(options);
-        return call(
-                        "lock",
-                        path,
-                        scope -> GuardedWork.acquire(core, scope, path, values)
-                                .then(granted -> granted.runAsync(scope, work)))
-                .unlimited()
-                .future();
+        return lockedWorkCall(path, 0, work, options).unlimited().future();
     }
 
-    private Operation<Term> campaignCall(String path, byte[] value, LockOption[] options) {
+    /** Like {@link #withLockAsync}, but fails with HELD instead of waiting for another holder. */
+    public <T> CompletableFuture<T> tryWithLockAsync(
+            String path, Function<Lock, ? extends CompletionStage<T>> work, LockOption... options) {
+        return lockedWorkCall(path, Wire.TRY, work, options).future();
+    }
+
+    private <T> Operation<T> lockedWorkCall(
+            String path, int flags, Function<Lock, ? extends CompletionStage<T>> work, LockOption[] options) {
         LockOption.Values values = new LockOption.Values(options);
-        return call(
-                "campaign",
+        values.flags |= flags;
+        return workCall("lock", path, () -> values, work.compose(Lock::new));
+    }
+
+    /** The options are computed within the call, so that a wrong one fails the future. */
+    private <T> Operation<T> workCall(
+            String name,
+            String path,
+            Supplier<LockOption.Values> options,
+            Function<Contender, ? extends CompletionStage<T>> work) {
+        Operation<T> operation = call(
+                name,
                 path,
-                scope -> Contender.lock(core, scope, path, values.forElection(value))
-                        .map(Term::new));
+                scope -> GuardedWork.acquire(core, scope, path, options.get())
+                        .then(granted -> granted.runAsync(scope, work)));
+        operation.isWait = true;
+        return operation;
     }
 
     /** Waits until the caller leads the election, as {@link #lock} waits for a lock. */
     public Term campaign(String path, byte[] value, LockOption... options) {
-        return campaignCall(path, value, options).unlimited().join();
+        LockOption.Values values = new LockOption.Values(options);
+        return call(
+                        "campaign",
+                        path,
+                        scope -> Contender.lock(core, scope, path, values.forElection(value))
+                                .map(Term::new))
+                .unlimited()
+                .join();
     }
 
-    /** Like {@link #campaign}, as a future. */
-    public CompletableFuture<Term> campaignAsync(String path, byte[] value, LockOption... options) {
-        return campaignCall(path, value, options).unlimited().claimedFuture(Claim.Kind.LOCK);
+    /** Like {@link #withLockAsync}, for a single term of an election. It resigns when the work's stage completes. */
+    public <T> CompletableFuture<T> withTermAsync(
+            String path, byte[] value, Function<Term, ? extends CompletionStage<T>> work, LockOption... options) {
+        LockOption.Values values = new LockOption.Values(options);
+        Operation<T> operation = workCall("campaign", path, () -> values.forElection(value), work.compose(Term::new));
+        return operation.unlimited().future();
     }
 
     /**
@@ -482,7 +495,7 @@ public final class SynodClient implements AutoCloseable {
      * Ends the session and the client's threads. That releases its locks, and deletes its instances and ephemeral nodes,
      * but revokes no lease. If the ensemble does not confirm it within two seconds, it throws, and they expire later.
      *
-     * <p>It first tells the work of {@link #lead}, {@link #withLock} and {@link #withLockAsync} to stop, and waits for it.
+     * <p>It first tells all work under a lock or a term, such as that of {@link #withLock}, to stop, and waits for it.
      * That work can still use the client. If it outlasts its lock's delay plus a tenth of the session timeout (at most
      * 5 s), close throws TIMEOUT and leaves the session to expire, so that no successor starts early.
      *

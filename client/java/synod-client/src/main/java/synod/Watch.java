@@ -154,7 +154,7 @@ public final class Watch implements AutoCloseable {
      * Otherwise, and after a cancellation, the event stays for the next call.
      */
     public CompletableFuture<Event> nextAsync() {
-        return nextCall().claimedFuture(Claim.Kind.EVENT);
+        return nextCall().claimedFuture();
     }
 
     void stop() {

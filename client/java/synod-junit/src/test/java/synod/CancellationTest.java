@@ -10,6 +10,7 @@ import static synod.Support.children;
 import static synod.Support.fails;
 import static synod.Support.interrupted;
 import static synod.Support.until;
+import static synod.Support.visit;
 
 import java.time.Duration;
 import java.util.List;
@@ -67,14 +68,14 @@ class CancellationTest {
     void aCancelledWaiterLeavesTheQueue(SynodClient holder, SynodClient client) {
         holder.lock("/lock");
         for (String how : List.of("cancel", "orTimeout", "completeOnTimeout", "a dependent stage")) {
-            CompletableFuture<Lock> waiter = client.lockAsync("/lock");
+            CompletableFuture<Long> waiter = visit(client, "/lock");
             until(() -> children(holder, "/lock") == 2);
             giveUp(waiter, how);
             until(() -> children(holder, "/lock") == 1);
         }
         fails(
                 ErrorCode.TIMEOUT,
-                () -> client.lockAsync("/lock", LockOption.timeout(Duration.ofMillis(50)))
+                () -> visit(client, "/lock", LockOption.timeout(Duration.ofMillis(50)))
                         .orTimeout(1, TimeUnit.HOURS)
                         .join());
         Thread caller = Thread.currentThread();
@@ -93,32 +94,30 @@ class CancellationTest {
         for (int round = 0; round < 300; round++) {
             CompletableFuture<Result> write = client.putAsync("/counter", null);
             CompletableFuture<Event> event = watch.nextAsync();
-            List<CompletableFuture<Lock>> locks = Stream.generate(() -> client.lockAsync("/lock", LockOption.shared()))
+            List<CompletableFuture<Long>> locks = Stream.generate(() -> visit(client, "/lock", LockOption.shared()))
                     .limit(2)
                     .toList();
             LockSupport.parkNanos(random.nextLong(3 * MILLISECOND));
-            locks.stream()
-                    .filter(lock -> !lock.cancel(false))
-                    .forEach(lock -> lock.join().close());
+            locks.forEach(lock -> lock.cancel(false));
             assertEquals(write.join().revision(), (event.cancel(false) ? watch.next(WAIT) : event.join()).revision());
         }
         watch.close();
         until(() -> children(client, "/lock") == 0);
         Core core = client.core;
-        assertEquals(
-                0,
-                core.read(() -> core.scopes.size()
-                        + core.turns.size()
-                        + core.contenders.size()
-                        + (core.subscriptions.size() - 1) // the session keeps its lock watch
-                        + core.keepalives.leases.size()));
+        until(() -> core.read(() -> core.scopes.isEmpty()
+                && core.works.isEmpty()
+                && core.turns.isEmpty()
+                && core.contenders.isEmpty()
+                && core.subscriptions.size() == 1 // the session keeps its lock watch
+                && core.keepalives.leases.isEmpty()));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"cancel", "orTimeout", "completeOnTimeout"})
-    void theStageThatClosesAGrantedLockIsNotSkipped(String how, SynodClient client) {
+    void theStageThatClosesAResultIsNotSkipped(String how, SynodClient client) {
         CompletableFuture<Runnable> queued = new CompletableFuture<>();
-        CompletableFuture<Void> stage = client.lockAsync("/lock").thenAcceptAsync(Lock::close, queued::complete);
+        CompletableFuture<Void> stage =
+                client.registerAsync("web", Instance.onPort(80)).thenAcceptAsync(Registration::close, queued::complete);
         queued.join();
         switch (how) {
             case "cancel" -> assertTrue(stage.cancel(true));
@@ -127,7 +126,7 @@ class CancellationTest {
         }
         assertTrue(stage.isDone());
         queued.join().run();
-        assertEquals(0, children(client, "/lock"));
+        assertEquals(0, children(client, "/services/web"));
     }
 
     @Test

@@ -1,7 +1,6 @@
 package synod;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -9,11 +8,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static synod.Support.children;
 import static synod.Support.fails;
 import static synod.Support.until;
+import static synod.Support.visit;
 
 import java.lang.ref.Reference;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
@@ -41,10 +40,9 @@ class FuturesTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"timeout", "interrupt", "timeout before orTimeout"})
-    void aWaitThatEndsLeavesNoLockAndAUsableFuture(String how, SynodClient client, SynodClient other) throws Exception {
-        Lock held = other.lock("/lock");
-        CompletableFuture<Lock> future = client.lockAsync("/lock");
-        until(() -> children(other, "/lock") == 2);
+    void aWaitThatEndsTakesNoEventAndLeavesAUsableFuture(String how, SynodClient client) throws Exception {
+        Watch watch = client.watch("/node");
+        CompletableFuture<Event> future = watch.nextAsync();
         switch (how) {
             case "timeout" -> timesOut(future);
             case "interrupt" -> {
@@ -53,47 +51,37 @@ class FuturesTest {
             }
             default -> timesOut(future.orTimeout(1, TimeUnit.HOURS));
         }
-        held.close();
-        until(() -> children(other, "/lock") == 0);
-        try (Lock lock = future.get()) {
-            client.put("/done", null, lock.guard());
-        }
+        assertEquals(
+                client.put("/node", null).revision(), watch.next(Support.WAIT).revision());
+        assertEquals(client.put("/node", null).revision(), future.get().revision());
     }
 
     @Test
     void aLoopOfShortWaitsKeepsItsPlace(SynodClient client, SynodClient other) {
         Lock held = other.lock("/lock");
-        CompletableFuture<Lock> future = client.lockAsync("/lock");
+        CompletableFuture<Long> first = visit(client, "/lock");
         until(() -> children(other, "/lock") == 2);
-        CompletableFuture<Lock> later = other.lockAsync("/lock");
-        IntStream.range(0, 5).forEach(i -> timesOut(future));
+        CompletableFuture<Long> later = visit(other, "/lock");
+        IntStream.range(0, 5).forEach(i -> timesOut(first));
         held.close();
-        assertTrue(future.join().isHeld());
-        assertFalse(later.isDone());
+        assertTrue(first.join() < later.join());
     }
 
     @Test
-    void aDroppedFutureReleasesItsLockAndAReceivedLockStays(SynodClient client, SynodClient other) {
-        client.lock("/kept/blocking");
-        client.lockAsync("/kept/joined").join();
-        client.lockAsync("/kept/stage").thenAccept(lock -> {}).join();
-        CompletableFuture.completedFuture(null)
-                .thenCompose(none -> client.lockAsync("/kept/composed"))
-                .join();
-        CompletableFuture<Lock> late = client.lockAsync("/kept/any");
-        CompletableFuture<Lock> unasked = client.lockAsync("/kept/unasked");
-        client.lockAsync("/dropped");
-        until(() -> children(other, "/dropped") == 1);
-        CompletableFuture.anyOf(late).join();
-        late = null;
-        until(() -> {
-            System.gc();
-            return children(other, "/dropped") == 0;
+    void aDroppedLockOrFutureKeepsItsLock(SynodClient client, SynodClient other) {
+        CompletableFuture<Void> started = new CompletableFuture<>();
+        CompletableFuture<Void> work = new CompletableFuture<>();
+        Reference<?> dropped = new WeakReference<>(client.lock("/blocking"));
+        client.withLockAsync("/working", lock -> {
+            started.complete(null);
+            return work;
         });
-        for (String name : List.of("blocking", "joined", "stage", "composed", "any", "unasked")) {
-            fails(ErrorCode.HELD, () -> other.tryLock("/kept/" + name));
-        }
-        assertTrue(unasked.isDone() && unasked.join().isHeld());
+        started.join();
+        until(() -> collects(dropped));
+        fails(ErrorCode.HELD, () -> other.tryLock("/blocking"));
+        fails(ErrorCode.HELD, () -> other.tryLock("/working"));
+        work.complete(null);
+        other.lock("/working");
     }
 
     @Test
@@ -120,25 +108,25 @@ class FuturesTest {
 
     @Test
     void aStageCanAlwaysBeCompletedAndACopyIsDetached(SynodClient client, SynodClient other) {
-        CompletableFuture<Lock> granted = client.lockAsync("/lock");
-        granted.join();
-        CompletableFuture<Void> stage = granted.thenCompose(lock -> new CompletableFuture<>());
+        CompletableFuture<Watch> opened = client.watchAsync("/node");
+        opened.join();
+        CompletableFuture<Void> stage = opened.thenCompose(watch -> new CompletableFuture<>());
         assertSame(stage, stage.orTimeout(1, TimeUnit.HOURS));
         assertTrue(stage.completeExceptionally(new TimeoutException()));
         assertTrue(stage.isCompletedExceptionally());
 
-        CompletableFuture<Lock> waiter = other.lockAsync("/lock");
+        Lock held = client.lock("/lock");
+        CompletableFuture<Long> waiter = visit(other, "/lock");
         assertTrue(waiter.copy().cancel(true));
-        granted.join().close();
-        assertTrue(waiter.join().isHeld());
+        held.close();
+        assertTrue(waiter.join() > held.token());
     }
 
     @Test
     void aTimeoutReachesTheLockThatAStageHasAskedFor(SynodClient client, SynodClient other) {
         other.lock("/lock");
-        CompletableFuture<Long> token = client.getAsync("/")
-                .thenCompose(node -> client.lockAsync("/lock"))
-                .thenApply(Lock::token);
+        CompletableFuture<Long> token =
+                client.getAsync("/").thenCompose(node -> visit(client, "/lock")).thenApply(granted -> granted);
         until(() -> children(other, "/lock") == 2);
         assertInstanceOf(
                 TimeoutException.class,

@@ -1,5 +1,6 @@
 package synod;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertSame;
@@ -8,12 +9,14 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static synod.Support.children;
 import static synod.Support.fails;
 import static synod.Support.until;
+import static synod.Support.visit;
 
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -38,9 +41,17 @@ class GuardedWorkTest {
             case "withLock" ->
                 CompletableFuture.runAsync(
                         () -> client.withLock("/lock", work::apply, option), job -> new Thread(job).start());
-            default ->
-                client.withLockAsync("/lock", lock -> CompletableFuture.completedFuture(work.apply(lock)), option);
+            default -> startAsync(client, form, lock -> CompletableFuture.completedFuture(work.apply(lock)), option);
         }
+    }
+
+    private static <T> CompletableFuture<T> startAsync(
+            SynodClient client, String form, Function<Lock, CompletableFuture<T>> work, LockOption... options) {
+        return switch (form) {
+            case "withLockAsync" -> client.withLockAsync("/lock", work, options);
+            case "tryWithLockAsync" -> client.tryWithLockAsync("/lock", work, options);
+            default -> client.withTermAsync("/lock", null, work::apply, options);
+        };
     }
 
     @Test
@@ -65,11 +76,12 @@ class GuardedWorkTest {
         assertFalse(caller.isInterrupted());
     }
 
-    @Test
-    void withLockAsyncOwnsTheLockUntilItsStageCompletes(SynodClient client, SynodClient other) {
+    @ParameterizedTest
+    @ValueSource(strings = {"withLockAsync", "tryWithLockAsync", "withTermAsync"})
+    void workOwnsTheLockUntilItsStageCompletes(String form, SynodClient client, SynodClient other) {
         CompletableFuture<String> stage = new CompletableFuture<>();
         CompletableFuture<Lock> granted = new CompletableFuture<>();
-        CompletableFuture<String> cancelled = client.withLockAsync("/lock", lock -> {
+        CompletableFuture<String> cancelled = startAsync(client, form, lock -> {
             granted.complete(lock);
             return stage;
         });
@@ -90,12 +102,35 @@ class GuardedWorkTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"lead", "withLock", "withLockAsync"})
+    @ValueSource(strings = {"withLockAsync", "tryWithLockAsync", "withTermAsync"})
+    void theTimeoutOfTheWaitDoesNotLimitTheWork(String form, SynodClient client) {
+        long soon = Clock.now() + Duration.ofMinutes(30).toNanos();
+        Supplier<Boolean> hasLimit =
+                () -> client.core.scopes.stream().anyMatch(scope -> scope.deadline() != 0 && scope.deadline() > soon);
+        LockOption hour = LockOption.timeout(Duration.ofHours(1));
+        assertFalse(startAsync(client, form, lock -> CompletableFuture.completedFuture(client.core.read(hasLimit)), hour)
+                .join());
+    }
+
+    @Test
+    void aTryDoesNotQueueAndATermHasItsValue(SynodClient client, SynodClient other) {
+        CompletableFuture<Leader> leader = client.withTermAsync("/lock", Support.bytes("a"), term -> {
+            fails(ErrorCode.HELD, other.tryWithLockAsync("/lock", lock -> other.putAsync("/ran", null))::join);
+            return other.leaderAsync("/lock");
+        });
+        assertArrayEquals(Support.bytes("a"), leader.join().value());
+        fails(ErrorCode.NO_LEADER, () -> other.leader("/lock"));
+        fails(ErrorCode.NOT_FOUND, () -> other.get("/ran"));
+        fails(ErrorCode.BAD_ARGUMENT, client.withTermAsync("/lock", null, Term::closeAsync, LockOption.shared())::join);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"lead", "withLock", "withLockAsync", "withTermAsync"})
     void closeWaitsForWorkThatCanStillWrite(String form, SynodClient client, SynodClient other) {
         CompletableFuture<Void> started = new CompletableFuture<>();
         Lock plain = client.lock("/plain");
         other.lock("/busy");
-        CompletableFuture<Lock> waiter = client.lockAsync("/busy");
+        CompletableFuture<Long> waiter = visit(client, "/busy");
         start(client, form, LONG_DELAY, lock -> {
             Lock nested = client.lock("/nested");
             started.complete(null);

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static synod.Clock.MILLISECOND;
 
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -44,6 +45,11 @@ final class Support {
                 .thenApply(listing -> listing.children().size())
                 .exceptionally(missing -> 0)
                 .join();
+    }
+
+    /** Waits for a lock, releases it at once, and returns its token. */
+    static CompletableFuture<Long> visit(SynodClient client, String path, LockOption... options) {
+        return client.withLockAsync(path, lock -> CompletableFuture.completedFuture(lock.token()), options);
     }
 
     /** Runs an action on an interrupted thread, which must stay interrupted. */

@@ -10,6 +10,7 @@ import static synod.Support.bytes;
 import static synod.Support.children;
 import static synod.Support.fails;
 import static synod.Support.until;
+import static synod.Support.visit;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -177,7 +178,7 @@ class ThreadsTest {
         until(() -> children(client, "/election") == 1);
         List<CompletableFuture<?>> waits = List.of(
                 client.watch("/b").nextAsync(),
-                client.lockAsync("/election"),
+                visit(client, "/election"),
                 client.resolve("none").whenAvailable(),
                 candidate.whenEnded());
         client.close();
