@@ -85,7 +85,11 @@ export class Member implements AsyncDisposable {
     const beside = path.join(path.dirname(this.#command[0]!), 'synod');
     const variables = Object.entries(process.env).filter(([name]) => !name.startsWith('SYNOD_'));
     const env = { ...Object.fromEntries(variables), SYNODD_CREDENTIALS_FILE: '' };
-    await promisify(execFile)(isFile(beside) ? beside : 'synod', ['-e', this.endpoint, 'session', 'end', `${session}`], { env });
+    await promisify(execFile)(
+      isFile(beside) ? beside : 'synod',
+      ['-e', this.endpoint, 'session', 'end', `${session}`],
+      { env },
+    );
   }
 
   /** Ends the member like a crash. Its data and its address stay for `restart`. */

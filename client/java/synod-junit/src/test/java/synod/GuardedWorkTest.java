@@ -108,8 +108,9 @@ class GuardedWorkTest {
         Supplier<Boolean> hasLimit =
                 () -> client.core.scopes.stream().anyMatch(scope -> scope.deadline() != 0 && scope.deadline() > soon);
         LockOption hour = LockOption.timeout(Duration.ofHours(1));
-        assertFalse(startAsync(client, form, lock -> CompletableFuture.completedFuture(client.core.read(hasLimit)), hour)
-                .join());
+        assertFalse(
+                startAsync(client, form, lock -> CompletableFuture.completedFuture(client.core.read(hasLimit)), hour)
+                        .join());
     }
 
     @Test
