@@ -15,9 +15,9 @@ test('status changes arrive in order, until they are cancelled or the client is 
   let calls = 0;
   const cancel = client.onStatusChange(() => assert.fail(`call ${++calls}`));
   const changes = changesOf(client);
-  cancel();
   await assert.rejects(member.expireSession(client), /no session/);
   await client.session();
+  cancel();
   await member.restart();
   await client.put('/a', '');
   await member.expireSession(client);
