@@ -185,7 +185,7 @@ func (c *Client) onResponse(r response) {
 		return
 	}
 	delete(c.conn.inFlight, r.xid)
-	c.conn.unanswered.stop()
+	c.conn.onAnswer(r.xid)
 	if call.isLinearizable && r.revision != 0 && r.revision < call.floor {
 		c.ready = append(c.ready, call)
 		c.disconnect(errorf(ErrWrongCluster, "its revision went back"))

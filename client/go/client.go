@@ -222,14 +222,13 @@ func pollInterval(wanted, late, safe time.Duration) time.Duration {
 	return interval
 }
 
-// idleInterval returns a longer time between polls if nothing is held or overdue, and otherwise 0.
+// idleInterval returns a longer time between polls if nothing is held or due, and otherwise 0.
 func (c *Client) idleInterval() time.Duration {
 	conn := c.conn
-	if c.isHolder || len(c.delayed) > 0 || conn != nil && (conn.stall != nil || conn.away > 0 ||
-		conn.silent.exceeds(probeDelay) || conn.isOverdue()) {
+	if c.isHolder || len(c.delayed) > 0 || conn != nil && (conn.search != nil || conn.away > 0 || conn.isWaiting(0)) {
 		return 0
 	}
-	return clamp(c.settings.SessionTimeout/20, 0, pingInterval/4)
+	return clamp(c.settings.SessionTimeout/20, 0, 500*time.Millisecond)
 }
 
 func (c *Client) pollPause(now time.Duration) time.Duration {

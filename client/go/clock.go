@@ -47,6 +47,13 @@ func (s *stopwatch) start() {
 	}
 }
 
+// restart has no effect on a stopped stopwatch.
+func (s *stopwatch) restart() {
+	if !s.since.IsZero() {
+		s.since = time.Now()
+	}
+}
+
 // discount takes d off the elapsed time, down to 0.
 func (s *stopwatch) discount(d time.Duration) {
 	if !s.since.IsZero() {

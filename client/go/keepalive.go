@@ -125,7 +125,7 @@ func (conn *conn) sendRenewal(r renewal) {
 		body = body.Uint(lease.id)
 	}
 	conn.probed = r.sent
-	conn.unrenewed.start()
+	conn.awaitRenewal()
 	conn.send(wire.Keepalive, body)
 }
 

@@ -84,7 +84,7 @@ func TestSilentAdvertisedAddressesDoNotDelayABalancer(t *testing.T) {
 }
 
 func TestBusyProcessWaitsLongerUnlessADeadlineIsNear(t *testing.T) {
-	const far, near = time.Hour, 15 * time.Second
+	const far, near = time.Hour, 6 * time.Second
 	for name, test := range map[string]struct {
 		late, session, call time.Duration
 		searches            bool
@@ -94,12 +94,11 @@ func TestBusyProcessWaitsLongerUnlessADeadlineIsNear(t *testing.T) {
 		"short session": {time.Second, near, far, true},
 		"short call":    {time.Second, far, near, true},
 	} {
-		c, now := busyClient(), uptime()
+		c, now := silentFor(3*time.Second), uptime()
 		c.late = test.late
 		c.session.deadline.Store(int64(now + test.session))
 		c.conn.sendCall(&call{deadline: time.Now().Add(test.call)})
-		c.conn.silent.since = time.Now().Add(-6 * time.Second)
-		if c.checkConnection(now); c.conn == nil || (c.problem() != nil) != test.searches {
+		if c.checkConnection(now); c.conn == nil || (c.conn.search != nil) != test.searches {
 			t.Errorf("%s: connected: %v, problem: %v", name, c.conn != nil, c.problem())
 		}
 	}

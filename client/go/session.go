@@ -135,7 +135,7 @@ func (c *Client) bind(s *session) {
 		}
 	}
 	s.binding = c.conn
-	c.conn.unrenewed.start()
+	c.conn.awaitRenewal()
 	c.conn.sendCall(request)
 }
 

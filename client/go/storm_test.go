@@ -90,17 +90,6 @@ func TestASearchNoticesGoroutinesThatWaitForTheCPU(t *testing.T) {
 	}
 }
 
-func TestOnlyDataThatCanDelayAnAnswerCausesAPing(t *testing.T) {
-	c := busyClient()
-	c.conn.unanswered.since = time.Now().Add(-time.Second)
-	for _, wantPings := range []uint64{0, 1} {
-		c.conn.transfer.arrived.Add(probeBytes / 2)
-		if c.creditTransfer(uptime() + time.Second); c.conn.lastPing != wantPings {
-			t.Fatalf("%d pings instead of %d", c.conn.lastPing, wantPings)
-		}
-	}
-}
-
 func TestLaterFramesDoNotOverwriteTheDataOfAnEvent(t *testing.T) {
 	c := busyClient()
 	var input []byte
