@@ -43,6 +43,11 @@ export class Stopwatch {
     this.since = Infinity;
   }
 
+  /** Has no effect while it is stopped. */
+  restart(): void {
+    if (this.since !== Infinity) this.since = now();
+  }
+
   /** Takes time off the elapsed time, down to 0. */
   discount(ms: number): void {
     if (this.since !== Infinity) this.since = Math.min(this.since + ms, now());

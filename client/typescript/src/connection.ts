@@ -44,29 +44,33 @@ export class Connection {
   pingedAt = 0;
   /** When the latest PING or KEEPALIVE was sent. */
   probedAt = 0;
-  /** The bytes since the last check, if only part of a frame. */
-  receivedBytes = 0;
-  /** Those that have arrived while an answer was overdue. */
-  bytesAhead = 0;
-  /** The time spent waiting for answers is accounted for up to here. */
-  countedAt = 0;
+  /** When the latest bytes arrived. */
+  arrivedAt = 0;
+  /** They have not completed a frame or an event. */
+  isPartial = false;
   readonly age = new Stopwatch();
-  readonly silent = new Stopwatch();
+  readonly unponged = new Stopwatch();
   readonly unanswered = new Stopwatch();
   readonly unrenewed = new Stopwatch();
 
+  /** Why the client dials other members, and since when. That alone is no outage. */
+  search?: { reason: Error; since: number };
   /** A stalled connection gets no requests, and stays open while the client looks for another member. */
   stall?: { reason: Error; since: number };
-  /** The search for a successor, which ends when the connection stalls, recovers or closes. */
+  /** The search for a successor, which ends when `search` changes or the connection closes. */
   step?: Scope;
   /** The member that this one suggests. */
   suggestion?: bigint;
   readonly suggested = new Notifier();
 
   readonly #socket: Socket;
+  readonly #tcp: Socket;
   readonly #reader = new FrameReader();
   readonly #input = new Notifier();
   #output: Buffer[] = [];
+  #bytesRead = 0;
+  /** The last request that was sent before `unrenewed` started. */
+  #aheadXid = 0;
 
   constructor(
     readonly address: string,
@@ -75,11 +79,12 @@ export class Connection {
   ) {
     [this.host] = splitAddress(address);
     this.ip = socket.remoteAddress ?? '';
+    this.#tcp = socket;
     this.#socket = identity.tls ? startTls(socket, this.host, identity.tls) : socket;
     this.#socket.on('error', (error) => this.close(error));
     this.#socket.on('close', () => this.close(new Error('the member has closed the connection')));
     this.#socket.on('data', (chunk: Buffer) => {
-      this.receivedBytes += chunk.length;
+      this.noteInput();
       this.#reader.push(chunk);
       this.#input.notify();
     });
@@ -92,6 +97,49 @@ export class Connection {
     this.#input.notify();
   }
 
+  /** Excuses the time spent within a frame or an event. It counts below TLS, which hides an incomplete record. */
+  noteInput(): void {
+    const { bytesRead } = this.#tcp;
+    if (bytesRead === this.#bytesRead) return;
+    const time = now();
+    if (this.isPartial) {
+      this.unanswered.discount(time - this.arrivedAt);
+      this.unrenewed.discount(time - this.arrivedAt);
+    }
+    [this.#bytesRead, this.arrivedAt, this.isPartial] = [bytesRead, time, true];
+  }
+
+  /** Reports whether an answer has been due, and nothing at all has arrived, for longer than this. */
+  isSilent(ms: number): boolean {
+    this.noteInput();
+    const isWaiting = this.unanswered.exceeds(ms) || this.unrenewed.exceeds(ms) || this.unponged.exceeds(ms);
+    return isWaiting && now() - this.arrivedAt > ms;
+  }
+
+  /** Starts the wait for the answer to a KEEPALIVE, or to the request that binds the session. */
+  awaitRenewal(): void {
+    if (this.unrenewed.since === Infinity) this.#aheadXid = this.lastXid;
+    this.unrenewed.start();
+  }
+
+  /** Restarts the waits that the response to a request, or its upload, may have prolonged. */
+  onAnswer(xid: number): void {
+    if (this.inFlight.size > 0) this.unanswered.restart();
+    else this.unanswered.stop();
+    if (xid <= this.#aheadXid) this.unrenewed.restart();
+  }
+
+  /** The PING of a stall waits behind an upload, which the member is receiving. */
+  onProgress(): void {
+    this.stallPing = 0;
+    this.onAnswer(0);
+  }
+
+  endSearch(): void {
+    if (this.search) this.step?.cancel();
+    this.search = undefined;
+  }
+
   send(type: number, fields: Value[]): void {
     this.#output.push(encodeFrame(type, pack(fields)));
   }
@@ -100,6 +148,7 @@ export class Connection {
     call.xid = ++this.lastXid;
     call.copies++;
     this.inFlight.set(call.xid, call);
+    this.unanswered.start();
     this.#output.push(call.encode());
   }
 
@@ -177,6 +226,7 @@ export class Connection {
   async ask(scope: Scope, op: number, body: Value[]): Promise<void> {
     this.sendCall(new Call(op, body));
     this.inFlight.clear();
+    this.unanswered.stop();
     const { error } = decodeResponse((await this.#expect(scope, Frame.RESPONSE)).skip(1));
     if (error) throw error;
   }

@@ -76,18 +76,22 @@ export class Dialer {
       next = await within(core.life, Infinity, (step) => this.#findSuccessor((connection.step = step), connection));
     }
     core.disconnect(MOVING);
-    if (!core.life.error) core.settings.log(`left ${connection.address}: ${connection.error?.message}`);
+    if (!core.life.error)
+      core.settings.log(`left ${connection.address}: ${(connection.search?.reason ?? connection.error)?.message}`);
     return next;
   }
 
-  /** Returns a logged-in connection that replaces `from`, or nothing when that stalls, recovers or ends. */
+  /** Returns a logged-in connection that replaces `from`, or nothing when a search begins or ends, or `from` does. */
   async #findSuccessor(step: Scope, from: Connection): Promise<Connection | undefined> {
-    const { stall } = from;
-    if (!stall) return this.#followMoves(step, from);
+    if (!from.search) return this.#followMoves(step, from);
+    const { reason, since } = from.search;
     const next = await this.#reachAny(step);
     if (!next) return undefined;
-    this.core.disconnect(stall.reason);
-    return (await this.#logIn(next)) ? undefined : next;
+    if (!from.stall && !from.error && !from.isSilent(now() - since)) {
+      from.endSearch(); // input has arrived since the last check
+      return void next.close();
+    }
+    return (await this.#logIn(next)) ? void this.core.disconnect(reason) : next;
   }
 
   #report(scope: Scope, address: string, error: Error): void {

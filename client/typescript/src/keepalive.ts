@@ -79,7 +79,7 @@ export class Keepalive {
 
   /** Shortens a timeout, so that another member can be tried before any deadline. */
   renewalTimeout(time: number, timeout: number): number {
-    return this.#safeOwners(time).reduce((least, { timeoutMs }) => Math.min(least, timeoutMs / 4), timeout);
+    return this.#safeOwners(time).reduce((least, { timeoutMs }) => Math.min(least, timeoutMs / 3), timeout);
   }
 
   renew(connection: Connection, sentAt: number): void {
@@ -90,7 +90,7 @@ export class Keepalive {
       connection.renewals.set(number, { sentAt, session, leases });
       connection.renewals.delete(number - MAX_RENEWALS);
       connection.probedAt = sentAt;
-      connection.unrenewed.start();
+      connection.awaitRenewal();
       connection.send(Frame.KEEPALIVE, [number, leases.map(({ id }) => id)]);
     }
   }

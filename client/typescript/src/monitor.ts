@@ -1,4 +1,5 @@
 // Watches the current member: whether it responds, whether it has a leader, and who its peers are.
+// The rules are those of "Failover" in docs/internals/protocol.md.
 
 import { Call, Op } from './call';
 import { clamp, now } from './clock';
@@ -9,16 +10,10 @@ import type { Fields, Value } from './pack';
 import { AWAY_LIMIT_MS, decodeMembers, NO_LEADER } from './route';
 import { LATE_FACTOR } from './search';
 
-const PING_INTERVAL_MS = 2000;
+const LEADERLESS_INTERVAL_MS = 2000; // between PINGs while the member has no leader
 const PROBE_INTERVAL_MS = 3500; // longer than the time between renewals of a default session
-const RESPONSE_LIMIT_MS = 2000;
-const PROBE_DELAY_MS = 200; // how long an answer may be missing, while data arrives, before a PING tests why
-const PROBE_BYTES = 1024; // less data delays no answer, and a PING would only add to a busy member's load
 const NAME_REFRESH_MS = 300_000;
-
-function isOverdue({ unanswered, unrenewed }: Connection): boolean {
-  return unanswered.exceeds(PROBE_DELAY_MS) || unrenewed.exceeds(PROBE_DELAY_MS);
-}
+const SILENT = new Error('the member does not respond');
 
 export class Monitor {
   /** The recent lateness of the timers. */
@@ -32,19 +27,21 @@ export class Monitor {
   /** The handshake has made the first PING. */
   start(connection: Connection): void {
     connection.pingedAt = connection.probedAt = now();
+    connection.isPartial = false;
     if (connection.awayMs === 0) this.core.route.onLeader();
     this.#requestMembers(connection);
   }
 
   ping(connection: Connection): void {
     connection.pingedAt = connection.probedAt = now();
-    connection.silent.start();
+    connection.unponged.start();
     connection.send(Frame.PING, [++connection.lastPing, true]);
   }
 
   onPong(connection: Connection, fields: Fields): void {
     const [number, awayMs, membership] = [fields.number(), fields.number(), fields.bigint()];
     connection.lastPong = Math.max(connection.lastPong, number); // an unsolicited one has the number 0
+    if (connection.lastPong >= connection.lastPing) connection.unponged.stop();
     const wasAway = connection.awayMs > 0;
     connection.awayMs = awayMs;
     if (awayMs === 0) this.core.route.onLeader();
@@ -92,71 +89,54 @@ export class Monitor {
     if (this.profile.isWriter !== isWriter) this.#reportProfile(connection);
   }
 
-  /** Looks for another member if this one is silent, slow or without a leader. */
+  /** Looks for another member if this one is silent, late or without a leader. */
   check(connection: Connection, time: number): void {
     const { route, keepalive } = this.core;
-    const timeout = this.#responseTimeout(connection, time);
+    const delay = this.#dialDelay(connection, time);
     this.#updateProfile(connection, time);
     if (time - this.#refreshedAt > NAME_REFRESH_MS) this.#refreshNames();
-    if (connection.inFlight.size > 0) connection.unanswered.start();
-    else connection.unanswered.stop();
-    this.#creditTransfer(connection, time);
+    if (connection.inFlight.size === 0) connection.unanswered.stop();
+    connection.noteInput();
+    const [hasIgnoredPing, late] = [connection.unponged.exceeds(delay / 4), (delay * 8) / 3];
     if (connection.stall) {
       this.#checkStall(connection, connection.stall, time);
-    } else if (connection.silent.exceeds(timeout) || connection.unanswered.exceeds(1.5 * timeout)) {
-      this.#stall(connection, new Error('the member does not respond'));
-    } else if (connection.unrenewed.exceeds(keepalive.renewalTimeout(time, timeout))) {
+    } else if ((hasIgnoredPing && connection.isSilent(2 * delay)) || connection.unanswered.exceeds(late)) {
+      this.#stall(connection, SILENT);
+    } else if (connection.unrenewed.exceeds(keepalive.renewalTimeout(time, late))) {
       this.#stall(connection, new Error('the member does not renew the session or a lease'));
-    } else if (connection.awayMs >= AWAY_LIMIT_MS && connection.age.exceeds(route.scale(RESPONSE_LIMIT_MS))) {
+    } else if (connection.awayMs >= AWAY_LIMIT_MS && connection.age.exceeds(route.scale(AWAY_LIMIT_MS))) {
       this.core.leave(NO_LEADER);
-    } else if (this.#isPingDue(connection, time)) {
-      this.ping(connection);
+    } else if (hasIgnoredPing && connection.isSilent(delay)) {
+      this.#beginSearch(connection, SILENT);
     } else {
+      connection.endSearch();
       route.speedUp();
+      if (this.#isPingDue(connection, time, delay)) this.ping(connection);
     }
   }
 
-  /**
-   * A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. Not while an answer is
-   * overdue: `#creditTransfer` then needs a PING to recognize a slow upload. Caches and resolvers count as current
-   * until a silent member is noticed, so they keep the shorter interval.
-   */
-  #isPingDue(connection: Connection, time: number): boolean {
-    const { awayMs, pingedAt, probedAt } = connection;
-    if (awayMs > 0 || isOverdue(connection)) return time - pingedAt >= PING_INTERVAL_MS;
-    if (time - probedAt < PING_INTERVAL_MS) return false;
-    return time - probedAt >= PROBE_INTERVAL_MS || [...this.core.streams].some(({ options }) => options.isCopy);
+  /** A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. */
+  #isPingDue(connection: Connection, time: number, delay: number): boolean {
+    const { awayMs, pingedAt, probedAt, lastPing, lastPong } = connection;
+    if (lastPong >= lastPing && connection.isSilent(delay / 2)) return true;
+    return (awayMs > 0 && time - pingedAt >= LEADERLESS_INTERVAL_MS) || time - probedAt >= PROBE_INTERVAL_MS;
   }
 
-  /**
-   * Does not count the time that answers spend behind other data, such as a large state on a slow link. They are
-   * behind it if a PONG is too. A member that sends events and PONGs, but no answers, gets no credit.
-   */
-  #creditTransfer(connection: Connection, time: number): void {
-    const { receivedBytes, unanswered, unrenewed } = connection;
-    const hasReceived = receivedBytes > 0;
-    connection.bytesAhead = isOverdue(connection) ? connection.bytesAhead + receivedBytes : 0;
-    connection.receivedBytes = 0;
-    if (hasReceived) connection.silent.stop();
-    if (connection.lastPong < connection.lastPing) {
-      if (!hasReceived) return;
-      unanswered.discount(time - connection.countedAt);
-      unrenewed.discount(time - connection.countedAt);
-    } else if (hasReceived && time - connection.pingedAt >= 2 * PROBE_DELAY_MS) {
-      if (connection.bytesAhead >= PROBE_BYTES) this.ping(connection);
-    }
-    connection.countedAt = time;
+  #beginSearch(connection: Connection, reason: Error): void {
+    if (connection.search) return;
+    connection.search = { reason, since: now() };
+    connection.step?.cancel();
+    this.core.route.onDisconnect(connection.address, reason);
   }
 
-  /** Starts a search for another member. The current one may only be busy, so it can still win. */
+  /** Reports an outage. The member may only be busy, so it can still win the search. */
   #stall(connection: Connection, reason: Error): void {
+    this.#beginSearch(connection, reason);
     connection.stall = { reason, since: now() };
     this.ping(connection);
     connection.stallPing = connection.lastPing;
     this.core.announce('disconnected', reason);
-    connection.step?.cancel();
     this.core.route.slowDown();
-    this.core.route.onDisconnect(connection.address, reason);
   }
 
   /**
@@ -169,22 +149,23 @@ export class Monitor {
       connection.stall = undefined;
       this.core.announce('connected');
       this.core.confirmCopies();
-      connection.step?.cancel();
+      connection.endSearch();
     } else if (time - stall.since > HANDSHAKE_TIMEOUT_MS) {
       this.core.disconnect(stall.reason);
     }
   }
 
   /**
-   * Returns how long the member may be silent. A process whose timers are late also reads responses late, so it
-   * waits longer, but for at most a quarter of the time to any deadline.
+   * Returns how long the member may be silent before others are dialled. A process whose timers are late also reads
+   * responses late, so it waits longer, but for at most a quarter of the time to any deadline.
    */
-  #responseTimeout(connection: Connection, time: number): number {
-    const least = this.core.route.scale(RESPONSE_LIMIT_MS);
+  #dialDelay(connection: Connection, time: number): number {
+    const usual = clamp(this.core.settings.sessionTimeoutMs, 4000, 12_000) / 8;
+    const least = this.core.route.scale(usual);
     let deadline = this.core.keepalive.nextExpiry(time);
     for (const call of connection.inFlight.values())
       if (call.deadline > time) deadline = Math.min(deadline, call.deadline);
     const timeout = Math.min(least + LATE_FACTOR * this.lateMs, (deadline - time) / 3); // the elapsed time is the fourth part
-    return clamp(timeout, least, 8 * RESPONSE_LIMIT_MS);
+    return clamp(timeout, least, 8 * usual);
   }
 }

@@ -71,7 +71,7 @@ export class SessionState extends Owner {
     call.connection = this.#bindingTo = connection;
     call.onFinish = (response) => this.core.session === this && this.#onBound(connection, response);
     this.renewedAt ||= now(); // the first copy may be the one that is executed
-    connection.unrenewed.start();
+    connection.awaitRenewal();
     connection.sendCall(call);
   }
 

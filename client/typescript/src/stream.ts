@@ -229,6 +229,7 @@ export function onEvent(core: Core, connection: Connection, fields: Fields, size
   const [id, kind, revision] = [fields.number(), fields.number(), fields.bigint()];
   if (kind < CHANGES || kind > END) return;
   const [hasMore, items, compacted] = [fields.boolean(), fields.array(), fields.boolean()];
+  connection.isPartial = hasMore;
   let stream = connection.streams.get(id);
   if (kind === STATE && hasMore) stream ??= [...core.streams].find((each) => each.isStarting(id));
   if (revision > core.revision) core.revision = revision;
