@@ -124,9 +124,18 @@ final class Clock {
             since = 0;
         }
 
+        /** Has no effect on a stopped stopwatch. */
+        void restart() {
+            since = since == 0 ? 0 : monotonic();
+        }
+
         /** Takes a duration off the elapsed time, down to 0. */
         void discount(long duration) {
             since = since == 0 ? 0 : Math.min(since + duration, monotonic());
+        }
+
+        boolean isRunning() {
+            return since != 0;
         }
 
         boolean exceeds(long duration) {

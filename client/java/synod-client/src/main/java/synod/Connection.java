@@ -17,18 +17,17 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
-/** A connection to one member. After the handshake it has a reading and a writing thread. */
+/**
+ * A connection to one member. After the handshake it has a reading and a writing thread. It is left by the rules of
+ * "Failover" in docs/internals/protocol.md.
+ */
 final class Connection implements AutoCloseable {
-    private static final long PING_INTERVAL = 2 * SECOND;
+    /** Between PINGs while the member has no leader. */
+    private static final long LEADERLESS_INTERVAL = 2 * SECOND;
     /** Longer than the time between renewals of a default session. */
     private static final long PROBE_INTERVAL = 7 * SECOND / 2;
 
-    private static final long RESPONSE_LIMIT = 2 * SECOND;
-    /** How long an answer may be missing, while data arrives, before a PING tests why. */
-    private static final long PROBE_DELAY = SECOND / 5;
-    /** Less data delays no answer, and a PING would only add to a busy member's load. */
-    private static final long PROBE_BYTES = 1024;
-
+    private static final String SILENT = "the member does not respond";
     private static final int BATCH_BYTES = 64 << 10;
 
     final Endpoint endpoint;
@@ -52,12 +51,14 @@ final class Connection implements AutoCloseable {
     long probedAt;
 
     final Clock.Stopwatch age = new Clock.Stopwatch();
-    final Clock.Stopwatch unanswered = new Clock.Stopwatch();
     final Clock.Stopwatch unrenewed = new Clock.Stopwatch();
+    /** Why the client dials other members, or null. That alone is no outage. */
+    SynodException search;
     /** Why it has stalled, or null. It then gets no requests, but stays open while the client looks for another member. */
     SynodException stall;
 
-    private final Clock.Stopwatch silent = new Clock.Stopwatch();
+    private final Clock.Stopwatch unanswered = new Clock.Stopwatch();
+    private final Clock.Stopwatch unponged = new Clock.Stopwatch();
     private final Clock.Stopwatch stalled = new Clock.Stopwatch();
     private final Core core;
     private final Queue<byte[]> unsent = new ConcurrentLinkedQueue<>();
@@ -67,12 +68,16 @@ final class Connection implements AutoCloseable {
     private long lastPong;
     /** The PING whose PONG shows that the member receives again; 0 after PROGRESS. */
     private long stallPing;
-    /** The bytes since the last check, if only part of a frame. */
-    private final AtomicLong received = new AtomicLong();
-    /** Those that have arrived while an answer was overdue. */
-    private long bytesAhead;
-    /** The time spent waiting for answers is accounted for up to here. */
-    private long countedAt;
+    /** The last request that was sent before {@code unrenewed} started. */
+    private long aheadXid;
+    /** When the search began, and when the latest bytes arrived, on the monotonic clock. */
+    private long searchedAt;
+
+    private volatile long arrivedAt;
+    /** Those bytes have not completed a frame or an event. Only the reading thread uses it. */
+    private boolean isPartial;
+    /** The time spent within frames and events since the last check. */
+    private final AtomicLong excused = new AtomicLong();
 
     Connection(Core core, Endpoint endpoint) {
         this.core = core;
@@ -88,7 +93,27 @@ final class Connection implements AutoCloseable {
         call.xid = ++lastXid;
         call.copies++;
         inFlight.put(call.xid, call);
+        unanswered.start();
         unsent.add(call.frame());
+    }
+
+    /** Starts the wait for the answer to a KEEPALIVE, or to the request that binds the session. */
+    void awaitRenewal() {
+        if (!unrenewed.isRunning()) {
+            unrenewed.start();
+            aheadXid = lastXid;
+        }
+    }
+
+    /** Restarts the waits that the response to a request, or its upload, may have prolonged. */
+    void onAnswer(long xid) {
+        unanswered.stop();
+        if (!inFlight.isEmpty()) {
+            unanswered.start();
+        }
+        if (xid <= aheadXid) {
+            unrenewed.restart();
+        }
     }
 
     /** Wakes the writer. It needs no lock. */
@@ -120,9 +145,9 @@ final class Connection implements AutoCloseable {
                 Wire.Frame frame = Wire.read(input);
                 Consumer<Fields> handler = handler(frame);
                 Fields fields = handler == null ? null : Fields.decode(frame.body());
+                isPartial = frame.type() == Wire.EVENT && fields.flag(3);
                 core.locked(() -> {
                     if (core.connection == this && handler != null) {
-                        silent.stop();
                         handler.accept(fields);
                     }
                 });
@@ -141,7 +166,12 @@ final class Connection implements AutoCloseable {
             @Override
             public int read(byte[] buffer, int offset, int length) throws IOException {
                 int count = super.read(buffer, offset, length);
-                received.addAndGet(Math.max(count, 0));
+                long now = Clock.monotonic();
+                if (isPartial) {
+                    excused.addAndGet(now - arrivedAt);
+                }
+                arrivedAt = now;
+                isPartial = true;
                 return count;
             }
         };
@@ -179,10 +209,16 @@ final class Connection implements AutoCloseable {
             case Wire.PING -> fields -> send(Wire.PONG, fields.id(0));
             case Wire.PONG -> this::onPong;
             case Wire.MOVE -> fields -> core.mover.onMove(fields.id(0));
-            case Wire.PROGRESS -> fields -> stallPing = 0; // the PING waits behind an upload
+            case Wire.PROGRESS -> fields -> onProgress();
             case Wire.REFUSED -> this::onRefused;
             default -> null;
         };
+    }
+
+    /** The PING of a stall waits behind an upload, which the member is receiving. */
+    private void onProgress() {
+        stallPing = 0;
+        onAnswer(0);
     }
 
     private void onRefused(Fields fields) {
@@ -207,12 +243,15 @@ final class Connection implements AutoCloseable {
     private void ping() {
         pingedAt = Clock.now();
         probedAt = pingedAt;
-        silent.start();
+        unponged.start();
         send(Wire.PING, ++lastPing, true);
     }
 
     private void onPong(Fields fields) {
         lastPong = Math.max(lastPong, fields.id(0)); // an unsolicited one has the number 0
+        if (lastPong >= lastPing) {
+            unponged.stop();
+        }
         boolean wasAway = away > 0;
         away = fields.duration(1);
         if (away == 0) {
@@ -243,82 +282,74 @@ final class Connection implements AutoCloseable {
         core.connector.disconnect(reason);
     }
 
-    /** Looks for another member if this one is silent, slow or without a leader. */
+    /** Looks for another member if this one is silent, late or without a leader. */
     void check(long now) {
-        long timeout = responseTimeout(now);
+        long delay = dialDelay(now);
+        long late = delay * 8 / 3;
         if (inFlight.isEmpty()) {
             unanswered.stop();
-        } else {
-            unanswered.start();
         }
-        creditTransfer(now);
+        long transferring = excused.getAndSet(0);
+        unanswered.discount(transferring);
+        unrenewed.discount(transferring);
+        boolean hasIgnoredPing = unponged.exceeds(delay / 4);
         if (isClosed) {
             core.connector.disconnect(ErrorCode.IO.error("a thread of the connection has failed"));
         } else if (stall != null) {
             checkStall();
-        } else if (silent.exceeds(timeout) || unanswered.exceeds(timeout * 3 / 2)) {
-            stall("the member does not respond");
-        } else if (unrenewed.exceeds(Math.min(timeout, core.keepalives.least(owner -> owner.timeout) / 4))) {
+        } else if (hasIgnoredPing && isSilent(2 * delay) || unanswered.exceeds(late)) {
+            stall(SILENT);
+        } else if (unrenewed.exceeds(Math.min(late, core.keepalives.least(owner -> owner.timeout) / 3))) {
             stall("the member does not renew the session or a lease");
-        } else if (away >= Route.AWAY_LIMIT && age.exceeds(core.route.scale(RESPONSE_LIMIT))) {
+        } else if (away >= Route.AWAY_LIMIT && age.exceeds(core.route.scale(Route.AWAY_LIMIT))) {
             core.route.onLeaderless(endpoint);
             leave(Route.noLeader());
-        } else if (isPingDue(now)) {
-            ping();
+        } else if (hasIgnoredPing && isSilent(delay)) {
+            beginSearch(SILENT);
         } else {
+            search = null;
             core.route.speedUp();
-        }
-    }
-
-    /**
-     * A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. Not while an answer
-     * is overdue: creditTransfer then needs a PING to recognize a slow upload. Caches and resolvers count as current until
-     * a silent member is noticed, so they keep the shorter interval.
-     */
-    private boolean isPingDue(long now) {
-        if (away > 0 || isOverdue()) {
-            return now - pingedAt >= PING_INTERVAL;
-        }
-        long quiet = now - probedAt;
-        return quiet >= PROBE_INTERVAL || quiet >= PING_INTERVAL && Subscription.hasCopies(core);
-    }
-
-    private boolean isOverdue() {
-        return unanswered.exceeds(PROBE_DELAY) || unrenewed.exceeds(PROBE_DELAY);
-    }
-
-    /**
-     * Does not count the time that answers spend behind other data, such as a large state on a slow link. They are behind
-     * it if a PONG is too. A member that sends events and PONGs, but no answers, gets no credit.
-     */
-    private void creditTransfer(long now) {
-        long bytes = received.getAndSet(0);
-        boolean hasArrived = bytes > 0;
-        bytesAhead = isOverdue() ? bytesAhead + bytes : 0;
-        if (hasArrived) {
-            silent.stop();
-        }
-        if (lastPong < lastPing) {
-            if (!hasArrived) {
-                return;
+            if (isPingDue(now, delay)) {
+                ping();
             }
-            unanswered.discount(now - countedAt);
-            unrenewed.discount(now - countedAt);
-        } else if (hasArrived && now - pingedAt >= 2 * PROBE_DELAY && bytesAhead >= PROBE_BYTES) {
-            ping();
         }
-        countedAt = now;
     }
 
-    /** Starts a search for another member. This one may only be busy, so it can still win. */
+    /** A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. */
+    private boolean isPingDue(long now, long delay) {
+        return lastPong >= lastPing && isSilent(delay / 2)
+                || away > 0 && now - pingedAt >= LEADERLESS_INTERVAL
+                || now - probedAt >= PROBE_INTERVAL;
+    }
+
+    /** Reports whether an answer has been due, and nothing at all has arrived, for longer than this. */
+    private boolean isSilent(long duration) {
+        return (unanswered.exceeds(duration) || unrenewed.exceeds(duration) || unponged.exceeds(duration))
+                && Clock.monotonic() - arrivedAt > duration;
+    }
+
+    private void beginSearch(String reason) {
+        if (search == null) {
+            search = ErrorCode.NO_QUORUM.error(reason);
+            searchedAt = Clock.monotonic();
+            core.mover.cancel();
+            core.route.onDisconnect(endpoint, search);
+        }
+    }
+
+    /** Reports whether the search is still right. Input may have arrived since the last check. */
+    boolean needsSuccessor() {
+        return stall != null || search != null && arrivedAt < searchedAt;
+    }
+
+    /** Reports an outage. The member may only be busy, so it can still win the search. */
     private void stall(String reason) {
+        beginSearch(reason);
         stall = ErrorCode.NO_QUORUM.error(reason);
         stalled.start();
         ping();
         stallPing = lastPing;
-        core.mover.cancel();
         core.route.slowDown();
-        core.route.onDisconnect(endpoint, stall);
     }
 
     /**
@@ -328,6 +359,7 @@ final class Connection implements AutoCloseable {
     private void checkStall() {
         if (lastPong >= stallPing && !unanswered.precedes(stalled) && !unrenewed.precedes(stalled)) {
             stall = null;
+            search = null;
             stalled.stop();
             Subscription.confirmCopies(core);
         } else if (stalled.exceeds(Handshake.TIMEOUT)) {
@@ -335,16 +367,20 @@ final class Connection implements AutoCloseable {
         }
     }
 
-    /** Waits longer if the timers are late, but for at most a quarter of the time to any deadline. */
-    private long responseTimeout(long now) {
-        long least = core.route.scale(RESPONSE_LIMIT);
+    /**
+     * Returns how long the member may be silent before others are dialled. It is longer if the timers are late, but at
+     * most a quarter of the time to any deadline.
+     */
+    private long dialDelay(long now) {
+        long usual = Clock.clamp(core.settings.sessionTimeout, 4 * SECOND, 12 * SECOND) / 8;
+        long least = core.route.scale(usual);
         long deadline = core.keepalives.least(owner -> owner.deadline);
         Stream<Call> waiting = core.sessions.current == null ? Stream.empty() : core.sessions.current.waiting.stream();
         deadline = Stream.concat(inFlight.values().stream(), waiting)
                 .mapToLong(call -> call.scope == null ? 0 : call.scope.deadline())
                 .filter(at -> at > now)
                 .reduce(deadline, Math::min);
-        long timeout = Math.min(least + Timers.LATE_FACTOR * core.timers.late, 8 * RESPONSE_LIMIT);
+        long timeout = Math.min(least + Timers.LATE_FACTOR * core.timers.late, 8 * usual);
         return Clock.clamp((deadline - now) / 3, least, timeout); // the elapsed time is the fourth part
     }
 }

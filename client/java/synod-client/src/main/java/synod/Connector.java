@@ -29,7 +29,7 @@ final class Connector {
     }
 
     private boolean needsMember() {
-        return !core.isStopped && (core.connection == null || core.connection.stall != null);
+        return !core.isStopped && (core.connection == null || core.connection.needsSuccessor());
     }
 
     /** Starts the attempts that are due, or ends a search that is no longer needed. */
@@ -119,15 +119,15 @@ final class Connector {
         search.pending.remove(attempt);
         endSearch();
         winner = attempt;
-        if (core.connection != null) {
-            disconnect(core.connection.stall);
-        }
         return true;
     }
 
     private void onFailure(Search.Attempt attempt, Connection connection, SynodException error) {
         if (core.isStopped || attempt != winner && !isPending(attempt)) {
             return;
+        }
+        if (attempt == winner && core.connection != null && core.connection.needsSuccessor()) {
+            disconnect(core.connection.search);
         }
         if (core.route.onFailure(connection.endpoint, error)) {
             core.threads.warn("cannot use " + connection.endpoint + ": " + error.getMessage());
@@ -154,8 +154,9 @@ final class Connector {
             return false;
         }
         winner = null;
-        boolean endsOutage = core.problem() != null; // a planned move misses nothing
-        disconnect(ErrorCode.CLOSED.error("moving to another member"));
+        SynodException reason = core.connection == null ? null : core.connection.search;
+        boolean endsOutage = reason != null || core.problem() != null; // a planned move misses nothing
+        disconnect(reason != null ? reason : ErrorCode.CLOSED.error("moving to another member"));
         if (core.route.isForeign(connection)) {
             core.forgetEnsemble(haveSameLineage(core.route.cluster, connection.cluster));
         }
@@ -189,8 +190,10 @@ final class Connector {
         connection.close();
         core.mover.cancel();
         core.requests.requeue(connection);
-        if (connection.stall == null) { // otherwise the search has begun, and goes on
+        if (connection.search == null) { // otherwise the search has begun, and goes on
             core.route.onDisconnect(connection.endpoint, reason);
+        } else if (connection.stall == null) {
+            core.route.slowDown();
         }
         if (connection.age.exceeds(BRIEF_STAY)) {
             pauses.reset();

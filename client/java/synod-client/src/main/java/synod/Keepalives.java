@@ -91,7 +91,7 @@ final class Keepalives {
         connection.renewals.put(number, renewal);
         connection.renewals.remove(number - MAX_UNANSWERED);
         connection.probedAt = renewal.sent;
-        connection.unrenewed.start();
+        connection.awaitRenewal();
         connection.send(
                 Wire.KEEPALIVE,
                 number,

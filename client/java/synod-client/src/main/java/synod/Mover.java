@@ -71,7 +71,7 @@ final class Mover {
 
     /** Switching is like any reconnection. The member repeats a suggestion that failed, with growing pauses. */
     void onMove(long member) {
-        if (move == null && core.connection.stall == null && core.settings.moves != Config.Moves.OFF) {
+        if (move == null && core.connection.search == null && core.settings.moves != Config.Moves.OFF) {
             Move started = new Move(member);
             started.job = core.threads.start(started::run);
             move = started;

@@ -71,7 +71,7 @@ final class Requests {
         if (call == null) {
             return;
         }
-        core.connection.unanswered.stop();
+        core.connection.onAnswer(call.xid);
         if (call.isLinearizable && response.revision() != 0 && response.revision() < call.floor) {
             ready.add(call);
             core.onRollback();

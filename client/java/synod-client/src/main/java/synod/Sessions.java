@@ -92,7 +92,7 @@ final class Sessions {
             }
         });
         session.binding = core.connection;
-        core.connection.unrenewed.start();
+        core.connection.awaitRenewal();
         core.connection.send(call);
     }
 

@@ -143,10 +143,6 @@ final class Subscription {
         }
     }
 
-    static boolean hasCopies(Core core) {
-        return core.subscriptions.stream().anyMatch(each -> each.isCopy);
-    }
-
     /**
      * Sends a linearizable read, whose response follows the events of all earlier changes. Only an initial state can come
      * later, so the read waits for that.
