@@ -124,6 +124,8 @@ uplink_go_up(struct uplink *uplink, uint64_t now_us)
 	uplink->away_ms = 0;
 	uplink->gets_away_notice = false;
 	uplink->hedges_early = false;
+	uplink->has_only_events = false;
+	uplink->event_us = 0;
 	uplink->was_useful = false;
 	uplink_note_address(uplink, now_us);
 	uplink->handler->on_up(uplink->owner);
@@ -230,6 +232,7 @@ on_pong(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
 	if (handshake_read_pong(frame, &pong) != SYNOD_OK)
 		return SYNOD_BAD_MESSAGE;
 	uplink->away_ms = pong.away_ms;
+	uplink->has_only_events = false;
 	uplink->pinged_us = 0;
 	note_members(uplink, pong.number, pong.members_version, now_us);
 	if (uplink->away_ms == 0) {

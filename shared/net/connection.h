@@ -20,6 +20,9 @@
 
 #define HELLO_TIMEOUT_MS 5000 /* between members */
 
+/* A frame that has been arriving for this long is slow. */
+#define CONNECTION_SLOW_MS 200
+
 struct connection;
 
 struct connection_handler {
@@ -45,7 +48,7 @@ struct connection {
 	uint64_t opened_ms;
 	uint64_t heard_ms;     /* last frame */
 	uint64_t arrived_ms;   /* last bytes, if their frame may still become whole; 0: none yet */
-	uint64_t receiving_ms; /* the same, if they were part of a large frame */
+	uint64_t receiving_ms; /* the same, if they were part of a slow frame */
 	uint64_t partial_ms;   /* when the first bytes of `partial` came */
 	uint64_t sent_ms;
 	size_t body_max;

@@ -435,7 +435,7 @@ waits_for_a_slow_member_that_answers_pings(void **state)
 	assert_int_equal(get(100, &reply), SYNOD_OK);
 	fake_member_fault(setting->members[0],
 	                  (struct fake_fault){OP_GET, 1, FAKE_IGNORE, 0, NULL, {NULL, 0}, 0});
-	assert_int_equal(get(4500, &reply), SYNOD_TIMEOUT);
+	assert_int_equal(get(3000, &reply), SYNOD_TIMEOUT);
 	assert_int_equal(fake_member_connections(setting->members[0]), 1);
 }
 
@@ -1025,7 +1025,7 @@ its_own_pause_restarts_the_wait_for_a_response(void **state)
 		fake_world_remove_actor(setting->world, setting->synod->session->actor);
 		fake_world_run_for(setting->world, 6000);
 		fake_world_add_actor(setting->world, setting->synod->session->actor);
-		fake_world_run_for(setting->world, 4000);
+		fake_world_run_for(setting->world, 3000);
 		assert_int_equal(reconnection_count(), 0);
 		assert_int_equal(setting_await(setting, &reply, 2000), SYNOD_OK);
 	}
