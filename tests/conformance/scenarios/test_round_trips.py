@@ -77,7 +77,7 @@ def test_an_idle_client_with_a_default_session_sends_only_keepalives(program: Pr
     def steps(relay: RoundTripRelay, name: str) -> Optional[str]:
         client = program.connect(DEFAULT_SESSION, endpoints=relay.address)
         client.put(path=f"{program.path}/{name}", ephemeral=True)
-        client.watch(path=program.path)
+        client.cache(path=program.path)
         until(lambda: relay.sent.count("KEEPALIVE") >= 2, "it has renewed its session twice")
         before = len(relay.sent)
         until(lambda: "KEEPALIVE" in relay.sent[before:], "it renews its session again")
