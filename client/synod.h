@@ -1418,7 +1418,8 @@ SYNOD_API int synod_queue_release(struct synod *synod, const char *item, uint64_
 /*
  * A tree cache is a local copy of a subtree, which need not exist yet, at exactly one revision even
  * across failovers.  It holds what the user may read and watch; a node whose ACL forbids reading
- * has no data.  Above 128 MiB it is loaded by listing, which misses nodes below an unreadable one.
+ * has no data.  Above 128 MiB it is loaded by listing, and fails with SYNOD_TOO_LARGE if there are
+ * readable nodes below an unreadable one.
  */
 struct synod_cache;
 

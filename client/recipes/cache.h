@@ -16,11 +16,12 @@
 
 #include "client/recipes/cache_tree.h"
 #include "client/recipes/monitor.h"
+#include "shared/base/buffer.h"
 
 enum cache_phase {
 	CACHE_IDLE,    /* no watch: the timer starts one */
 	CACHE_STATE,   /* the watch is delivering a state */
-	CACHE_WALKING, /* the watch runs while reads complete the draft: cache_{walk,access}.c */
+	CACHE_WALKING, /* the watch runs while reads complete and check the draft */
 	CACHE_LIVE,    /* the draft is the published tree, plus a part of one revision */
 };
 
@@ -42,6 +43,8 @@ struct cache_feed {
 	uint64_t state_mark;        /* the revision of an incomplete state, plus 1; 0: none */
 	struct cache_tree unlisted; /* walking: paths whose children are still to be listed */
 	unsigned reads;             /* walking: requests in flight */
+	bool is_counting;           /* walking: the last page has arrived */
+	struct buffer growths;      /* counting: see cache_count.c */
 	struct synod_cache_status reported;
 };
 
@@ -109,6 +112,14 @@ void cache_feed_on_checked(struct synod_cache *cache);
 /* ---- cache_walk.c: only in callbacks ---- */
 
 void cache_walk_start(struct synod_cache *cache);
+
+/* ---- cache_count.c: only in callbacks ---- */
+
+/* Start checking the walk's result, as one of feed.reads.  On false, the attempt has failed. */
+bool cache_count_start(struct synod_cache *cache);
+
+/* Note that CHANGE has added NODES (-1, 0 or 1) to the draft.  Returns false without memory. */
+bool cache_count_note(struct synod_cache *cache, const struct synod_change *change, int nodes);
 
 /* ---- cache_access.c: only in callbacks ---- */
 

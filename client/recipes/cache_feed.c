@@ -17,6 +17,8 @@ discard_draft(struct cache_feed *feed)
 	cache_tree_clear(&feed->draft);
 	cache_tree_clear(&feed->touched);
 	cache_tree_clear(&feed->unlisted);
+	buffer_fini(&feed->growths);
+	feed->is_counting = false;
 	feed->attempt++;
 	feed->reads = 0;
 	feed->revision = 0;
@@ -291,12 +293,16 @@ read_changes(struct synod_cache *cache, const struct synod_event *event)
 
 	for (size_t i = 0; i < event->change_count; i++) {
 		const struct synod_change *change = &event->changes[i];
+		size_t before;
 
 		if (feed->partial != 0 && feed->partial != change->revision &&
 		    !complete_revision(cache, feed->partial))
 			return;
 		feed->partial = change->revision;
-		if (!check_stored(cache, apply_change(feed, change)))
+		before = feed->draft.count;
+		if (!check_stored(cache, apply_change(feed, change)) ||
+		    !check_stored(cache, cache_count_note(cache, change,
+		                                          (int)(feed->draft.count - before))))
 			return;
 	}
 	if (!event->more)
@@ -395,7 +401,7 @@ cache_feed_on_time(void *context)
 		start_attempt(cache);
 		return;
 	}
-	/* A handle whose session has expired reports no further state until its next write. */
+	/* A handle without a session stays connected when its member loses the quorum. */
 	if (synod_problem(cache->synod, problem, sizeof problem) != SYNOD_OK)
 		cache_set_stale(cache, true);
 	send_probe(cache);

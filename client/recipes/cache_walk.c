@@ -145,7 +145,7 @@ read_page(const struct page *page, const struct synod_result *result)
 	if (result->error == SYNOD_OK)
 		return page->limit > 0 ? read_children(page, result)
 		                       : read_node(cache, page->path, &result->node);
-	/* Readable nodes below one that the user may not read cannot be found by listing. */
+	/* The count will show whether an unreadable node hides readable ones. */
 	if (result->error == SYNOD_NOT_FOUND ||
 	    (result->error == SYNOD_DENIED && strcmp(page->path, cache->path) != 0))
 		return true;
@@ -164,7 +164,8 @@ on_page(void *context, const struct synod_result *result)
 
 	if (!cache_is_closed(cache) && page->attempt == cache->feed.attempt) {
 		cache->feed.reads--;
-		if (read_page(page, result) && request_unlisted(cache))
+		if (read_page(page, result) && request_unlisted(cache) &&
+		    (cache->feed.reads > 0 || cache_count_start(cache)))
 			cache_feed_advance(cache, result->revision);
 	}
 	free(page);

@@ -121,11 +121,27 @@ def test_an_instance_that_becomes_a_suspect_keeps_its_data(program: Program, ens
 
 
 def test_a_subtree_beyond_the_limit_of_a_watch_is_refused_or_complete(program: Program, ensemble: Cluster) -> None:
-    paths, value = [f"/app/huge/{number:03}" for number in range(130)], "x" * 2**20
-    program.together(lambda: [ensemble.admin.put(path, value, parents=True) for path in paths])
-    try:
-        cache = program.connect().cache(path="/app/huge")
-    except Failure as failure:
-        assert failure.is_one_of(synod.TooLarge) and "/app/huge" in str(failure) and "split it" in str(failure), failure
-    else:
-        assert len(cache.get(path="/app/huge")["names"]) == len(paths)
+    top, admin, value = "/app/huge", ensemble.admin, "x" * 2**20
+    paths = [f"{top}/files/{number:03}" for number in range(130)]
+    program.together(lambda: [admin.put(path, value, parents=True) for path in paths])
+    program.together(lambda: admin.put(f"{top}/teams/web", "blue", parents=True))
+    client = program.connect(credentials=program.add_user())
+
+    def grant(permissions: str, path: str) -> None:
+        ensemble.run("access", "grant", program.name, permissions, path)
+
+    def check(expected: dict[str, str]) -> None:
+        try:
+            cache = client.cache(path=top)
+        except Failure as failure:
+            assert failure.is_one_of(synod.TooLarge) and "split it" in str(failure), failure
+            return
+        assert len(cache.get(path=f"{top}/files")["names"]) == len(paths)
+        assert {path: cache.get(path=path)["data"] for path in expected} == expected
+        cache.close()
+
+    grant("read,watch", top)
+    grant("none", f"{top}/teams")
+    check({})
+    grant("read,watch", f"{top}/teams/web")  # a listing cannot find it
+    check({f"{top}/teams/web": "blue"})

@@ -12,7 +12,7 @@ from hosts import ENSEMBLE_HOST
 from program import Program, until
 from protocol import Remote
 from relays import Relay
-from steps import throughout
+from steps import session_of, throughout
 
 HISTORY = 1000
 ENSEMBLE = {"is_hidden": True, "settings": {**STEADY, "history_changes": HISTORY}}
@@ -118,3 +118,32 @@ def test_a_copy_is_current_only_once_it_has_what_it_missed(program: Program, ens
         link.bytes_per_second = 100_000  # catching up takes 2 s
     copy.until(active=True, problem=0)
     assert content(copy) == names
+
+
+@pytest.mark.parametrize("kind", ["cache", "resolver"])
+def test_an_ended_session_hides_no_reconnection_from_a_copy(program: Program, ensemble: Cluster, kind: str) -> None:
+    """The connection breaks with changes in flight, and the first attempt to connect succeeds."""
+    admin, service = ensemble.admin, f"/services/{program.name}"
+    link = program.cleanup.enter_context(Link(ensemble))
+    client = program.connect(endpoints=link.address)
+    admin.set_brake(program.name, None)  # creates the service
+    copy = client.cache(path=service) if kind == "cache" else client.resolve(service=program.name)
+    notifications, names = client.notifications(), [f"{number:02}" for number in range(10)]
+    admin.end_session(session_of(client, program))
+    while notifications.next()["event"] != "session_ended":
+        pass
+    client.get(path=service)
+    copy.until(active=True)
+
+    link.pause()
+    for name in names:
+        admin.put(f"{service}/{name}", json.dumps({"address": "127.0.0.1", "port": 80, "padding": "x" * 20_000}))
+    connections, link.bytes_per_second = link.connections, 100_000  # catching up takes 2 s
+    link.cut()
+    link.resume()
+    until(lambda: link.connections > connections, "the client reconnects")
+    while notifications.next()["event"] != "disconnected":
+        pass
+    client.until(active=True)
+    copy.until(active=True, problem=0)
+    assert (copy.get(path=service)["names"] if kind == "cache" else copy.state()["instances"]) == names

@@ -442,6 +442,24 @@ the_memory_limit_holds_for_changes_states_and_walks(void **state)
 }
 
 static void
+a_walk_that_misses_a_readable_node_fails(void **state)
+{
+	tear_down(state);
+	open_cache(1, (struct synod_cache_options){0});
+	world.is_too_large = true;
+	world.unlistable = 1;
+	write_one(11, "x");
+	world_settle();
+	assert_int_equal(snapshot_error(), SYNOD_TOO_LARGE);
+	assert_non_null(strstr(seen.status.message, "split it"));
+	assert_true(status_now().is_stale);
+	world.unlistable = 0;
+	world_pass(60000);
+	world_settle();
+	assert_int_equal(snapshot_error(), SYNOD_OK);
+}
+
+static void
 a_callback_may_close_the_cache(void **state)
 {
 	(void)state;
@@ -582,6 +600,8 @@ every_snapshot_is_the_state_of_its_revision(void **state)
 		world.watches_all = seed % 5 == 0;
 		while (world.revision < 120) {
 			step_at_random();
+			if (world.watches_all) /* the count of a complete walk is exact */
+				assert_int_not_equal(status_now().error, SYNOD_TOO_LARGE);
 			if (draw(16) > 0)
 				continue;
 			if (kept != NULL)
@@ -590,8 +610,11 @@ every_snapshot_is_the_state_of_its_revision(void **state)
 			synod_cache_snapshot(cache, &kept);
 		}
 		synod_snapshot_free(kept);
-		world_pass(60000);
-		world_settle();
+		/* An attempt fails if UNWATCHED was created during its walk. */
+		for (unsigned attempt = 0; attempt < 2; attempt++) {
+			world_pass(60000);
+			world_settle();
+		}
 		world_pass(60000);
 		assert_int_equal(synod_cache_wait(cache, world.revision, NULL), SYNOD_OK);
 		assert_int_equal(snapshot_error(), SYNOD_OK);
@@ -619,6 +642,7 @@ main(void)
 		TEST(a_state_from_a_member_without_quorum_is_stale),
 		TEST(revoked_permission_drops_the_data_until_it_returns),
 		TEST(the_memory_limit_holds_for_changes_states_and_walks),
+		TEST(a_walk_that_misses_a_readable_node_fails),
 		TEST(a_callback_may_close_the_cache),
 		TEST(the_cache_and_its_snapshots_outlive_the_handle),
 		TEST(a_child_process_gets_forked),

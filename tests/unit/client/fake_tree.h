@@ -82,6 +82,7 @@ static struct {
 	bool is_too_large;        /* a watch cannot deliver a state */
 	bool watches_all;         /* there is no UNWATCHED */
 	bool is_unwatched_hidden; /* the user has since lost the read permission for UNWATCHED */
+	unsigned unlistable;      /* readable nodes below an unreadable one */
 	unsigned depth;           /* of callbacks */
 } world;
 
@@ -347,6 +348,9 @@ world_serve(int error, void (*meanwhile)(void))
 			result.error = SYNOD_NOT_FOUND;
 		else if (read.is_list)
 			fill_listing(&read, &result);
+		result.descendants = !world.watches_all + world.unlistable;
+		for (unsigned node = 1; node < PATHS; node++)
+			result.descendants += world.states[world.revision][node].created != 0;
 	}
 	if (meanwhile != NULL)
 		meanwhile();
@@ -440,6 +444,7 @@ add_read(const char *path, const struct synod_read_options *options, bool is_lis
 
 FAKE_READ(synod_get, false)
 FAKE_READ(synod_stat, false)
+FAKE_READ(synod_count, false)
 FAKE_READ(synod_list, true)
 
 int

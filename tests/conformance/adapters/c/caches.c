@@ -1,10 +1,13 @@
 /* Operations on tree caches. */
+#include <stdio.h>
+
 #include "tests/conformance/adapters/c/adapter.h"
 
 static int
 cache_open(struct request *request)
 {
 	const struct synod_call call = {.timeout_ms = request->timeout_ms};
+	struct synod_cache_status status;
 	struct synod_cache *cache = NULL;
 	int error =
 		synod_cache_open(request->on->synod, argument_text(request, "path"), NULL, &cache);
@@ -13,8 +16,11 @@ cache_open(struct request *request)
 	if (error != SYNOD_OK || argument_flag(request, "background"))
 		return error;
 	error = synod_cache_wait(cache, 0, &call);
-	if (error != SYNOD_OK)
-		synod_cache_close(cache);
+	if (error == SYNOD_OK)
+		return error;
+	synod_cache_status(cache, &status);
+	snprintf(request->message, sizeof request->message, "%.200s", status.message);
+	synod_cache_close(cache);
 	return error;
 }
 
