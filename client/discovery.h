@@ -510,12 +510,15 @@ struct synod_pick {
 enum synod_outcome {
 	SYNOD_SUCCEEDED = 0,
 	SYNOD_FAILED = 1,    /* counts against the instance */
-	SYNOD_ABANDONED = 2, /* does not affect the circuit breaker */
+	SYNOD_ABANDONED = 2, /* counts neither for nor against it */
 };
 
 /*
  * Pick an instance for a call, without blocking or allocating.  Call synod_pick_done() once for
  * every pick.  Silent instances are a last resort: see the top of this file.  OPTIONS may be NULL.
+ *
+ * A pick without a key avoids an instance after a failed call: briefly after a rare failure, and
+ * for up to 10 s after several.
  *
  * A retry avoids the instances whose latest call has failed within the breaker's window_ms, and
  * leaves the zone if that has no other.  A thread's next pick after it has reported SYNOD_FAILED is

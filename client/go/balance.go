@@ -12,8 +12,8 @@ import (
 
 const (
 	instanceDialTimeout = 2 * time.Second
-	avoidFor            = 10 * time.Second // an instance that has failed
-	forgetAfter         = time.Minute      // a failure that no trial has followed
+	avoidMax            = 10 * time.Second
+	forgetAfter         = time.Minute // failures that no trial has followed
 )
 
 // targets are instances with the running totals of their weights.
@@ -32,13 +32,21 @@ func newTargets(instances []*Instance) targets {
 	return t
 }
 
-// A balancer picks by weight, and avoids the addresses that have recently failed. Afterwards it lets
-// one trial through at a time, so that an instance that still hangs delays few requests.
+// A balancer picks by weight, and avoids an address in proportion to its recent failures. Afterwards it
+// lets one trial through at a time, so that an instance that still hangs delays few requests.
 type balancer struct {
 	zone     string // the preferred one, or ""
 	position atomic.Uint64
 	mu       sync.Mutex
-	failed   map[hostPort]time.Time // when the latest failure ended or the latest trial began
+	picks    uint64
+	failed   map[hostPort]failureHistory
+}
+
+// A failureHistory describes an address with a failure among its last 16 calls.
+type failureHistory struct {
+	outcomes uint16    // a set bit is a failure, and the lowest is the latest
+	since    time.Time // when the latest failure ended or the latest trial began
+	pick     uint64    // the balancer's count of picks at that time
 }
 
 type hostPort struct {
@@ -66,6 +74,7 @@ func (b *balancer) next(t targets) *Instance {
 func (b *balancer) pick(t targets, reportsResult bool) *Instance {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.picks++
 	in := b.nextAvailable(t.preferred)
 	if in == nil {
 		in = b.nextAvailable(&t)
@@ -73,8 +82,8 @@ func (b *balancer) pick(t targets, reportsResult bool) *Instance {
 	if in == nil { // all are avoided
 		in = b.next(t)
 	}
-	if _, hasFailed := b.failed[keyOf(in)]; hasFailed && reportsResult {
-		b.failed[keyOf(in)] = time.Now()
+	if h := b.failed[keyOf(in)]; h.outcomes&1 != 0 && reportsResult {
+		b.failed[keyOf(in)] = failureHistory{h.outcomes, time.Now(), b.picks}
 	}
 	return in
 }
@@ -85,22 +94,24 @@ func (b *balancer) nextAvailable(t *targets) *Instance {
 		return nil
 	}
 	start := b.position.Load()
+	isAvailable := func(in *Instance) bool { return !b.avoids(in, len(t.instances)) }
 	// Skipping picks keeps the others' shares. The search is for when most are avoided.
 	for i := 0; i <= 16; i++ {
-		if in := b.next(*t); b.isAvailable(in) {
+		if in := b.next(*t); isAvailable(in) {
 			return in
 		}
 	}
-	if others := filter(t.instances, b.isAvailable); others != nil {
+	if others := filter(t.instances, isAvailable); others != nil {
 		return b.next(newTargets(others))
 	}
 	b.position.Store(start)
 	return nil
 }
 
-func (b *balancer) isAvailable(in *Instance) bool {
-	at, hasFailed := b.failed[keyOf(in)]
-	return !hasFailed || time.Since(at) > avoidFor
+// avoids applies the rule of docs/reference/clients.md, "Failing instances", to a choice among count instances.
+func (b *balancer) avoids(in *Instance, count int) bool {
+	h := b.failed[keyOf(in)]
+	return h.outcomes&1 != 0 && b.picks-h.pick <= 1<<(3*bits.OnesCount16(h.outcomes))+uint64(count) && time.Since(h.since) <= avoidMax
 }
 
 // report takes the result of an attempt. A caller that cancels says nothing about the instance.
@@ -108,21 +119,26 @@ func (b *balancer) report(ctx context.Context, in *Instance, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err == nil {
-		delete(b.failed, keyOf(in))
+		h := b.failed[keyOf(in)]
+		if h.outcomes <<= 1; h.outcomes == 0 {
+			delete(b.failed, keyOf(in))
+		} else {
+			b.failed[keyOf(in)] = h
+		}
 	} else if ctx.Err() != context.Canceled {
-		recent := map[hostPort]time.Time{}
-		for address, at := range b.failed {
-			if time.Since(at) <= forgetAfter {
-				recent[address] = at
+		recent := map[hostPort]failureHistory{}
+		for address, h := range b.failed {
+			if time.Since(h.since) <= forgetAfter {
+				recent[address] = h
 			}
 		}
-		recent[keyOf(in)], b.failed = time.Now(), recent
+		recent[keyOf(in)], b.failed = failureHistory{recent[keyOf(in)].outcomes<<1 | 1, time.Now(), b.picks}, recent
 	}
 }
 
 // Pick returns a usable instance, each in proportion to its weight, or fails with [ErrNoInstance].
-// While there are others, it leaves out those that have failed for DialContext or a Transport in the
-// last ten seconds. Of the rest, it takes those of [PreferZone] if there are any.
+// While there are others, it leaves out those that have just failed for DialContext or a Transport.
+// Of the rest, it takes those of [PreferZone] if there are any.
 func (r *Resolver) Pick() (Instance, error) {
 	t, err := r.targets()
 	if err != nil {

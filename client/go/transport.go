@@ -24,9 +24,9 @@ func newBaseTransport() *http.Transport {
 // unchanged, so the transports of several services can be nested. A nil base connects without a proxy.
 //
 // A request goes to another instance only if connecting fails. After any error except a canceled
-// context, also while the response's body is read, the resolver avoids the instance for ten seconds,
-// and then until a single request to it succeeds. Give requests a timeout, so that an instance that
-// hangs causes an error.
+// context, also while the response's body is read, the resolver avoids the instance: briefly after a
+// rare error, and for up to ten seconds after several. Give requests a timeout, so that an instance
+// that hangs causes an error.
 //
 // With HTTPS, the certificate must be valid for the service's name, unless base has a ServerName. An
 // *http.Transport is cloned to send that name. Any other base should set ServerName itself: otherwise

@@ -23,7 +23,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         self.server.requests += 1
         if self.server.fault == "hangs":
             self.rfile.read()  # until the client gives up
-        elif self.server.fault != "closes":
+        elif self.server.fault != "closes" and self.server.name not in self.path.partition("?closes=")[2].split(","):
             body = f"{self.server.name} {self.headers['Host']} {self.path}".encode()
             self.send_response(200)
             self.send_header("Content-Length", str(len(body)))
@@ -35,7 +35,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Backend(http.server.ThreadingHTTPServer):
-    """Responds with "NAME HOST PATH", unless `fault` is "hangs" or "closes".  A `with` block runs it."""
+    """Responds with "NAME HOST PATH", unless `fault` is "hangs" or "closes", or the query "closes=A,B" names it.
+    A `with` block runs it."""
 
     def __init__(self, name: str, certificate: Path | None = None) -> None:
         super().__init__((ENSEMBLE_HOST, 0), _Handler)

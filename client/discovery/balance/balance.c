@@ -85,12 +85,19 @@ target_release(struct target *target)
 static uint64_t
 avoided_until_ms(const struct picking *picking, const struct entry *entry)
 {
-	if (!picking->avoids)
-		return 0;
+	const struct health *health = entry->health;
+
+	if (!picking->avoids) {
+		if (!avoidance_has_just_failed(&health->avoidance) || picking->has_key ||
+		    !breaker_is_closed(&health->breaker))
+			return 0;
+		return avoidance_until_ms(&health->avoidance, &picking->slate->options->picks,
+		                          picking->choices);
+	}
 	if (entry->tag == picking->avoid_tag &&
 	    strcmp(entry->target->record->instance.id, picking->options->avoid) == 0)
 		return UINT64_MAX;
-	return atomic_load_explicit(&entry->health->avoid_until_ms, memory_order_relaxed);
+	return atomic_load_explicit(&health->avoid_until_ms, memory_order_relaxed);
 }
 
 bool
@@ -153,6 +160,8 @@ entry_take(const struct picking *picking, const struct entry *entry)
 	if (options->balance == SYNOD_HASH)
 		atomic_fetch_add_explicit(&options->in_use[!zone_is_own(options, entry->target)], 1,
 		                          memory_order_relaxed);
+	if (avoidance_has_just_failed(&health->avoidance))
+		avoidance_pause(&health->avoidance, &options->picks, picking->now_ms);
 	target_retain(entry->target);
 	return true;
 }
@@ -162,6 +171,7 @@ entry_take(const struct picking *picking, const struct entry *entry)
 static const struct entry *
 pick_by_rule(struct picking *picking, const struct group *group)
 {
+	picking->choices = group->count;
 	for (unsigned i = 0; i < DRAWS_MAX && group->count > 0; i++) {
 		const struct entry *entry = group_draw(group, picking);
 
@@ -182,6 +192,7 @@ pick_anybody(struct picking *picking)
 	size_t at = scale((uint32_t)(chance_next(picking->chance) >> 32), count);
 	const struct entry *avoided = NULL;
 
+	picking->choices = count;
 	for (size_t i = 0; i < count; i++) {
 		const struct entry *entry =
 			at < slate->own.count ? group_entry(&slate->own, at)
@@ -257,6 +268,8 @@ slate_pick(const struct slate *slate, const struct synod_pick_options *options,
 		picking.avoids = true;
 		picking.avoid_tag = (uint16_t)XXH3_64bits(options->avoid, strlen(options->avoid));
 	}
+	picking.has_key = picking.rule == SYNOD_HASH && options != NULL && options->key != NULL;
+	pick_counter_add(&slate->options->picks, now_ms);
 	entry = pick_by_zone(&picking);
 	if (entry == NULL)
 		entry = pick_anybody(&picking);
@@ -276,6 +289,9 @@ target_done(struct target *target, struct balance_options *options, enum synod_o
 
 	if (has_changed)
 		tally_refresh(&options->tally, health);
+	if (outcome == SYNOD_FAILED || outcome == SYNOD_SUCCEEDED)
+		avoidance_report(&health->avoidance, &options->picks, outcome == SYNOD_FAILED,
+		                 now_ms);
 	if (outcome == SYNOD_FAILED)
 		atomic_store(&health->avoid_until_ms, now_ms + options->breaker.window_ms);
 	else if (outcome == SYNOD_SUCCEEDED && atomic_load(&health->avoid_until_ms) != 0)

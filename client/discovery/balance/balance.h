@@ -15,7 +15,8 @@
  *
  * Retries.  A pick with `avoid` also avoids each target whose latest call has failed within
  * the breaker's window.  If that leaves none, it takes the one whose failure is the oldest.
- * Other picks follow only the breakers, so that scattered failures do not concentrate the load.
+ * Other picks avoid a target in proportion to its recent failures (avoidance.h) while its breaker
+ * is closed, so that scattered failures do not concentrate the load.  Picks by key do not.
  *
  * Slow start.  The weight of a target grows linearly from a tenth to the whole within
  * slow_start_ms.  Rules that compare weights use the grown part (TWO_CHOICES,
@@ -53,6 +54,7 @@
 #ifndef CLIENT_DISCOVERY_BALANCE_H
 #define CLIENT_DISCOVERY_BALANCE_H
 
+#include "client/discovery/balance/avoidance.h"
 #include "client/discovery/balance/breaker.h"
 #include "client/discovery/balance/tally.h"
 #include "client/record/record.h"
@@ -64,6 +66,7 @@ struct health {
 	uint64_t since_ms;  /* when it became usable: of the slow start */
 	struct breaker breaker;
 	atomic_uint_fast64_t avoid_until_ms; /* by retries; 0 after a success */
+	struct avoidance avoidance;          /* by other picks */
 	struct tally_entry tally;
 };
 
@@ -93,7 +96,8 @@ struct balance_options {
 	/* Calls in progress, of SYNOD_HASH only: in the own zone, and elsewhere.  Begins as 0; a
 	 * slate and target_done() count in it, so both get the very same options. */
 	atomic_uint_fast64_t in_use[2];
-	struct tally tally; /* shared in the same way */
+	struct tally tally; /* shared in the same way, like the next */
+	struct pick_counter picks;
 };
 
 struct slate;

@@ -67,7 +67,9 @@ struct picking {
 	uint64_t now_ms;
 	enum synod_balance rule;
 	uint16_t avoid_tag;
-	bool avoids;
+	bool avoids; /* it is a retry */
+	bool has_key;
+	size_t choices;   /* the number of targets among which it is choosing */
 	uint64_t key_low; /* of HASH */
 	uint64_t key_high;
 };

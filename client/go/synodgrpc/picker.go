@@ -1,7 +1,9 @@
 package synodgrpc
 
 import (
+	"math/bits"
 	"math/rand"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,10 +17,11 @@ import (
 
 // Balancer names this package's balancer in a service config. It uses the ready connections to the
 // target's preferred zone in turn, or all ready connections if there are none. While there are others,
-// it avoids a connection for ten seconds after a call has ended with Unavailable or DeadlineExceeded.
+// it avoids a connection after a call has ended with Unavailable or DeadlineExceeded: briefly after a
+// rare error, and for up to ten seconds after several.
 const Balancer = "synod"
 
-const avoidFor = 10 * time.Second
+const avoidMax = 10 * time.Second
 
 func init() { balancer.Register(balancerBuilder{}) }
 
@@ -40,39 +43,52 @@ func newAddress(hostPort string, isPreferred bool) resolver.Address {
 
 // A backend is a ready connection.
 type backend struct {
-	conn   balancer.SubConn
-	failed atomic.Pointer[time.Time] // when the latest failure ended or the latest trial began; nil after a success
+	conn     balancer.SubConn
+	picks    *atomic.Uint64 // of the ClientConn
+	mu       sync.Mutex
+	outcomes uint16    // of its last calls: a set bit is a failure, and the lowest is the latest
+	since    time.Time // when the latest failure ended or the latest trial began
+	pick     uint64    // picks at that time
 }
 
-// claim reports whether the backend may take a call. After a failure it admits one trial at a time.
-func (b *backend) claim() bool {
-	failed := b.failed.Load()
-	if failed == nil {
+// claim reports whether the backend, one of count, may take a call. After a failure it admits one trial
+// at a time, by the rule of docs/reference/clients.md, "Failing instances".
+func (b *backend) claim(count int) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.outcomes&1 == 0 {
 		return true
 	}
-	now := time.Now()
-	return now.Sub(*failed) > avoidFor && b.failed.CompareAndSwap(failed, &now)
+	if b.picks.Load()-b.pick <= 1<<(3*bits.OnesCount16(b.outcomes))+uint64(count) && time.Since(b.since) <= avoidMax {
+		return false
+	}
+	b.since, b.pick = time.Now(), b.picks.Load()
+	return true
 }
 
 func (b *backend) report(info balancer.DoneInfo) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	switch code := status.Code(info.Err); {
 	case code == codes.Unavailable || code == codes.DeadlineExceeded:
-		now := time.Now()
-		b.failed.Store(&now)
+		b.outcomes, b.since, b.pick = b.outcomes<<1|1, time.Now(), b.picks.Load()
 	case info.BytesReceived:
-		b.failed.Store(nil)
+		b.outcomes <<= 1
 	}
 }
 
-type pickerBuilder struct{ backends map[balancer.SubConn]*backend }
+type pickerBuilder struct {
+	backends map[balancer.SubConn]*backend
+	picks    atomic.Uint64
+}
 
 func (b *pickerBuilder) Build(info base.PickerBuildInfo) balancer.Picker {
-	p, known := &picker{}, b.backends
+	p, known := &picker{picks: &b.picks}, b.backends
 	b.backends = map[balancer.SubConn]*backend{}
 	for conn, about := range info.ReadySCs {
 		each := known[conn]
 		if each == nil {
-			each = &backend{conn: conn}
+			each = &backend{conn: conn, picks: &b.picks}
 		}
 		b.backends[conn] = each
 		if p.all.add(each); about.Address.Attributes.Value(preferredKey{}) == true {
@@ -103,7 +119,7 @@ func (r *rotation) nextAvailable() *backend {
 	}
 	start := r.position.Add(1)
 	for skipped := uint64(0); skipped < uint64(len(r.backends)); skipped++ {
-		if b := r.backends[(start+skipped)%uint64(len(r.backends))]; b.claim() {
+		if b := r.backends[(start+skipped)%uint64(len(r.backends))]; b.claim(len(r.backends)) {
 			r.position.Add(skipped) // which keeps the others' shares even
 			return b
 		}
@@ -111,9 +127,13 @@ func (r *rotation) nextAvailable() *backend {
 	return nil
 }
 
-type picker struct{ preferred, all rotation }
+type picker struct {
+	preferred, all rotation
+	picks          *atomic.Uint64
+}
 
 func (p *picker) Pick(balancer.PickInfo) (balancer.PickResult, error) {
+	p.picks.Add(1)
 	b := p.preferred.nextAvailable()
 	if b == nil {
 		b = p.all.nextAvailable()

@@ -235,6 +235,33 @@ func TestAnInstanceWhoseCallHasFailedIsAvoidedAlthoughItStaysConnected(t *testin
 	}
 }
 
+func TestRareErrorsEmptyNoZone(t *testing.T) {
+	client := synodtest.Start(t).Client(t)
+	var calls, strayed atomic.Int64
+	var isOn atomic.Bool
+	interceptor := func(isFar bool) grpc.ServerOption {
+		return grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+			if isOn.Load() && isFar {
+				strayed.Add(1)
+			}
+			if isOn.Load() && calls.Add(1)%100 == 1 {
+				return nil, status.Error(codes.DeadlineExceeded, "injected")
+			}
+			return handle(ctx, request)
+		})
+	}
+	serve(t, client, "web", "a", interceptor(false))
+	serve(t, client, "web", "b", interceptor(true))
+	conn := connect(t, client, "web?prefer_zone=a", plainText)
+	reaches(t, conn, "<a>")
+	for isOn.Store(true); calls.Load() < 300; {
+		answers(conn)
+	}
+	if strayed.Load() == 0 || strayed.Load() > 4*9 { // each error costs the zone's only instance nine calls
+		t.Errorf("%d calls have left the zone", strayed.Load())
+	}
+}
+
 func TestTLSVerifiesTheNameOfTheService(t *testing.T) {
 	issuer := httptest.NewTLSServer(nil) // its certificate is for example.com and 127.0.0.1
 	issuer.Close()

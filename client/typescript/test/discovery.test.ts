@@ -175,7 +175,7 @@ test('an instance that hangs in the TLS handshake is avoided after a timeout', a
   await until(() => counts.includes(1));
   stop.abort(new DOMException('', 'TimeoutError'));
   await assert.rejects(hanging, { name: 'TimeoutError' });
-  const picked = new Set(Array.from({ length: 20 }, () => web.pick().port));
+  const picked = new Set(Array.from({ length: 8 }, () => web.pick().port));
   assert.ok(picked.size === 1 && counts[ports.indexOf([...picked][0]!)] === 0);
 });
 

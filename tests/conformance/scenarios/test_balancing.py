@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import json
+import random
 import socket
 import ssl
 from pathlib import Path
@@ -147,6 +148,34 @@ def test_requests_stay_in_the_zone_while_it_has_a_working_instance(program: Prog
     assert [try_fetch(resolver, url) for _ in range(REQUESTS)].count("") <= FAILURES_MAX
     east.fault = ""
     until(lambda: served() == {"east"}, "the requests return to the zone")
+
+
+def resolve_zones(program: Program, ensemble: Cluster, near: list[str]) -> Remote:
+    """Serve these instances in the preferred zone, and "far" in another."""
+    for name in *near, "far":
+        backend = program.cleanup.enter_context(Backend(name))
+        add_instance(ensemble, program.name, name, backend.server_port, zone="west" if name == "far" else "east")
+    return program.connect().resolve(service=program.name, prefer_zone="east")
+
+
+def test_rare_errors_empty_no_zone(program: Program, ensemble: Cluster) -> None:
+    resolver, url = resolve_zones(program, ensemble, ["a", "b"]), f"http://{program.name}/"
+    served = collections.Counter(try_fetch(resolver, url + "?closes=a,b" * (number % 100 < 1)) for number in range(220))
+    assert served[""] == 3 and served["far"] == 0 and min(served["a"], served["b"]) > 40, served
+
+
+def test_an_instance_that_fails_half_of_its_calls_gets_few(program: Program, ensemble: Cluster) -> None:
+    resolver, url, dice = resolve_zones(program, ensemble, ["a", "b"]), f"http://{program.name}/", random.Random(1)
+    served = collections.Counter(try_fetch(resolver, url + dice.choice(["", "?closes=a"])) for _ in range(200))
+    assert served[""] <= 20 and served["far"] == 0, served  # without avoidance, 50 fail
+
+
+def test_a_dead_zone_fails_no_request_with_more_attempts_than_it_has_instances(program: Program,
+                                                                               ensemble: Cluster) -> None:
+    near = [f"i{number}" for number in range(10)]
+    resolver, url = resolve_zones(program, ensemble, near), f"http://{program.name}/?closes={','.join(near)}"
+    for _ in range(25):
+        assert any(try_fetch(resolver, url) for _ in range(len(near) + 1))
 
 
 def test_a_shared_catalog_has_only_services_and_their_usable_instances(program: Program) -> None:

@@ -133,11 +133,12 @@ assert_retries_move_on(void)
 		assert_int_equal(counts[i], 1);
 	assert_int_equal(fail_once(""), first); /* its failure is the oldest */
 
-	call(100); /* other picks stay in the zone until the breakers open */
-	assert_int_equal(counts[0] + counts[1], 100);
-	done(pick(), SYNOD_SUCCEEDED);
-	first = last_picked;
-	assert_int_equal(fail_once(""), first);
+	for (unsigned i = 0; i < 100; i++) /* other picks return to the zone after a pause */
+	{
+		first = pick();
+		done(first, first < 2 ? SYNOD_SUCCEEDED : SYNOD_ABANDONED);
+	}
+	assert_in_range(fail_once(""), 0, 1);
 }
 
 static void
@@ -161,6 +162,62 @@ retries_forget_a_failure_after_the_window(void **state)
 	assert_int_equal(try_to_avoid(""), SYNOD_OK);
 	assert_int_equal(try_to_avoid(""), SYNOD_OK);
 	assert_int_equal(last_picked, failed);
+}
+
+/* Return how many picks pass before the next one of target 0, whose call ends with OUTCOME. */
+static unsigned
+picks_before_trial(enum synod_outcome outcome)
+{
+	unsigned count = 0;
+
+	for (; pick() != 0; count++)
+		done(last_picked, SYNOD_SUCCEEDED);
+	done(0, outcome);
+	return count;
+}
+
+static void
+assert_proportional(void)
+{
+	balance_options.zone = "east";
+	add_target(100, "east");
+	add_target(100, "west");
+	make_slate();
+	assert_int_equal(picks_before_trial(SYNOD_FAILED), 0);
+	assert_int_equal(picks_before_trial(SYNOD_ABANDONED), 8 + 1);
+	assert_int_equal(picks_before_trial(SYNOD_FAILED), 8 + 1); /* one trial at a time */
+	assert_int_equal(picks_before_trial(SYNOD_SUCCEEDED), 64 + 1);
+	assert_int_equal(picks_before_trial(SYNOD_FAILED), 0);
+	assert_int_equal(picks_before_trial(SYNOD_FAILED), 512 + 1);
+	now_ms += AVOIDANCE_MAX_MS;
+	for (unsigned i = 0; i < 16; i++)
+		assert_int_equal(picks_before_trial(SYNOD_SUCCEEDED), 0);
+	assert_int_equal(picks_before_trial(SYNOD_FAILED), 0);
+	assert_int_equal(picks_before_trial(SYNOD_SUCCEEDED), 8 + 1);
+}
+
+static void
+an_instance_is_avoided_in_proportion_to_its_failures(void **state)
+{
+	(void)state;
+	for_each_rule(assert_proportional);
+}
+
+static void
+a_failure_moves_no_key(void **state)
+{
+	const struct synod_pick_options options = {.key = "key", .key_size = 3};
+	size_t owner;
+
+	(void)state;
+	balance_options.balance = SYNOD_HASH;
+	add_targets(3);
+	make_slate();
+	assert_int_equal(try_to_pick(&options), SYNOD_OK);
+	owner = last_picked;
+	done(owner, SYNOD_FAILED);
+	assert_int_equal(try_to_pick(&options), SYNOD_OK);
+	assert_int_equal(last_picked, owner);
 }
 
 static void
@@ -410,6 +467,8 @@ main(void)
 		TEST(the_one_to_avoid_is_picked_only_when_no_other_can_be),
 		TEST(a_retry_avoids_every_instance_that_has_just_failed),
 		TEST(retries_forget_a_failure_after_the_window),
+		TEST(an_instance_is_avoided_in_proportion_to_its_failures),
+		TEST(a_failure_moves_no_key),
 		TEST(a_bulkhead_bounds_what_is_in_use),
 		TEST(the_last_one_that_is_well_is_found),
 		TEST(a_broken_one_is_tried_again_and_mends),

@@ -10,14 +10,14 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Predicate;
 
 /**
- * Picks by weight, and avoids the addresses that have recently failed. Afterwards it lets one trial through at a time, so
- * that an instance that still hangs delays few requests. It has its own lock.
+ * Picks by weight, and avoids an address in proportion to its recent failures. Afterwards it lets one trial through at a
+ * time, so that an instance that still hangs delays few requests. It has its own lock.
  */
 final class Balancer {
     static final long CONNECT_TIMEOUT = 2 * SECOND;
 
-    private static final long AVOID_FOR = 10 * SECOND;
-    private static final long FORGET_AFTER = 60 * SECOND; // a failure that no trial has followed
+    private static final long AVOID_MAX = 10 * SECOND;
+    private static final long FORGET_AFTER = 60 * SECOND; // failures that no trial has followed
     private static final int MAX_SKIPS = 16;
 
     /** Instances, with the running totals of their weights. Those of the preferred zone are null if there are none. */
@@ -44,9 +44,20 @@ final class Balancer {
         }
     }
 
-    /** When the latest failure ended or the latest trial began. */
-    private final Map<Endpoint, Long> failed = new HashMap<>();
+    /**
+     * The outcomes of an address's last 16 calls: a set bit is a failure, and the lowest is the latest. The time and the count
+     * of picks are those at which the latest failure ended or the latest trial began.
+     */
+    private record History(int outcomes, long since, long pick) {
+        boolean hasJustFailed() {
+            return (outcomes & 1) != 0;
+        }
+    }
 
+    private static final History CLEAN = new History(0, 0, 0);
+
+    private final Map<Endpoint, History> failed = new HashMap<>();
+    private long picks;
     private long position = ThreadLocalRandom.current().nextLong();
 
     /** Advances by the golden ratio of the total weight, which spreads any run of picks evenly. */
@@ -59,6 +70,7 @@ final class Balancer {
 
     /** Returns an avoided instance only if there is no other. */
     synchronized Instance pick(Targets targets) {
+        picks++;
         Instance instance = targets.preferred == null ? null : nextAvailable(targets.preferred);
         instance = instance == null ? nextAvailable(targets) : instance;
         return instance == null ? next(targets) : instance;
@@ -67,14 +79,15 @@ final class Balancer {
     /** Returns an instance that is not avoided. Without one it returns null, and does not advance. */
     private Instance nextAvailable(Targets targets) {
         long start = position;
+        Predicate<Instance> isAvailable = instance -> !avoids(instance, targets.instances.size());
         // Skipping picks keeps the others' shares. The search is for when most are avoided.
         for (int i = 0; i <= MAX_SKIPS; i++) {
             Instance instance = next(targets);
-            if (isAvailable(instance)) {
+            if (isAvailable.test(instance)) {
                 return instance;
             }
         }
-        Targets others = targets.only(this::isAvailable);
+        Targets others = targets.only(isAvailable);
         if (others.isEmpty()) {
             position = start;
             return null;
@@ -85,22 +98,38 @@ final class Balancer {
     /** Picks an instance for an attempt whose result will be reported. */
     synchronized Instance begin(Targets targets) {
         Instance instance = pick(targets);
-        failed.replace(instance.endpoint(), Clock.monotonic());
+        History history = historyOf(instance);
+        if (history.hasJustFailed()) {
+            failed.put(instance.endpoint(), new History(history.outcomes, Clock.monotonic(), picks));
+        }
         return instance;
     }
 
-    private boolean isAvailable(Instance instance) {
-        Long at = failed.get(instance.endpoint());
-        return at == null || Clock.monotonic() - at > AVOID_FOR;
+    private History historyOf(Instance instance) {
+        return failed.getOrDefault(instance.endpoint(), CLEAN);
+    }
+
+    /** Applies the rule of docs/reference/clients.md, "Failing instances", to a choice among so many instances. */
+    private boolean avoids(Instance instance, int count) {
+        History history = historyOf(instance);
+        return history.hasJustFailed()
+                && picks - history.pick <= (1L << 3 * Integer.bitCount(history.outcomes)) + count
+                && Clock.monotonic() - history.since <= AVOID_MAX;
     }
 
     synchronized void report(Instance instance, boolean hasSucceeded) {
-        if (hasSucceeded) {
-            failed.remove(instance.endpoint());
+        long now = Clock.monotonic();
+        if (!hasSucceeded) {
+            failed.values().removeIf(history -> now - history.since > FORGET_AFTER);
+        }
+        History history = historyOf(instance);
+        int earlier = history.outcomes << 1 & 0xffff;
+        if (!hasSucceeded) {
+            failed.put(instance.endpoint(), new History(earlier | 1, now, picks));
+        } else if (earlier != 0) {
+            failed.put(instance.endpoint(), new History(earlier, history.since, history.pick));
         } else {
-            long now = Clock.monotonic();
-            failed.values().removeIf(at -> now - at > FORGET_AFTER);
-            failed.put(instance.endpoint(), now);
+            failed.remove(instance.endpoint());
         }
     }
 }

@@ -173,8 +173,8 @@ public final class Resolver implements AutoCloseable {
      * base, so the clients of several services can be nested. Create one and keep it.
      *
      * <p>A request goes to another instance only if connecting fails, which includes Java's own second attempt at a GET or
-     * HEAD. After an error, or a cancellation after a second or more, the resolver avoids the instance for ten seconds,
-     * and then until a single request to it succeeds. Give requests a timeout, so that an instance that hangs is noticed.
+     * HEAD. After an error, or a cancellation after a second or more, the resolver avoids the instance: briefly after a rare
+     * error, and for up to ten seconds after several. Give requests a timeout, so that an instance that hangs is noticed.
      * With HTTPS, the certificate must be valid for the service's name.
      *
      * <p>Java sets the header Host to the instance's IP address and port. For virtual hosts, include "host" in the system

@@ -3,6 +3,7 @@ package synod.spring;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 import static synod.spring.StarterTest.start;
 import static synod.spring.StarterTest.until;
 
@@ -12,8 +13,10 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiPredicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
@@ -156,6 +159,34 @@ class BalancerTest {
             assertEquals(first, retryAfter(balancer, third));
             assertEquals(second, retryAfter(balancer, first));
         }
+    }
+
+    /** Makes 600 calls, of which those that the predicate names by number and port fail, and counts those to each port. */
+    private static int[] callsByPort(String service, BiPredicate<Integer, Integer> fails) throws IOException {
+        int[] counts = new int[4];
+        try (ConfigurableApplicationContext context = start(Caller.class, EAST, PREFER_ZONE)) {
+            LoadBalancerClient balancer = context.getBean(LoadBalancerClient.class);
+            for (int number = 0; number < 600; number++) {
+                ServiceInstance instance = balancer.choose(service);
+                counts[instance.getPort()]++;
+                if (fails.test(number, instance.getPort())) {
+                    fail(balancer, instance);
+                } else {
+                    balancer.execute(service, instance, chosen -> "");
+                }
+            }
+        }
+        return counts;
+    }
+
+    @Test
+    void anInstanceIsAvoidedInProportionToItsFailures() throws IOException {
+        register("flaky", "east", 1);
+        register("flaky", "east", 2);
+        register("flaky", "west", 3);
+        assertEquals(0, callsByPort("flaky", (number, port) -> number % 100 == 0)[3]);
+        int[] counts = callsByPort("flaky", (number, port) -> port == 1);
+        assertTrue(counts[1] <= 12 && counts[3] == 0, Arrays.toString(counts));
     }
 
     @Test

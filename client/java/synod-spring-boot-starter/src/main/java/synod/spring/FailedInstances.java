@@ -5,7 +5,8 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Predicate;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiPredicate;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.cloud.client.ServiceInstance;
 import org.springframework.cloud.client.loadbalancer.CompletionContext;
@@ -22,19 +23,35 @@ import org.springframework.core.env.Environment;
 import reactor.core.publisher.Flux;
 
 /**
- * Makes the balancer of one service avoid the instances whose latest attempt has failed. After ten seconds it lets one trial
- * through, but never a retry: attempts that time out could otherwise alternate between instances that hang.
+ * Makes the balancer of one service avoid an instance in proportion to its recent failures, by the rule of
+ * docs/reference/clients.md, "Failing instances". Afterwards it lets one trial through, but never a retry: attempts that time
+ * out could otherwise alternate between instances that hang.
  *
  * <p>It filters the result of whichever supplier of instances the application has configured.
  */
 final class FailedInstances
         implements LoadBalancerLifecycle<Object, Object, ServiceInstance>, BeanPostProcessor, EnvironmentAware {
-    private static final long AVOID_NANOS = Duration.ofSeconds(10).toNanos();
+    private static final long AVOID_MAX_NANOS = Duration.ofSeconds(10).toNanos();
     private static final long FORGET_NANOS = Duration.ofMinutes(10).toNanos();
 
-    /** By address, when the latest failure ended or the latest trial began. */
-    private final Map<String, Long> failed = new ConcurrentHashMap<>();
+    /**
+     * The outcomes of an address's last 16 attempts: a set bit is a failure, and the lowest is the latest. The time and the
+     * count of picks are those at which the latest failure ended or the latest trial began.
+     */
+    private record History(int outcomes, long since, long pick) {
+        boolean hasJustFailed() {
+            return (outcomes & 1) != 0;
+        }
 
+        int shifted() {
+            return outcomes << 1 & 0xffff;
+        }
+    }
+
+    private static final History CLEAN = new History(0, 0, 0);
+
+    private final Map<String, History> failed = new ConcurrentHashMap<>();
+    private final AtomicLong picks = new AtomicLong();
     private boolean isEnabled;
 
     @Override
@@ -62,7 +79,9 @@ final class FailedInstances
     @Override
     public void onStartRequest(Request<Object> request, Response<ServiceInstance> chosen) {
         if (chosen != null && chosen.hasServer()) {
-            failed.replace(address(chosen.getServer()), System.nanoTime());
+            failed.computeIfPresent(
+                    address(chosen.getServer()),
+                    (address, history) -> history.hasJustFailed() ? startingNow(history.outcomes) : history);
         }
     }
 
@@ -75,20 +94,38 @@ final class FailedInstances
         if (attempt.status() == CompletionContext.Status.FAILED) {
             noteFailure(chosen.getServer());
         } else if (attempt.status() == CompletionContext.Status.SUCCESS) {
-            failed.remove(address(chosen.getServer()));
+            failed.computeIfPresent(
+                    address(chosen.getServer()),
+                    (address, history) ->
+                            history.shifted() == 0 ? null : new History(history.shifted(), history.since, history.pick));
         }
+    }
+
+    private History startingNow(int outcomes) {
+        return new History(outcomes, System.nanoTime(), picks.get());
     }
 
     private void noteFailure(ServiceInstance instance) {
         long now = System.nanoTime();
-        failed.values().removeIf(at -> now - at > FORGET_NANOS);
-        failed.put(address(instance), now);
+        failed.values().removeIf(history -> now - history.since > FORGET_NANOS);
+        failed.compute(
+                address(instance), (address, history) -> startingNow(history == null ? 1 : history.shifted() | 1));
+    }
+
+    private History historyOf(ServiceInstance instance) {
+        return failed.getOrDefault(address(instance), CLEAN);
     }
 
     /** Returns Long.MAX_VALUE for an instance that works. */
     private long nanosSinceFailure(ServiceInstance instance) {
-        Long at = failed.get(address(instance));
-        return at == null ? Long.MAX_VALUE : System.nanoTime() - at;
+        History history = historyOf(instance);
+        return history.hasJustFailed() ? System.nanoTime() - history.since : Long.MAX_VALUE;
+    }
+
+    private boolean mayTakeFirstAttempt(ServiceInstance instance, int instanceCount) {
+        History history = historyOf(instance);
+        return nanosSinceFailure(instance) > AVOID_MAX_NANOS
+                || picks.get() - history.pick > (1L << 3 * Integer.bitCount(history.outcomes)) + instanceCount;
     }
 
     private static String address(ServiceInstance instance) {
@@ -112,14 +149,17 @@ final class FailedInstances
             ServiceInstance previous = request != null && request.getContext() instanceof RetryableRequestContext retry
                     ? retry.getPreviousServiceInstance()
                     : null;
-            if (previous != null) {
-                noteFailure(previous); // Spring reports a response with a retryable status as a success
+            // Spring reports a response with a retryable status as a success.
+            if (previous != null && !historyOf(previous).hasJustFailed()) {
+                noteFailure(previous);
             }
-            long pause = previous == null ? AVOID_NANOS : FORGET_NANOS;
-            Predicate<ServiceInstance> isAvailable = instance -> nanosSinceFailure(instance) > pause;
+            picks.incrementAndGet();
+            BiPredicate<ServiceInstance, Integer> isAvailable = previous == null
+                    ? FailedInstances.this::mayTakeFirstAttempt
+                    : (instance, count) -> nanosSinceFailure(instance) > FORGET_NANOS;
             return delegate.get(request).concatMap(preferred -> {
                 if (delegate instanceof ZonePreferenceServiceInstanceListSupplier zoned
-                        && preferred.stream().noneMatch(isAvailable)) {
+                        && preferred.stream().noneMatch(instance -> isAvailable.test(instance, preferred.size()))) {
                     return zoned.getDelegate().get(request).take(1).map(all -> select(all, isAvailable));
                 }
                 return Flux.just(select(preferred, isAvailable));
@@ -127,12 +167,14 @@ final class FailedInstances
         }
 
         /** If all have failed, they take turns. */
-        private List<ServiceInstance> select(List<ServiceInstance> instances, Predicate<ServiceInstance> isAvailable) {
+        private List<ServiceInstance> select(
+                List<ServiceInstance> instances, BiPredicate<ServiceInstance, Integer> isAvailable) {
             if (failed.isEmpty()) {
                 return instances; // Spring expands a weighted list lazily
             }
-            List<ServiceInstance> available =
-                    instances.stream().filter(isAvailable).toList();
+            List<ServiceInstance> available = instances.stream()
+                    .filter(instance -> isAvailable.test(instance, instances.size()))
+                    .toList();
             return available.isEmpty()
                     ? instances.stream().max(Comparator.comparingLong(FailedInstances.this::nanosSinceFailure)).stream()
                             .toList()
