@@ -15,6 +15,7 @@
 
 #include "client/api/handle.h"
 #include "shared/base/error.h"
+#include "shared/base/thread.h"
 
 /* synod->inside: threads, and whether more may come. */
 #define SHUT   1u
@@ -168,7 +169,7 @@ start_closer(struct closer *closer)
 
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	error = pthread_create(&closer->thread, NULL, closer_main, closer);
+	error = thread_create(&closer->thread, closer_main, closer);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	return error == 0;
 }

@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include "client/binding/internal.h"
+#include "shared/base/thread.h"
 
 #define IDLE_MS 100
 
@@ -81,7 +82,7 @@ start_worker(struct pool *pool)
 
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	if (pthread_create(&thread, NULL, worker_main, pool) == 0) {
+	if (thread_create(&thread, worker_main, pool) == 0) {
 		pthread_detach(thread);
 		pool->thread_count++;
 	}

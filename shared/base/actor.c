@@ -32,6 +32,7 @@
 
 #include "shared/base/check.h"
 #include "shared/base/futex.h"
+#include "shared/base/thread.h"
 
 #define THREAD_NAME_MAX 15 /* of pthread_setname_np() */
 #define STOP_POLL_NS    100000
@@ -170,7 +171,7 @@ start_thread(struct actor *actor)
 		name[i] = actor->name[i];
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	error = pthread_create(&actor->thread, NULL, thread_main, actor);
+	error = thread_create(&actor->thread, thread_main, actor);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (error == 0)
 		pthread_setname_np(actor->thread, name);

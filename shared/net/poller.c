@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "shared/base/check.h"
+#include "shared/base/thread.h"
 #include "shared/net/standby.h"
 
 #define EVENTS_MAX 128
@@ -314,7 +315,7 @@ start_thread(struct poller *poller, const char *name, void *(*run)(void *), pthr
 
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	error = pthread_create(thread, NULL, run, poller);
+	error = thread_create(thread, run, poller);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (error == 0)
 		pthread_setname_np(*thread, name);

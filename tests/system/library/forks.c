@@ -8,9 +8,11 @@
 #include <cmocka.h>
 
 #include <limits.h>
+#include <openssl/crypto.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -90,6 +92,51 @@ a_child_opens_its_own_handle_and_leaves_the_parents_alone(void **state)
 	synod_close(synod);
 }
 
+static _Thread_local bool is_ending;
+static atomic_bool is_cleaning_up, has_cleaned_up;
+
+/* Hold an ending thread inside OpenSSL's clean-up. */
+static void
+free_slowly(void *memory, const char *file, int line)
+{
+	(void)file;
+	(void)line;
+	if (is_ending) {
+		is_ending = false;
+		atomic_store(&is_cleaning_up, true);
+		usleep(300000);
+		atomic_store(&has_cleaned_up, true);
+	}
+	free(memory);
+}
+
+static void *
+use_tls_and_end(void *unused)
+{
+	synod_close(ensemble_open(&ensemble));
+	is_ending = true;
+	return unused;
+}
+
+static void
+a_fork_waits_for_a_thread_that_frees_its_tls_state(void **state)
+{
+	pthread_t thread;
+	int status;
+	pid_t child;
+
+	(void)state;
+	assert_int_equal(pthread_create(&thread, NULL, use_tls_and_end, NULL), 0);
+	while (!atomic_load(&is_cleaning_up))
+		usleep(1000);
+	child = fork();
+	if (child == 0)
+		_exit(atomic_load(&has_cleaned_up) ? 0 : 1);
+	pthread_join(thread, NULL);
+	assert_int_equal(waitpid(child, &status, 0), child);
+	assert_int_equal(status, 0);
+}
+
 static void
 the_guard_of_a_released_lock_fences_for_ever(void **state)
 {
@@ -162,11 +209,13 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_child_opens_its_own_handle_and_leaves_the_parents_alone),
+		cmocka_unit_test(a_fork_waits_for_a_thread_that_frees_its_tls_state),
 		cmocka_unit_test(the_guard_of_a_released_lock_fences_for_ever),
 		cmocka_unit_test(
 			a_mutex_that_callbacks_take_may_be_held_around_calls_that_return_at_once),
 	};
 
 	alarm(300);
+	CRYPTO_set_mem_functions(NULL, NULL, free_slowly);
 	return cmocka_run_group_tests(tests, set_up, tear_down);
 }
