@@ -239,6 +239,9 @@ SYNOD_API enum synod_service_status synod_service_status(struct synod_service *s
  * reachable.  They return SYNOD_OK, BAD_ARGUMENT, NO_MEMORY, TOO_LARGE or FORKED. */
 SYNOD_API int synod_service_set_health(struct synod_service *service, enum synod_health health);
 SYNOD_API int synod_service_set_weight(struct synod_service *service, unsigned weight);
+/* Replace the tags with a copy of TAGS. */
+SYNOD_API int synod_service_set_tags(struct synod_service *service, const char *const *tags,
+                                     size_t count);
 /* Set one metadata entry, or remove it if VALUE is NULL. */
 SYNOD_API int synod_service_set_metadata(struct synod_service *service, const char *name,
                                          const char *value);

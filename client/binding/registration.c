@@ -456,6 +456,17 @@ synod_binding_registration_set_weight(uint64_t id, unsigned weight)
 }
 
 int
+synod_binding_registration_set_tags(uint64_t id, const char *const *tags, size_t count)
+{
+	struct registration *registration;
+	int error = pin(id, &registration);
+
+	if (error != SYNOD_OK)
+		return error;
+	return unpin(registration, synod_service_set_tags(registration->service, tags, count));
+}
+
+int
 synod_binding_registration_set_metadata(uint64_t id, const char *name, const char *value)
 {
 	struct registration *registration;

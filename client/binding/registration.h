@@ -41,6 +41,8 @@ SYNOD_API int synod_binding_registration_result(uint64_t id, unsigned index, uin
 
 SYNOD_API int synod_binding_registration_set_health(uint64_t id, unsigned health);
 SYNOD_API int synod_binding_registration_set_weight(uint64_t id, unsigned weight);
+SYNOD_API int synod_binding_registration_set_tags(uint64_t id, const char *const *tags,
+                                                  size_t count);
 SYNOD_API int synod_binding_registration_set_metadata(uint64_t id, const char *name,
                                                       const char *value);
 

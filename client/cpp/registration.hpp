@@ -101,6 +101,15 @@ public:
 	/* These update the record without blocking. */
 	void set_health(synod_health own) const { check(synod_service_set_health(open(), own), "health"); }
 	void set_weight(unsigned weight) const { check(synod_service_set_weight(open(), weight), "weight"); }
+	void set_tags(const std::vector<std::string> &tags) const
+	{
+		std::vector<const char *> texts;
+
+		texts.reserve(tags.size());
+		for (const std::string &tag : tags)
+			texts.push_back(detail::c_text(tag));
+		check(synod_service_set_tags(open(), texts.data(), texts.size()), "tags");
+	}
 	/* Without a value, remove the entry. */
 	void set_metadata(const std::string &name, const std::optional<std::string> &value) const
 	{

@@ -97,6 +97,7 @@ service_status                           Registration.status
 service_health                           Registration.health
 service_set_health                       Registration.set_health
 service_set_weight                       Registration.set_weight
+service_set_tags                         Registration.set_tags
 service_set_metadata                     Registration.set_metadata
 service_close                            Registration.close
 service_deregister                       Registration.close

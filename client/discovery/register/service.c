@@ -293,6 +293,20 @@ synod_service_set_weight(struct synod_service *service, unsigned weight)
 }
 
 int
+synod_service_set_tags(struct synod_service *service, const char *const *tags, size_t count)
+{
+	struct synod_instance instance;
+	int error = lock_service(service);
+
+	if (error != SYNOD_OK)
+		return error;
+	instance = service->machine.record.base->instance;
+	instance.tags = tags;
+	instance.tag_count = count;
+	return publish(service, own_record_set(&service->machine.record, &instance));
+}
+
+int
 synod_service_set_metadata(struct synod_service *service, const char *name, const char *value)
 {
 	int error = name != NULL ? lock_service(service) : SYNOD_BAD_ARGUMENT;

@@ -49,6 +49,7 @@ _register = constructor("register", c_char_p, POINTER(_ServiceOptions), blocks=T
 _state = query("registration_state")
 _set_health = function("registration_set_health", c_uint64, c_uint)
 _set_weight = function("registration_set_weight", c_uint64, c_uint)
+_set_tags = function("registration_set_tags", c_uint64, POINTER(c_char_p), c_size_t)
 _set_metadata = function("registration_set_metadata", c_uint64, c_char_p, c_char_p)
 _deregister = function("deregister", c_uint64, c_uint)
 
@@ -195,6 +196,11 @@ class RegistrationBase(Resource):
     def set_weight(self, weight: int) -> None:
         """Set the weight, from 1 to 65,535.  It is written in the background."""
         self._handle.call(_set_weight, port_or_weight(weight, "weight", 1))
+
+    def set_tags(self, tags: Iterable[Text]) -> None:
+        """Replace the tags.  They are written in the background."""
+        names = [text(tag, "a tag") for tag in _arguments.items(tags, "tags")]
+        self._handle.call(_set_tags, (c_char_p * len(names))(*names), len(names))
 
     def set_metadata(self, name: Text, value: Optional[Text]) -> None:
         """Set one entry of the metadata, or remove it if VALUE is None.  It is written in the background."""

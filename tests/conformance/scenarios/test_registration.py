@@ -43,6 +43,17 @@ def test_an_instance_is_found_while_it_is_registered_and_healthy(program: Progra
     resolver.until(instances=[])
 
 
+def test_a_registration_changes_its_tags_in_place(program: Program, ensemble: Cluster) -> None:
+    client, path = program.connect(), f"/services/{program.name}/one"
+    registration = register(client, program, tag="replica")
+    created = ensemble.admin.stat(path).stat.created
+    replicas, primaries = (client.resolve(service=program.name, tag=tag) for tag in ("replica", "primary"))
+    registration.update(tag="primary")
+    primaries.until(instances=["one"])
+    replicas.until(instances=[])
+    assert ensemble.admin.stat(path).stat.created == created
+
+
 def test_a_check_decides_the_health(program: Program, ensemble: Cluster) -> None:
     with socket.socket() as server:
         server.bind((ENSEMBLE_HOST, 0))

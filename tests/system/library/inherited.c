@@ -253,6 +253,7 @@ walk_registration(void)
 	EXPECT(synod_service_health(service) == SYNOD_CRITICAL);
 	FORKED(synod_service_set_health(service, SYNOD_CRITICAL));
 	FORKED(synod_service_set_weight(service, 1));
+	FORKED(synod_service_set_tags(service, NULL, 0));
 	FORKED(synod_service_set_metadata(service, "a", "b"));
 	FORKED(synod_service_deregister(service, WAIT_MS));
 	FORKED(synod_instance_register(synod, "web", &instance, NULL));

@@ -1381,6 +1381,10 @@ metadata_come_change_and_go(void **state)
 	assert_int_equal(synod_service_set_metadata(service, "x", NULL), SYNOD_OK);
 	assert_int_equal(synod_service_set_metadata(service, "", "1"), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(synod_service_set_metadata(service, "a", "\xff"), SYNOD_BAD_ARGUMENT);
+	assert_int_equal(synod_service_set_tags(service, NULL, 1), SYNOD_BAD_ARGUMENT);
+	assert_int_equal(synod_service_set_tags(service, &(const char *){NULL}, 1),
+	                 SYNOD_BAD_ARGUMENT);
+	assert_int_equal(synod_service_set_tags(service, NULL, 0), SYNOD_OK);
 	assert_int_equal(synod_service_set_weight(service, 0), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(synod_service_set_weight(service, 65536), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(synod_service_set_health(service, (enum synod_health)9),

@@ -88,7 +88,10 @@ static int
 registration_update(struct request *request)
 {
 	const char *name = argument_text(request, "health");
+	const char *tag = argument_text(request, "tag");
 
+	if (tag != NULL && tag[0] != '\0')
+		return synod_service_set_tags(request->on->handle, &tag, 1);
 	for (unsigned health = SYNOD_PASSING; health <= SYNOD_DRAINING && name != NULL; health++)
 		if (strcmp(synod_health_name(health), name) == 0)
 			return synod_service_set_health(request->on->handle, health);

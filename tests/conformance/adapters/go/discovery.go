@@ -41,6 +41,9 @@ func (c client) register(ctx context.Context, r request) (fields, error) {
 			return result, nil
 		},
 		"update": func(ctx context.Context, r request) (fields, error) {
+			if r.Tag != "" {
+				return nil, registration.Update(ctx, func(in *synod.Instance) { in.Tags = []string{r.Tag} })
+			}
 			return nil, registration.Update(ctx, func(in *synod.Instance) { in.Health = synod.Health(r.Health) })
 		},
 		"close": func(ctx context.Context, _ request) (fields, error) { return nil, registration.Deregister(ctx) },

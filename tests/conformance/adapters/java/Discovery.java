@@ -51,13 +51,18 @@ final class Discovery {
                 client.registerAsync(request.text("service"), instance, options.toArray(RegisterOption[]::new)));
         request.define(next -> switch (next.text("op")) {
             case "state" -> state(registration);
-            case "update" ->
-                next.done(registration.updateAsync(
-                        old -> old.withHealth(Health.valueOf(next.text("health").toUpperCase(Locale.ROOT)))));
+            case "update" -> next.done(registration.updateAsync(old -> edit(old, next)));
             case "close" -> next.done(registration.closeAsync());
             default -> next.unknown();
         });
         return Adapter.NOTHING;
+    }
+
+    private static Instance edit(Instance old, Adapter.Request request) {
+        if (!request.text("tag").isEmpty()) {
+            return old.withTags(request.text("tag"));
+        }
+        return old.withHealth(Health.valueOf(request.text("health").toUpperCase(Locale.ROOT)));
     }
 
     private static Map<String, Object> state(Registration registration) {

@@ -263,7 +263,10 @@ class Registration:
                 "ended": status in ("taken_over", "removed", "refused")}
 
     def update(self, request: Request) -> None:
-        self.registration.set_health(request.health)
+        if request.tag:
+            self.registration.set_tags([request.tag])
+        else:
+            self.registration.set_health(request.health)
 
     def close(self, _: Request) -> None:
         self.registration.close()

@@ -230,7 +230,8 @@ function clientHandlers(client: Client): Handlers {
             drained: isDrained && current !== 'ended',
           };
         },
-        update: ({ health }, updating) => registration.update({ health }, updating),
+        update: (next, updating) =>
+          registration.update(next.tag ? { tags: [next.tag] } : { health: next.health }, updating),
         close: (_, closing) => registration.deregister(closing),
       });
     },

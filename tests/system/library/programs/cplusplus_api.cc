@@ -276,6 +276,10 @@ a_registration_is_updated_checked_and_drained()
 	const instance_info found = web.list().at(0);
 	EXPECT(found.weight == 7 && found.zone == "east" && found.tags == info.tags && found.owner != 0);
 	EXPECT(found.metadata == std::map<std::string, std::string>{{"new", "z"}, {"team", "x"}});
+	made.set_tags({"primary"});
+	UNTIL(web.list().at(0).tags == std::vector<std::string>{"primary"});
+	made.set_tags(info.tags);
+	UNTIL(web.list().at(0).tags == info.tags);
 	THROWS(SYNOD_BAD_ARGUMENT, "weight", made.set_weight(70000));
 	THROWS(SYNOD_BAD_ARGUMENT, "zero byte", made.set_metadata("a", std::string("b\0c", 3)));
 
