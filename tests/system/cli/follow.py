@@ -7,6 +7,7 @@ import signal
 import subprocess
 import tempfile
 import threading
+import time
 
 from driver import DIRECTORY, PKI, case, run, synod
 from relays import Relay
@@ -66,6 +67,13 @@ class Follower:
         self.until(lambda: text in self.log())
 
 
+class SlowRelay(Relay):
+    CHUNK_BYTES = 16_000
+
+    async def _copy_responses(self, reader, writer):
+        await self._copy(reader, writer, lambda data: time.sleep(0.002) or data)
+
+
 def once(*words, **options):
     return synod("follow", "--once", *words, "--", "cat", **options)
 
@@ -109,18 +117,23 @@ def once_exits_like_its_command_and_refuses_bad_arguments():
 
 
 @case("healthy")
-def several_paths_are_of_one_revision_while_writes_never_pause():
-    paths, is_over = [f"/cut-{number}" for number in range(6)], threading.Event()
+def several_paths_are_of_one_revision_under_constant_writes():
+    paths, is_over = [f"/cut-{number}" for number in range(3)], threading.Event()
+    # The changes of hidden nodes keep each path's events apart, and leave the documents small.
+    ballast = [("put", f"{path}/.synod-sync", "x" * 20_000) for path in paths]
 
     def write():
         for number in itertools.takewhile(lambda _: not is_over.is_set(), itertools.count()):
-            client.transact([("put", path, str(number)) for path in paths])
+            client.transact([("put", path, str(number)) for path in paths] + ballast)
+            is_over.wait(0.02)
 
-    with Client() as client, Follower("--settle", "0", "/quiet", *paths) as eager, Follower(*paths) as patient:
+    with Client() as client, SlowRelay(os.environ["SYNOD_ENDPOINTS"].split(",")[0]) as relay, \
+            Follower("-e", relay.address, "--moves=off", "--settle=0", "/quiet", *paths) as eager, \
+            Follower(*paths) as patient:
         writer = threading.Thread(target=write)
         writer.start()
         try:
-            eager.until(lambda: len(eager.inputs()) >= 100)
+            eager.until(lambda: len(eager.inputs()) >= 30)
             patient.until(lambda: len(patient.inputs()) >= 2)
         finally:
             is_over.set()
