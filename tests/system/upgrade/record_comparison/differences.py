@@ -88,6 +88,15 @@ def the_host_of_a_reachable_member_is_not_dead(difference: Difference) -> bool:
         rows(difference.new) == rows(difference.old)
 
 
+def the_inventory_has_more_fields(difference: Difference) -> bool:
+    string = r'"(?:[^"\\]|\\.)*"'
+    added = (r'"found":\{"counts":\{[^}]*\},"silent_counts":\{[^}]*\}\},', r',"empty":(?:true|false)',
+             rf'"failing":\d+,"empty_services":\[(?:{string},?)*\],',
+             rf',"matching":\d+,"match":\{{.*?"service":{string}\}}(?=\}}[,\]])')
+    return difference.request.startswith("GET /v1/inventory") and \
+        re.sub("|".join(added), "", difference.new) == difference.old
+
+
 RULES: list[Callable[[Difference], bool]] = [
     shorter_hint_of_bad_paths,
     host_drains_name_their_nodes,
@@ -98,4 +107,5 @@ RULES: list[Callable[[Difference], bool]] = [
     a_node_has_one_serf_health,
     ended_host_drains_are_not_shown,
     the_host_of_a_reachable_member_is_not_dead,
+    the_inventory_has_more_fields,
 ]
