@@ -339,7 +339,8 @@ try_members(struct synod *synod, const struct synod_copy_options *options, struc
 
 	pack_array(&body, 0);
 	error = body.failed ? SYNOD_NO_MEMORY
-	                    : query_all(synod, OP_STATUS, buffer_slice(&body), 0, NULL, &answers, &count);
+	                    : query_all(synod, OP_STATUS, buffer_slice(&body), 0, NULL, &answers,
+	                                &count);
 	buffer_fini(&body);
 	if (error == SYNOD_OK) {
 		struct synod_copy_options wanted = *options;

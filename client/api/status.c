@@ -323,7 +323,7 @@ choose_members(const struct answer *answers, unsigned count, struct members_bloc
 		if (block == NULL)
 			return SYNOD_NO_MEMORY;
 		error = read_members(block, answers[i].result);
-		if (error == SYNOD_OK && 
+		if (error == SYNOD_OK &&
 		    (*best == NULL || rank_of(&block->members) > rank_of(&(*best)->members)))
 			members_replace(best, block);
 		else

@@ -12,10 +12,10 @@ struct listeners {
 	struct agent_settings *settings;
 	struct http_port *http;
 	struct dns_relay *dns;
-	struct tls *tls;         /* NULL without --https */
-	struct transport *https; /* the same */
-	_Atomic int64_t renewal_s;       /* from then on, the certificate expires soon */
-	atomic_bool has_bad_files;      /* at the last reload */
+	struct tls *tls;           /* NULL without --https */
+	struct transport *https;   /* the same */
+	_Atomic int64_t renewal_s; /* from then on, the certificate expires soon */
+	atomic_bool has_bad_files; /* at the last reload */
 };
 
 /* Read the certificates and the key, at the start or again.  On failure the previous ones stay. */

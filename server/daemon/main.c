@@ -37,8 +37,8 @@
 #include "server/storage/sqlite_setup.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/net/poller.h"
 #include "shared/net/file_reserve.h"
+#include "shared/net/poller.h"
 #include "shared/net/transport_local.h"
 
 /* Of the memory that the process may use.  Below 1 GiB the page cache keeps its default size. */
@@ -99,7 +99,9 @@ fatal_status(int error)
 	int status = wanted != NULL ? atoi(wanted) : 0;
 
 	/* A lack of space or descriptors needs no inspection, so the supervisor may retry. */
-	if (error == SYNOD_NO_SPACE || (error == SYNOD_IO && (failed_sync_lacked_space() || disk_real_lacked_descriptors() || file_reserve_is_reached(FILE_USE_PEER))))
+	if (error == SYNOD_NO_SPACE ||
+	    (error == SYNOD_IO && (failed_sync_lacked_space() || disk_real_lacked_descriptors() ||
+	                           file_reserve_is_reached(FILE_USE_PEER))))
 		return 1;
 	return status > 0 && status < 126 ? status : 1;
 }

@@ -90,7 +90,7 @@ struct executor {
 	atomic_bool wants_checkpoint;
 	atomic_bool is_space_low;
 	atomic_bool has_space_again;
-	bool lacks_room; /* the disk was full during or before the last commit */
+	bool lacks_room;      /* the disk was full during or before the last commit */
 	bool may_commit_part; /* see commit_if_large() */
 
 	/* The held history. */

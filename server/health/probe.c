@@ -14,8 +14,8 @@
 #include "server/health/probe_state.h"
 #include "server/health/target.h"
 #include "shared/base/array.h"
-#include "shared/net/file_reserve.h"
 #include "shared/net/budget.h"
+#include "shared/net/file_reserve.h"
 
 #define EVENTS_MAX   64
 #define EVICTABLE_MS 2000

@@ -197,7 +197,8 @@ accept_more(struct epoll_listener *listener)
 	for (unsigned i = 0; i < ACCEPTS_MAX && may_accept(listener); i++) {
 		struct epoll_stream *stream = accept_one(listener);
 
-		if (stream != NULL && file_reserve_contains(stream->socket.descriptor.fd, FILE_USE_CLIENT)) {
+		if (stream != NULL &&
+		    file_reserve_contains(stream->socket.descriptor.fd, FILE_USE_CLIENT)) {
 			say_farewell(listener, stream);
 		} else if (stream != NULL) {
 			keep_reserve(listener);

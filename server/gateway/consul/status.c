@@ -222,7 +222,8 @@ consul_status_peers(struct exchange *exchange)
 void
 consul_raft_configuration(struct exchange *exchange)
 {
-	worker_run_blocking(exchange, WORKER_LEADER, consul_raft_configuration, NULL, write_raft_configuration);
+	worker_run_blocking(exchange, WORKER_LEADER, consul_raft_configuration, NULL,
+	                    write_raft_configuration);
 }
 
 void
@@ -234,7 +235,8 @@ consul_agent_members(struct exchange *exchange)
 void
 consul_autopilot_health(struct exchange *exchange)
 {
-	struct synod *synod = worker_blocking_synod(exchange, WORKER_LEADER, consul_autopilot_health);
+	struct synod *synod =
+		worker_blocking_synod(exchange, WORKER_LEADER, consul_autopilot_health);
 	struct synod_members *members = NULL;
 	int error;
 

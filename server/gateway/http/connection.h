@@ -20,11 +20,11 @@
 #include "shared/net/transport.h"
 
 #define HTTP_CONNECTIONS_MAX 10000
-#define HTTP_FULL_RESPONSE \
-	"HTTP/1.1 503 Service Unavailable\r\nRetry-After: 5\r\nContent-Length: 0\r\n" \
+#define HTTP_FULL_RESPONSE                                                                         \
+	"HTTP/1.1 503 Service Unavailable\r\nRetry-After: 5\r\nContent-Length: 0\r\n"              \
 	"Connection: close\r\n\r\n"
 
-#define STATUS_LINE_START    "HTTP/1.1 "
+#define STATUS_LINE_START "HTTP/1.1 "
 
 enum http_state {
 	HTTP_READING_HEAD, /* idle, or part of a header has arrived */

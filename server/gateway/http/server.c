@@ -18,9 +18,9 @@
 #include "shared/tls/transport_tls.h"
 
 #define NO_ROOM_LOG_INTERVAL_MS 10000
-#define TICK_MS         1000
-#define RENEWAL_POLL_MS 20 /* while a lease is being renewed */
-#define DRAIN_MS        1000
+#define TICK_MS                 1000
+#define RENEWAL_POLL_MS         20 /* while a lease is being renewed */
+#define DRAIN_MS                1000
 
 /* ---- the listener ---- */
 

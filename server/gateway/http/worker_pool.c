@@ -338,8 +338,8 @@ worker_blocking_synod(struct exchange *exchange, enum worker_kind kind, exchange
 }
 
 void
-worker_run_blocking(struct exchange *exchange, enum worker_kind kind, exchange_handler *handler, const char *type,
-                    blocking_job *write_body)
+worker_run_blocking(struct exchange *exchange, enum worker_kind kind, exchange_handler *handler,
+                    const char *type, blocking_job *write_body)
 {
 	struct json_writer body = {0};
 	int error;

@@ -17,7 +17,8 @@
 enum worker_kind {
 	WORKER_LARGE,    /* builds large responses */
 	WORKER_BLOCKING, /* waits for this member */
-	/* The jobs of these two wait for other members, so identical ones in the queue share a run. */
+	/* The jobs of these two wait for other members, so identical ones in the queue share a run.
+	 */
 	WORKER_LEADER,
 	WORKER_ALL_MEMBERS,
 	WORKER_KINDS,
@@ -68,12 +69,13 @@ typedef int blocking_job(const struct exchange *exchange, struct json_writer *bo
 
 /* Answer EXCHANGE with what WRITE_BODY writes, as TYPE (NULL: JSON).  HANDLER is the caller,
  * which is called again on the worker. */
-void worker_run_blocking(struct exchange *exchange, enum worker_kind kind, exchange_handler *handler, const char *type,
-                         blocking_job *write_body);
+void worker_run_blocking(struct exchange *exchange, enum worker_kind kind,
+                         exchange_handler *handler, const char *type, blocking_job *write_body);
 
 /* For a handler that chooses the status itself.  On the worker, return the handle for blocking
  * calls.  Otherwise return NULL: HANDLER is called again there, or the exchange has failed. */
-struct synod *worker_blocking_synod(struct exchange *exchange, enum worker_kind kind, exchange_handler *handler);
+struct synod *worker_blocking_synod(struct exchange *exchange, enum worker_kind kind,
+                                    exchange_handler *handler);
 
 /* ---- for exchange.c: record the outcome of a job ---- */
 

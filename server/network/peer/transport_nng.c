@@ -15,8 +15,8 @@
 #include "server/network/peer/transport_nng_direct.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/net/file_reserve.h"
 #include "shared/net/address.h"
+#include "shared/net/file_reserve.h"
 #include "shared/net/wildcard.h"
 
 #define ACCEPT_PAUSE_MS 50
