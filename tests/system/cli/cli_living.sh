@@ -154,7 +154,7 @@ locks() {
 	exits 126 synod lock /locks/a -- /etc/passwd 2>/dev/null
 
 	# Held: others are turned away or wait; somebody ends the session, and the command with it.
-	spawn lock --client-name nightly lock --value me /locks/a -- sleep 100
+	spawn lock --client-name nightly lock --value me /locks/a -- sleep 600
 	until_true is_held /locks/a
 	refuses 4 HELD lock --wait 0 /locks/a -- true
 	refuses 4 HELD lock --wait 5 /locks/a -- true
@@ -256,7 +256,7 @@ elections() {
 	watch=$pid
 	until_true test -s "$out/leaders"
 	refuses 3 'no leader' leader /leaders/x
-	spawn a elect /leaders/x --value host-a -- sleep 100
+	spawn a elect /leaders/x --value host-a -- sleep 600
 	a=$pid
 	until_true is_held /leaders/x
 	# shellcheck disable=SC2016
