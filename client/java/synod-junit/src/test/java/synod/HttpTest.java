@@ -104,8 +104,13 @@ class HttpTest {
                 .build();
     }
 
+    /** Four picks reach both of two instances, and one failure is avoided for ten. */
     private static Set<Integer> picked(Resolver resolver) {
-        return Stream.generate(resolver::pick).limit(50).map(Instance::port).collect(Collectors.toSet());
+        return picked(resolver, 4);
+    }
+
+    private static Set<Integer> picked(Resolver resolver, int count) {
+        return Stream.generate(resolver::pick).limit(count).map(Instance::port).collect(Collectors.toSet());
     }
 
     @Test
@@ -114,15 +119,15 @@ class HttpTest {
             refusing.bind(new InetSocketAddress("127.0.0.1", 0));
             Resolver resolver = resolve(client, serve(), serve(), refusing.getLocalPort());
             HttpClient http = resolver.httpClient();
-            for (int i = 0; i < 6; i++) {
+            for (int i = 0; i < 15; i++) {
                 assertEquals(
                         "/a%2Fb?q=%26 body",
                         http.send(post("http://web/a%2Fb?q=%26"), TEXT).body());
                 resolver.connect().close();
             }
-            assertEquals(2, picked(resolver).size());
+            assertEquals(2, picked(resolver, 20).size());
             assertThrows(IOException.class, () -> http.send(post("http://web/drop"), TEXT));
-            assertEquals(7, received.get());
+            assertEquals(16, received.get());
         }
     }
 

@@ -96,8 +96,9 @@ final class FailedInstances
         } else if (attempt.status() == CompletionContext.Status.SUCCESS) {
             failed.computeIfPresent(
                     address(chosen.getServer()),
-                    (address, history) ->
-                            history.shifted() == 0 ? null : new History(history.shifted(), history.since, history.pick));
+                    (address, history) -> history.shifted() == 0
+                            ? null
+                            : new History(history.shifted(), history.since, history.pick));
         }
     }
 
