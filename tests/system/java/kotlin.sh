@@ -12,6 +12,7 @@ kotlin=$JAVA_BUILD/kotlin
 [ -f "$kotlin/complete" ] || skip_without Kotlin "make kotlin-compiler downloads it"
 
 ensemble_start a
+mkdir "$ENSEMBLE_DIR/classes"
 # shellcheck disable=SC2016 # the backquotes are Markdown
 sed -n '/^```kotlin/,/^```$/{/^```/!p}' docs/using/java.md >"$ENSEMBLE_DIR/Report.kt"
 path=$(printf '%s:' "$kotlin"/jars/kotlin{-stdlib-2,x-coroutines}*.jar "$JAVA_BUILD"/jars/*.jar)$ENSEMBLE_DIR/classes
