@@ -45,6 +45,10 @@ rm program
 take Queues # tests/python/test_manual.py runs it
 take 'Shutting down' # tests/python/test_shutdown.py runs it
 
+build 'Event loops'
+expect '^OK$' ./program
+expect '^loop$' synod get /hello
+
 build 'Cancelling blocked calls'
 timeout 60 ./program
 
