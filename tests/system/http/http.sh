@@ -20,7 +20,7 @@ member_start a
 ensemble_agrees 30
 export SYNOD_ENDPOINTS=$ENDPOINTS
 python3 tests/system/http/http_door.py "$http" "$SYNOD_BIN/synod" "${ENDPOINTS%%,*}"
-python3 tests/system/http/http_description.py "$http"
+python3 tests/system/http/http_description.py "$http" "$SYNOD_BIN/synod"
 if have_tool validate-api "@seriousme/openapi-schema-validator from npm"; then
 	validate-api docs/openapi.json
 fi

@@ -1,12 +1,15 @@
 """Holds answers of the HTTP door to what it says of them at /v1/openapi.json.
 
-As a program: python3 http_description.py HOST:PORT carries out every operation with its examples.
+As a program: python3 http_description.py HOST:PORT SYNOD carries out every operation with its examples.
 """
 import http.client
 import json
 import re
+import subprocess
 import sys
 import urllib.parse
+
+from waiting import wait_until
 
 EVERYWHERE = {"content-type", "content-length", "x-content-type-options", "cache-control", "connection",
               "x-accel-buffering", "date"}
@@ -125,9 +128,23 @@ class Trial:
             if "id" in example:
                 self.ids[example["id"]] = json.loads(data)["id"]
 
+    def end_a_session(self, program, path, method, operation):
+        """Only a native client can open one."""
+        def holders():
+            status, _, data = self.send("GET", "/v1/locks/described")
+            return status == 200 and json.loads(data)["contenders"]
+
+        command = [program, "lock", "/described", "--session-timeout", "60", "--", "sleep", "600"]
+        with subprocess.Popen(command) as client:
+            try:
+                self.ids[operation["parameters"][0]["example"]] = wait_until(holders)[0]["session"]
+                self.carry_out(path, method, operation)
+            finally:
+                client.terminate()
+
 
 ORDER = """grantLease keepLease takeLock getLock listLocks getOwned listSessions releaseLock endLease
-    grantLease endSession putNode putNode getNode putAcl getAcl getLog watch runTransaction createNode deleteNode
+    endSession putNode putNode getNode putAcl getAcl getLog watch runTransaction createNode deleteNode
     putRule listRules deleteRule putQuota listQuotas deleteQuota listUsers getPermissions
     registerInstance reportCheck listInventory getInventory listServices getService getTargets resolveService
     drainHost listHosts getHost undrainHost
@@ -142,7 +159,10 @@ def main():
     for parent in ("config", "queue"):
         trial.send("PUT", "/v1/tree/" + parent, "")
     for name in ORDER:
-        trial.carry_out(*operations[name])
+        if name == "endSession":
+            trial.end_a_session(sys.argv[2], *operations[name])
+        else:
+            trial.carry_out(*operations[name])
     print(len(operations), "operations do what their examples say")
 
 
