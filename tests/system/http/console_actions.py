@@ -362,7 +362,7 @@ def a_lock_delay_and_the_client_of_a_lease_are_shown() -> None:
     ADMIN.ok("PUT", f"/v1/kv/db?acquire={session}", "x")
     for lock in "job", "db":
         ADMIN.ok("PUT", f"/v1/locks/{lock}?lease={waiter}&wait=0.01")
-    show("#/locks", "holding", "waiting #1", absent=("delay",))
+    show("#/locks", "holding", "Since", "waiting #1", absent=("delay",))
     consul_lease = ADMIN.ok("GET", "/v1/locks/db")["contenders"][0]["session"]
     for lease, whose, delay in (holder, "first, user admin", "10 min"), (consul_lease, 'session "primary"', "60 s"):
         show(f"#/sessions/{lease}")

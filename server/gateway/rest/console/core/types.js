@@ -50,7 +50,7 @@
  */
 /**
  * @typedef {Client & {contender: string, holds: boolean, mode: string, token: Id, session: Id, value?: ?string,
- *   value_base64?: string}} Contender
+ *   value_base64?: string, granted_ms: ?number}} Contender
  */
 /** @typedef {{lock: string, holders_max: number, delay_ms?: number, contenders: Contender[]}} Lock */
 /** @typedef {{user?: ?string, address?: ?string, client_name?: ?string, age_ms?: ?number}} Client */

@@ -1,5 +1,5 @@
 // The holders and the queue of locks.
-import { duration } from "../core/format.js";
+import { duration, time } from "../core/format.js";
 import { badge, dim, excerpt, nodeLink } from "./dom.js";
 import { contenderOwner, ownerColumns } from "./owner.js";
 import { table } from "./table.js";
@@ -54,6 +54,7 @@ export const lockTable = (rows, empty) =>
     ["Lock", (row) => nodeLink(row.lock.lock)],
     ["State", state, "fixed"],
     ["Reason", delay, "name"],
+    ["Since", ({ contender }) => time(contender?.granted_ms ?? 0)],
     ["Value", ({ contender }) => (contender?.value_base64 ? dim("binary") : excerpt(contender?.value ?? "", 200))],
     ["Mode", mode, "fixed"],
     ["Token", ({ contender }) => contender?.token || null, "number"],
