@@ -32,8 +32,8 @@ class Installation:
         for node in cluster.NODES[3:]:
             run("kubectl", "cordon", node)
 
-    def install(self):
-        self.follow("Installing")
+    def install(self, script=BLOCKS["Installing", 0]):
+        self.shell(script)
         self.shell("kubectl label --warnings-as-errors namespace synod pod-security.kubernetes.io/enforce=restricted")
         self.synod("put", "/kept", "value")
 

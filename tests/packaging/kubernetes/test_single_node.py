@@ -1,10 +1,16 @@
 """One node with only IPv6, and a DNS cache of 30 s."""
 from cluster import Pod
+from installation import BLOCKS, FOUNDERS
+from support import until
 
 
-def test_trial_on_a_single_node(manifests):
+def test_trial_on_a_single_node_that_began_without_the_patch(manifests):
+    beginning, apply, _ = BLOCKS["Installing", 0].partition("kubectl apply -k .\n")
+    manifests.shell(beginning + apply)
+    until(lambda: sum(Pod(name).is_unschedulable for name in FOUNDERS) == 2)
     manifests.follow("Trying it on a single node")
-    manifests.install()
+    manifests.follow("Trying it on a single node", 1)
+    manifests.install(BLOCKS["Installing", 0].removeprefix(beginning))
     manifests.voters()
 
 
