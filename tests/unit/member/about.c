@@ -10,6 +10,7 @@
 
 #include "server/base/log.h"
 #include "shared/base/error.h"
+#include "shared/protocol/slow_member.h"
 #include "tests/support/stage.h"
 
 static void
@@ -189,6 +190,30 @@ a_learner_reports_a_leader_only_while_there_is_one(void **state)
 	stage_free(stage);
 }
 
+static void
+status_reports_slowness_before_the_catching_up_that_it_causes(void **state)
+{
+	struct stage *stage = stage_new(3);
+	struct member *slow = stage->members[1].member;
+	const struct told *told;
+	struct caller caller;
+
+	(void)state;
+	stage_run(stage, 2000);
+	caller_open(&caller, stage, 1);
+	slow->catch_up.slot = slow->applied + 1000;
+	assert_true(slice_equal(status_of(&caller, &told).problem, slice_of(CATCHING_UP)));
+	for (unsigned round = 0; round < 120; round++) {
+		stage->members[1].is_asleep = true;
+		stage_run(stage, 120);
+		stage->members[1].is_asleep = false;
+		stage_run(stage, 5);
+	}
+	assert_true(slice_equal(status_of(&caller, &told).problem, slice_of(SLOW_PAUSES)));
+	caller_close(&caller);
+	stage_free(stage);
+}
+
 /* ---- SESSIONS ---- */
 
 struct listed {
@@ -356,6 +381,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(transfer_hands_leadership_to_the_member_that_is_named),
 		cmocka_unit_test(status_tells_who_leads_and_what_the_ensemble_can_bear),
+		cmocka_unit_test(status_reports_slowness_before_the_catching_up_that_it_causes),
 		cmocka_unit_test(members_lists_everybodys_addresses_and_who_can_be_reached),
 		cmocka_unit_test(a_learner_reports_a_leader_only_while_there_is_one),
 		cmocka_unit_test(sessions_are_listed_by_the_leader_with_the_time_that_remains),
