@@ -331,6 +331,7 @@ store_start(struct registry *registry)
 		return;
 	}
 	memcpy(registry->store.digest, digest, sizeof digest);
+	registry->store.started_ms = registry->agent->loop.now_ms;
 	registry->store.write = check_malloc(sizeof *registry->store.write);
 	*registry->store.write =
 		(struct store_write){.agent = registry->agent,

@@ -307,6 +307,24 @@ def a_hung_disk_delays_no_request() -> None:
 
 
 @case
+def the_status_mentions_a_hung_disk() -> None:
+    def is_mentioned() -> bool:
+        return b"the data directory does not respond" in agent.request("GET", "/readyz")[1]
+
+    member = Member()
+    with Host(30) as host:
+        agent = Agent(host, "web30", [member.address])
+        agent.data.mkdir()
+        os.mkfifo(hung := agent.data / "registrations.json.new")
+        with agent:
+            wait_until(is_mentioned, "the status mentions the disk", 60)
+            with open(hung, "rb") as pipe:
+                hung.unlink(missing_ok=True)
+                pipe.read()
+            wait_until(lambda: not is_mentioned(), "the disk responds", 60)
+
+
+@case
 def a_reload_from_a_hung_disk_delays_no_request() -> None:
     member = Member()
     with Host(29) as host:
