@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/transfer/snapshot_count.h"
 #include "client/cli/transfer/snapshot_directory.h"
 #include "client/cli/transfer/snapshot_listing.h"
 #include "client/cli/transfer/snapshot_settle.h"
@@ -77,6 +78,13 @@ snapshot_sort(struct snapshot *snapshot)
 {
 	if (snapshot->count > 0)
 		qsort(snapshot->nodes, snapshot->count, sizeof *snapshot->nodes, compare_paths);
+}
+
+const struct snapshot_node *
+snapshot_find(const struct snapshot *snapshot, const char *path)
+{
+	return bsearch(&(struct snapshot_node){.path = (char *)path}, snapshot->nodes,
+	               snapshot->count, sizeof *snapshot->nodes, compare_paths);
 }
 
 const char *
@@ -196,6 +204,9 @@ take_listings(struct cli *cli, const char *path, const struct synod_read_options
 		}
 		if (!error)
 			error = settle(cli, path, first, snapshot);
+		snapshot_sort(snapshot);
+		if (!error)
+			error = snapshot_check_count(cli, snapshot);
 		synod_result_free(top);
 	} while (error == SYNOD_RETRY && ++tries < TRIES_MAX);
 	snapshot->is_mixed = error == SYNOD_RETRY;
@@ -218,6 +229,12 @@ snapshot_take(struct cli *cli, const char *path, const struct synod_read_options
 	if (!error && snapshot->count == 0) /* it was deleted after the stat */
 		error = SYNOD_NOT_FOUND;
 	code = error ? cli_fail(cli, path, error, result) : 0;
+	if (code == 0 && snapshot->is_incomplete)
+		code = cli_refuse(
+			path, SYNOD_TOO_LARGE,
+			"the subtree is too large to read at once, and cannot be listed "
+			"because it has readable nodes below unreadable ones",
+			"read smaller subtrees, or use credentials that may read all of it");
 	synod_result_free(result);
 	snapshot_sort(snapshot);
 	return code;

@@ -18,8 +18,9 @@ struct snapshot {
 	size_t count;
 	size_t capacity;
 	uint64_t revision;
-	bool is_mixed; /* nodes changed faster than they could be read: they are of several
-	                  revisions */
+	bool is_mixed;      /* nodes changed faster than they could be read: they are of several
+	                       revisions */
+	bool is_incomplete; /* listings have missed a readable node */
 };
 
 /*
@@ -45,6 +46,9 @@ bool snapshot_add_state(struct snapshot *snapshot, const struct synod_event *eve
 
 /* Put each node before what is below it, and siblings in the order of their names. */
 void snapshot_sort(struct snapshot *snapshot);
+
+/* Return the node at PATH in a sorted snapshot, or NULL. */
+const struct snapshot_node *snapshot_find(const struct snapshot *snapshot, const char *path);
 
 /* The name of the node at PATH: what follows its last '/'. */
 const char *snapshot_name(const struct snapshot_node *node);
