@@ -155,7 +155,7 @@ def test_a_nested_lock_raises_inside_a_context_manager_on_a_pool_thread(client, 
 
 def test_a_nested_lock_raises_while_other_threads_queue(client, path, pool):
     with client.lock(path) as lock:
-        with pytest.raises(synod.Exists):
+        with pytest.raises(synod.Exists, match="holds the lock"):
             client.lock(path.encode())
         with pytest.raises(synod.Held):
             client.lock(path, try_only=True)
@@ -178,6 +178,8 @@ def test_a_lost_lock_is_reported_in_every_way(ensemble, client, other, path, poo
     assert (lock.token, lock.remaining) == (0, 0)
     with pytest.raises(synod.Fenced):
         client.put(path + "-data", guard=lock)
+    with pytest.raises(synod.Exists, match="has lost the lock but not released it"):
+        client.lock(path)
     with pytest.raises(synod.NotHeld), lock:
         pass
     client.lock(path, wait=0).release()

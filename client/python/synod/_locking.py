@@ -168,8 +168,10 @@ class LockBase(Grant, Holder):
     def _request(self, owner: object) -> None:
         handle = self._handle
         check_cancel(self.path)
-        if not self._options.try_only and any(_lock_remaining(other.id) >= 0 for other in self._enclosing(owner)):
-            raise failure(Exists.code, self.path, "this thread or task holds the lock, and would wait for itself")
+        for other in () if self._options.try_only else self._enclosing(owner):
+            if (remaining := _lock_remaining(other.id)) >= 0:
+                state = "holds the lock" if remaining else "has lost the lock but not released it"
+                raise failure(Exists.code, self.path, f"this thread or task {state}, and would wait for itself")
         handle.owner = owner
         handle.open(_lock, self._key[1], self._options)
         handle.client._holders[handle.id] = self

@@ -37,8 +37,8 @@ class Lock(LockBase):
     """A lock, held until the end of the `with` block or release(), or else until its client closes.
 
     A write with guard=lock raises Fenced once the lock is lost.  Leaving the block after the lock was lost raises
-    NotHeld.  `contender` is the path of the holder's node.  In a forked child the lock is not held.  Another process
-    can use the lock's `guard`."""
+    NotHeld.  Release or close a lost lock too: until then, its client does not get the lock again.  `contender` is the
+    path of the holder's node.  In a forked child the lock is not held.  Another process can use the lock's `guard`."""
 
     _client: BlockingBase
     _generator: Optional[FrameType] = None
