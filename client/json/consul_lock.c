@@ -13,11 +13,12 @@ bool
 held_keys_visit(struct held_keys *keys, const char *parent, const struct synod_node *child)
 {
 	const char *key = parent + strlen(KV_METADATA_PATH);
+	bool is_delay = key[0] != '\0' && strcmp(child->path, KV_DELAY) == 0;
 
-	if (child->stat.children == 0 &&
+	if (!is_delay && child->stat.children == 0 &&
 	    child->stat.children_modified != 0) /* 0: hidden by rules */
 		return false;
-	if (strcmp(child->path, KV_LOCK_NODE) != 0 || key[0] == '\0')
+	if (!is_delay && (strcmp(child->path, KV_LOCK_NODE) != 0 || key[0] == '\0'))
 		return true;
 	ARRAY_RESERVE(keys->paths, keys->capacity, keys->count + 1);
 	keys->paths[keys->count++] = check_strdup(key);
@@ -55,6 +56,24 @@ consul_lock_path(const char *path, struct kv_text *result)
 {
 	kv_metadata_of(slice_of(path), result);
 	kv_text_join(result, slice_of(KV_LOCK_NODE));
+}
+
+void
+consul_delay_path(const char *path, struct kv_text *result)
+{
+	kv_metadata_of(slice_of(path), result);
+	kv_text_join(result, slice_of(KV_DELAY));
+}
+
+void
+consul_delay_apply(struct synod_stat *lock, uint64_t delay_ms)
+{
+	if (delay_ms == 0)
+		return;
+	if (lock->kind != SYNOD_LOCK)
+		lock->mode = 1;
+	lock->kind = SYNOD_LOCK;
+	lock->ttl_ms = delay_ms;
 }
 
 bool

@@ -11,7 +11,7 @@
 #include "client/synod.h"
 #include "shared/protocol/kv_key.h"
 
-/* A set of node paths.  Zero it to initialize. */
+/* The paths of the keys that are held or in a lock delay.  Zero it to initialize. */
 struct held_keys {
 	char **paths;
 	size_t count, capacity;
@@ -30,6 +30,12 @@ struct consul_lock {
 
 /* Compute the node whose child is the holder of the key at PATH. */
 void consul_lock_path(const char *path, struct kv_text *result);
+
+/* Compute the node that exists during the lock delay of the key at PATH.  Its TTL is the delay. */
+void consul_delay_path(const char *path, struct kv_text *result);
+
+/* Unless DELAY_MS is 0, make LOCK, which may be the stat of a key, that of a delayed lock. */
+void consul_delay_apply(struct synod_stat *lock, uint64_t delay_ms);
 
 /* Fill LOCK from the LISTING of that node and the key's VALUE, to which it then points.  Return
  * false if the key is not held. */

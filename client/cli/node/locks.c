@@ -107,19 +107,35 @@ find_held_keys(struct survey *survey, const char *metadata)
 	return code;
 }
 
-/* Add the node at PATH if it is a lock, or a key that a Consul session holds. */
+static void
+read_delay(struct survey *survey, const char *path, struct synod_stat *lock)
+{
+	struct synod_result *result = NULL;
+	struct kv_text delay;
+
+	consul_delay_path(path, &delay);
+	if (synod_stat(survey->cli->synod, delay.bytes, NULL, &result) == SYNOD_OK)
+		consul_delay_apply(lock, result->node.stat.ttl_ms);
+	synod_result_free(result);
+}
+
+/* Add the node at PATH if it is a lock, or a key that is held or in a lock delay. */
 static int
 add_node(struct survey *survey, const char *path, const struct synod_stat *stat,
          const struct synod_result *contenders)
 {
 	bool has_holder = contenders->child_count > 0 && contenders->children[0].stat.token != 0;
 	struct holders consul = {0};
+	struct synod_stat lock = *stat;
 	int code, error = SYNOD_OK;
 
 	if (!has_holder && held_keys_has(&survey->held_keys, path))
 		error = holders_read_consul(survey->cli->synod, path, 0, &consul);
-	if (consul.count > 0 || stat->kind == SYNOD_LOCK)
-		add_lock(survey, path, stat, consul.count > 0 ? consul.nodes[0] : NULL, contenders);
+	if (consul.count == 0 && consul.key != NULL && consul.key->error == SYNOD_OK)
+		read_delay(survey, path, &lock);
+	if (consul.count > 0 || lock.kind == SYNOD_LOCK)
+		add_lock(survey, path, &lock, consul.count > 0 ? consul.nodes[0] : NULL,
+		         contenders);
 	code = error ? cli_fail(survey->cli, path, error, consul.failure) : 0;
 	holders_fini(&consul);
 	return code;

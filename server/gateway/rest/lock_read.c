@@ -75,8 +75,7 @@ read_delay(struct reading *reading)
 
 	reading->has_read_delay = true;
 	options.call.done = on_delay;
-	kv_metadata_of(slice_of(reading->path), &path);
-	kv_text_join(&path, slice_of(KV_DELAY));
+	consul_delay_path(reading->path, &path);
 	return synod_stat(reading->synod, path.bytes, &options, NULL);
 }
 
@@ -86,19 +85,19 @@ on_contenders(void *context, const struct synod_result *result)
 	struct reading *reading = context;
 	struct synod_stat lock = result->node.stat;
 	const struct synod_stat *stat = &lock;
+	bool has_holder = result->child_count > 0 && result->children[0].stat.token != 0;
 
 	if (result->error == SYNOD_OK && !is_lockable(stat, result->child_count)) {
 		fail_if(reading, SYNOD_NOT_A_LOCK);
 		return;
 	}
-	if (result->child_count > 0 && result->children[0].stat.token == 0 && lock.ttl_ms == 0) {
+	if (result->error == SYNOD_OK && !has_holder && lock.ttl_ms == 0) {
 		if (!reading->has_read_delay && read_delay(reading) == SYNOD_OK)
 			return;
-		lock.ttl_ms = reading->delay_ms;
+		consul_delay_apply(&lock, reading->delay_ms);
 	}
 	/* The lock may have passed from the Consul session to a contender between the reads. */
-	if (reading->json.text.size == 0 ||
-	    (result->child_count > 0 && result->children[0].stat.token != 0)) {
+	if (reading->json.text.size == 0 || has_holder) {
 		json_fini(&reading->json);
 		reading->json = (struct json_writer){0};
 		json_lock_begin(&reading->json, reading->path, stat);

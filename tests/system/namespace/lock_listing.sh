@@ -71,6 +71,17 @@ synod -q lease revoke "$lease"
 until_true eval 'synod who /delayed | grep -qx "no owner: the lock is delayed"'
 [ "$(synod locks /delayed | awk 'NR == 2 { print $2 }')" = delayed ]
 
+# Consul's clients do not queue, so a key in its lock delay has no contenders.  A released key has no delay.
+session=$(put /v1/session/create '{"TTL": "3600s", "LockDelay": "60s"}' | jq -r .ID)
+for key in lost released; do
+	put "/v1/kv/app/ended/$key?acquire=$session" x
+done
+put "/v1/kv/app/ended/released?release=$session" x
+put "/v1/session/destroy/$session" ''
+delayed='[{"lock":"/app/ended/lost","holders_max":1,"delay_ms":60000,"contenders":[]}]'
+[ "$(member_curl a ann '/v1/locks?below=/app/ended' -f | jq -c .)" = "$delayed" ]
+[ "$(as_user ann synod locks --json /app/ended | jq -c .)" = "$delayed" ]
+
 # A leader that the user may not see is not reported as absent.
 as_user ann exits 1 synod leader /orders/17
 ensemble_user bob read /orders
