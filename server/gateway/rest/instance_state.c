@@ -177,6 +177,7 @@ has_text(const struct catalog_instance *entry, const char *word)
 	const struct synod_instance *instance = &entry->instance;
 	char endpoint[ADDRESS_TEXT_SIZE];
 	bool is_found = contains(instance->id, word) || contains(entry->consul_id, word) ||
+	                (entry->is_consul && contains(entry->consul_service, word)) ||
 	                contains(instance->zone, word) || contains(instance->version, word) ||
 	                contains(instance->maintenance, word);
 

@@ -11,6 +11,21 @@
 #define LIMIT_DEFAULT 100
 #define ALL_STATES    ((1U << INSTANCE_STATES) - 1)
 
+/* Like strsep() at a space, but NAME="A VALUE" is one word, which loses its quotes. */
+static char *
+next_word(char **rest)
+{
+	char *word = *rest, *sign = word != NULL ? word + strcspn(word, " =") : NULL;
+	char *end = sign != NULL && strncmp(sign, "=\"", 2) == 0 ? strchr(sign + 2, '"') : NULL;
+
+	if (end == NULL)
+		return strsep(rest, " ");
+	*end = '\0';
+	memmove(sign + 1, sign + 2, strlen(sign + 2) + 1);
+	*rest = end + 1;
+	return word;
+}
+
 static bool
 read_search(struct exchange *exchange, struct inventory_query *query)
 {
@@ -18,7 +33,7 @@ read_search(struct exchange *exchange, struct inventory_query *query)
 	char *rest, *word;
 
 	query->search = rest = check_strdup(search != NULL ? search : "");
-	while ((word = strsep(&rest, " ")) != NULL) {
+	while ((word = next_word(&rest)) != NULL) {
 		if (word[0] == '\0')
 			continue;
 		if (query->word_count == SEARCH_WORDS_MAX) {

@@ -1,6 +1,7 @@
 """The routes that the console needs, on the state of console_fixture.py."""
 import json
 import pathlib
+import urllib.parse
 
 import web
 from console_fixture import FLEET, new_token
@@ -217,6 +218,20 @@ def a_route_ends_only_its_own_kind_of_owner():
     ask("admin", "DELETE", f"/v1/sessions/{lease}", status=404)
     ask("admin", "DELETE", f"/v1/leases/{session}", status=404)
     ask("admin", "DELETE", f"/v1/leases/{lease}")
+
+
+@case
+def a_search_finds_consul_names_and_values_with_spaces() -> None:
+    for team in "A", "AB":
+        service = {"ID": team, "Service": "corp/pay", "Port": 80, "Meta": {"owner": "Team " + team}}
+        body = json.dumps({"Node": "till", "Address": "127.0.9.1", "Service": service})
+        assert CLIENT.request("PUT", "/v1/catalog/register", body, {"X-Consul-Token": TOKENS["admin"]})[0] == 200
+    for search, counts in (("corp/pay", [2]), ("corp/paid", []), ('owner="Team A"', [1]), ('owner="Team"', []),
+                           ('corp owner="Team AB" :80', [1]), ('owner="Team A', []), ('owner=""', [])):
+        found = get("admin", "/v1/inventory?search=" + urllib.parse.quote(search))
+        assert [service["matching"] for service in found["services"]] == counts, search
+    for name in names("?search=corp/pay") + ["@nodes/till"]:  # console.py counts the fixture's services and hosts
+        synod("delete", "-r", "/services/" + name)
 
 
 run(in_order=True)
