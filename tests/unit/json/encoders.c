@@ -82,11 +82,12 @@ a_lock_lists_holders_and_waiters(void **state)
 	json_lock_begin(&json, "/l", &lock);
 	json_lock_end(&json, &lock, &result);
 	expect(&json, "{'lock':'/l','holders_max':2,'contenders':[{'contender':'1','holds':true,"
-	              "'mode':'semaphore','token':7,'session':3,'created_ms':0,'user':'ann',"
-	              "'address':'::1','client_name':'job','opened_ms':4102444800000,'age_ms':0,"
-	              "'value':'x'},{'contender':'2','holds':false,'mode':'shared','token':0,"
-	              "'session':4,'created_ms':0,'user':null,'address':null,'client_name':null,"
-	              "'opened_ms':null,'age_ms':null,'value':null}]}");
+	              "'mode':'semaphore','token':7,'session':3,'created_ms':0,'granted_ms':null,"
+	              "'user':'ann','address':'::1','client_name':'job','opened_ms':4102444800000,"
+	              "'age_ms':0,'value':'x'},{'contender':'2','holds':false,'mode':'shared',"
+	              "'token':0,'session':4,'created_ms':0,'granted_ms':null,'user':null,"
+	              "'address':null,'client_name':null,'opened_ms':null,'age_ms':null,"
+	              "'value':null}]}");
 }
 
 static void
