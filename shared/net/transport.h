@@ -65,7 +65,8 @@ struct listener_handler {
 	/* The last call, after listener_close(): the context may go, the listener is gone. */
 	void (*on_close)(void *context);
 	/* The process has no descriptor left for somebody who asks: what to tell him before he is
-	 * turned away; valid until on_close.  NULL: he is told nothing. */
+	 * turned away; valid until on_close.  NULL, or an implementation that cannot do it: he
+	 * waits until there is room, or is closed without a word. */
 	struct slice (*on_no_room)(void *context);
 	/* Each new stream costs a handshake, so existing ones come first: a stream is accepted only
 	 * when the previous one has been started or released.  Only the epoll transport does so. */

@@ -4,7 +4,9 @@
  * When the process has no descriptor left, accept() fails again and again, and those
  * who ask wait without a word.  So one descriptor is kept in reserve: it is given up
  * to accept them one at a time, to tell each why it is turned away, and to close.
- * The same happens to a connection that would take a descriptor of file_reserve.h.
+ * Where the owner has nothing to say they wait.  Either way we look again a little
+ * later whether there is room.  A connection that takes a descriptor of file_reserve.h
+ * is always turned away.
  *
  * A paced listener accepts one connection per turn of the poller, so that a storm of handshakes
  * delays the other sockets by about one handshake.  It also waits until the owner has started that
@@ -102,7 +104,7 @@ keep_reserve(struct epoll_listener *listener)
 {
 	int fd;
 
-	if (listener->reserve.fd >= 0)
+	if (listener->reserve.fd >= 0 || listener->handler->on_no_room == NULL)
 		return;
 	fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	if (fd >= 0)
