@@ -115,6 +115,50 @@ read_acls(struct sync *sync)
 	return code;
 }
 
+static bool
+may_be_hidden(const struct sync_item *item)
+{
+	const struct snapshot_node *parent = item->parent != NULL ? item->parent->node : NULL;
+
+	return item->node == NULL &&
+	       (item->line != NULL || (parent != NULL && parent->stat.acl_summary != 0));
+}
+
+/* A node that is hidden from this user must not count as deleted, or as free to be created. */
+static int
+refuse_hidden(const struct sync *sync)
+{
+	const struct sync_item *item = sync->items, *asked[STATS_MAX];
+	int code = 0;
+
+	while (code == 0 && item < sync->items + sync->count) {
+		struct synod_result *result = NULL;
+		char *paths[STATS_MAX];
+		size_t count = 0;
+
+		for (; item < sync->items + sync->count && count < STATS_MAX; item++) {
+			if (!may_be_hidden(item))
+				continue;
+			asked[count] = item;
+			paths[count++] = must_copy(item->path);
+		}
+		if (count > 0)
+			code = read_stats(sync, paths, count, &result);
+		for (size_t i = 0; code == 0 && i < count; i++) {
+			const struct synod_result *stat = &result->results[i];
+
+			if (stat->error == SYNOD_DENIED ||
+			    (stat->error == SYNOD_OK &&
+			     stat->node.stat.created <= sync->snapshot.revision))
+				code = cli_fail(sync->cli, asked[i]->path, SYNOD_DENIED,
+				                &(struct synod_result){
+							.message = "a rule or ACL hides the node"});
+		}
+		synod_result_free(result);
+	}
+	return code;
+}
+
 /* Mark the nodes of the plan that Consul sessions hold, which their stats do not show. */
 static int
 find_held_keys(struct sync *sync)
@@ -331,6 +375,8 @@ sync_run(struct cli *cli, const char *top, const struct import_entry *files, siz
 			code = sync_match(&sync, files, count);
 		if (code == 0)
 			code = read_acls(&sync);
+		if (code == 0)
+			code = refuse_hidden(&sync);
 		if (code == 0) {
 			sync_decide(&sync);
 			code = find_held_keys(&sync);
