@@ -21,6 +21,7 @@
 struct access_check {
 	struct synod_cache *cache;
 	uint64_t attempt;
+	uint64_t revision;                   /* of the copy */
 	struct cache_tree loaded;            /* a copy of the draft */
 	const struct synod_cache_node *next; /* the first unchecked node of the copy; NULL: none */
 	size_t limit;
@@ -54,10 +55,9 @@ request_batch(struct access_check *check)
 {
 	const struct synod_read_options options = {
 		.call = {.done = on_checked, .context = check},
-		.consistency = check->cache->options.allow_stale != 0 ? SYNOD_AT_LEAST
-	                                                              : SYNOD_LINEARIZABLE,
-		.at_least =
-			check->cache->options.allow_stale != 0 ? check->cache->feed.revision : 0,
+		/* Without a quorum, the session holds back all other kinds of reads. */
+		.consistency =
+			check->cache->options.allow_stale != 0 ? SYNOD_LOCAL : SYNOD_LINEARIZABLE,
 	};
 	struct synod_transaction transaction = {.then_operations = check->operations};
 
@@ -73,6 +73,8 @@ read_permissions(struct access_check *check, const struct synod_result *result)
 {
 	struct synod_cache *cache = check->cache;
 
+	if (result->revision < check->revision)
+		return SYNOD_RETRY; /* from another member, which lags */
 	/* After a reconnection, this read can overtake the watch and its new state. */
 	if (cache->options.allow_stale != 0 && result->revision > cache->feed.checked_revision)
 		cache->feed.checked_revision = result->revision;
@@ -145,6 +147,7 @@ cache_access_check(struct synod_cache *cache)
 	monitor_refer(&cache->monitor);
 	check->cache = cache;
 	check->attempt = cache->feed.attempt;
+	check->revision = cache->feed.revision;
 	check->loaded = cache_tree_copy(&cache->feed.draft);
 	check->next = cache_tree_next(&check->loaded, NULL);
 	check->limit = BATCH_MAX;

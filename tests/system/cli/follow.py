@@ -88,6 +88,9 @@ def nodes_and_instances_that_several_cases_read():
     synod("put", "/doc/.synod-sync", "hidden")
     synod("put", "/doc/binary", "-", stdin="\0")
     synod("put", "/doc-2", "")
+    with Client() as client:  # their permissions take several reads, which must work without a quorum
+        client.transact([("put", "/many", "")] + [("put", f"/many/{number}", "") for number in range(3000)])
+    synod("access", "grant", "reader", "read,watch", "/many")
     add_instance("doc", "up")
     add_instance("doc", "drained")
     synod("service", "drain", "doc", "drained")
@@ -248,7 +251,7 @@ def local_reads_with_a_quorum_give_no_warning():
 def only_local_reads_work_without_a_quorum_and_they_say_so():
     wait_until(lambda: warns("resolve", "doc"))
     assert warns("resolve", "doc", "--pick", "random")
-    assert warns("follow", "--once", "/doc", "/outage", "--service", "doc", "--", "cat")
+    assert warns("follow", "--once", "/doc", "/many", "/outage", "--service", "doc", "--", "cat")
     synod("resolve", "doc", "--timeout", "0.5", code=7)
     once("--timeout", "0.5", "/doc", code=7)
 

@@ -292,6 +292,23 @@ a_local_permission_check_waits_for_the_watch_to_reach_its_revision(void **state)
 }
 
 static void
+a_permission_check_by_a_lagging_member_does_not_count(void **state)
+{
+	tear_down(state);
+	open_cache(1, (struct synod_cache_options){.allow_stale = 1});
+	world_pass(0);
+	write_one(0, "x");
+	world_send_state(false);
+	world.revision--;
+	world_serve(SYNOD_OK, NULL);
+	world.revision++;
+	assert_int_equal(snapshot_error(), SYNOD_RETRY);
+	world_pass(1000);
+	world_settle();
+	assert_int_equal(snapshot_error(), SYNOD_OK);
+}
+
+static void
 a_restore_is_delivered_as_a_difference(void **state)
 {
 	uint64_t backup;
@@ -635,6 +652,7 @@ main(void)
 		TEST(a_node_without_the_watch_permission_is_left_out),
 		TEST(a_node_that_becomes_unreadable_during_the_load_is_left_out),
 		TEST(a_local_permission_check_waits_for_the_watch_to_reach_its_revision),
+		TEST(a_permission_check_by_a_lagging_member_does_not_count),
 		TEST(a_restore_is_delivered_as_a_difference),
 		TEST(a_wait_for_a_revision_outside_the_subtree_needs_no_mark),
 		TEST(a_wait_ends_on_timeout_cancellation_and_close),

@@ -456,10 +456,8 @@ synod_read_txn(struct synod *synod, const struct synod_transaction *transaction,
 	(void)synod;
 	(void)result;
 	assert_true(world.read_count < READS_MAX);
-	assert_int_equal(options->consistency, world.watch.options.allow_stale != 0
-	                                               ? SYNOD_AT_LEAST
-	                                               : SYNOD_LINEARIZABLE);
-	assert_int_equal(options->at_least != 0, world.watch.options.allow_stale != 0);
+	assert_int_equal(options->consistency,
+	                 world.watch.options.allow_stale != 0 ? SYNOD_LOCAL : SYNOD_LINEARIZABLE);
 	*read = (struct fake_read){.options = *options, .access_count = transaction->then_count};
 	for (size_t i = 0; i < transaction->then_count; i++) {
 		assert_int_equal(transaction->then_operations[i].op, SYNOD_OP_ACCESS);
