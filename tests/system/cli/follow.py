@@ -222,6 +222,24 @@ def a_denial_is_reported_and_is_no_empty_result():
 
 
 @case("healthy")
+def a_hidden_node_stops_a_sync_but_a_deleted_one_is_no_denial():
+    files = pathlib.Path(tempfile.mkdtemp(dir=DIRECTORY))
+    (files / "dir").mkdir()
+    (files / "dir/file").write_text("1")
+    sync = "import", "--sync", "--overwrite", str(files), "/listed"
+    synod(*sync)
+    synod("access", "grant", "reader", "read,write,create,delete,watch", "/listed")
+    synod("access", "grant", "reader", "none", "/listed/dir/file")
+    assert "hides the node" in synod(READER, *sync, code=1)
+    synod("access", "revoke", "reader", "/listed/dir/file")
+    synod("acl", "set", "/listed/dir", "ip:192.0.2.1:r")
+    assert "hides the node" in synod(READER, *sync, code=1)
+    synod("acl", "set", "/listed/dir", "world:anyone:cdrwa")
+    synod("delete", "/listed/dir/file")
+    assert "1 created" in synod(READER, *sync)
+
+
+@case("healthy")
 def an_outage_is_reported_and_is_no_empty_result():
     synod("put", "/outage", "before")
     with Relay(os.environ["SYNOD_ENDPOINTS"].split(",")[0]) as relay:
