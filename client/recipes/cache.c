@@ -138,7 +138,8 @@ install_draft(struct synod_cache *cache, uint64_t revision, bool is_reloaded, bo
 	bool is_open;
 
 	monitor_lock(&cache->monitor);
-	cache->published = (struct synod_snapshot){cache_tree_copy(&cache->feed.draft), revision};
+	cache->published = (struct synod_snapshot){cache_tree_copy(&cache->feed.draft), revision,
+	                                           cache->feed.read_revision};
 	cache->loads += is_reloaded;
 	*is_initial = !cache->is_loaded;
 	is_open = !cache->is_closed;
@@ -197,7 +198,8 @@ synod_cache_snapshot(struct synod_cache *cache, struct synod_snapshot **result)
 	monitor_lock(&cache->monitor);
 	if (cache->is_loaded)
 		*snapshot = (struct synod_snapshot){cache_tree_copy(&cache->published.tree),
-		                                    cache->published.revision};
+		                                    cache->published.revision,
+		                                    cache->published.read_revision};
 	else
 		error = cache->error != SYNOD_OK ? cache->error : SYNOD_RETRY;
 	monitor_unlock(&cache->monitor);

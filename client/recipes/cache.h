@@ -45,6 +45,9 @@ struct cache_feed {
 	unsigned reads;             /* walking: requests in flight */
 	bool is_counting;           /* walking: the last page has arrived */
 	struct buffer growths;      /* counting: see cache_count.c */
+	/* Of the last state, change or count.  A read below it is from a member that lags.  That is
+	 * not true of `revision`, because a mark may exceed the revision of every read. */
+	uint64_t read_revision;
 	struct synod_cache_status reported;
 };
 

@@ -147,7 +147,7 @@ cache_access_check(struct synod_cache *cache)
 	monitor_refer(&cache->monitor);
 	check->cache = cache;
 	check->attempt = cache->feed.attempt;
-	check->revision = cache->feed.revision;
+	check->revision = cache->feed.read_revision;
 	check->loaded = cache_tree_copy(&cache->feed.draft);
 	check->next = cache_tree_next(&check->loaded, NULL);
 	check->limit = BATCH_MAX;

@@ -85,6 +85,7 @@ read_count(struct synod_cache *cache, const struct synod_result *result)
 	}
 	cache->feed.reads--;
 	cache->feed.is_counting = false;
+	cache->feed.read_revision = result->revision;
 	buffer_fini(&cache->feed.growths);
 	cache_feed_advance(cache, result->revision);
 }

@@ -298,7 +298,7 @@ read_changes(struct synod_cache *cache, const struct synod_event *event)
 		if (feed->partial != 0 && feed->partial != change->revision &&
 		    !complete_revision(cache, feed->partial))
 			return;
-		feed->partial = change->revision;
+		feed->partial = feed->read_revision = change->revision;
 		before = feed->draft.count;
 		if (!check_stored(cache, apply_change(feed, change)) ||
 		    !check_stored(cache, cache_count_note(cache, change,
@@ -320,6 +320,7 @@ read_state(struct synod_cache *cache, const struct synod_event *event)
 		discard_draft(feed);
 	}
 	feed->phase = CACHE_STATE;
+	feed->read_revision = event->revision;
 	feed->state_mark = event->more ? event->revision + 1 : 0;
 	for (size_t i = 0; i < event->node_count; i++) {
 		if (!cache_feed_load(cache, event->nodes[i].path, &event->nodes[i]))

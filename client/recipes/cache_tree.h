@@ -22,6 +22,7 @@ struct cache_tree {
 struct synod_snapshot {
 	struct cache_tree tree;
 	uint64_t revision;
+	uint64_t read_revision; /* see struct cache_feed */
 };
 
 struct cache_tree cache_tree_copy(const struct cache_tree *tree);

@@ -309,6 +309,30 @@ a_permission_check_by_a_lagging_member_does_not_count(void **state)
 }
 
 static void
+send_mark_beyond_reads(void)
+{
+	send_event((struct synod_event){.kind = SYNOD_EVENT_MARK, .revision = world.revision + 1});
+}
+
+static void
+a_mark_during_a_walk_does_not_fail_the_permission_check(void **state)
+{
+	tear_down(state);
+	open_cache(1, (struct synod_cache_options){0});
+	world.is_too_large = true;
+	write_one(11, "x");
+	world_begin_revision(); /* of a command that changes nothing */
+	world.revision--;
+	world_pass(0);
+	world_send_state(false);
+	world_pass(0);
+	world_serve(SYNOD_OK, send_mark_beyond_reads);
+	while (world.read_count > 0)
+		world_serve(SYNOD_OK, NULL);
+	assert_int_equal(snapshot_error(), SYNOD_OK);
+}
+
+static void
 a_restore_is_delivered_as_a_difference(void **state)
 {
 	uint64_t backup;
@@ -653,6 +677,7 @@ main(void)
 		TEST(a_node_that_becomes_unreadable_during_the_load_is_left_out),
 		TEST(a_local_permission_check_waits_for_the_watch_to_reach_its_revision),
 		TEST(a_permission_check_by_a_lagging_member_does_not_count),
+		TEST(a_mark_during_a_walk_does_not_fail_the_permission_check),
 		TEST(a_restore_is_delivered_as_a_difference),
 		TEST(a_wait_for_a_revision_outside_the_subtree_needs_no_mark),
 		TEST(a_wait_ends_on_timeout_cancellation_and_close),
