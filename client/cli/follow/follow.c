@@ -150,7 +150,7 @@ check_sources(struct follow *follow, bool *are_ready)
 			return code;
 		if (is_overdue && !status.is_loaded)
 			return fail_source(follow, &status);
-		*are_ready &= status.is_loaded && status.error == SYNOD_OK;
+		*are_ready &= status.is_loaded && (status.error == SYNOD_OK || status.has_gap);
 		if (status.is_stale && !is_refusal(status.error) &&
 		    status.stale_ms >= stalest.stale_ms)
 			stalest = status;

@@ -20,6 +20,7 @@ struct source_status {
 	bool is_stale;
 	uint64_t stale_ms;
 	int error;
+	bool has_gap; /* the error is from the last read, and only another read ends it */
 	char message[512];
 };
 

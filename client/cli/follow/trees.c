@@ -2,10 +2,12 @@
 #include "client/cli/follow/trees.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "client/cli/follow/gaps.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
@@ -19,6 +21,11 @@ struct tree {
 	struct synod_cache *cache;
 	struct synod_snapshot *kept; /* during a cut: the newest one up to its revision */
 	uint64_t loads;              /* cache_count_loads() when the cut began */
+
+	struct synod_snapshot *whole; /* the last one without a gap, or NULL */
+	uint64_t whole_loads;
+	int gap_error; /* of the last search for a gap */
+	char *gap;     /* the path that it found, or NULL */
 };
 
 struct trees {
@@ -132,11 +139,29 @@ write_nodes(struct json_writer *json, const struct synod_snapshot *snapshot)
 	}
 }
 
+/* Make SNAPSHOT the tree's whole one, or free it and return false. */
+static bool
+accept_if_whole(struct tree *tree, struct synod_snapshot *snapshot)
+{
+	free(tree->gap);
+	tree->gap_error = gaps_find(tree->trees->options.cli->synod, snapshot, tree->whole,
+	                            tree->loads != tree->whole_loads, &tree->gap);
+	if (tree->gap_error != SYNOD_OK) {
+		synod_snapshot_free(snapshot);
+		return false;
+	}
+	synod_snapshot_free(tree->whole);
+	tree->whole = snapshot;
+	tree->whole_loads = tree->loads;
+	return true;
+}
+
 bool
 trees_write(struct trees *trees, struct json_writer *json, const char *key)
 {
 	struct synod_snapshot **snapshots;
 	const char *top = NULL;
+	bool is_whole = true;
 
 	pthread_mutex_lock(&trees->mutex);
 	if (!complete_cut(trees)) {
@@ -152,32 +177,45 @@ trees_write(struct trees *trees, struct json_writer *json, const char *key)
 	pthread_mutex_unlock(&trees->mutex);
 	json_open(json, key, '{');
 	for (size_t i = 0; i < trees->count; i++) {
+		struct tree *tree = &trees->each[i];
+
 		/* A path below another one adds no nodes, but a denial there is reported. */
-		if (top == NULL || !path_is_within(slice_of(trees->each[i].path), slice_of(top))) {
-			top = trees->each[i].path;
-			write_nodes(json, snapshots[i]);
+		if (top != NULL && path_is_within(slice_of(tree->path), slice_of(top))) {
+			synod_snapshot_free(snapshots[i]);
+			continue;
 		}
-		synod_snapshot_free(snapshots[i]);
+		top = tree->path;
+		is_whole &= accept_if_whole(tree, snapshots[i]);
+		if (is_whole)
+			write_nodes(json, tree->whole);
 	}
 	json_close(json, '}');
 	free((void *)snapshots);
-	return true;
+	return is_whole;
 }
 
 void
 trees_status(struct trees *trees, size_t index, struct source_status *status)
 {
+	const struct tree *tree = &trees->each[index];
 	struct synod_cache_status cached;
 
-	synod_cache_status(trees->each[index].cache, &cached);
+	synod_cache_status(tree->cache, &cached);
 	*status = (struct source_status){
-		.name = trees->each[index].path,
+		.name = tree->path,
 		.is_loaded = cached.is_loaded,
 		.is_stale = cached.is_stale,
 		.stale_ms = cached.stale_ms,
 		.error = cached.error,
 	};
 	memcpy(status->message, cached.message, sizeof cached.message);
+	if (cached.error != SYNOD_OK || tree->gap_error == SYNOD_OK)
+		return;
+	status->error = tree->gap_error;
+	status->has_gap = true;
+	if (tree->gap != NULL)
+		snprintf(status->message, sizeof status->message,
+		         "the subtree is incomplete: a rule or ACL hides %.400s", tree->gap);
 }
 
 /* ---- opening ---- */
@@ -244,8 +282,11 @@ trees_open(const struct source_options *options, char **paths, size_t count, str
 void
 trees_close(struct trees *trees)
 {
-	for (size_t i = 0; i < trees->count; i++)
+	for (size_t i = 0; i < trees->count; i++) {
 		synod_cache_close(trees->each[i].cache);
+		synod_snapshot_free(trees->each[i].whole);
+		free(trees->each[i].gap);
+	}
 	end_cut(trees);
 	pthread_mutex_destroy(&trees->mutex);
 	free(trees);

@@ -27,9 +27,9 @@ void trees_close(struct trees *trees);
 void trees_status(struct trees *trees, size_t index, struct source_status *status);
 
 /*
- * Begin a cut or continue it, without blocking.  If it is complete, write its nodes as the object
- * KEY and return true; the next call begins another cut.  Otherwise call again after
- * signals_wait().
+ * Begin a cut or continue it.  If it is complete and has no gap (see gaps.h), write its nodes as
+ * the object KEY and return true; the next call begins another cut.  Otherwise call again after
+ * signals_wait().  Only the search for gaps blocks.
  */
 bool trees_write(struct trees *trees, struct json_writer *json, const char *key);
 

@@ -96,6 +96,16 @@ def nodes_and_instances_that_several_cases_read():
     synod("service", "drain", "doc", "drained")
 
 
+@case("idle")
+def a_command_that_changes_nothing_does_not_block_the_search_for_gaps():
+    synod("put", "/idle", "1")
+    with Follower("--settle", "6s", "/idle") as follower:  # long enough for a mark to arrive
+        follower.gets("/idle", "1")
+        synod("put", "-p", "/idle/dir/file", "1")
+        synod("delete", "/idle/missing", code=3)  # the mark now exceeds the revision of every read
+        follower.gets("/idle/dir/file", "1")
+
+
 @case("healthy")
 def the_document_has_each_node_and_available_instance_once():
     text = once("/doc-2", "/doc/b", "--service", "none", "/missing", "/doc", "/doc", "--service=doc", "--service=doc")
@@ -222,7 +232,33 @@ def a_denial_is_reported_and_is_no_empty_result():
 
 
 @case("healthy")
-def a_hidden_node_stops_a_sync_but_a_deleted_one_is_no_denial():
+def a_denial_below_a_path_is_no_partial_result():
+    synod("put", "-p", "/part/dir/file", "1")
+    synod("put", "/part/gone", "1")
+    synod("put", "/part/private", "1")
+    synod("access", "grant", "reader", "read,watch", "/part")
+    synod("access", "grant", "reader", "none", "/part/private")  # hidden from the start, so omitted
+    grant, set_acl = ("access", "grant", "reader"), ("acl", "set")
+    denials = [((*grant, some, "/part/dir"), (*grant, "read,watch", "/part/dir")) for some in ("none", "read")]
+    denials += [((*set_acl, path, "ip:192.0.2.1:r"), (*set_acl, path, "world:anyone:cdrwa"))
+                for path in ("/part/dir", "/part/dir/file")]
+    with Follower(READER, "/part") as follower:
+        follower.gets("/part/dir/file", "1")
+        for number, (deny, allow) in enumerate(denials, 1):
+            synod(*deny)
+            follower.until(lambda: follower.log().count("hides /part/dir") == number)
+            synod("put", "/part", str(number))
+            synod(*allow)
+            follower.gets("/part", str(number))
+            follower.until(lambda: follower.log().count("readable again") == number)
+        synod("delete", "/part/gone")
+        follower.gets("/part/gone", None)
+        assert set(follower.values("/part/dir/file")) == {"1"}
+        assert set(follower.values("/part/private")) == {None}
+
+
+@case("healthy")
+def a_hidden_node_of_a_sync_stops_follow_and_sync_but_a_deleted_one_is_no_denial():
     files = pathlib.Path(tempfile.mkdtemp(dir=DIRECTORY))
     (files / "dir").mkdir()
     (files / "dir/file").write_text("1")
@@ -230,12 +266,15 @@ def a_hidden_node_stops_a_sync_but_a_deleted_one_is_no_denial():
     synod(*sync)
     synod("access", "grant", "reader", "read,write,create,delete,watch", "/listed")
     synod("access", "grant", "reader", "none", "/listed/dir/file")
+    assert "hides /listed/dir/file" in once(READER, "/listed", code=1)
     assert "hides the node" in synod(READER, *sync, code=1)
     synod("access", "revoke", "reader", "/listed/dir/file")
     synod("acl", "set", "/listed/dir", "ip:192.0.2.1:r")
+    assert "hides /listed/dir" in once(READER, "/listed", code=1)
     assert "hides the node" in synod(READER, *sync, code=1)
     synod("acl", "set", "/listed/dir", "world:anyone:cdrwa")
     synod("delete", "/listed/dir/file")
+    assert list(json.loads(once(READER, "/listed"))["nodes"]) == ["/listed", "/listed/dir"]
     assert "1 created" in synod(READER, *sync)
 
 

@@ -8,6 +8,7 @@ ENSEMBLE_STEADY=no
 ensemble_start a b
 ensemble_user reader read,watch /doc read,watch /outage read,watch /services/doc
 drive_with_library tests/system/cli/follow.py setup
+drive_with_library tests/system/cli/follow.py idle
 drive_with_library tests/system/cli/follow.py healthy
 ensemble_agrees 60
 member_kill b

@@ -1,0 +1,129 @@
+/* Collects the nodes that a snapshot may lack, and asks the ensemble about them.  See gaps.h. */
+#include "client/cli/follow/gaps.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/util/files.h"
+#include "client/cli/util/memory.h"
+#include "client/recipes/cache_tree.h"
+#include "shared/protocol/path.h"
+
+#define READS_MAX 256 /* so many of the longest paths fit one request */
+
+struct search {
+	struct synod *synod;
+	const struct synod_snapshot *snapshot;
+	int error;
+	char *gap;
+	size_t count;
+	char *paths[READS_MAX];
+	struct synod_operation reads[READS_MAX];
+};
+
+/* A read that succeeds shows a gap too if it returns what the snapshot should have had. */
+static bool
+shows_gap(const struct synod_result *read, enum synod_op op, uint64_t revision)
+{
+	if (read->error != SYNOD_OK)
+		return read->error == SYNOD_DENIED;
+	return op == SYNOD_OP_STAT
+	               ? read->node.stat.created <= revision
+	               : read->node.stat.has_data && read->node.stat.modified <= revision;
+}
+
+static void
+ask(struct search *search)
+{
+	uint64_t revision = synod_snapshot_revision(search->snapshot);
+	/* Without a quorum, the library holds back all other kinds of reads. */
+	const struct synod_read_options options = {.consistency = SYNOD_LOCAL};
+	const struct synod_transaction transaction = {.then_operations = search->reads,
+	                                              .then_count = search->count};
+	struct synod_result *result = NULL;
+
+	if (search->count == 0)
+		return;
+	if (search->error == SYNOD_OK)
+		search->error = synod_read_txn(search->synod, &transaction, &options, &result);
+	if (search->error == SYNOD_OK && result->revision < search->snapshot->read_revision)
+		search->error = SYNOD_RETRY; /* from another member, which lags */
+	for (size_t i = 0; i < search->count; i++) {
+		if (search->error == SYNOD_OK && i < result->result_count &&
+		    shows_gap(&result->results[i], search->reads[i].op, revision)) {
+			search->error = SYNOD_DENIED;
+			search->gap = must_copy(search->paths[i]);
+		}
+		free(search->paths[i]);
+	}
+	search->count = 0;
+	synod_result_free(result);
+}
+
+static void
+add(struct search *search, enum synod_op op, const char *path)
+{
+	size_t i = search->count++;
+
+	search->paths[i] = must_copy(path);
+	search->reads[i] = (struct synod_operation){.op = op, .path = search->paths[i]};
+	if (search->count == READS_MAX)
+		ask(search);
+}
+
+static void
+expect(struct search *search, const char *path)
+{
+	if (synod_snapshot_get(search->snapshot, path) == NULL &&
+	    path_check(slice_of(path), NULL) == SYNOD_OK)
+		add(search, SYNOD_OP_STAT, path);
+}
+
+/* transfer/sync.h has the format of the list. */
+static void
+expect_listed(struct search *search, const struct synod_cache_node *list)
+{
+	struct slice top = path_parent(slice_of(list->path));
+	char *text = must_format("%.*s", (int)list->size, (const char *)list->data), *rest = text;
+
+	strsep(&rest, "\n");
+	for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
+		char *path = must_format("%.*s/%s", (int)top.size, list->path, strsep(&line, "\t"));
+
+		expect(search, path);
+		free(path);
+	}
+	free(text);
+}
+
+static bool
+is_in(const struct synod_snapshot *snapshot, const struct synod_cache_node *node)
+{
+	const struct synod_cache_node *found =
+		snapshot != NULL ? synod_snapshot_get(snapshot, node->path) : NULL;
+
+	return found != NULL && found->modified == node->modified;
+}
+
+int
+gaps_find(struct synod *synod, const struct synod_snapshot *snapshot,
+          const struct synod_snapshot *previous, bool is_reloaded, char **path)
+{
+	struct search search = {.synod = synod, .snapshot = snapshot};
+	const struct synod_cache_node *node = NULL;
+
+	while ((node = synod_snapshot_next(snapshot, node)) != NULL) {
+		bool is_list = strcmp(node->name, FILES_SYNC_NAME) == 0;
+
+		if (is_list && node->data != NULL)
+			expect_listed(&search, node);
+		else if (!is_list && node->data == NULL && (is_reloaded || !is_in(previous, node)))
+			add(&search, SYNOD_OP_GET, node->path);
+	}
+	while (previous != NULL && is_reloaded &&
+	       (node = synod_snapshot_next(previous, node)) != NULL)
+		expect(&search, node->path);
+	ask(&search);
+	*path = search.gap;
+	return search.error;
+}
