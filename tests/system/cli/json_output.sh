@@ -55,6 +55,7 @@ json set /app/a three --previous
 for command in get ls tree dump stat who log locks; do json "$command" /app; done
 first_json watch /app --initial
 json follow --once /app -- cat
+first_json leader /election --watch
 echo 'put /app/b four' | json txn
 json acl set /app/b world:anyone:cdrwa
 json acl get /app/b
