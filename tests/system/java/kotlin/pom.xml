@@ -2,7 +2,7 @@
 <!-- The compiler and the library that tests/system/java/kotlin.sh uses. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>org.example.synod</groupId>
+  <groupId>test</groupId>
   <artifactId>kotlin-test</artifactId>
   <version>1</version>
   <packaging>pom</packaging>
