@@ -159,6 +159,7 @@ struct paxos_event {
 			uint32_t count;         /* may be less than asked for; 0: gone, try later */
 		} loaded;
 		struct {
+			/* UINT32_MAX in either: step down for another reason. */
 			unsigned journal_ms;
 			unsigned namespace_ms;
 		} stalled;

@@ -23,6 +23,8 @@ expect role 1 follower
 expect role 4 follower
 expect not 4 PREVOTE_STARTED
 restart 2
+timeout 1
+deliver all
 run 2000
 expect not 4 PREVOTE_STARTED
 expect log 4 * a b c *

@@ -53,7 +53,7 @@ def _slow_disk(network: SiteNetwork, member: DistantHost) -> None:
 
 def _congestion(mbit_per_s: int, queue_s: float) -> Fault:
     return Fault("congestion", f"has downloads that fill a link of {mbit_per_s} Mbit/s with a queue of {queue_s} s",
-                 lambda network, host: network.congest(host, f"host-{host.name}", mbit_per_s, queue_s))
+                 lambda network, host: network.congest(host, mbit_per_s, queue_s))
 
 
 def _pauses(paused_s: float, running_s: float) -> Fault:

@@ -65,7 +65,7 @@ class DistantHost(Host):
     all: list[DistantHost] = []
 
     def __init__(self, name: str, address: str) -> None:
-        self.name, self.address = name, address
+        self.name, self.address, self.port = name, address, f"host-{name}"
         self._processes = []
         self._namespace = os.open(f"/run/netns/{name}", os.O_RDONLY)
         DistantHost.all.append(self)

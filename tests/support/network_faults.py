@@ -62,11 +62,11 @@ class Network:
             self._is_repaired.wait(healthy_s)
         self._repeat(turn)
 
-    def congest(self, host: Host, port: str, mbit_per_s: int, queue_s: float) -> None:
-        """Limit the bridge's PORT that leads to HOST, and fill its queue with downloads from the caller's host."""
-        subprocess.run(["tc", "qdisc", "add", "dev", port, "root", "tbf", "rate", f"{mbit_per_s}mbit", "burst", "4k",
-                        "latency", f"{queue_s}s"], check=True)
-        self.at_repair(lambda: subprocess.run(["tc", "qdisc", "del", "dev", port, "root"], check=True))
+    def congest(self, host: Host, mbit_per_s: int, queue_s: float) -> None:
+        """Limit the link that leads to HOST, and fill its queue with downloads from the caller's host."""
+        subprocess.run(["tc", "qdisc", "add", "dev", host.port, "root", "tbf", "rate", f"{mbit_per_s}mbit",
+                        "burst", "4k", "latency", f"{queue_s}s"], check=True)
+        self.at_repair(lambda: subprocess.run(["tc", "qdisc", "del", "dev", host.port, "root"], check=True))
         with host.entered():
             listener = socket.create_server((host.address, 0))
         with listener:

@@ -187,6 +187,8 @@ away_ms(void *owner)
 
 	if (member->watchdog.is_shedding && stuck < watchdog_blocked_ms(member))
 		stuck = watchdog_blocked_ms(member);
+	if (fitness_has_stalled(member) && stuck < AWAY_NOTICE_MS)
+		stuck = AWAY_NOTICE_MS;
 	return away > stuck ? away : stuck;
 }
 

@@ -17,6 +17,7 @@
 #define STEP_US    (100 * UINT64_C(1000))
 #define SETTLE_US  (12 * SECOND_US) /* the members forget the delays that they have seen */
 #define FAULT_US   (20 * SECOND_US)
+#define STALLS_US  (5 * SECOND_US) /* after that, renewals of default sessions come too late */
 #define WRITES_MAX 8
 
 enum cause {
@@ -25,6 +26,8 @@ enum cause {
 	ONE_CHECKPOINT,
 	PAUSES,
 	CONGESTION,
+	STALLS, /* of links, as after lost packets */
+	RARE_STALLS,
 	DISTANCE,
 };
 
@@ -64,6 +67,9 @@ static const struct situation {
 	{ONE_CHECKPOINT, THE_LEADER, UNCHANGED},
 	{DISTANCE, THE_LEADER, UNCHANGED},
 	{DISTANCE, A_FOLLOWER, UNCHANGED},
+	{STALLS, THE_LEADER, RELIEVED},
+	{STALLS, ALL, UNCHANGED},
+	{RARE_STALLS, THE_LEADER, UNCHANGED},
 	{READS, EACH_LEADER, ONE_HANDOVER},
 };
 
@@ -121,6 +127,8 @@ slow_down(const struct check_fitness *check, struct host *host)
 	case CONGESTION:
 		host->link_delay_us = queue_us < queue_max_us ? queue_us : queue_max_us;
 		break;
+	case STALLS: host->link_delay_us = check->step % 11 < 6 ? timeout_us / 3 : 0; break;
+	case RARE_STALLS: host->link_delay_us = check->step % 30 < 5 ? timeout_us / 3 : 0; break;
 	case DISTANCE: host->link_delay_us = timeout_us / 5; break;
 	}
 }
@@ -272,6 +280,9 @@ check_fitness_advance(struct world *world, void **state)
 			slow_down(check, member_at(check, rank));
 	keep_writing(check);
 	expect_no_overreaction(check);
+	if (check->situation->cause == STALLS && check->step == STALLS_US / STEP_US)
+		expect(check, check->handovers == (check->situation->outcome == RELIEVED),
+		       check->leader, "still leads over stalling links");
 	if (check->step == FAULT_US / STEP_US)
 		end_situation(check);
 	return false;

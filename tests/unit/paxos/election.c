@@ -200,6 +200,15 @@ a_leader_without_a_quorum_steps_down(void **state)
 	world.now_ms++;
 	world_tick(&world, world_member(&world, 1));
 	assert_int_equal(alone_view(&world).role, ROLE_FOLLOWER);
+
+	/* The others stand first.  The failure has raised the longest timeout to about 1,100 ms. */
+	alone_forget(&world);
+	for (unsigned ms = 0; alone_sent(&world, MESSAGE_PREVOTE, 2) == NULL; ms++) {
+		assert_in_range(ms, 0, 2200);
+		world.now_ms++;
+		world_tick(&world, world_member(&world, 1));
+		assert_true(ms > 1100 || alone_sent(&world, MESSAGE_PREVOTE, 2) == NULL);
+	}
 	world_fini(&world);
 }
 
