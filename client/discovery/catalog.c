@@ -361,12 +361,6 @@ catalog_change(struct catalog *catalog, const struct synod_change *change, uint6
 
 /* ---- who is usable ---- */
 
-static struct instance *
-instance_of_change(struct slate_change *change)
-{
-	return (struct instance *)((char *)change - offsetof(struct instance, change));
-}
-
 static bool
 is_silent(const struct instance *instance)
 {

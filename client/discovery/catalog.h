@@ -56,6 +56,12 @@ instance_is_malformed(const struct instance *instance)
 	return instance->is_present && instance->record == NULL && !instance->is_foreign;
 }
 
+static inline struct instance *
+instance_of_change(struct slate_change *change)
+{
+	return (struct instance *)((char *)change - offsetof(struct instance, change));
+}
+
 struct catalog {
 	char path[SERVICE_PATH_SIZE];
 	size_t path_size;

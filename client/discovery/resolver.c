@@ -8,7 +8,9 @@
 #define LOAD_PERCENT 125
 
 /* The interval of check_staleness().  The feed's retries share the timer and are never later. */
-#define STALENESS_CHECK_MS 1000
+#define STALENESS_CHECK_MS    1000
+
+#define CHANGED_IDS_BYTES_MAX (64u << 10)
 
 /* ---- memory ---- */
 
@@ -19,6 +21,7 @@ resolver_free(struct synod_resolver *resolver)
 		picker_close(resolver->picker);
 	catalog_fini(&resolver->catalog);
 	monitor_fini(&resolver->monitor);
+	buffer_fini(&resolver->changed_ids);
 	free(resolver->filter);
 	free(resolver);
 }
@@ -70,16 +73,34 @@ resolver_fail(struct synod_resolver *resolver, int error, const char *message)
 	return resolver_set_stale(resolver, true) || is_news;
 }
 
+static void
+note_changed_ids(struct synod_resolver *resolver, bool was_with_suspects)
+{
+	const struct slate_update *update = &resolver->catalog.update;
+	struct buffer *ids = &resolver->changed_ids;
+
+	resolver->has_changed_ids &= update->with_suspects == was_with_suspects;
+	for (struct slate_change *change = update->changes;
+	     change != NULL && resolver->has_changed_ids; change = change->next) {
+		const char *id = instance_of_change(change)->id;
+
+		buffer_append(ids, id, strlen(id) + 1);
+		resolver->has_changed_ids = !ids->failed && ids->size <= CHANGED_IDS_BYTES_MAX;
+	}
+}
+
 void
 resolver_renew(struct synod_resolver *resolver)
 {
 	struct catalog *catalog = &resolver->catalog;
 	uint64_t now_ms = picker_now_ms(resolver->picker);
+	bool was_with_suspects = catalog->update.with_suspects;
 	int error;
 
 	if (resolver->is_closed)
 		return;
 	catalog_choose(catalog, now_ms);
+	note_changed_ids(resolver, was_with_suspects);
 	error = picker_update(resolver->picker, &catalog->update);
 	if (error != SYNOD_OK) {
 		resolver_break(resolver, error);

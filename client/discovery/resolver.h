@@ -28,6 +28,7 @@
 #include "client/discovery/balance/picker.h"
 #include "client/discovery/catalog.h"
 #include "client/recipes/monitor.h"
+#include "shared/base/buffer.h"
 
 #define RESOLVER_WHY_SIZE 400
 
@@ -66,6 +67,10 @@ struct synod_resolver {
 	bool is_orphan;              /* the handle is closed, or about to be */
 	bool is_gone;                /* the hook */
 
+	/* For resolver_each_changed(). */
+	bool has_changed_ids;      /* false: any instance may have changed */
+	struct buffer changed_ids; /* each followed by a zero byte */
+
 	/* Whether the ensemble is there. */
 	bool is_stale;
 	uint64_t stale_ms;   /* since when */
@@ -92,6 +97,17 @@ int resolver_open(struct synod *synod, const char *service,
 
 /* Has the first state arrived? */
 bool resolver_is_loaded(struct synod_resolver *resolver);
+
+/* RECORD is NULL if the instance ID is not listed.  Must not call the resolver. */
+typedef void resolver_visitor(void *context, const char *id, struct record *record);
+
+/*
+ * Call VISIT at least once for each instance whose place in synod_resolver_list() with FILTER may
+ * have changed since the last call.  Returns true if it has visited the whole list instead, as it
+ * does the first time.  A resolver supports one caller.
+ */
+bool resolver_each_changed(struct synod_resolver *resolver, const struct synod_filter *filter,
+                           resolver_visitor *visit, void *context);
 
 /* ---- between its parts ---- */
 

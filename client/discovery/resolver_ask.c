@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* The marks of a watch come more often than this, but only while the revision advances. */
 #define SILENCE_MS 15000
@@ -101,16 +102,11 @@ struct list {
 	const struct synod_instance *instances[];
 };
 
-static struct record *
-record_of(const struct synod_instance *instance)
-{
-	return (struct record *)((char *)instance - offsetof(struct record, instance));
-}
-
 struct listing {
-	struct list *list;
 	const struct synod_filter *filter;
 	bool uses_silent;
+	resolver_visitor *visit;
+	void *context;
 };
 
 /* Return whether FILTER asks for the silent INSTANCE even while it is not in use. */
@@ -122,22 +118,64 @@ asks_for_unused(const struct synod_filter *filter, const struct synod_instance *
 	        (instance->is_suspect || (filter->health & ANY_HEALTH) == ANY_HEALTH));
 }
 
-static void
-list_if_match(void *context, struct instance *instance)
+/* Return the record of INSTANCE, which may be NULL, if LISTING has it. */
+static struct record *
+listed_record(const struct listing *listing, const struct instance *instance)
 {
-	const struct listing *listing = context;
 	struct instance_query query = {.filter = listing->filter};
-	struct list *list = listing->list;
 	const struct synod_instance *found;
 
-	if (instance->listed == NULL)
-		return;
+	if (instance == NULL || instance->listed == NULL)
+		return NULL;
 	found = &instance->listed->instance;
 	query.uses_kept = listing->uses_silent || asks_for_unused(listing->filter, found);
-	if (!query_returns(&query, found, instance_liveness(found)))
-		return;
-	record_retain(instance->listed);
-	list->instances[list->list.count++] = found;
+	return query_returns(&query, found, instance_liveness(found)) ? instance->listed : NULL;
+}
+
+static void
+visit_if_listed(void *context, struct instance *instance)
+{
+	const struct listing *listing = context;
+	struct record *record = listed_record(listing, instance);
+
+	if (record != NULL)
+		listing->visit(listing->context, instance->id, record);
+}
+
+bool
+resolver_each_changed(struct synod_resolver *resolver, const struct synod_filter *filter,
+                      resolver_visitor *visit, void *context)
+{
+	const struct catalog *catalog = &resolver->catalog;
+	struct listing listing = {.filter = filter, .visit = visit, .context = context};
+	struct buffer *ids = &resolver->changed_ids;
+	bool is_whole;
+
+	monitor_lock(&resolver->monitor);
+	listing.uses_silent = catalog->update.with_suspects;
+	is_whole = !resolver->has_changed_ids;
+	if (is_whole)
+		catalog_each(catalog, visit_if_listed, &listing);
+	for (size_t at = 0; !is_whole && at < ids->size;) {
+		const char *id = (const char *)ids->bytes + at;
+
+		visit(context, id, listed_record(&listing, catalog_find_listed(catalog, id)));
+		at += strlen(id) + 1;
+	}
+	buffer_clear(ids);
+	resolver->has_changed_ids = true;
+	monitor_unlock(&resolver->monitor);
+	return is_whole;
+}
+
+static void
+add_to_list(void *context, const char *id, struct record *record)
+{
+	struct list *list = context;
+
+	(void)id;
+	record_retain(record);
+	list->instances[list->list.count++] = &record->instance;
 }
 
 int
@@ -159,8 +197,9 @@ synod_resolver_list(struct synod_resolver *resolver, const struct synod_filter *
 	list = malloc(sizeof *list + catalog->known_count * sizeof list->instances[0]);
 	if (list != NULL) {
 		list->list = (struct synod_instances){list->instances, 0};
-		catalog_each(catalog, list_if_match,
-		             &(struct listing){list, filter, catalog->update.with_suspects});
+		catalog_each(catalog, visit_if_listed,
+		             &(struct listing){filter, catalog->update.with_suspects, add_to_list,
+		                               list});
 	}
 	monitor_unlock(&resolver->monitor);
 	if (list == NULL)
@@ -175,7 +214,7 @@ synod_instances_free(struct synod_instances *instances)
 	if (instances == NULL)
 		return;
 	for (size_t i = 0; i < instances->count; i++)
-		record_release(record_of(instances->instances[i]));
+		record_release(record_of_instance(instances->instances[i]));
 	free(instances);
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/base/arena.h"
+#include "client/internal/multicall.h"
 #include "client/record/service_tally.h"
 #include "shared/base/clock.h"
 
@@ -41,23 +42,27 @@ summarise(struct synod_service_summary *summary, const struct synod_stat *servic
 struct asking {
 	struct synod *synod;
 	uint64_t end_ms; /* UINT64_MAX: none */
+	struct services_block *block;
+	const struct synod_node *services;
+	int error;
 };
 
 static void
 asking_init(struct asking *asking, struct synod *synod, unsigned timeout_ms)
 {
-	*asking = (struct asking){synod, UINT64_MAX};
+	*asking = (struct asking){.synod = synod, .end_ms = UINT64_MAX};
 	if (timeout_ms != 0)
 		asking->end_ms = clock_now_ms(clock_real()) + timeout_ms;
 }
 
 static int
-list(const struct asking *asking, const char *path, bool with_data, struct synod_result **result)
+list(const struct asking *asking, const char *path, struct synod_read_options options,
+     struct synod_result **result)
 {
-	struct synod_read_options options = {.with_stat = true, .with_data = with_data};
 	uint64_t now_ms;
 
 	*result = NULL;
+	options.with_stat = true;
 	if (asking->end_ms != UINT64_MAX) {
 		now_ms = clock_now_ms(clock_real());
 		if (now_ms >= asking->end_ms)
@@ -68,44 +73,59 @@ list(const struct asking *asking, const char *path, bool with_data, struct synod
 }
 
 static int
-add_service(struct services_block *block, const struct asking *asking,
-            const struct synod_node *service)
+start_service(void *context, size_t index, const struct synod_call *call,
+              struct synod_result **refusal)
 {
-	struct synod_service_summary *summary = &block->services.services[block->services.count];
-	struct service_tally tally = {0};
-	struct synod_result *instances;
+	const struct asking *asking = context;
 	char path[SERVICE_PATH_SIZE];
-	int error;
 
-	if (!record_name_can_exist(service->path))
-		return SYNOD_OK; /* no service, whatever it is */
-	record_path(path, service->path, NULL);
-	error = list(asking, path, true, &instances);
-	if (error == SYNOD_OK) {
-		summary->name = arena_copy(&block->arena, slice_of(service->path));
-		error = summarise(summary, &service->stat, instances, &tally);
-		block->services.count +=
-			record_name_is_valid(service->path) || tally.has_consul_instance;
+	if (!record_name_can_exist(asking->services[index].path))
+		return SYNOD_NOT_FOUND; /* no service, whatever it is */
+	record_path(path, asking->services[index].path, NULL);
+	return list(asking, path, (struct synod_read_options){.call = *call, .with_data = true},
+	            refusal);
+}
+
+static bool
+finish_service(void *context, size_t index, int error, struct synod_result *instances)
+{
+	struct asking *asking = context;
+	struct services_block *block = asking->block;
+	const struct synod_node *service = &asking->services[index];
+	struct synod_service_summary summary = {0};
+	struct service_tally tally = {0};
+
+	if (error == SYNOD_OK)
+		error = summarise(&summary, &service->stat, instances, &tally);
+	if (error == SYNOD_OK &&
+	    (record_name_is_valid(service->path) || tally.has_consul_instance)) {
+		summary.name = arena_copy(&block->arena, slice_of(service->path));
+		block->services.services[block->services.count++] = summary;
 	}
 	synod_result_free(instances);
 	if (error == SYNOD_DENIED && (service->stat.acl_summary & SYNOD_ACL_READ) != 0)
-		return SYNOD_OK; /* like a service that access rules hide */
-	return error == SYNOD_NOT_FOUND ? SYNOD_OK : error; /* it has gone meanwhile */
+		return true;          /* like a service that access rules hide */
+	if (error != SYNOD_NOT_FOUND) /* it has gone meanwhile */
+		asking->error = error;
+	return asking->error == SYNOD_OK;
 }
 
 static int
-add_services(struct services_block *block, const struct asking *asking,
+add_services(struct services_block *block, struct asking *asking,
              const struct synod_result *services)
 {
-	int error = SYNOD_OK;
+	const struct multicall listings = {.count = services->child_count,
+	                                   .start = start_service,
+	                                   .finish = finish_service,
+	                                   .context = asking};
 
+	asking->block = block;
+	asking->services = services->children;
 	block->services.services = arena_alloc(
 		&block->arena, (services->child_count + 1) * sizeof *block->services.services);
-	for (size_t i = 0; i < services->child_count; i++) {
-		if (error == SYNOD_OK && !block->arena.has_failed)
-			error = add_service(block, asking, &services->children[i]);
-	}
-	return block->arena.has_failed ? SYNOD_NO_MEMORY : error;
+	if (!block->arena.has_failed)
+		multicall_run(asking->synod, &listings);
+	return block->arena.has_failed ? SYNOD_NO_MEMORY : asking->error;
 }
 
 int
@@ -126,7 +146,7 @@ synod_services(struct synod *synod, unsigned timeout_ms, struct synod_services *
 		return error;
 	}
 	asking_init(&asking, synod, timeout_ms);
-	error = list(&asking, SERVICES_PATH, false, &names);
+	error = list(&asking, SERVICES_PATH, (struct synod_read_options){0}, &names);
 	if (error == SYNOD_OK)
 		error = add_services(block, &asking, names);
 	else if (error == SYNOD_NOT_FOUND)

@@ -2,9 +2,9 @@ package synod
 
 import (
 	"context"
+	"math"
 	"math/bits"
 	"net"
-	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,30 +16,23 @@ const (
 	forgetAfter         = time.Minute // failures that no trial has followed
 )
 
-// targets are instances with the running totals of their weights.
-type targets struct {
-	instances []*Instance
-	totals    []uint64
-	preferred *targets // those in the balancer's zone; nil if there are none
-}
-
-func newTargets(instances []*Instance) targets {
-	t, total := targets{instances: instances, totals: make([]uint64, 0, len(instances))}, uint64(0)
-	for _, in := range instances {
-		total += uint64(in.Weight)
-		t.totals = append(t.totals, total)
-	}
-	return t
-}
-
 // A balancer picks by weight, and avoids an address in proportion to its recent failures. Afterwards it
 // lets one trial through at a time, so that an instance that still hangs delays few requests.
 type balancer struct {
-	zone     string // the preferred one, or ""
 	position atomic.Uint64
 	mu       sync.Mutex
 	picks    uint64
 	failed   map[hostPort]failureHistory
+	pruned   time.Time // when old failures were last forgotten
+	scans    [2]scan   // the latest of the preferred instances, and of all
+}
+
+// A scan has the instances of a pool that were not avoided. No other becomes available until a count of picks
+// or a time has passed, or a failed instance succeeds.
+type scan struct {
+	of, available *pool
+	lastPick      uint64
+	until         time.Time
 }
 
 // A failureHistory describes an address with a failure among its last 16 calls.
@@ -56,31 +49,22 @@ type hostPort struct {
 
 func keyOf(in *Instance) hostPort { return hostPort{in.Address, in.Port} }
 
-func (b *balancer) targets(instances []*Instance) targets {
-	t := newTargets(instances)
-	if near := filter(instances, func(in *Instance) bool { return b.zone != "" && in.Zone == b.zone }); near != nil {
-		preferred := newTargets(near)
-		t.preferred = &preferred
-	}
-	return t
-}
-
 // next advances by the golden ratio of the total weight, which spreads any run of picks evenly.
-func (b *balancer) next(t targets) *Instance {
-	point, _ := bits.Mul64(b.position.Add(0x9e3779b97f4a7c15), t.totals[len(t.totals)-1])
-	return t.instances[sort.Search(len(t.totals), func(i int) bool { return t.totals[i] > point })]
+func (b *balancer) next(p *pool) *Instance {
+	point, _ := bits.Mul64(b.position.Add(0x9e3779b97f4a7c15), p.weight())
+	return p.at(point)
 }
 
 func (b *balancer) pick(t targets, reportsResult bool) *Instance {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.picks++
-	in := b.nextAvailable(t.preferred)
+	in := b.nextAvailable(t.preferred, &b.scans[0])
 	if in == nil {
-		in = b.nextAvailable(&t)
+		in = b.nextAvailable(t.all, &b.scans[1])
 	}
 	if in == nil { // all are avoided
-		in = b.next(t)
+		in = b.next(t.all)
 	}
 	if h := b.failed[keyOf(in)]; h.outcomes&1 != 0 && reportsResult {
 		b.failed[keyOf(in)] = failureHistory{h.outcomes, time.Now(), b.picks}
@@ -89,29 +73,59 @@ func (b *balancer) pick(t targets, reportsResult bool) *Instance {
 }
 
 // nextAvailable returns an instance that is not avoided. Without one it returns nil, and does not advance.
-func (b *balancer) nextAvailable(t *targets) *Instance {
-	if t == nil {
+func (b *balancer) nextAvailable(p *pool, last *scan) *Instance {
+	if p == nil {
 		return nil
 	}
 	start := b.position.Load()
-	isAvailable := func(in *Instance) bool { return !b.avoids(in, len(t.instances)) }
-	// Skipping picks keeps the others' shares. The search is for when most are avoided.
+	// Skipping picks keeps the others' shares. The scan is for when most are avoided.
 	for i := 0; i <= 16; i++ {
-		if in := b.next(*t); isAvailable(in) {
+		if in := b.next(p); !b.avoids(in, p) {
 			return in
 		}
 	}
-	if others := filter(t.instances, isAvailable); others != nil {
-		return b.next(newTargets(others))
+	if last.of != p || b.picks > last.lastPick || time.Now().After(last.until) {
+		*last = b.scan(p)
+	}
+	for ; last.available != nil; *last = b.scan(p) {
+		if in := b.next(last.available); !b.avoids(in, p) { // it may have failed since the scan
+			return in
+		}
 	}
 	b.position.Store(start)
 	return nil
 }
 
-// avoids applies the rule of docs/reference/clients.md, "Failing instances", to a choice among count instances.
-func (b *balancer) avoids(in *Instance, count int) bool {
+func (b *balancer) scan(p *pool) scan {
+	s := scan{of: p, lastPick: math.MaxUint64, until: time.Now().Add(avoidMax)}
+	s.available = newPool(filter(p.instances(), func(in *Instance) bool {
+		if !b.avoids(in, p) {
+			return true
+		}
+		lastPick, until := b.failed[keyOf(in)].pause(p)
+		if lastPick < s.lastPick {
+			s.lastPick = lastPick
+		}
+		if until.Before(s.until) {
+			s.until = until
+		}
+		return false
+	}))
+	return s
+}
+
+// pause applies the rule of docs/reference/clients.md, "Failing instances", to a choice from a pool.
+func (h failureHistory) pause(p *pool) (lastPick uint64, until time.Time) {
+	return h.pick + 1<<(3*bits.OnesCount16(h.outcomes)) + uint64(p.size()), h.since.Add(avoidMax)
+}
+
+func (b *balancer) avoids(in *Instance, p *pool) bool {
 	h := b.failed[keyOf(in)]
-	return h.outcomes&1 != 0 && b.picks-h.pick <= 1<<(3*bits.OnesCount16(h.outcomes))+uint64(count) && time.Since(h.since) <= avoidMax
+	if h.outcomes&1 == 0 {
+		return false
+	}
+	lastPick, until := h.pause(p)
+	return b.picks <= lastPick && time.Until(until) >= 0
 }
 
 // report takes the result of an attempt. A caller that cancels says nothing about the instance.
@@ -120,20 +134,32 @@ func (b *balancer) report(ctx context.Context, in *Instance, err error) {
 	defer b.mu.Unlock()
 	if err == nil {
 		h := b.failed[keyOf(in)]
+		if h.outcomes&1 != 0 {
+			b.scans = [2]scan{}
+		}
 		if h.outcomes <<= 1; h.outcomes == 0 {
 			delete(b.failed, keyOf(in))
 		} else {
 			b.failed[keyOf(in)] = h
 		}
 	} else if ctx.Err() != context.Canceled {
-		recent := map[hostPort]failureHistory{}
-		for address, h := range b.failed {
-			if time.Since(h.since) <= forgetAfter {
-				recent[address] = h
-			}
-		}
-		recent[keyOf(in)], b.failed = failureHistory{recent[keyOf(in)].outcomes<<1 | 1, time.Now(), b.picks}, recent
+		b.forgetOldFailures()
+		b.failed[keyOf(in)] = failureHistory{b.failed[keyOf(in)].outcomes<<1 | 1, time.Now(), b.picks}
 	}
+}
+
+// forgetOldFailures works at most once a second, so that a failure does not cost a visit to all the others.
+func (b *balancer) forgetOldFailures() {
+	if time.Since(b.pruned) < time.Second {
+		return
+	}
+	recent := map[hostPort]failureHistory{}
+	for address, h := range b.failed {
+		if time.Since(h.since) <= forgetAfter {
+			recent[address] = h
+		}
+	}
+	b.failed, b.pruned = recent, time.Now()
 }
 
 // Pick returns a usable instance, each in proportion to its weight, or fails with [ErrNoInstance].
@@ -149,7 +175,7 @@ func (r *Resolver) Pick() (Instance, error) {
 
 func (r *Resolver) targets() (targets, error) {
 	v := r.view()
-	if len(v.value.instances) == 0 {
+	if v.value.all == nil {
 		return targets{}, &Error{Op: "resolve", Path: r.service, Code: ErrNoInstance, Err: v.err}
 	}
 	return v.value, nil
@@ -165,10 +191,10 @@ func (r *Resolver) tryEach(ctx context.Context, attempt func(*Instance) (mayRepe
 		in := r.balancer.pick(t, true)
 		mayRepeat, err := attempt(in)
 		r.balancer.report(ctx, in, err)
-		if err == nil || !mayRepeat || len(t.instances) == 1 || contextError(ctx) != nil {
+		if err == nil || !mayRepeat || t.all.size() == 1 || contextError(ctx) != nil {
 			return err
 		}
-		t = r.balancer.targets(filter(t.instances, func(other *Instance) bool { return other.ID != in.ID }))
+		t = t.with(in.ID, nil)
 	}
 }
 

@@ -1,9 +1,11 @@
 package synod_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"testing"
 	"time"
 
@@ -138,4 +140,29 @@ func TestReadOfAMissingNodeIsAStartingPoint(t *testing.T) {
 	must(c.Put(ctx, path, nil, synod.IfUnchanged(node)))
 	is(t, errOf(c.Put(ctx, path, nil, synod.IfUnchanged(node))), synod.ErrConflict)
 	equal(t, listing.Revision >= node.Revision, true)
+}
+
+// It is not parallel, because it counts the allocations of the whole process.
+func TestLargeWritesReuseTheirFrames(t *testing.T) {
+	c, path := must(synod.Dial(ctx, synod.Config{})), "/"+t.Name()
+	defer c.Close()
+	const size, count = 300_000, 60
+	var before, after runtime.MemStats
+	data := make([]byte, size)
+	runtime.ReadMemStats(&before)
+	for i := 0; i < count; i++ {
+		must(c.Put(ctx, path, data))
+	}
+	// Each call copies its data once. A frame for each would double that.
+	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 1.9*size*count {
+		t.Errorf("each put has allocated %d bytes", (after.TotalAlloc-before.TotalAlloc)/count)
+	}
+	concurrently(8, func(i int) {
+		own, data := fmt.Sprint(path, "/", i), bytes.Repeat([]byte{byte(i)}, size>>(i%2*10)+i)
+		must(c.Put(ctx, own, data))
+		if !bytes.Equal(must(c.Get(ctx, own)).Data, data) {
+			t.Error("the data differs at", own)
+		}
+	})
+	must(c.Delete(ctx, path, synod.Recursive()))
 }

@@ -20,7 +20,7 @@ func WithTag(tag string) ResolverOption {
 
 type preferredZone string
 
-func (z preferredZone) applyResolver(r *Resolver) { r.balancer.zone = string(z) }
+func (z preferredZone) applyResolver(r *Resolver) { r.catalog.targets.zone = string(z) }
 
 // PreferZone makes the resolver pick among the instances of this zone that it does not avoid. If there
 // are none, it picks among all. An empty zone means no preference.
@@ -95,7 +95,7 @@ func (r *Resolver) apply(ctx context.Context, events []Event) (targets, error) {
 		}
 		r.catalog.service, r.catalog.needsStat = node.Stat, false
 	}
-	return r.balancer.targets(r.catalog.usable()), nil
+	return r.catalog.usable(), nil
 }
 
 // view returns the latest one. That of a closed resolver has no instances.
@@ -109,7 +109,7 @@ func (r *Resolver) view() view[targets] {
 
 // Instances returns the usable instances of all zones, sorted by ID.
 func (r *Resolver) Instances() []Instance {
-	usable := r.view().value.instances
+	usable := r.view().value.all.instances()
 	instances := make([]Instance, len(usable))
 	for i, in := range usable {
 		instances[i] = *in
@@ -123,7 +123,7 @@ func (r *Resolver) Changed() <-chan struct{} { return r.view().replaced }
 
 // Wait waits until there is a usable instance.
 func (r *Resolver) Wait(ctx context.Context) error {
-	for v := r.view(); len(v.value.instances) == 0; v = r.view() {
+	for v := r.view(); v.value.all == nil; v = r.view() {
 		select {
 		case <-v.replaced:
 		case <-r.copy.done:

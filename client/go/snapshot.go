@@ -1,8 +1,9 @@
 package synod
 
 import (
-	"sort"
 	"strings"
+
+	"github.com/tidwall/btree"
 )
 
 // A CachedNode is a node of a [Snapshot]. Its numbers are those of [Stat].
@@ -22,31 +23,25 @@ type Snapshot struct {
 	Revision uint64 // at which the cache was loaded or last changed
 	IsLoaded bool   // false only until a cache that was opened with [InBackground] has its first state
 
-	nodes []*CachedNode // sorted by path
-}
-
-// from returns the nodes whose paths are not less than path.
-func (s Snapshot) from(path string) []*CachedNode {
-	return s.nodes[sort.Search(len(s.nodes), func(i int) bool { return s.nodes[i].Path >= path }):]
+	nodes btree.Map[string, *CachedNode] // by path; snapshots share its unchanged parts
 }
 
 // Get returns the node at an absolute path, and whether it exists.
 func (s Snapshot) Get(path string) (node CachedNode, exists bool) {
-	if rest := s.from(path); len(rest) > 0 && rest[0].Path == path {
-		return *rest[0], true
+	if found, exists := s.nodes.Get(path); exists {
+		return *found, true
 	}
 	return CachedNode{}, false
 }
 
 // Children returns the children of the node at an absolute path, sorted by name.
 func (s Snapshot) Children(path string) (children []CachedNode) {
-	prefix := strings.TrimSuffix(path, "/") + "/"
-	for _, node := range s.from(prefix) {
-		if !strings.HasPrefix(node.Path, prefix) {
-			break
-		}
-		if name := node.Path[len(prefix):]; name != "" && !strings.Contains(name, "/") {
-			children = append(children, *node)
+	prefix, cursor := strings.TrimSuffix(path, "/")+"/", s.nodes.Iter()
+	for ok := cursor.Seek(prefix + "\x00"); ok && strings.HasPrefix(cursor.Key(), prefix); { // the root is not its own child
+		if name, _, isDeeper := strings.Cut(cursor.Key()[len(prefix):], "/"); isDeeper {
+			ok = cursor.Seek(prefix + name + "0") // "0" follows "/", so this skips the child's descendants
+		} else {
+			children, ok = append(children, *cursor.Value()), cursor.Next()
 		}
 	}
 	return children
@@ -54,64 +49,39 @@ func (s Snapshot) Children(path string) (children []CachedNode) {
 
 // Nodes returns all nodes, sorted by path.
 func (s Snapshot) Nodes() []CachedNode {
-	nodes := make([]CachedNode, len(s.nodes))
-	for i, node := range s.nodes {
-		nodes[i] = *node
-	}
+	nodes := make([]CachedNode, 0, s.nodes.Len())
+	s.nodes.Scan(func(_ string, node *CachedNode) bool { nodes = append(nodes, *node); return true })
 	return nodes
 }
 
 // after returns the snapshot that results from events.
 func (s Snapshot) after(events []Event) Snapshot {
-	edits := map[string]*CachedNode{} // nil for a deletion
+	s.nodes, s.IsLoaded = *s.nodes.Copy(), true // Copy writes only to s, which no reader shares
 	for _, event := range events {
 		if event.IsState {
-			s.nodes, edits = nil, make(map[string]*CachedNode, len(event.Nodes))
+			s.nodes.Clear()
 		}
 		for _, node := range event.Nodes {
-			edits[node.Path] = &CachedNode{node.Path, node.Data, node.Modified, node.Version, node.Owner}
+			s.nodes.Load(node.Path, &CachedNode{node.Path, node.Data, node.Modified, node.Version, node.Owner})
 		}
 		for _, change := range event.Changes {
 			switch change.Kind {
 			case Deleted:
-				edits[change.Path] = nil
+				s.nodes.Delete(change.Path)
 			case Created, Modified:
-				edits[change.Path] = &CachedNode{change.Path, s.dataAfter(change, edits), change.Revision, change.Version, change.Owner}
+				s.nodes.Set(change.Path, &CachedNode{change.Path, s.dataAfter(change), change.Revision, change.Version, change.Owner})
 			}
 		}
 		s.Revision = event.Revision
 	}
-	return Snapshot{s.Revision, true, s.merge(edits)}
+	return s
 }
 
 // dataAfter keeps the data of an instance that has become a suspect, because that change need not have any.
-func (s Snapshot) dataAfter(change Change, edits map[string]*CachedNode) []byte {
+func (s Snapshot) dataAfter(change Change) []byte {
 	if change.Kind != Modified || change.Cause != CauseExpired {
 		return change.Data
 	}
-	if edited := edits[change.Path]; edited != nil {
-		return edited.Data
-	}
 	old, _ := s.Get(change.Path)
 	return old.Data
-}
-
-func (s Snapshot) merge(edits map[string]*CachedNode) []*CachedNode {
-	paths := make([]string, 0, len(edits))
-	for path := range edits {
-		paths = append(paths, path)
-	}
-	sort.Strings(paths)
-	merged := make([]*CachedNode, 0, len(s.nodes)+len(paths))
-	for _, path := range paths {
-		rest := s.from(path)
-		merged = append(merged, s.nodes[:len(s.nodes)-len(rest)]...)
-		if s.nodes = rest; len(rest) > 0 && rest[0].Path == path {
-			s.nodes = rest[1:]
-		}
-		if node := edits[path]; node != nil {
-			merged = append(merged, node)
-		}
-	}
-	return append(merged, s.nodes...)
 }

@@ -14,6 +14,8 @@ add_to() {
 
 add_java() (
 	add_to "synod-jars-$version" 0 -C "$build/java" jars
+	# The other libraries have Synod's licence.
+	add_to "synod-jars-$version" 0 --transform 's,.*/,,;s,^,jars/,' LICENSE client/java/licenses/pcollections.txt
 	cd "$build/java/repository"
 	add_to "synod-maven-$version" 0 "${group//.//}"/synod-*/"$version"/*.{jar,pom}
 )

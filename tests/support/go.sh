@@ -6,7 +6,7 @@ need_tool go golang-go
 GOCACHE=$(realpath -m "$SYNOD_BIN/../go-cache")
 export GOCACHE GOPATH=$GOCACHE/path GOENV=off GOFLAGS='-buildvcs=false -modcacherw' GOPROXY=off GOTOOLCHAIN=local GOWORK=off
 GO_MODULE=$(sed -n 's/^module //p' client/go/go.mod)
-(cd client/go && go mod download) || skip_without zeebo/xxh3 "make go-modules downloads it"
+(cd client/go && go mod download) || skip_without "the dependencies of the Go module" "make go-modules downloads it"
 
 # go_build OUTPUT SOURCE: builds a program that imports the module of this checkout.
 go_build() {

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "client/cli/service/discovery_words.h"
+#include "client/cli/service/instance_view.h"
 #include "client/cli/service/instances.h"
 #include "client/cli/service/offer.h"
 #include "client/cli/service/services.h"
@@ -349,7 +350,7 @@ print_list(const struct lookup *lookup)
 
 struct follow {
 	const struct lookup *lookup;
-	struct listing view; /* what was shown */
+	struct instance_view view;
 	struct synod_resolver_status status;
 	struct outage outage;
 };
@@ -405,7 +406,6 @@ static void
 look(struct follow *follow)
 {
 	struct synod_resolver_status now;
-	struct listing view;
 
 	synod_resolver_status(follow->lookup->resolver, &now);
 	if (now.revision == 0) {
@@ -416,10 +416,7 @@ look(struct follow *follow)
 		return;
 	}
 	print_status(follow, &now);
-	view = list_instances(follow->lookup);
-	instances_compare(&follow->view.matches, &view.matches, print_change, follow);
-	listing_fini(&follow->view);
-	follow->view = view;
+	instance_view_update(&follow->view, print_change, follow);
 	fflush(stdout);
 }
 
@@ -434,7 +431,10 @@ on_change(void *context, struct synod_resolver *resolver)
 static int
 follow_changes(const struct lookup *lookup)
 {
-	struct follow follow = {.lookup = lookup};
+	struct follow follow = {.lookup = lookup,
+	                        .view = {.resolver = lookup->resolver,
+	                                 .filter = &lookup->options.filter,
+	                                 .healths = lookup->healths}};
 
 	outage_init(&follow.outage, lookup->cli, lookup->service);
 	/* A signal ends us by itself, also while nobody reads what we print. */
@@ -442,7 +442,7 @@ follow_changes(const struct lookup *lookup)
 		look(&follow);
 		signals_wait(LOOK_MS);
 	}
-	listing_fini(&follow.view);
+	instance_view_fini(&follow.view);
 	return 0;
 }
 

@@ -47,9 +47,9 @@
  * progress is passed over for the next nearest; when all 21 are, for the next clockwise
  * that is not.  Without a key, a random one.
  *
- * LEAST_IN_USE looks at every target for every pick; all other rules take the same time
- * however many there are.  The exception is a pick by key that spills over to more than four
- * zones: it steps over the targets of the remaining zones, which is slow if those are nearly all.
+ * A pick takes the same time however many targets there are, with two exceptions.  LEAST_IN_USE
+ * looks at every target if nearly all are in use.  A pick by key that spills over to more than four
+ * zones steps over the targets of the remaining zones, which is slow if those are nearly all.
  */
 #ifndef CLIENT_DISCOVERY_BALANCE_H
 #define CLIENT_DISCOVERY_BALANCE_H

@@ -2,10 +2,10 @@
  * A pool: the targets of one zone in an array, with constant time for updates and draws.
  *
  * The array is divided into segments.  Suspects come after all other targets, so a pick includes or
- * excludes them by the length that it uses.  For SYNOD_WEIGHTED each of the two parts has a segment
- * for every power of two of the weights.  A draw chooses a segment by its weight and then samples
- * in it with rejection, which accepts at least every second attempt (Y. Matias, J. Vitter and
- * W.-C. Ni, "Dynamic Generation of Discrete Random Variates", 1993).
+ * excludes them by the length that it uses.  For draws by weight each of the two parts has a
+ * segment for every power of two of the weights.  A draw chooses a segment by its weight and then
+ * samples in it with rejection, which accepts at least every second attempt (Y. Matias, J. Vitter
+ * and W.-C. Ni, "Dynamic Generation of Discrete Random Variates", 1993).
  */
 #ifndef CLIENT_DISCOVERY_POOL_H
 #define CLIENT_DISCOVERY_POOL_H

@@ -4,6 +4,9 @@
 /* So often one pick turns down young targets before it takes what comes. */
 #define DRAWS_MAX 8
 
+/* For so many entries, LEAST_IN_USE makes one draw in search of an idle one. */
+#define ENTRIES_PER_DRAW 32
+
 /* Weights are compared as so many parts each, so that a young target's can be a tenth. */
 #define PARTS       1024u
 #define PARTS_BEGIN 102u
@@ -114,11 +117,31 @@ find_least(struct picking *picking, const struct entry *entries, size_t count, s
 	return best;
 }
 
+static const struct entry *draw_weighted(const struct group *group, struct picking *picking);
+
+/* An idle entry is among the least used, and these draws break the tie as find_least() does.  They
+ * stop when a look at every entry is about as cheap. */
+static const struct entry *
+draw_idle(const struct group *group, struct picking *picking)
+{
+	for (size_t i = 0; i < group->count / ENTRIES_PER_DRAW; i++) {
+		const struct entry *entry = draw_weighted(group, picking);
+
+		if (in_use_of(entry) == 0 && !is_turned_down(picking, entry) &&
+		    entry_can_take(picking, entry))
+			return entry;
+	}
+	return NULL;
+}
+
 static const struct entry *
 draw_least_in_use(const struct group *group, struct picking *picking)
 {
+	const struct entry *idle = draw_idle(group, picking);
 	struct least best = {0};
 
+	if (idle != NULL)
+		return idle;
 	for (size_t index = 0, count; index < group->count; index += count) {
 		uint64_t offset = index;
 		const struct pool *pool = group_pool_at(group, ORDERED_COUNT, &offset);

@@ -139,7 +139,9 @@ entry_of(const struct slate *slate, const struct slate_change *change)
 static uint32_t
 segment_of(const struct slate *slate, const struct entry *entry)
 {
-	return pool_segment_of(entry, slate->options->balance == SYNOD_WEIGHTED);
+	enum synod_balance rule = slate->options->balance;
+
+	return pool_segment_of(entry, rule == SYNOD_WEIGHTED || rule == SYNOD_LEAST_IN_USE);
 }
 
 static const char *

@@ -30,6 +30,11 @@
       <artifactId>jackson-core</artifactId>
       <version>2.21.9</version>
     </dependency>
+    <dependency>
+      <groupId>org.pcollections</groupId>
+      <artifactId>pcollections</artifactId>
+      <version>5.0.0</version>
+    </dependency>
   </dependencies>
 
   <build>

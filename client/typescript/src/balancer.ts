@@ -4,36 +4,13 @@
 import { joinAddress } from './address';
 import { now } from './clock';
 import type { Instance } from './instance';
+import { instanceAt, instancesOf, newPool, type Pool, type Targets } from './pool';
 
 export const DIAL_TIMEOUT_MS = 2000;
 const AVOID_MAX_MS = 10_000;
 const FORGET_MS = 60_000; // failures that no trial has followed
 
 export const addressOf = ({ address, port }: Instance) => joinAddress(address, port);
-
-/** Instances with the running totals of their weights. */
-export class Targets {
-  readonly totals: number[];
-  /** Those in the preferred zone, if there are any. */
-  readonly preferred?: Targets;
-
-  constructor(
-    readonly instances: readonly Instance[],
-    readonly zone = '',
-  ) {
-    let total = 0;
-    this.totals = instances.map(({ weight }) => (total += weight));
-    const near = zone ? instances.filter((instance) => instance.zone === zone) : [];
-    if (near.length > 0) this.preferred = new Targets(near);
-  }
-
-  without(instance: Instance): Targets {
-    return new Targets(
-      this.instances.filter((other) => other !== instance),
-      this.zone,
-    );
-  }
-}
 
 /** An address with a failure among its last 16 calls. */
 interface History {
@@ -44,52 +21,77 @@ interface History {
   pick: number;
 }
 
+/** The last count of picks and the last time at which an instance is avoided. */
+interface Pause {
+  lastPick: number;
+  until: number;
+}
+
+/** The instances of a pool that were not avoided. No other becomes available in its pause, unless one succeeds. */
+interface Scan extends Pause {
+  available?: Pool;
+}
+
 export class Balancer {
   #position = Math.random();
   #picks = 0;
   readonly #failed = new Map<string, History>();
+  #prunedAt = -Infinity;
+  #scans = new WeakMap<Pool, Scan>();
 
   /** Advances by the golden ratio of the total weight, which spreads any run of picks evenly. */
-  #next({ instances, totals }: Targets): Instance {
+  #next(pool: Pool): Instance {
     this.#position = (this.#position + 0.6180339887498949) % 1;
-    const point = this.#position * totals.at(-1)!;
-    let [low, high] = [0, totals.length - 1];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (totals[middle]! > point) high = middle;
-      else low = middle + 1;
-    }
-    return instances[low]!;
+    return instanceAt(pool, this.#position * pool.weight);
   }
 
-  /** Applies the rule of docs/reference/clients.md, "Failing instances", to a choice among so many instances. */
-  #avoids(instance: Instance, count: number): boolean {
+  #lasts({ lastPick, until }: Pause): boolean {
+    return this.#picks <= lastPick && now() <= until;
+  }
+
+  /** Applies the rule of docs/reference/clients.md, "Failing instances", to a choice from a pool. */
+  #pauseOf(instance: Instance, { size }: Pool): Pause | undefined {
     const history = this.#failed.get(addressOf(instance));
-    if (!history?.failures[0]) return false;
-    const pause = 8 ** history.failures.filter(Boolean).length + count;
-    return this.#picks - history.pick <= pause && now() - history.since <= AVOID_MAX_MS;
+    if (!history?.failures[0]) return undefined;
+    const picks = 8 ** history.failures.filter(Boolean).length + size;
+    const pause = { lastPick: history.pick + picks, until: history.since + AVOID_MAX_MS };
+    return this.#lasts(pause) ? pause : undefined;
   }
 
   /** Returns an avoided instance only if there is no other. The targets must not be empty. */
-  pick(targets: Targets): Instance {
-    const { preferred } = targets;
+  pick({ all, preferred }: Targets): Instance {
     this.#picks++;
-    return (preferred && this.#nextAvailable(preferred)) ?? this.#nextAvailable(targets) ?? this.#next(targets);
+    return (preferred && this.#nextAvailable(preferred)) ?? this.#nextAvailable(all!) ?? this.#next(all!);
   }
 
   /** Returns an instance that is not avoided. Without one, it does not advance. */
-  #nextAvailable(targets: Targets): Instance | undefined {
+  #nextAvailable(pool: Pool): Instance | undefined {
     const start = this.#position;
-    const isAvailable = (instance: Instance) => !this.#avoids(instance, targets.instances.length);
-    // Skipping picks keeps the others' shares. The search is for when most are avoided.
+    // Skipping picks keeps the others' shares. The scan is for when most are avoided.
     for (let count = 0; count < 16; count++) {
-      const instance = this.#next(targets);
-      if (isAvailable(instance)) return instance;
+      const instance = this.#next(pool);
+      if (!this.#pauseOf(instance, pool)) return instance;
     }
-    const others = targets.instances.filter(isAvailable);
-    if (others.length > 0) return this.#next(new Targets(others));
+    const last = this.#scans.get(pool);
+    for (let scan = last && this.#lasts(last) ? last : this.#scan(pool); scan.available; scan = this.#scan(pool)) {
+      const instance = this.#next(scan.available);
+      if (!this.#pauseOf(instance, pool)) return instance; // it may have failed since the scan
+    }
     this.#position = start;
     return undefined;
+  }
+
+  #scan(pool: Pool): Scan {
+    const scan: Scan = { lastPick: Infinity, until: Infinity };
+    const available = [];
+    for (const instance of instancesOf(pool)) {
+      const pause = this.#pauseOf(instance, pool);
+      if (!pause) available.push(instance);
+      else [scan.lastPick, scan.until] = [Math.min(scan.lastPick, pause.lastPick), Math.min(scan.until, pause.until)];
+    }
+    scan.available = newPool(available);
+    this.#scans.set(pool, scan);
+    return scan;
   }
 
   /** Picks an instance for an attempt whose result will be reported. */
@@ -104,13 +106,17 @@ export class Balancer {
     const address = addressOf(instance);
     if (!isSuccess) this.#forgetOldFailures();
     const history = this.#failed.get(address);
+    if (isSuccess && history?.failures[0]) this.#scans = new WeakMap();
     const failures = [!isSuccess, ...(history?.failures.slice(0, 15) ?? [])];
     if (!isSuccess) this.#failed.set(address, { failures, since: now(), pick: this.#picks });
     else if (history && failures.includes(true)) history.failures = failures;
     else this.#failed.delete(address);
   }
 
+  /** Works at most once a second, so that a failure does not cost a visit to all the others. */
   #forgetOldFailures(): void {
+    if (now() - this.#prunedAt < 1000) return;
+    this.#prunedAt = now();
     for (const [address, { since }] of this.#failed) if (now() - since > FORGET_MS) this.#failed.delete(address);
   }
 }

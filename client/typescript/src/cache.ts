@@ -20,7 +20,7 @@ export class TreeCache implements Disposable {
   private constructor(core: Core, path: string) {
     const apply = (events: WatchEvent[]) => this.snapshot.after(events);
     const source = { call: 'cache', name: path, path: checkPath(path), scope: 'subtree', apply } as const;
-    this.#copy = new LocalCopy(core, source, new Snapshot(0n, false, []));
+    this.#copy = new LocalCopy(core, source, new Snapshot(0n, false));
   }
 
   /** @internal */

@@ -159,7 +159,8 @@ export class Connection {
 
   /** Writes all frames with one system call. */
   flush(): void {
-    if (this.#output.length > 0 && !this.error) this.#socket.write(Buffer.concat(this.#output));
+    const [first, second] = this.#output;
+    if (first && !this.error) this.#socket.write(second ? Buffer.concat(this.#output) : first);
     this.#output = [];
     if (this.#socket.writableLength > 64 << 20) this.close(new Error('the member does not read its input'));
   }

@@ -4,11 +4,12 @@
 import type { ConnectionOptions } from 'node:tls';
 import type { Agent, Dispatcher } from 'undici';
 import { joinAddress, unbracket } from './address';
-import { addressOf, type Balancer, DIAL_TIMEOUT_MS, type Targets } from './balancer';
+import { addressOf, type Balancer, DIAL_TIMEOUT_MS } from './balancer';
 import { now } from './clock';
 import type { Instance } from './instance';
 import { serviceNames } from './names';
 import { abortError, type Scope } from './scope';
+import type { Targets } from './pool';
 import { real } from './timers';
 
 /** Programs often time out through an AbortController, so an abort after this long counts against the instance. */
@@ -80,7 +81,7 @@ class Router {
           const isCallers = signal?.aborted || /^UND_ERR_(INVALID_ARG|NOT_SUPPORTED)$/.test(error.code ?? '');
           if (hasResponded) this.#onBodyError(instance, controller.aborted);
           else if (!isCallers) this.#report(false);
-          const mayRepeat = !isCallers && !hasConnected && !service.life.error && targets.instances.length > 1;
+          const mayRepeat = !isCallers && !hasConnected && !service.life.error && targets.size > 1;
           if (mayRepeat) real.queueMicrotask(() => attempt(targets.without(instance)));
           else handler.onResponseError?.(controller, error);
         },

@@ -69,7 +69,14 @@ export function completeInstance(fields: Partial<Instance>): Instance {
   const { tags = [], metadata = {}, silent = false } = fields;
   const isObject = Object.prototype.toString.call(metadata) === '[object Object]';
   return Object.freeze({
-    ...{ id, address, port, health, weight, zone, version, silent },
+    id,
+    address,
+    port,
+    health,
+    weight,
+    zone,
+    version,
+    silent,
     tags: Array.isArray(tags) ? Object.freeze([...(tags as string[])]) : tags,
     metadata: isObject ? Object.freeze(Object.assign(Object.create(null) as object, metadata)) : metadata,
   });

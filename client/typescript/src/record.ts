@@ -18,9 +18,10 @@ export const MAX_RECORD_BYTES = 64 << 10;
 const MAX_DEPTH = 32;
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]]|[^\s{}[\],:]+/gs;
 const UNIQUE_FIELDS = ['address', 'port', 'state', 'weight', 'zone', 'version', 'tags', 'metadata'];
+const SHARING_FIELDS = ['expected', 'standby', 'leaving', 'own_drain'] as const;
 
 /** The field through which processes with the same ID, address and port cooperate. */
-export type Sharing = Partial<Record<'expected' | 'standby' | 'leaving' | 'own_drain', boolean>>;
+export type Sharing = Partial<Record<(typeof SHARING_FIELDS)[number], boolean>>;
 
 export interface ServiceRecord {
   instance: Instance;
@@ -147,13 +148,16 @@ export function decodeRecord(id: string, data: Buffer | null): ServiceRecord | u
   const [tags, moreTags] = [field('tags') ?? [], consul?.get('more_tags')];
   if (Array.isArray(tags) && Array.isArray(moreTags)) fields.set('tags', tags.concat(moreTags.filter(isTag)));
   const instance = completeInstance({
-    ...Object.fromEntries(['address', 'port', 'weight', 'zone', 'version', 'tags'].map((key) => [key, field(key)])),
-    ...({
-      id,
-      health: field('state'),
-      metadata: metadata ? Object.fromEntries(metadata) : field('metadata'),
-    } as object),
-  });
+    id,
+    address: field('address'),
+    port: field('port'),
+    health: field('state'),
+    weight: field('weight'),
+    zone: field('zone'),
+    version: field('version'),
+    tags: field('tags'),
+    metadata: metadata ? Object.fromEntries(metadata) : field('metadata'),
+  } as Partial<Instance>);
   if (findFieldFault(instance)) return undefined;
   const [maintenance, sharing, checks] = [field('maintenance'), members(field('sharing')), field('checks')];
   const results = Array.isArray(checks) ? checks.flatMap((check) => members(check) ?? []) : [];
@@ -162,9 +166,7 @@ export function decodeRecord(id: string, data: Buffer | null): ServiceRecord | u
   return {
     instance,
     maintenance: typeof maintenance === 'string' ? maintenance : '',
-    sharing: Object.fromEntries(
-      ['expected', 'standby', 'leaving', 'own_drain'].map((key) => [key, sharing?.get(key) === true]),
-    ),
+    sharing: sharing ? Object.fromEntries(SHARING_FIELDS.map((key) => [key, sharing.get(key) === true])) : {},
     isProtected: hasCritical('protected'),
     hasHostCheck: results.some((check) => check.get('id') === '_host'),
     isDormant: hasCritical('dormant') && !takesTraffic(instance.health),

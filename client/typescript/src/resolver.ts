@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { badArgument, type CallOptions } from './arguments';
-import { addressOf, Balancer, DIAL_TIMEOUT_MS, Targets } from './balancer';
+import { addressOf, Balancer, DIAL_TIMEOUT_MS } from './balancer';
 import { Catalog } from './catalog';
 import type { Core } from './core';
 import { about, ignoring, SynodError, toError } from './errors';
@@ -12,10 +12,11 @@ import { type Instance, servicePath } from './instance';
 import { LocalCopy } from './local-copy';
 import { serviceNames } from './names';
 import { get } from './node';
+import { Targets } from './pool';
 import type { Scope } from './scope';
 import type { WatchEvent } from './watch';
 
-const NONE = new Targets(Object.freeze([]));
+const NONE = Targets.of([]);
 
 export interface ResolveOptions extends CallOptions {
   /** Keeps only the instances that have this tag. */
@@ -60,9 +61,8 @@ export class Resolver implements Disposable {
     this.#core = core;
     this.#service = service;
     const path = servicePath(service);
-    const apply = async (events: WatchEvent[], scope: Scope) =>
-      new Targets(await this.#apply(events, scope), preferZone);
-    this.#catalog = new Catalog(path, matches);
+    const apply = async (events: WatchEvent[], scope: Scope) => this.#apply(events, scope);
+    this.#catalog = new Catalog(path, matches, preferZone);
     this.#copy = new LocalCopy(core, { call: 'resolve', name: service, path, scope: 'children', apply }, NONE);
     this.fetch = this.createFetch({});
   }
@@ -74,7 +74,7 @@ export class Resolver implements Disposable {
     return resolver;
   }
 
-  async #apply(events: WatchEvent[], scope: Scope): Promise<readonly Instance[]> {
+  async #apply(events: WatchEvent[], scope: Scope): Promise<Targets> {
     const catalog = this.#catalog;
     await catalog.apply(events);
     if (catalog.needsStat) {
@@ -82,17 +82,21 @@ export class Resolver implements Disposable {
       catalog.service = await get(this.#core, scope, catalog.path, options).catch(ignoring('NOT_FOUND'));
       catalog.needsStat = false;
     }
-    return Object.freeze(catalog.usable());
+    return catalog.usable();
+  }
+
+  get #targets(): Targets {
+    return this.#copy.life.error ? NONE : this.#copy.value;
   }
 
   #usable(): Targets {
-    if (this.instances.length > 0) return this.#copy.value;
+    if (this.#targets.size > 0) return this.#targets;
     throw about('resolve', this.#service, new SynodError('NO_INSTANCE', '', this.#copy.failure));
   }
 
   /** The usable instances of all zones, sorted by ID. */
   get instances(): readonly Instance[] {
-    return (this.#copy.life.error ? NONE : this.#copy.value).instances;
+    return this.#targets.instances;
   }
 
   /** Resolves at the next change of the service, or when the resolver is closed. After that it rejects with `CLOSED`. */
@@ -108,7 +112,7 @@ export class Resolver implements Disposable {
   /** Waits until there is a usable instance. After a timeout or an abort it fails with `NO_INSTANCE`. */
   wait(options: CallOptions = {}): Promise<void> {
     return this.#core.run({ name: 'resolve', waits: true }, this.#service, options, async (scope) => {
-      while (this.instances.length === 0) {
+      while (this.#targets.size === 0) {
         this.#copy.life.check();
         if (scope.error)
           throw new SynodError('NO_INSTANCE', (this.#copy.failure ?? this.#core.problem())?.message, scope.error);
@@ -138,7 +142,7 @@ export class Resolver implements Disposable {
         } catch (error) {
           if (scope.error?.code !== 'CANCELLED') this.#balancer.report(instance, false);
           targets = targets.without(instance);
-          if (scope.error || targets.instances.length === 0) throw error;
+          if (scope.error || targets.size === 0) throw error;
         }
       }
     });

@@ -1,5 +1,6 @@
 // The immutable states of a tree cache.
 
+import BTree, { simpleComparator } from 'sorted-btree';
 import { TimeSlice } from './clock';
 import { baseName } from './node';
 import type { Change, WatchEvent } from './watch';
@@ -16,8 +17,10 @@ export interface CachedNode {
   readonly owner: bigint;
 }
 
-/** The new nodes by path. A deleted one is `undefined`. */
-type Edits = Map<string, CachedNode | undefined>;
+/** The nodes by path. Snapshots share its unchanged parts. */
+type Tree = BTree<string, CachedNode>;
+
+const newTree = (): Tree => new BTree<string, CachedNode>(undefined, simpleComparator);
 
 function cachedNode({ path, data, modified, version, owner }: Omit<CachedNode, 'name'>): CachedNode {
   return Object.freeze({ path, name: baseName(path), data, modified, version, owner });
@@ -29,78 +32,70 @@ export class Snapshot {
   readonly revision: bigint;
   /** It is false only until a cache that was opened with `background` has its first state. */
   readonly isLoaded: boolean;
-  /** All nodes, sorted by path. */
-  readonly nodes: readonly CachedNode[];
+  /** All nodes, sorted by path. The first access builds the array. */
+  declare readonly nodes: readonly CachedNode[];
+  readonly #tree: Tree;
+  #nodes?: readonly CachedNode[];
+
+  /** Unlike a getter of the class, it is part of a copy or a comparison of snapshots. */
+  static readonly #NODES = {
+    enumerable: true,
+    get(this: Snapshot) {
+      return (this.#nodes ??= Object.freeze(this.#tree.valuesArray()));
+    },
+  };
 
   /** @internal */
-  constructor(revision: bigint, isLoaded: boolean, nodes: CachedNode[]) {
+  constructor(revision: bigint, isLoaded: boolean, tree = newTree()) {
     this.revision = revision;
     this.isLoaded = isLoaded;
-    this.nodes = Object.freeze(nodes);
-    Object.freeze(this);
+    this.#tree = tree;
+    Object.freeze(Object.defineProperty(this, 'nodes', Snapshot.#NODES));
   }
 
   /** Returns the node at an absolute path. */
   get(path: string): CachedNode | undefined {
-    const node = this.nodes[search(this.nodes, path)];
-    return node?.path === path ? node : undefined;
+    const node = this.#tree.get(path);
+    return node?.path === path ? node : undefined; // the comparator finds a match for what is not a string
   }
 
   /** Returns the children of the node at an absolute path, sorted by name. */
   children(path: string): CachedNode[] {
     const parent = path.replace(/\/$/, '');
-    // "0" follows "/", so these are the descendants.
-    const below = this.nodes.slice(search(this.nodes, `${parent}/`), search(this.nodes, `${parent}0`));
-    return below.filter((node) => node.name && node.path === `${parent}/${node.name}`);
+    const children: CachedNode[] = [];
+    // "0" follows "/", so PATH0 is the end of a node's descendants.
+    const end = `${parent}0`;
+    for (let rest = this.#tree.entries(`${parent}/`), next; !(next = rest.next()).done;) {
+      const [key, node] = next.value;
+      if (key >= end) break;
+      const slash = key.indexOf('/', parent.length + 1);
+      if (slash >= 0) rest = this.#tree.entries(`${key.slice(0, slash)}0`);
+      else if (node.name) children.push(node);
+    }
+    return children;
   }
 
   /** @internal Returns the snapshot that results from one or more events. */
   async after(events: WatchEvent[]): Promise<Snapshot> {
     const slice = new TimeSlice();
-    const edits: Edits = new Map();
-    let base = this.nodes;
+    let tree = this.#tree.clone();
     for (const { isState, nodes, changes } of events) {
-      if (isState) base = [];
-      if (isState) edits.clear();
+      if (isState) tree = newTree();
       for (const item of isState ? nodes : changes) {
-        if ('cause' in item) this.#note(item, edits);
-        else edits.set(item.path, cachedNode(item));
+        if ('cause' in item) applyChange(tree, item);
+        else tree.set(item.path, cachedNode(item));
         if (slice.isOver) await slice.next();
       }
     }
-    return new Snapshot(events.at(-1)!.revision, true, merge(base, edits));
-  }
-
-  #note(change: Change, edits: Edits): void {
-    const { path, kind, cause, revision } = change;
-    if (kind === 'deleted') edits.set(path, undefined);
-    if (kind !== 'created' && kind !== 'modified') return;
-    // An instance that has become a suspect keeps its data, which that change need not have.
-    const old = kind === 'modified' && cause === 'expired' ? (edits.get(path) ?? this.get(path)) : undefined;
-    edits.set(path, cachedNode({ ...change, data: (old ?? change).data, modified: revision }));
+    return new Snapshot(events.at(-1)!.revision, true, tree);
   }
 }
 
-/** Returns the index of the first node whose path is not less than `path`. */
-function search(nodes: readonly CachedNode[], path: string): number {
-  let [low, high] = [0, nodes.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (nodes[middle]!.path < path) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-function merge(nodes: readonly CachedNode[], edits: Edits): CachedNode[] {
-  const merged: CachedNode[] = [];
-  let next = 0;
-  for (const path of [...edits.keys()].sort()) {
-    for (const end = search(nodes, path); next < end; next++) merged.push(nodes[next]!);
-    if (nodes[next]?.path === path) next++;
-    const node = edits.get(path);
-    if (node) merged.push(node);
-  }
-  for (; next < nodes.length; next++) merged.push(nodes[next]!);
-  return merged;
+function applyChange(tree: Tree, change: Change): void {
+  const { path, kind, cause, revision } = change;
+  if (kind === 'deleted') tree.delete(path);
+  if (kind !== 'created' && kind !== 'modified') return;
+  // An instance that has become a suspect keeps its data, which that change need not have.
+  const old = kind === 'modified' && cause === 'expired' ? tree.get(path) : undefined;
+  tree.set(path, cachedNode({ ...change, data: (old ?? change).data, modified: revision }));
 }

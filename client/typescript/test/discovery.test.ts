@@ -96,10 +96,10 @@ test('a large service is loaded without blocking the event loop', async () => {
   const data = Buffer.from('{"address":"a","port":1}');
   const nodes = Array.from({ length: 10_000 }, (_, index) => ({ path: `/s/${index}`, data }) as Node);
   const catalog = new Catalog('/s', () => true);
-  let seen: Instance[] = [];
-  setImmediate(() => (seen = catalog.usable()));
+  let seen: readonly Instance[] = [];
+  setImmediate(() => (seen = catalog.usable().instances));
   await catalog.apply([{ revision: 1n, isState: true, compacted: false, nodes, changes: [] }]);
-  assert.ok(seen.length > 0 && seen.length < nodes.length && catalog.usable().length === nodes.length);
+  assert.ok(seen.length > 0 && seen.length < nodes.length && catalog.usable().size === nodes.length);
 });
 
 test('fetch works under a wrapper that copies or changes the options', async (t) => {

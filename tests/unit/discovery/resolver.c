@@ -362,6 +362,47 @@ suspects_are_left_out_until_the_brake_holds(void **state)
 	assert_true(status().brake_holds);
 }
 
+static void
+note_changed(void *text, const char *id, struct record *record)
+{
+	size_t used = strlen(text);
+
+	snprintf((char *)text + used, 32 - used, "%s%s", record != NULL ? "" : "-", id);
+}
+
+/* The ids that have changed among the usable, and '*' if they are the whole list. */
+static const char *
+changed(void)
+{
+	static char text[32];
+
+	text[0] = '\0';
+	if (resolver_each_changed(resolver, &(struct synod_filter){.usable_only = 1}, note_changed,
+	                          text))
+		note_changed(text, "*", &(struct record){0});
+	return text;
+}
+
+static void
+visits_only_what_has_changed_until_silent_instances_are_used(void **state)
+{
+	(void)state;
+	begin();
+	assert_string_equal(changed(), "abc*");
+	assert_string_equal(changed(), "");
+	fake_change(change(30, WEB "/d", SYNOD_CREATED));
+	assert_string_equal(changed(), "d");
+	fake_change(change(31, WEB "/d", SYNOD_DELETED));
+	fake_change(expiry(32, WEB "/a"));
+	assert_string_equal(changed(), "-d-a");
+	fake_change(expiry(33, WEB "/b"));
+	fake_change(expiry(34, WEB "/c"));
+	assert_string_equal(changed(), "abc*");
+	for (uint64_t revision = 35; revision < 40000; revision++)
+		fake_change(change(revision, WEB "/d", SYNOD_MODIFIED));
+	assert_non_null(strchr(changed(), '*'));
+}
+
 /* a, b, c are suspect, d, e, f are not. */
 static void
 send_suspects(uint64_t revision)
@@ -1104,6 +1145,7 @@ main(void)
 		TEST(a_state_in_parts_is_seen_as_a_whole),
 		TEST(an_event_is_told_once_and_a_part_of_a_revision_not_at_all),
 		TEST(suspects_are_left_out_until_the_brake_holds),
+		TEST(visits_only_what_has_changed_until_silent_instances_are_used),
 		TEST(another_share_of_the_brake_is_asked_for_and_told),
 		TEST(a_share_that_changes_while_it_is_asked_for_is_asked_for_again),
 		TEST(a_share_older_than_a_state_that_came_meanwhile_is_ignored),

@@ -66,7 +66,7 @@ change_and_use(const struct scenario *scenario, const struct fed_instance *insta
 {
 	const struct synod_pick_options options = {.key = &fed.revision,
 	                                           .key_size = sizeof fed.revision};
-	uint64_t work_before, allocations_before;
+	uint64_t allocations_before;
 	struct synod_pick pick;
 
 	fed.now_ms += 30;
@@ -74,13 +74,10 @@ change_and_use(const struct scenario *scenario, const struct fed_instance *insta
 	assert_int_equal(fed_status().brake_holds,
 	                 scenario->has_suspects && (instance->is_suspect || kind == SYNOD_DELETED));
 	assert_int_equal(synod_resolver_wait(fed.resolver, LARGE + 1, 0), SYNOD_TIMEOUT);
-	work_before = work;
 	allocations_before = allocations;
 	assert_int_equal(synod_resolver_pick(fed.resolver, &options, &pick), SYNOD_OK);
 	synod_pick_done(&pick, SYNOD_SUCCEEDED);
 	assert_int_equal(allocations, allocations_before);
-	if (scenario->balance == SYNOD_LEAST_IN_USE) /* by definition it visits every instance */
-		work = work_before;
 }
 
 static void

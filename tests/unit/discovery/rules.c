@@ -213,6 +213,28 @@ least_in_use_passes_over_what_is_broken_or_full(void **state)
 	assert_int_equal(pick(), 2);
 }
 
+/* Among so many, it draws in search of an idle one before it looks at all. */
+static void
+least_in_use_among_many_takes_an_idle_one_by_weight_or_else_the_least(void **state)
+{
+	const unsigned weights[] = {100, 300, 30, 70, 500};
+
+	(void)state;
+	for (size_t i = 0; i < 128; i++)
+		add_target(i < 5 ? weights[i] : 1, NULL);
+	begin(SYNOD_LEAST_IN_USE, NULL, 0);
+	break_target(3);
+	for (size_t i = 4; i < 128; i++)
+		set_in_use(i, 1);
+	call(CALLS);
+	for (size_t i = 0; i < 3; i++)
+		assert_share(counts[i], weights[i] / 430.0, CALLS);
+	assert_int_equal(counts[0] + counts[1] + counts[2], CALLS);
+	for (size_t i = 0; i < 3; i++)
+		set_in_use(i, 1);
+	assert_int_equal(pick(), 4);
+}
+
 /* ---- slow start ---- */
 
 /* Of ten, number 0 is young: how often is it picked? */
@@ -479,6 +501,7 @@ main(void)
 		TEST(least_in_use_takes_the_least_by_weight),
 		TEST(least_in_use_breaks_ties_at_random),
 		TEST(least_in_use_passes_over_what_is_broken_or_full),
+		TEST(least_in_use_among_many_takes_an_idle_one_by_weight_or_else_the_least),
 		TEST(a_new_one_begins_with_a_tenth),
 		TEST(the_weight_of_a_young_one_grows),
 		TEST(a_grown_one_has_its_whole_weight),

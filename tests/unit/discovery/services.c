@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "client/discovery.h"
+#include "client/internal/multicall.h"
 
 #define NODES_MAX 32
 
@@ -149,6 +150,20 @@ synod_list(struct synod *synod, const char *path, const struct synod_read_option
 	if (error == SYNOD_OK && find(path) == NULL)
 		error = SYNOD_NOT_FOUND;
 	return finish(answer, error, result);
+}
+
+void
+multicall_run(struct synod *synod, const struct multicall *multicall)
+{
+	(void)synod;
+	for (size_t i = 0; i < multicall->count; i++) {
+		struct synod_result *result = NULL;
+		int error =
+			multicall->start(multicall->context, i, &(struct synod_call){0}, &result);
+
+		if (!multicall->finish(multicall->context, i, error, result))
+			return;
+	}
 }
 
 /* SYNOD_OK: it may be written. */

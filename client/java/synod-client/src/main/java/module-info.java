@@ -4,6 +4,7 @@ module synod {
     requires com.dynatrace.hash4j;
     requires com.fasterxml.jackson.core;
     requires msgpack.core;
+    requires org.pcollections;
     requires transitive java.net.http;
 
     exports synod;

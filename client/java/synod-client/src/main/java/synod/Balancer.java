@@ -2,12 +2,11 @@ package synod;
 
 import static synod.Clock.SECOND;
 
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.function.Predicate;
 
 /**
  * Picks by weight, and avoids an address in proportion to its recent failures. Afterwards it lets one trial through at a
@@ -20,30 +19,6 @@ final class Balancer {
     private static final long FORGET_AFTER = 60 * SECOND; // failures that no trial has followed
     private static final int MAX_SKIPS = 16;
 
-    /** Instances, with the running totals of their weights. Those of the preferred zone are null if there are none. */
-    record Targets(List<Instance> instances, long[] totals, String zone, Targets preferred) {
-        static Targets of(List<Instance> instances, String zone) {
-            long[] totals = new long[instances.size()];
-            Arrays.setAll(totals, i -> instances.get(i).weight() + (i == 0 ? 0 : totals[i - 1]));
-            List<Instance> near = instances.stream()
-                    .filter(instance -> !zone.isEmpty() && instance.zone().equals(zone))
-                    .toList();
-            return new Targets(instances, totals, zone, near.isEmpty() ? null : of(near, ""));
-        }
-
-        Targets only(Predicate<Instance> keep) {
-            return of(instances.stream().filter(keep).toList(), zone);
-        }
-
-        Targets without(Instance tried) {
-            return only(instance -> instance != tried);
-        }
-
-        boolean isEmpty() {
-            return instances.isEmpty();
-        }
-    }
-
     /**
      * The outcomes of an address's last 16 calls: a set bit is a failure, and the lowest is the latest. The time and the count
      * of picks are those at which the latest failure ended or the latest trial began.
@@ -52,47 +27,80 @@ final class Balancer {
         boolean hasJustFailed() {
             return (outcomes & 1) != 0;
         }
+
+        /** Applies the rule of docs/reference/clients.md, "Failing instances", to a choice from a pool. */
+        long lastAvoidedPick(Pool pool) {
+            return pick + (1L << 3 * Integer.bitCount(outcomes)) + pool.size;
+        }
     }
+
+    /**
+     * The instances of a pool that were not avoided. No other becomes available until a count of picks has passed, the oldest
+     * pause has lasted for AVOID_MAX, or a failed instance succeeds.
+     */
+    private record Scan(Pool of, Pool available, long lastPick, long since) {}
 
     private static final History CLEAN = new History(0, 0, 0);
 
     private final Map<Endpoint, History> failed = new HashMap<>();
+    /** The latest scan of the preferred instances, and that of all. */
+    private Scan[] scans = new Scan[2];
+
+    private long prunedAt = Clock.monotonic();
     private long picks;
     private long position = ThreadLocalRandom.current().nextLong();
 
     /** Advances by the golden ratio of the total weight, which spreads any run of picks evenly. */
-    private Instance next(Targets targets) {
+    private Instance next(Pool pool) {
         position += 0x9e3779b97f4a7c15L;
-        long point = Math.multiplyHigh(position >>> 1, 2 * targets.totals[targets.totals.length - 1]);
-        int index = Arrays.binarySearch(targets.totals, point);
-        return targets.instances.get(index >= 0 ? index + 1 : -index - 1);
+        return pool.at(Math.multiplyHigh(position >>> 1, 2 * pool.weight));
     }
 
     /** Returns an avoided instance only if there is no other. */
     synchronized Instance pick(Targets targets) {
         picks++;
-        Instance instance = targets.preferred == null ? null : nextAvailable(targets.preferred);
-        instance = instance == null ? nextAvailable(targets) : instance;
-        return instance == null ? next(targets) : instance;
+        Instance instance = targets.preferred.size == 0 ? null : nextAvailable(targets.preferred, 0);
+        instance = instance == null ? nextAvailable(targets.all, 1) : instance;
+        return instance == null ? next(targets.all) : instance;
     }
 
     /** Returns an instance that is not avoided. Without one it returns null, and does not advance. */
-    private Instance nextAvailable(Targets targets) {
+    private Instance nextAvailable(Pool pool, int slot) {
         long start = position;
-        Predicate<Instance> isAvailable = instance -> !avoids(instance, targets.instances.size());
-        // Skipping picks keeps the others' shares. The search is for when most are avoided.
+        // Skipping picks keeps the others' shares. The scan is for when most are avoided.
         for (int i = 0; i <= MAX_SKIPS; i++) {
-            Instance instance = next(targets);
-            if (isAvailable.test(instance)) {
+            Instance instance = next(pool);
+            if (!avoids(instance, pool)) {
                 return instance;
             }
         }
-        Targets others = targets.only(isAvailable);
-        if (others.isEmpty()) {
-            position = start;
-            return null;
+        Scan last = scans[slot];
+        if (last == null || last.of != pool || !lasts(last.lastPick, last.since)) {
+            scans[slot] = scan(pool);
         }
-        return next(others);
+        for (; scans[slot].available.size > 0; scans[slot] = scan(pool)) {
+            Instance instance = next(scans[slot].available);
+            if (!avoids(instance, pool)) { // it may have failed since the scan
+                return instance;
+            }
+        }
+        position = start;
+        return null;
+    }
+
+    private Scan scan(Pool pool) {
+        List<Instance> available = new ArrayList<>();
+        long lastPick = Long.MAX_VALUE;
+        long since = Clock.monotonic();
+        for (Instance instance : pool.instances()) {
+            if (avoids(instance, pool)) {
+                lastPick = Math.min(lastPick, historyOf(instance).lastAvoidedPick(pool));
+                since = Math.min(since, historyOf(instance).since);
+            } else {
+                available.add(instance);
+            }
+        }
+        return new Scan(pool, Pool.of(available), lastPick, since);
     }
 
     /** Picks an instance for an attempt whose result will be reported. */
@@ -109,20 +117,25 @@ final class Balancer {
         return failed.getOrDefault(instance.endpoint(), CLEAN);
     }
 
-    /** Applies the rule of docs/reference/clients.md, "Failing instances", to a choice among so many instances. */
-    private boolean avoids(Instance instance, int count) {
+    private boolean avoids(Instance instance, Pool pool) {
         History history = historyOf(instance);
-        return history.hasJustFailed()
-                && picks - history.pick <= (1L << 3 * Integer.bitCount(history.outcomes)) + count
-                && Clock.monotonic() - history.since <= AVOID_MAX;
+        return history.hasJustFailed() && lasts(history.lastAvoidedPick(pool), history.since);
+    }
+
+    private boolean lasts(long lastPick, long since) {
+        return picks <= lastPick && Clock.monotonic() - since <= AVOID_MAX;
     }
 
     synchronized void report(Instance instance, boolean hasSucceeded) {
         long now = Clock.monotonic();
-        if (!hasSucceeded) {
+        if (!hasSucceeded && now - prunedAt >= SECOND) { // so that a failure does not cost a visit to all the others
             failed.values().removeIf(history -> now - history.since > FORGET_AFTER);
+            prunedAt = now;
         }
         History history = historyOf(instance);
+        if (hasSucceeded && history.hasJustFailed()) {
+            scans = new Scan[2];
+        }
         int earlier = history.outcomes << 1 & 0xffff;
         if (!hasSucceeded) {
             failed.put(instance.endpoint(), new History(earlier | 1, now, picks));

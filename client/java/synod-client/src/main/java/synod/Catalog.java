@@ -1,18 +1,31 @@
 package synod;
 
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 
-/** The local copy of one service. It runs the application's filter, so it is used without the lock, by one thread at a time. */
+/**
+ * The local copy of one service. Its work for a change does not depend on the other instances. It runs the application's
+ * filter, so it is used without the lock, by one thread at a time.
+ */
 final class Catalog {
     private static final long DEFAULT_BRAKE = 50;
     private static final long MIN_SUSPECTS = 3;
 
+    /** How an entry counts in the decision whether to use the silent instances. */
+    private enum Role {
+        UNHEALTHY,
+        HEALTHY,
+        PROTECTED,
+        SUSPECT
+    }
+
     /** Classified once, when its node changes. The result is null unless the instance takes traffic and matches. */
-    private record Entry(InstanceRecord stored, boolean isSuspect, Instance result) {}
+    private record Entry(InstanceRecord stored, Role role, Instance result) {}
 
     /** The stat of the service's node, or null. */
     Stat service;
@@ -22,17 +35,30 @@ final class Catalog {
     private final Threads threads;
     private final String path;
     private final Predicate<Instance> filter;
-    private final Map<String, Entry> entries = new TreeMap<>();
+    private final Map<String, Entry> entries = new HashMap<>();
+    private final Map<Role, Integer> counts = new HashMap<>();
+    /** The IDs of the silent results. */
+    private final Set<String> silent = new TreeSet<>();
+    /** The IDs that have changed since the latest call of {@link #usable}. */
+    private final Set<String> changed = new TreeSet<>();
+    /** The result of that call, and whether it includes the silent instances. */
+    private Targets targets;
 
-    Catalog(Threads threads, String path, Predicate<Instance> filter) {
+    private boolean hasSilent;
+
+    Catalog(Threads threads, String path, Predicate<Instance> filter, String zone) {
         this.threads = threads;
         this.path = path;
         this.filter = filter;
+        targets = Targets.of(List.of(), zone);
     }
 
     void apply(Event event) {
         if (event.isState()) {
             entries.clear();
+            counts.clear();
+            silent.clear();
+            targets = Targets.of(List.of(), targets.zone);
             service = null;
             needsStat = false;
         }
@@ -56,26 +82,41 @@ final class Catalog {
         if (change.path().equals(path)) {
             needsStat = true;
         } else if (change.kind() == Change.Kind.DELETED) {
-            entries.remove(id);
+            remove(id);
         } else if (change.kind() == Change.Kind.MODIFIED && hasExpired && old != null) {
             put(id, old.stored, true);
         } else if (change.kind() == Change.Kind.CREATED || change.kind() == Change.Kind.MODIFIED) {
             put(
                     id,
                     InstanceRecord.decode(id, change.data()),
-                    hasExpired || old != null && old.isSuspect && change.owner() == 0);
+                    hasExpired || old != null && old.role == Role.SUSPECT && change.owner() == 0);
         }
     }
 
+    private void remove(String id) {
+        Entry old = entries.remove(id);
+        if (old != null) {
+            counts.merge(old.role, -1, Integer::sum);
+            silent.remove(id);
+        }
+        changed.add(id);
+    }
+
     private void put(String id, InstanceRecord stored, boolean isSuspect) {
+        remove(id);
         if (stored.isDormant) {
-            entries.remove(id);
             return;
         }
-        Instance result = !stored.takesTraffic()
-                ? null
-                : isSuspect || stored.isProtected ? stored.instance.asSilent() : stored.instance;
-        entries.put(id, new Entry(stored, isSuspect, result != null && matches(result) ? result : null));
+        Role role = isSuspect
+                ? Role.SUSPECT
+                : !stored.takesTraffic() ? Role.UNHEALTHY : stored.isProtected ? Role.PROTECTED : Role.HEALTHY;
+        Instance result =
+                !stored.takesTraffic() ? null : role == Role.HEALTHY ? stored.instance : stored.instance.asSilent();
+        entries.put(id, new Entry(stored, role, result != null && matches(result) ? result : null));
+        counts.merge(role, 1, Integer::sum);
+        if (result != null && result.isSilent()) {
+            silent.add(id);
+        }
     }
 
     /** A filter that fails for one instance must not keep the others, or their removal, from the application. */
@@ -90,25 +131,35 @@ final class Catalog {
 
     /** Reports whether lookups return the silent instances. It must agree with client/record/usable.c. */
     private boolean usesSilent() {
-        long suspects = entries.values().stream().filter(Entry::isSuspect).count();
-        Map<Boolean, Long> live = entries.values().stream()
-                .filter(entry -> !entry.isSuspect && entry.stored.takesTraffic())
-                .collect(Collectors.partitioningBy(entry -> entry.stored.isProtected, Collectors.counting()));
+        long suspects = counts.getOrDefault(Role.SUSPECT, 0);
         boolean isExplicit = service != null
                 && service.kind() == Stat.Kind.SERVICE
                 && (service.mode() != DEFAULT_BRAKE || !service.ttl().isZero());
-        return live.get(false) == 0
+        return counts.getOrDefault(Role.HEALTHY, 0) == 0
                 || isExplicit
-                        && (live.get(true) > 0
+                        && (counts.getOrDefault(Role.PROTECTED, 0) > 0
                                 || suspects >= MIN_SUSPECTS && suspects * 100 > entries.size() * service.mode());
     }
 
-    /** Returns the instances that lookups return, sorted by ID. */
-    List<Instance> usable() {
-        boolean usesSilent = usesSilent();
-        return entries.values().stream()
-                .map(Entry::result)
-                .filter(instance -> instance != null && (usesSilent || !instance.isSilent()))
-                .toList();
+    /** Returns the instances that lookups return. */
+    Targets usable() {
+        if (hasSilent != usesSilent()) {
+            hasSilent = !hasSilent;
+            changed.addAll(silent);
+        }
+        if (targets.isEmpty()) { // as after a load
+            targets = Targets.of(
+                    changed.stream().map(this::lookUp).filter(Objects::nonNull).toList(), targets.zone);
+        } else {
+            changed.forEach(id -> targets = targets.with(id, lookUp(id)));
+        }
+        changed.clear();
+        return targets;
+    }
+
+    /** Returns null unless the instance is usable. */
+    private Instance lookUp(String id) {
+        Entry entry = entries.get(id);
+        return entry == null || entry.result == null || entry.result.isSilent() && !hasSilent ? null : entry.result;
     }
 }

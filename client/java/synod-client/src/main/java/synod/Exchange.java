@@ -99,7 +99,7 @@ abstract class Exchange<T> {
         }
     }
 
-    private void attempt(Balancer.Targets untried) {
+    private void attempt(Targets untried) {
         Instance target = resolver.balancer.begin(untried);
         current.set(new Attempt(target, Clock.monotonic()));
         addressOf(target).thenCompose(this::sendTo).whenComplete((response, wrapped) -> {
@@ -111,10 +111,7 @@ abstract class Exchange<T> {
             resolver.balancer.report(target, error == null || isAnswer(error));
             if (error == null) {
                 result.complete(response);
-            } else if (isUnsent(error)
-                    && !hasSentBody
-                    && untried.instances().size() > 1
-                    && Clock.monotonic() < deadline) {
+            } else if (isUnsent(error) && !hasSentBody && untried.all.size > 1 && Clock.monotonic() < deadline) {
                 attempt(untried.without(target));
             } else {
                 result.completeExceptionally(error);

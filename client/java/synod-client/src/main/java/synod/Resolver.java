@@ -17,7 +17,7 @@ import java.util.stream.Stream;
  * holds.
  */
 public final class Resolver implements AutoCloseable {
-    private static final Balancer.Targets NONE = Balancer.Targets.of(List.of(), "");
+    private static final Targets NONE = Targets.of(List.of(), "");
 
     final Core core;
     final String service;
@@ -25,9 +25,8 @@ public final class Resolver implements AutoCloseable {
 
     private final String path;
     private final String host;
-    private final String zone;
     private final Catalog catalog;
-    private final LocalCopy<Balancer.Targets> copy;
+    private final LocalCopy<Targets> copy;
     private final Notice<Void> available;
 
     private Resolver(Core core, String service, ResolverOption[] options) {
@@ -35,12 +34,12 @@ public final class Resolver implements AutoCloseable {
         this.service = service;
         path = Text.servicePath(service);
         host = hostOf(service);
-        zone = Stream.of(options)
+        String zone = Stream.of(options)
                 .map(option -> option.zone)
                 .reduce("", (earlier, later) -> Text.orElse(later, earlier));
         Predicate<Instance> filter =
                 Stream.of(options).map(option -> option.filter).reduce(instance -> true, Predicate::and);
-        catalog = new Catalog(core.threads, path, filter);
+        catalog = new Catalog(core.threads, path, filter, zone);
         copy = new LocalCopy<>(
                 core, new LocalCopy.Source("resolve", service, path, WatchOption.children()), NONE, this::apply);
         available = new Notice<>(
@@ -64,28 +63,28 @@ public final class Resolver implements AutoCloseable {
                 .map(started -> resolver);
     }
 
-    private Step<Balancer.Targets> apply(Scope scope, List<Event> events) {
+    private Step<Targets> apply(Scope scope, List<Event> events) {
         return scope.offload(() -> {
                     events.forEach(catalog::apply);
-                    return catalog.needsStat ? null : Balancer.Targets.of(catalog.usable(), zone);
+                    return catalog.needsStat ? null : catalog.usable();
                 })
                 .then(targets -> targets != null ? Step.of(targets) : readStat(scope));
     }
 
-    private Step<Balancer.Targets> readStat(Scope scope) {
+    private Step<Targets> readStat(Scope scope) {
         return new Reads(core, scope, ReadOption.atLeast(0), ReadOption.withoutData())
                 .get(path)
                 .ignore(ErrorCode.NOT_FOUND)
                 .then(node -> scope.offload(() -> {
                     catalog.service = node == null ? null : node.stat();
                     catalog.needsStat = false;
-                    return Balancer.Targets.of(catalog.usable(), zone);
+                    return catalog.usable();
                 }));
     }
 
     /** Returns the usable instances of all zones, sorted by ID. */
     public List<Instance> instances() {
-        LocalCopy.View<Balancer.Targets> view = copy.view();
+        LocalCopy.View<Targets> view = copy.view();
         return view.isClosed() ? List.of() : view.value().instances();
     }
 
@@ -110,8 +109,8 @@ public final class Resolver implements AutoCloseable {
     }
 
     /** Needs no lock. */
-    Balancer.Targets targets() {
-        LocalCopy.View<Balancer.Targets> view = copy.view();
+    Targets targets() {
+        LocalCopy.View<Targets> view = copy.view();
         if (view.isClosed() || view.value().isEmpty()) {
             throw ErrorCode.NO_INSTANCE.causedBy(view.problem()).named("resolve", service);
         }
@@ -129,7 +128,7 @@ public final class Resolver implements AutoCloseable {
 
     /** Connects to an instance, and tries the others if that fails. An interrupt during its I/O closes the socket. */
     public Socket connect() throws IOException {
-        for (Balancer.Targets untried = targets(); ; ) {
+        for (Targets untried = targets(); ; ) {
             Instance instance = balancer.begin(untried);
             try {
                 Socket socket = core.serviceNames

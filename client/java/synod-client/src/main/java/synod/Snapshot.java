@@ -2,22 +2,24 @@ package synod;
 
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.pcollections.TreePMap;
 
 /** A subtree at one revision. It never changes, and never has a part of a transaction. */
 public final class Snapshot {
-    static final Snapshot NOT_LOADED = new Snapshot(0, List.of());
-
-    private static final Comparator<CachedNode> BY_PATH = Comparator.comparing(CachedNode::path);
+    static final Snapshot NOT_LOADED = new Snapshot(0, TreePMap.empty());
 
     private final long revision;
-    private final List<CachedNode> nodes;
+    /** By path. Snapshots share its unchanged parts. */
+    private final TreePMap<String, CachedNode> nodes;
 
-    private Snapshot(long revision, List<CachedNode> nodes) {
+    private volatile List<CachedNode> list;
+
+    private Snapshot(long revision, TreePMap<String, CachedNode> nodes) {
         this.revision = revision;
         this.nodes = nodes;
     }
@@ -32,83 +34,76 @@ public final class Snapshot {
         return this != NOT_LOADED;
     }
 
-    /** Returns all nodes, sorted by path. */
+    /** Returns all nodes, sorted by path. The first call builds the list. */
     public List<CachedNode> nodes() {
-        return Collections.unmodifiableList(nodes);
+        if (list == null) {
+            list = Collections.unmodifiableList(new ArrayList<>(nodes.values()));
+        }
+        return list;
     }
 
     /** Returns the node at an absolute path. */
     public Optional<CachedNode> get(String path) {
-        int index = search(path);
-        return index < 0 ? Optional.empty() : Optional.of(nodes.get(index));
+        return Optional.ofNullable(nodes.get(path));
     }
 
     /** Returns the children of the node at an absolute path, sorted by name. */
     public List<CachedNode> children(String path) {
         String prefix = path.endsWith("/") ? path : path + "/";
-        int index = search(prefix); // only the root can be found
-        return nodes.subList(index < 0 ? -index - 1 : index + 1, nodes.size()).stream()
-                .takeWhile(node -> node.path().startsWith(prefix))
-                .filter(node -> node.path().indexOf('/', prefix.length()) < 0)
-                .toList();
-    }
-
-    private int search(String path) {
-        return Collections.binarySearch(nodes, new CachedNode(path, null, 0, 0, 0), BY_PATH);
+        List<CachedNode> children = new ArrayList<>();
+        Iterator<CachedNode> rest = nodes.tailMap(prefix, false).values().iterator(); // the root is not its own child
+        while (rest.hasNext()) {
+            CachedNode node = rest.next();
+            if (!node.path().startsWith(prefix)) {
+                break;
+            }
+            int slash = node.path().indexOf('/', prefix.length());
+            if (slash < 0) {
+                children.add(node);
+            } else { // "0" follows "/", so this skips the child's descendants
+                rest = nodes.tailMap(node.path().substring(0, slash) + "0")
+                        .values()
+                        .iterator();
+            }
+        }
+        return Collections.unmodifiableList(children);
     }
 
     /** Returns the snapshot that results from one or more events. */
     Snapshot after(List<Event> events) {
-        Snapshot base = this;
-        SortedMap<String, CachedNode> edits = new TreeMap<>(); // null for a deletion
+        TreePMap<String, CachedNode> next = nodes;
         for (Event event : events) {
             if (event.isState()) {
-                base = NOT_LOADED;
-                edits.clear();
-            }
-            for (Node node : event.nodes()) {
-                Stat stat = node.stat();
-                edits.put(
-                        node.path(),
-                        new CachedNode(node.path(), node.data(), stat.modified(), stat.version(), stat.owner()));
+                next = load(event.nodes());
             }
             for (Change change : event.changes()) {
-                base.note(change, edits);
+                next = apply(next, change);
             }
         }
-        return new Snapshot(events.get(events.size() - 1).revision(), base.merge(edits));
+        return new Snapshot(events.get(events.size() - 1).revision(), next);
     }
 
-    private void note(Change change, SortedMap<String, CachedNode> edits) {
+    private static TreePMap<String, CachedNode> load(List<Node> state) {
+        SortedMap<String, CachedNode> sorted = new TreeMap<>();
+        for (Node node : state) {
+            Stat stat = node.stat();
+            sorted.put(
+                    node.path(),
+                    new CachedNode(node.path(), node.data(), stat.modified(), stat.version(), stat.owner()));
+        }
+        return TreePMap.fromSortedMap(sorted);
+    }
+
+    private static TreePMap<String, CachedNode> apply(TreePMap<String, CachedNode> nodes, Change change) {
         String path = change.path();
-        if (change.kind() == Change.Kind.DELETED) {
-            edits.put(path, null);
-        } else if (change.kind() == Change.Kind.CREATED || change.kind() == Change.Kind.MODIFIED) {
-            byte[] data = change.data();
-            // An instance that has become a suspect keeps its data, which that change need not have.
-            if (change.kind() == Change.Kind.MODIFIED && change.cause() == Change.Cause.EXPIRED) {
-                data = Optional.ofNullable(edits.get(path))
-                        .or(() -> get(path))
-                        .map(CachedNode::data)
-                        .orElse(null);
-            }
-            edits.put(path, new CachedNode(path, data, change.revision(), change.version(), change.owner()));
+        if (change.kind() != Change.Kind.CREATED && change.kind() != Change.Kind.MODIFIED) {
+            return change.kind() == Change.Kind.DELETED ? nodes.minus(path) : nodes;
         }
-    }
-
-    private List<CachedNode> merge(SortedMap<String, CachedNode> edits) {
-        List<CachedNode> merged = new ArrayList<>(nodes.size() + edits.size());
-        int next = 0;
-        for (var edit : edits.entrySet()) {
-            int index = search(edit.getKey());
-            int end = index < 0 ? -index - 1 : index;
-            merged.addAll(nodes.subList(next, end));
-            next = index < 0 ? end : end + 1;
-            if (edit.getValue() != null) {
-                merged.add(edit.getValue());
-            }
+        byte[] data = change.data();
+        // An instance that has become a suspect keeps its data, which that change need not have.
+        if (change.kind() == Change.Kind.MODIFIED && change.cause() == Change.Cause.EXPIRED) {
+            data = Optional.ofNullable(nodes.get(path)).map(CachedNode::data).orElse(null);
         }
-        merged.addAll(nodes.subList(next, nodes.size()));
-        return merged;
+        return nodes.plus(path, new CachedNode(path, data, change.revision(), change.version(), change.owner()));
     }
 }
