@@ -2,7 +2,6 @@
 # shellcheck shell=bash
 
 resolves() { prints ' 8080 ' dig @127.0.0.1 -p "$1" +short web.service.consul SRV; }
-is_gone() { ! resolves 8600; }
 
 open_page consul-agent
 start_single_member
@@ -27,9 +26,10 @@ on web1 run 'Service files'
 eventually resolves 8600
 run 'Service files'
 printed ' 8080 '
+on web1 interrupt # a running agent would register its host again
 run 'Draining and removing a host'
-eventually is_gone
-on web1 interrupt
+printed '^removed web1: 1 instance'
+exits 3 synod resolve web --all
 synod -q user remove web
 on web2 again 'Installing the agent' 1 '/^systemctl/d'
 check_all_used

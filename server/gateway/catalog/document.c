@@ -64,15 +64,23 @@ catalog_document_add(struct catalog_document *document, const void *row)
 }
 
 static void
+sort(struct catalog_document *document)
+{
+	if (document->type->compare != NULL && document->count > 1)
+		qsort((void *)document->rows, document->count, sizeof *document->rows,
+		      document->type->compare);
+}
+
+/* Rows that have to pass a test are sorted after it, when they are fewer. */
+static void
 collect(struct catalog_document *document, size_t budget)
 {
 	document->count = 0;
 	document->budget = budget;
 	document->is_over_budget = false;
 	document->type->collect(document);
-	if (!document->is_over_budget && document->type->compare != NULL && document->count > 1)
-		qsort((void *)document->rows, document->count, sizeof *document->rows,
-		      document->type->compare);
+	if (!document->is_over_budget && document->type->accepts == NULL)
+		sort(document);
 }
 
 /* Test rows until DEADLINE_US.  Return true once all have been tested. */
@@ -90,6 +98,7 @@ sift(struct catalog_document *document, uint64_t deadline_us)
 			return false;
 	}
 	document->count = document->accepted;
+	sort(document);
 	if (document->type->regroup != NULL)
 		document->type->regroup(document);
 	document->is_final = true;

@@ -65,6 +65,8 @@ collect_nodes_and_checks(struct table_load *load)
 		if (node == NULL || strcasecmp(node->name, entry->node) != 0) {
 			node = table_node_new(entry->node);
 			append(&load->tables[TABLE_NODES], node);
+			if (table_node_has_suffix(node))
+				append(&load->tables[TABLE_BY_SUFFIX], node);
 		}
 		node->instances++;
 		for (size_t k = 0; k < entry->check_count; k++)

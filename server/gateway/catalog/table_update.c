@@ -252,6 +252,14 @@ table_node_new(const char *name)
 	return node;
 }
 
+bool
+table_node_has_suffix(const struct catalog_node *node)
+{
+	struct catalog_address ip;
+
+	return strchr(node->name, '.') != NULL && !catalog_address_parse(node->name, &ip);
+}
+
 /* Add ENTRY to its node, or remove it. */
 static void
 update_node(struct catalog_view *view, const struct catalog_instance *entry, bool is_added,
@@ -261,6 +269,7 @@ update_node(struct catalog_view *view, const struct catalog_instance *entry, boo
 	const char *name =
 		known == NULL || (entry->is_node && is_added) ? entry->node : known->name;
 	struct catalog_node *node = table_node_new(name);
+	bool is_kept;
 
 	node->changed = revision;
 	if (known != NULL) {
@@ -275,7 +284,10 @@ update_node(struct catalog_view *view, const struct catalog_instance *entry, boo
 	} else {
 		node->instances += is_added ? 1 : SIZE_MAX;
 	}
-	if (node->record != NULL || node->instances > 0) {
+	is_kept = node->record != NULL || node->instances > 0;
+	if (table_node_has_suffix(node)) /* first, while `known` still exists */
+		(is_kept ? put : drop)(view, TABLE_BY_SUFFIX, node);
+	if (is_kept) {
 		put(view, TABLE_NODES, node);
 		return;
 	}

@@ -36,5 +36,7 @@ void table_each_secondary(const struct catalog_instance *entry, table_operation 
 void table_count_instances(struct catalog_view *view, const void *const *entries, size_t count);
 
 struct catalog_node *table_node_new(const char *name);
+/* Return true if NODE belongs in TABLE_BY_SUFFIX. */
+bool table_node_has_suffix(const struct catalog_node *node);
 
 #endif

@@ -6,11 +6,12 @@
 #include "server/gateway/catalog/members.h"
 #include "server/gateway/catalog/view.h"
 
-/* Only the first three own their items.  The others point into TABLE_INSTANCES of the same view. */
+/* Only the first three own their items.  The others point into those of the same view. */
 enum table {
 	TABLE_INSTANCES,  /* by service and name */
 	TABLE_SERVICES,   /* by name without regard to case, then by name */
 	TABLE_NODES,      /* by name without regard to case */
+	TABLE_BY_SUFFIX,  /* some nodes: see catalog_each_node_with_suffix() */
 	TABLE_BY_NODE,    /* instances by node and Consul ID */
 	TABLE_BY_ID,      /* instances by Consul ID */
 	TABLE_BY_HOST,    /* instances by host and Consul ID */

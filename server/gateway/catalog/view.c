@@ -1,6 +1,7 @@
 /* The orders of a view's trees, and the lookups in them. */
 #include "server/gateway/catalog/view.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -49,6 +50,26 @@ static int
 at_node(const void *name, const void *item)
 {
 	return strcasecmp(name, ((const struct catalog_node *)item)->name);
+}
+
+int
+catalog_compare_reversed(const char *a, const char *b)
+{
+	size_t i = strlen(a), j = strlen(b);
+	int order = 0;
+
+	while (order == 0 && i > 0 && j > 0)
+		order = tolower((unsigned char)a[--i]) - tolower((unsigned char)b[--j]);
+	return order != 0 ? order : (i > 0) - (j > 0);
+}
+
+static int
+at_suffix(const void *suffix, const void *item)
+{
+	const char *name = ((const struct catalog_node *)item)->name;
+	size_t size = strlen(name), wanted = strlen(suffix);
+
+	return catalog_compare_reversed(suffix, name + (size > wanted ? size - wanted : 0));
 }
 
 static int
@@ -157,6 +178,13 @@ by_node_name(const void *a, const void *b)
 }
 
 static int
+by_suffix(const void *a, const void *b)
+{
+	return catalog_compare_reversed(((const struct catalog_node *)a)->name,
+	                                ((const struct catalog_node *)b)->name);
+}
+
+static int
 by_tag(const void *a, const void *b)
 {
 	return at_tag(((const struct catalog_tag *)a)->name, b);
@@ -220,6 +248,7 @@ const struct treap_type table_types[TABLE_COUNT] = {
 	[TABLE_INSTANCES] = CATALOG_OWNING_TREE(by_path),
 	[TABLE_SERVICES] = CATALOG_OWNING_TREE(by_service),
 	[TABLE_NODES] = CATALOG_OWNING_TREE(by_node_name),
+	[TABLE_BY_SUFFIX] = {.compare = by_suffix},
 	[TABLE_BY_NODE] = {.compare = by_node},
 	[TABLE_BY_ID] = {.compare = by_id},
 	[TABLE_BY_HOST] = {.compare = by_host},
@@ -514,6 +543,14 @@ void
 catalog_each_node(const struct catalog_view *view, catalog_node_visitor *visit, void *context)
 {
 	treap_each(view->tables[TABLE_NODES], NULL, NULL, visit_node,
+	           &(struct visit){.node = visit, .context = context});
+}
+
+void
+catalog_each_node_with_suffix(const struct catalog_view *view, const char *suffix,
+                              catalog_node_visitor *visit, void *context)
+{
+	treap_each(view->tables[TABLE_BY_SUFFIX], at_suffix, suffix, visit_node,
 	           &(struct visit){.node = visit, .context = context});
 }
 

@@ -100,6 +100,12 @@ const struct catalog_instance *catalog_get_node_record(const struct catalog_view
  * changed. */
 uint64_t catalog_node_changed(const struct catalog_view *view, const char *name);
 void catalog_each_node(const struct catalog_view *view, catalog_node_visitor *visit, void *context);
+/* Visit the nodes whose names end with SUFFIX, which begins with a dot, and are no IP addresses. */
+void catalog_each_node_with_suffix(const struct catalog_view *view, const char *suffix,
+                                   catalog_node_visitor *visit, void *context);
+/* Compare from the last character to the first, without regard to case.  In this order, the domain
+ * names below one are adjacent. */
+int catalog_compare_reversed(const char *a, const char *b);
 
 /* Visit the listed instances on NODE, by Consul service ID; only those with ID unless it is NULL.
  * Instances of different services can have the same ID. */

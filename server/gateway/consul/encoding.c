@@ -1,7 +1,5 @@
 /* Consul's text encodings: session IDs, base64 values and JSON fields. */
-#include <inttypes.h>
 #include <sodium.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,13 +9,17 @@
 
 /* A session ID is a version 8 (custom) UUID (RFC 9562, 5.8): "synod" in ASCII, then the lease
  * ID. */
-#define SESSION_FORMAT "73796e6f-6400-8000-%04x-%012" PRIx64
+#define SESSION_ZERO "73796e6f-6400-8000-0000-000000000000"
 
+/* With snprintf() this would take a tenth of a listing of held keys. */
 void
 consul_session_id(uint64_t lease, char id[SESSION_ID_SIZE])
 {
-	snprintf(id, SESSION_ID_SIZE, SESSION_FORMAT, (unsigned)(lease >> 48),
-	         lease & UINT64_C(0xffffffffffff));
+	memcpy(id, SESSION_ZERO, SESSION_ID_SIZE);
+	for (char *digit = id + SESSION_ID_SIZE - 2; lease != 0; lease >>= 4) {
+		digit -= *digit == '-';
+		*digit-- = "0123456789abcdef"[lease & 15];
+	}
 }
 
 uint64_t

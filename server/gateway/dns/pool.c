@@ -115,18 +115,6 @@ select_from_service(struct build *build)
 
 /* ---- instance names ---- */
 
-/* Compare from the last character to the first, so that the names below one are adjacent. */
-static int
-compare_reversed(const char *a, const char *b)
-{
-	size_t i = strlen(a), j = strlen(b);
-	int order = 0;
-
-	while (order == 0 && i > 0 && j > 0)
-		order = tolower((unsigned char)a[--i]) - tolower((unsigned char)b[--j]);
-	return order != 0 ? order : (i > 0) - (j > 0);
-}
-
 static const char *
 id_of(const struct dns_target *target)
 {
@@ -136,7 +124,7 @@ id_of(const struct dns_target *target)
 static int
 by_id(const void *a, const void *b)
 {
-	return compare_reversed(id_of(a), id_of(b));
+	return catalog_compare_reversed(id_of(a), id_of(b));
 }
 
 static size_t
@@ -147,7 +135,7 @@ lower_bound(const struct dns_pool *ids, const char *id)
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
 
-		if (compare_reversed(id_of(&ids->targets[middle]), id) < 0)
+		if (catalog_compare_reversed(id_of(&ids->targets[middle]), id) < 0)
 			low = middle + 1;
 		else
 			high = middle;

@@ -2,6 +2,7 @@
 #include "server/gateway/dns/target.h"
 
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -68,7 +69,6 @@ dns_find_node(const struct dns_source *source, const char *name)
 
 struct descendant_search {
 	const struct dns_source *source;
-	const char *labels;
 	bool is_found;
 };
 
@@ -77,18 +77,18 @@ consider_descendant(void *context, const struct catalog_node *node)
 {
 	struct descendant_search *search = context;
 
-	for (const char *dot = strchr(node->name, '.'); dot != NULL; dot = strchr(dot + 1, '.'))
-		if (strcasecmp(dot + 1, search->labels) == 0)
-			search->is_found = dns_find_node(search->source, node->name) != NULL;
+	search->is_found = dns_find_node(search->source, node->name) != NULL;
 	return !search->is_found;
 }
 
 bool
 dns_has_node_below(const struct dns_source *source, const char *labels)
 {
-	struct descendant_search search = {source, labels, false};
+	struct descendant_search search = {source, false};
+	char suffix[DNS_NAME_MAX + 2];
 
-	catalog_each_node(source->view, consider_descendant, &search);
+	snprintf(suffix, sizeof suffix, ".%s", labels);
+	catalog_each_node_with_suffix(source->view, suffix, consider_descendant, &search);
 	return search.is_found;
 }
 

@@ -21,7 +21,7 @@ bool dns_is_visible(const struct dns_source *source, const struct catalog_instan
 /* Return the entry that has the `node_address` of the node NAME, or NULL if none is visible. */
 const struct catalog_instance *dns_find_node(const struct dns_source *source, const char *name);
 
-/* Return true if the name of a visible node ends with a dot and LABELS.  This visits all nodes. */
+/* Return true if the name of a visible node ends with a dot and LABELS, and is no IP address. */
 bool dns_has_node_below(const struct dns_source *source, const char *labels);
 
 /* Return the name of a visible node at ADDRESS, or NULL.  Native instances make no such node. */

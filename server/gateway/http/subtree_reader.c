@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/json/node.h"
 #include "server/gateway/http/api.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
@@ -201,7 +202,7 @@ continue_walk(struct subtree_reader *reader)
 	const struct synod_node *top = &reader->nodes[0];
 
 	while (reader->listed < reader->count &&
-	       !subtree_may_have_children(&reader->nodes[reader->listed].stat))
+	       !stat_may_have_children(&reader->nodes[reader->listed].stat))
 		reader->listed++;
 	if (reader->is_limited && reader->count > INLINE_ITEMS_MAX)
 		report_state(reader, true);

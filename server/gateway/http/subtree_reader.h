@@ -24,11 +24,4 @@ int subtree_reader_open(struct exchange *exchange, const char *path, bool with_d
 /* No event follows.  May be called from ON_EVENT.  Accepts NULL. */
 void subtree_reader_close(struct subtree_reader *reader);
 
-/* May the node with STAT have children?  Where rules hide some of them, all counts read 0. */
-static inline bool
-subtree_may_have_children(const struct synod_stat *stat)
-{
-	return stat->children > 0 || stat->children_modified == 0;
-}
-
 #endif

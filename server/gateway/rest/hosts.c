@@ -53,7 +53,44 @@ add_instance(void *context, const struct catalog_instance *entry)
 	return catalog_document_afford(&page->base.document, 1);
 }
 
-/* Returns false if the work must be repeated on the worker. */
+static bool
+add_candidate(void *document, const struct catalog_instance *entry)
+{
+	catalog_document_add(document, entry);
+	return true;
+}
+
+static int
+compare_entries(const void *left, const void *right)
+{
+	const struct catalog_instance *a = *(const struct catalog_instance *const *)left;
+	const struct catalog_instance *b = *(const struct catalog_instance *const *)right;
+	int order = strcmp(a->service, b->service);
+
+	return order != 0 ? order : strcmp(a->instance.id, b->instance.id);
+}
+
+/* Add the instances of the requested host, in the order that they have among all instances. */
+static void
+add_requested_host(struct host_page *page)
+{
+	struct catalog_document *document = &page->base.document;
+	const struct catalog_node *node = catalog_get_node(document->view, page->base.name);
+
+	if (node != NULL)
+		add_node(page, node);
+	catalog_each_on_host(document->view, page->base.name, add_candidate, document);
+	if (document->count > 1)
+		qsort((void *)document->rows, document->count, sizeof *document->rows,
+		      compare_entries);
+	for (size_t i = 0; i < document->count; i++)
+		if (i == 0 || document->rows[i] != document->rows[i - 1])
+			add_instance(page, document->rows[i]);
+	document->count = 0;
+}
+
+/* With a requested host, only that one is complete.  Returns false if the work must be repeated on
+ * the worker. */
 static bool
 build_list(struct host_page *page)
 {
@@ -61,8 +98,12 @@ build_list(struct host_page *page)
 	page->host = NULL;
 	page->total = page->matching = 0;
 	catalog_list_members(page->base.document.view, &page->list);
-	catalog_each_node(page->base.document.view, add_node, page);
-	catalog_each_instance(page->base.document.view, NULL, add_instance, page);
+	if (page->base.name != NULL) {
+		add_requested_host(page);
+	} else {
+		catalog_each_node(page->base.document.view, add_node, page);
+		catalog_each_instance(page->base.document.view, NULL, add_instance, page);
+	}
 	CHECK(!page->list.has_failed);
 	if (page->base.document.is_over_budget)
 		return false;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client/json/consul_lock.h"
-#include "server/gateway/http/subtree_reader.h"
+#include "client/json/node.h"
 #include "server/gateway/http/worker_pool.h"
 #include "server/gateway/rest/lock_read.h"
 #include "shared/base/array.h"
@@ -165,7 +165,7 @@ push_children(struct lock_scan *scan, struct scan_node *node, const struct synod
 			push_node(scan, path.bytes, &child->stat, false);
 		else if (scan->has_held_keys && strcmp(path.bytes, KV_METADATA_PATH) != 0)
 			consider(scan, path.bytes, &child->stat,
-			         subtree_may_have_children(&child->stat));
+			         stat_may_have_children(&child->stat));
 	}
 }
 

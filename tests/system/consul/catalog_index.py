@@ -6,7 +6,7 @@ import signal
 import threading
 import urllib.parse
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any, Dict, List, NamedTuple, Optional
+from typing import Any, Dict, Iterator, List, NamedTuple, Optional
 
 from driver import HTTP, PID, case, run, synod
 
@@ -98,6 +98,43 @@ def check_shapes(admin: Client) -> None:
     assert [service["ID"] for service in admin.get("catalog/node-services/OLD")["Services"]] == ["api:1"]
     assert [entry["Node"] for entry in admin.get("catalog/service/consul")] == ["a", "b", "c"]
     admin.put({"api": None, "Api": None})
+
+
+def leaves(value: Any, selector: str = "") -> Iterator[str]:
+    """Yield a matching expression for each value in an entry."""
+    if isinstance(value, dict):
+        for key, item in value.items():
+            if key != "Definition":
+                yield from leaves(item, f'{selector}["{key}"]' if selector else key)
+    elif isinstance(value, list):
+        for item in value:
+            yield from [f"{json.dumps(item)} in {selector}"] if isinstance(item, str) else leaves(item, selector)
+    elif value is not None:
+        yield f"{selector} == {json.dumps(value)}"
+
+
+@case("reads")
+def check_filters_agree_with_responses(admin: Client) -> None:
+    addresses = {"lan": {"Address": "10.0.2.9", "Port": 81}}
+    for body in ({"Node": "bare", "Address": "10.0.2.1", "Service": {"Service": "api"}},
+                 {"Node": "full", "Address": "10.0.2.2", "ID": "40e4a748-2192-161a-0510-9bf59fe950b5",
+                  "TaggedAddresses": {"wan": "10.9.9.9"}, "NodeMeta": {"rack": "r1"},
+                  "Service": {"ID": "one", "Service": "api", "Port": 80, "Tags": ["a", "b"], "Meta": {"team": "x y"},
+                              "TaggedAddresses": addresses, "Weights": {"Passing": 3, "Warning": 2},
+                              "EnableTagOverride": True},
+                  "Checks": [{"Name": "disk", "Status": "warning", "Notes": "note", "Output": 'say "hi"'},
+                             {"Name": "ping", "Status": "passing", "ServiceID": "one"}]}):
+        assert admin.ask("catalog/register", "PUT", body).status == 200
+    protected = {"id": "ping", "kind": "external", "status": "critical", "source": "report", "protected": True}
+    admin.put({"api/native": record("2001:db8::1", zone="z1", version="2", tags=["b"], checks=[protected])})
+    for path in "catalog/nodes", "catalog/service/api", "health/service/api", "health/state/any":
+        entries = admin.get(path)
+        for expression in {expression for entry in entries for expression in leaves(entry)}:
+            wanted = [entry for entry in entries if expression in leaves(entry)]
+            assert admin.get(filtered(path, expression)) == wanted, (path, expression)
+            assert admin.get(filtered(path, "not " + expression)) == [entry for entry in entries if entry not in wanted]
+    assert admin.ask(filtered("health/state/any", "Definition is empty")).status == 500
+    admin.put({"api": None, "@nodes/bare": None, "@nodes/full": None})
 
 
 @case("reads")

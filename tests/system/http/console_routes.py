@@ -105,6 +105,11 @@ def hosts_are_listed_and_drained() -> None:
     assert [row["state"] for row in json.loads(synod("host", "--json")) if row["host"] == "10.1.0.1"] == ["draining"]
     (record,) = get("admin", "/v1/hosts/10.1.0.1")["records"]
     assert (record["state"], record["host_drain"]) == ("draining", {"host": "10.1.0.1", "reason": "new fan"}), record
+    for host in get("admin", "/v1/hosts?limit=8")["hosts"]:
+        alone = get("admin", "/v1/hosts/" + host["host"])
+        assert [alone["host"][key] for key in ("host", "address", "services")] == [
+            host[key] for key in ("host", "address", "services")]
+        assert alone["matching"] == sum(host["counts"].values())
     assert hosts("", "bob") == [(f"10.0.2.{number}", "passing") for number in (1, 2, 3)]
     assert "host" not in get("bob", "/v1/hosts/10.1.0.1") and "host" not in get("admin", "/v1/hosts/unknown")
     for name in "10.1.0.1", "unknown":

@@ -176,6 +176,26 @@ nodes_have_addresses_and_metadata(void **state)
 }
 
 static void
+name_exists_while_a_node_is_below_it(void **state)
+{
+	(void)state;
+	put("web/a", "10.0.0.1", ON_NODE("a.r1.north", "10.9.0.1") "}");
+	put("web/b", "10.0.0.2", ON_NODE("b.R2.North", "10.9.0.2") "}");
+	put("web/c", "10.0.0.3", ON_NODE("c.far-north", "10.9.0.3") "}");
+	expect("r1.north.node.consul", "A", "NOERROR SOA");
+	expect("r2.north.node.consul", "A", "NOERROR SOA");
+	expect("r3.north.node.consul", "A", "NXDOMAIN SOA");
+	put("@nodes/b.r2.north", "10.9.0.2", ON_NODE("b.r2.north", "") "}");
+	dns_rig_write(&rig, "/services/web/a", NULL);
+	dns_rig_write(&rig, "/services/web/b", NULL);
+	expect("r1.north.node.consul", "A", "NXDOMAIN SOA");
+	expect("north.node.consul", "A", "NOERROR SOA");
+	dns_rig_write(&rig, "/services/@nodes/b.r2.north", NULL);
+	expect("north.node.consul", "A", "NXDOMAIN SOA");
+	expect("far-north.node.consul", "A", "NOERROR SOA");
+}
+
+static void
 aliases_are_followed_within_the_domain(void **state)
 {
 	(void)state;
@@ -412,6 +432,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(service_names_have_consuls_forms),
 		TEST(nodes_have_addresses_and_metadata),
+		TEST(name_exists_while_a_node_is_below_it),
 		TEST(aliases_are_followed_within_the_domain),
 		TEST(name_with_an_address_has_no_alias),
 		TEST(weights_and_tagged_addresses_are_consuls),

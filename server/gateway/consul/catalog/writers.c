@@ -51,48 +51,32 @@ compare_checks(const void *left, const void *right)
 
 /* ---- rows ---- */
 
-static void
-write_object(const struct consul_listing *listing, const void *row, const char *key,
-             struct json_writer *json)
+static struct consul_row
+row_of(const struct consul_listing *listing, const void *entry)
 {
-	const struct catalog_view *view = listing->document.view;
-	struct consul_node node;
+	enum filter_subject subject = consul_listing_subject(listing->kind);
+	struct consul_row row = {
+		.subject = subject,
+		.is_agent_form = listing->kind == LISTING_AGENT_SERVICES ||
+	                         listing->kind == LISTING_AGENT_CHECKS,
+		.view = listing->document.view,
+		.grant = listing->grant,
+		.datacenter = listing->datacenter,
+		.instance = subject != FILTER_CHECK ? entry : NULL,
+		.check = subject == FILTER_CHECK ? entry : NULL,
+	};
 
-	switch (listing->kind) {
-	case LISTING_SERVICES:
-	case LISTING_SERVICE:
-		consul_write_catalog_entry(json, view, listing->grant, row, listing->datacenter);
-		break;
-	case LISTING_HEALTH:
-		consul_write_health_entry(json, view, listing->grant, row, listing->datacenter);
-		break;
-	case LISTING_NODES:
-		node = consul_node_of(view, listing->grant, row);
-		consul_write_node(json, key, &node, listing->datacenter);
-		break;
-	case LISTING_NODE:
-	case LISTING_NODE_SERVICES: consul_write_service(json, key, row, false); break;
-	case LISTING_AGENT_SERVICES: consul_write_service(json, key, row, true); break;
-	case LISTING_SERVICE_CHECKS:
-	case LISTING_NODE_CHECKS:
-	case LISTING_STATE: consul_write_check(json, key, row, false); break;
-	case LISTING_AGENT_CHECKS: consul_write_check(json, key, row, true); break;
-	}
+	if (listing->kind == LISTING_NODES)
+		row.node = consul_node_of_witness(row.view, row.grant, entry);
+	return row;
 }
 
 static bool
 passes_filter(const struct catalog_document *document, const void *row)
 {
 	const struct consul_listing *listing = LISTING(document);
-	struct json_writer entry = {0};
-	bool passes;
 
-	if (listing->filter == NULL)
-		return true;
-	write_object(listing, row, NULL, &entry);
-	passes = consul_filter_matches(listing->filter, json_slice(&entry));
-	json_fini(&entry);
-	return passes;
+	return listing->filter == NULL || consul_row_matches(row_of(listing, row), listing->filter);
 }
 
 static void
@@ -105,7 +89,7 @@ write_row(const struct catalog_document *document, const void *row, struct json_
 		key = ((const struct catalog_instance *)row)->consul_id;
 	if (listing->kind == LISTING_AGENT_CHECKS)
 		key = ((const struct catalog_check *)row)->id;
-	write_object(listing, row, key, json);
+	consul_write_row(json, key, row_of(listing, row));
 }
 
 /* ---- /v1/catalog/services ---- */
@@ -318,7 +302,7 @@ static const struct {
                                                            object, write_summary, NULL, NULL)},
 	[LISTING_SERVICE] =
 		KIND(FILTER_CATALOG_SERVICE, consul_collect_instances, compare_instances, array),
-	[LISTING_NODES] = KIND(FILTER_NODE, consul_collect_nodes, NULL, array),
+	[LISTING_NODES] = KIND(FILTER_NODE, consul_collect_nodes, compare_instances, array),
 	[LISTING_NODE] =
 		KIND(FILTER_SERVICE, consul_collect_node_instances, compare_instances, node),
 	[LISTING_NODE_SERVICES] =

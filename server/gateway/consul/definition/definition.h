@@ -2,8 +2,8 @@
  * Parses the service, check and node definitions in the requests of Consul's API.  No I/O.
  *
  * Field names match in any letter case, and with underscores between their words.  A field that
- * Consul does not know is ignored.  One that asks for a feature that members
- * lack is refused.  The results point into the JSON that was parsed.
+ * asks for a feature that members lack is refused.  The results point into the JSON that was
+ * parsed.
  */
 #ifndef SERVER_GATEWAY_CONSUL_DEFINITION_DEFINITION_H
 #define SERVER_GATEWAY_CONSUL_DEFINITION_DEFINITION_H
@@ -80,6 +80,12 @@ bool consul_parse_check(const cJSON *json, struct consul_checks *checks,
 bool consul_parse_catalog(const cJSON *json, struct node_definition *node,
                           struct consul_service *service, struct consul_checks *checks,
                           struct definition_error *error);
+
+/* Return false if the registration JSON has an unknown field that is not empty.  The parsers ignore
+ * such fields, so that an agent keeps the registrations that it has stored. */
+bool consul_knows_service(const cJSON *json, struct definition_error *error);
+bool consul_knows_check(const cJSON *json, struct definition_error *error);
+bool consul_knows_catalog(const cJSON *json, struct definition_error *error);
 
 void consul_checks_fini(struct consul_checks *checks);
 

@@ -1,25 +1,10 @@
-/* A compiled filter, and the types of the fields that it can select. */
+/* A compiled filter. */
 #ifndef SERVER_GATEWAY_CONSUL_FILTER_EXPRESSION_H
 #define SERVER_GATEWAY_CONSUL_FILTER_EXPRESSION_H
 
-#include "server/gateway/consul/filter/filter.h"
+#include "server/gateway/consul/filter/fields.h"
 
 #define SELECTOR_DEPTH_MAX 8
-
-enum filter_type {
-	FILTER_STRING,
-	FILTER_NUMBER,
-	FILTER_BOOLEAN,
-	FILTER_OBJECT,
-	FILTER_LIST, /* of strings, or of objects with `fields` */
-	FILTER_MAP,  /* likewise, with keys that users choose */
-};
-
-struct filter_field {
-	const char *name; /* NULL ends a list of fields */
-	enum filter_type type;
-	const struct filter_field *fields;
-};
 
 enum filter_operator {
 	FILTER_OR,
@@ -32,8 +17,9 @@ enum filter_operator {
 
 struct filter_step {
 	char *name;
-	bool is_in_list; /* it applies to each element of the previous step's value */
-	bool is_key;     /* of a map */
+	bool is_in_list;  /* it applies to each element of the previous step's value */
+	bool is_key;      /* of a map */
+	enum field_id id; /* unless it is a key */
 };
 
 struct filter_expression {
@@ -55,8 +41,5 @@ struct consul_filter {
 	struct filter_expression *root;
 	bool is_slow;
 };
-
-/* Return the fields of SUBJECT (fields.c). */
-const struct filter_field *filter_fields_of(enum filter_subject subject);
 
 #endif

@@ -1,62 +1,78 @@
-/* The fields of Consul's objects.  Those that Synod never sets, such as a proxy's, are empty. */
+/* The fields of Consul 1.7's objects.  Those that Synod never sets, such as a proxy's, are empty.
+ */
+#include "server/gateway/consul/filter/fields.h"
+
 #include <stddef.h>
 
-#include "server/gateway/consul/filter/expression.h"
-
 /* clang-format off */
-#define STRING(name)         {name, FILTER_STRING, NULL}
-#define NUMBER(name)         {name, FILTER_NUMBER, NULL}
-#define BOOLEAN(name)        {name, FILTER_BOOLEAN, NULL}
-#define OBJECT(name, fields) {name, FILTER_OBJECT, fields}
-#define LIST(name, fields)   {name, FILTER_LIST, fields}
-#define MAP(name, fields)    {name, FILTER_MAP, fields}
-#define END                  {NULL, FILTER_STRING, NULL}
-#define INDEXES              NUMBER("CreateIndex"), NUMBER("ModifyIndex")
+#define STRING(name, id)         {name, FILTER_STRING, FIELD_##id, NULL}
+#define NUMBER(name, id)         {name, FILTER_NUMBER, FIELD_##id, NULL}
+#define BOOLEAN(name, id)        {name, FILTER_BOOLEAN, FIELD_##id, NULL}
+#define HIDDEN(name, id)         {name, FILTER_HIDDEN, FIELD_##id, NULL}
+#define OBJECT(name, id, fields) {name, FILTER_OBJECT, FIELD_##id, fields}
+#define LIST(name, id, fields)   {name, FILTER_LIST, FIELD_##id, fields}
+#define MAP(name, id, fields)    {name, FILTER_MAP, FIELD_##id, fields}
+#define END                      {NULL, FILTER_STRING, FIELD_OMITTED, NULL}
+#define INDEXES(of)              NUMBER("CreateIndex", of##_CREATED), NUMBER("ModifyIndex", of##_MODIFIED)
 
-static const struct filter_field address[] = {STRING("Address"), NUMBER("Port"), END};
-static const struct filter_field weights[] = {NUMBER("Passing"), NUMBER("Warning"), END};
-static const struct filter_field connect[] = {BOOLEAN("Native"), END};
-static const struct filter_field mesh_gateway[] = {STRING("Mode"), END};
+#define NODE_FIELDS(meta) \
+	STRING("ID", NODE_ID), STRING("Node", NODE_NAME), STRING("Address", NODE_ADDRESS), \
+	STRING("Datacenter", DATACENTER), MAP("TaggedAddresses", NODE_ADDRESSES, NULL), \
+	MAP(meta, NODE_META, NULL)
+
+static const struct filter_field address[] = {STRING("Address", OMITTED), NUMBER("Port", OMITTED), END};
+static const struct filter_field connect[] = {BOOLEAN("Native", OMITTED), END};
+static const struct filter_field mesh_gateway[] = {STRING("Mode", OMITTED), END};
+
+static const struct filter_field weights[] = {
+	NUMBER("Passing", SERVICE_PASSING_WEIGHT), NUMBER("Warning", SERVICE_WARNING_WEIGHT), END,
+};
 
 static const struct filter_field upstream[] = {
-	STRING("DestinationType"), STRING("DestinationNamespace"), STRING("DestinationName"),
-	STRING("Datacenter"), STRING("LocalBindAddress"), NUMBER("LocalBindPort"),
-	OBJECT("MeshGateway", mesh_gateway), END,
+	STRING("DestinationType", OMITTED), STRING("DestinationNamespace", OMITTED),
+	STRING("DestinationName", OMITTED), STRING("Datacenter", OMITTED),
+	STRING("LocalBindAddress", OMITTED), NUMBER("LocalBindPort", OMITTED),
+	OBJECT("MeshGateway", OMITTED, mesh_gateway), END,
 };
 
 static const struct filter_field proxy[] = {
-	STRING("DestinationServiceName"), STRING("DestinationServiceID"), STRING("LocalServiceAddress"),
-	NUMBER("LocalServicePort"), LIST("Upstreams", upstream), OBJECT("MeshGateway", mesh_gateway), END,
+	STRING("DestinationServiceName", OMITTED), STRING("DestinationServiceID", OMITTED),
+	STRING("LocalServiceAddress", OMITTED), NUMBER("LocalServicePort", OMITTED),
+	LIST("Upstreams", OMITTED, upstream), OBJECT("MeshGateway", OMITTED, mesh_gateway), END,
 };
 
-static const struct filter_field node[] = {
-	STRING("ID"), STRING("Node"), STRING("Address"), STRING("Datacenter"),
-	MAP("TaggedAddresses", NULL), MAP("Meta", NULL), INDEXES, END,
-};
+static const struct filter_field node[] = {NODE_FIELDS("Meta"), INDEXES(NODE), END};
 
 static const struct filter_field service[] = {
-	STRING("Kind"), STRING("ID"), STRING("Service"), LIST("Tags", NULL), STRING("Address"),
-	MAP("TaggedAddresses", address), MAP("Meta", NULL), NUMBER("Port"), OBJECT("Weights", weights),
-	BOOLEAN("EnableTagOverride"), OBJECT("Proxy", proxy), OBJECT("Connect", connect), INDEXES, END,
+	STRING("Kind", OMITTED), STRING("ID", SERVICE_ID), STRING("Service", SERVICE_NAME),
+	LIST("Tags", SERVICE_TAGS, NULL), STRING("Address", SERVICE_ADDRESS),
+	MAP("TaggedAddresses", SERVICE_ADDRESSES, address), MAP("Meta", SERVICE_META, NULL),
+	NUMBER("Port", SERVICE_PORT), OBJECT("Weights", NESTED, weights),
+	BOOLEAN("EnableTagOverride", SERVICE_TAG_OVERRIDE), OBJECT("Proxy", SERVICE_PROXY, proxy),
+	OBJECT("Connect", SERVICE_CONNECT, connect), INDEXES(SERVICE), END,
 };
 
 static const struct filter_field check[] = {
-	STRING("Node"), STRING("CheckID"), STRING("Name"), STRING("Status"), STRING("Notes"),
-	STRING("Output"), STRING("ServiceID"), STRING("ServiceName"), LIST("ServiceTags", NULL),
-	STRING("Type"), INDEXES, END,
+	STRING("Node", CHECK_NODE), STRING("CheckID", CHECK_ID), STRING("Name", CHECK_NAME),
+	STRING("Status", CHECK_STATUS), STRING("Notes", CHECK_NOTES), STRING("Output", CHECK_OUTPUT),
+	STRING("ServiceID", CHECK_SERVICE_ID), STRING("ServiceName", CHECK_SERVICE_NAME),
+	LIST("ServiceTags", CHECK_SERVICE_TAGS, NULL), STRING("Type", CHECK_TYPE),
+	HIDDEN("Definition", CHECK_DEFINITION), INDEXES(CHECK), END,
 };
 
 static const struct filter_field catalog_service[] = {
-	STRING("ID"), STRING("Node"), STRING("Address"), STRING("Datacenter"),
-	MAP("TaggedAddresses", NULL), MAP("NodeMeta", NULL), STRING("ServiceKind"), STRING("ServiceID"),
-	STRING("ServiceName"), LIST("ServiceTags", NULL), STRING("ServiceAddress"),
-	MAP("ServiceTaggedAddresses", address), OBJECT("ServiceWeights", weights),
-	MAP("ServiceMeta", NULL), NUMBER("ServicePort"), BOOLEAN("ServiceEnableTagOverride"),
-	OBJECT("ServiceProxy", proxy), OBJECT("ServiceConnect", connect), INDEXES, END,
+	NODE_FIELDS("NodeMeta"), STRING("ServiceKind", SERVICE_KIND), STRING("ServiceID", SERVICE_ID),
+	STRING("ServiceName", SERVICE_NAME), LIST("ServiceTags", SERVICE_TAGS, NULL),
+	STRING("ServiceAddress", SERVICE_ADDRESS),
+	MAP("ServiceTaggedAddresses", SERVICE_ADDRESSES, address),
+	OBJECT("ServiceWeights", NESTED, weights), MAP("ServiceMeta", SERVICE_META, NULL),
+	NUMBER("ServicePort", SERVICE_PORT), BOOLEAN("ServiceEnableTagOverride", SERVICE_TAG_OVERRIDE),
+	OBJECT("ServiceProxy", SERVICE_PROXY, proxy), OBJECT("ServiceConnect", SERVICE_CONNECT, connect),
+	INDEXES(SERVICE), END,
 };
 
 static const struct filter_field health[] = {
-	OBJECT("Node", node), OBJECT("Service", service), LIST("Checks", check), END,
+	OBJECT("Node", NESTED, node), OBJECT("Service", NESTED, service), LIST("Checks", CHECKS, check), END,
 };
 /* clang-format on */
 

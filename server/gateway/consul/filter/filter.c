@@ -161,7 +161,7 @@ static const struct filter_field *
 find_field(const struct filter_field *fields, const char *name)
 {
 	for (; fields != NULL && fields->name != NULL; fields++)
-		if (strcmp(fields->name, name) == 0)
+		if (strcmp(fields->name, name) == 0 && fields->type != FILTER_HIDDEN)
 			return fields;
 	return NULL;
 }
@@ -170,7 +170,7 @@ find_field(const struct filter_field *fields, const char *name)
 static struct filter_field
 resolve(struct parser *parser, const char *selector, struct filter_expression *match)
 {
-	struct filter_field at = {"", FILTER_OBJECT, parser->fields};
+	struct filter_field at = {"", FILTER_OBJECT, FIELD_NESTED, parser->fields};
 	char name[TOKEN_MAX + 1];
 
 	for (const char *rest = selector; *rest != '\0';) {
@@ -184,7 +184,8 @@ resolve(struct parser *parser, const char *selector, struct filter_expression *m
 		}
 		CHECK(match->step_count < SELECTOR_DEPTH_MAX);
 		match->steps[match->step_count++] = (struct filter_step){
-			check_strdup(name), at.type == FILTER_LIST, at.type == FILTER_MAP};
+			check_strdup(name), at.type == FILTER_LIST, at.type == FILTER_MAP,
+			field != NULL ? field->id : FIELD_OMITTED};
 		if (at.type == FILTER_MAP)
 			at.type = at.fields != NULL ? FILTER_OBJECT : FILTER_STRING;
 		else

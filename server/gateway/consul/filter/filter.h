@@ -30,13 +30,16 @@ enum filter_subject {
 };
 
 struct consul_filter;
+struct field_source;
 
 /* Compile TEXT.  For a syntax error or an unknown selector, set REASON and return NULL. */
 struct consul_filter *consul_filter_new(const char *text, enum filter_subject subject,
                                         char reason[FILTER_ERROR_SIZE]);
 void consul_filter_free(struct consul_filter *filter); /* accepts NULL */
 
-/* Return true if the object with the JSON text ENTRY matches. */
+/* Return true if the object that SOURCE describes matches: see fields.h. */
+bool consul_filter_matches_source(const struct consul_filter *filter, struct field_source *source);
+/* The same for the object with the JSON text ENTRY. */
 bool consul_filter_matches(const struct consul_filter *filter, struct slice entry);
 
 /* Return true if FILTER is so long, or has such operators, that one entry can take milliseconds. */

@@ -100,7 +100,7 @@ def agent_health_checks(d):
         re.search(r"/(Type|ServiceTags|Definition/\w+)$", d.field) and d.consul in ("", "0s", None, False)
 
 
-@rule(REGISTER % ', "Unknown": 1')
+@rule(REGISTER % ', "Unknown": null')
 def lenient_registration(d):
     is_accepted = d.synod == 200 or re.fullmatch('ServiceID ".*" does not exist', str(d.synod_response.body))
     return d.step.route.endswith("/register") and d.field == "status" and d.consul == 400 and is_accepted and re.search(
