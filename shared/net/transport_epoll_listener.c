@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,6 +42,9 @@
 
 #define PAUSE_US    50000
 
+/* While others wait, a refused client has up to this long to read the reason and to close. */
+#define FAREWELL_US 2000
+
 /* A paced listener gets a connection with its first bytes, or after this long.  Connections that
  * are still silent cost nothing to accept, and would later begin their handshakes together. */
 #define DEFER_S 1
@@ -55,6 +59,7 @@ struct epoll_listener {
 	struct epoll_timer pause;
 	struct descriptor reserve;
 	struct epoll_stream *farewell; /* in place of the reserve: somebody who is turned away */
+	bool is_hurried;               /* the farewell ends at the next wake-up */
 	struct poller_task taken;      /* see epoll_stream.on_taken */
 	bool awaits_owner;             /* until that task has run */
 	atomic_bool is_posted;
@@ -138,12 +143,29 @@ say_farewell(struct epoll_listener *listener, struct epoll_stream *accepted)
 	struct stream *stream = &accepted->base;
 
 	listener->farewell = accepted;
+	listener->is_hurried = false;
 	if (listener->handler->on_no_room != NULL)
 		epoll_write(stream, listener->handler->on_no_room(listener->context));
 	epoll_stream_retain(accepted);
 	epoll_start(stream, &farewell, listener);
 	epoll_finish(stream);
 	epoll_release(stream);
+}
+
+/* Otherwise each silent client would delay the refusal of all later ones. */
+static void
+hurry_farewell(struct epoll_listener *listener)
+{
+	struct pollfd queue = {.fd = listener->socket.descriptor.fd, .events = POLLIN};
+
+	if (poll(&queue, 1, 0) != 1)
+		return;
+	if (listener->is_hurried) {
+		epoll_close(&listener->farewell->base);
+		return;
+	}
+	listener->is_hurried = true;
+	timer_arm(&listener->pause, FAREWELL_US);
 }
 
 /* Give the reserve up for the next one who comes; false and errno when that did not help.  EAGAIN:
@@ -215,6 +237,8 @@ accept_more(struct epoll_listener *listener)
 	}
 	if (may_accept(listener))
 		wake(listener);
+	else if (listener->farewell != NULL)
+		hurry_farewell(listener);
 }
 
 /* Nothing wakes the listener after this. */

@@ -130,6 +130,8 @@ a_script_from_the_api_is_not_sent(void **state)
 	assert_has(why, "Scripts are disabled");
 	ask("ann", "/v1/agent/check/register", "{'Name':'c','Args':['true'],'Interval':'1s'}");
 	assert_int_equal(client.status, 400);
+	ask("ann", REGISTER, "{'Name':'web','Chek':{'TTL':'1s'}}");
+	assert_has(why, "unknown field");
 	assert_null(sent.done);
 }
 

@@ -267,7 +267,7 @@ tells_those_who_find_no_descriptor(void **state)
 	struct sockaddr_in to = {.sin_family = AF_INET};
 	struct rlimit before, none;
 	struct listener *listener;
-	int fds[3];
+	int silent[300], fds[3];
 
 	(void)state;
 	assert_int_equal(
@@ -276,12 +276,18 @@ tells_those_who_find_no_descriptor(void **state)
 	to.sin_port =
 		htons((uint16_t)atoi(strrchr(transport->ops->listener_address(listener), ':') + 1));
 	to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+	for (unsigned i = 0; i < 300; i++)
+		silent[i] = socket(AF_INET, SOCK_STREAM, 0);
 	for (unsigned i = 0; i < 3; i++)
 		fds[i] = socket(AF_INET, SOCK_STREAM, 0);
 	assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
 	none = before;
 	none.rlim_cur = (rlim_t)fds[2] + 1;
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &none), 0);
+	/* These never close, and must not delay the others for minutes. */
+	for (unsigned i = 0; i < 300; i++)
+		assert_int_equal(connect(silent[i], (struct sockaddr *)&to, sizeof to), 0);
+	wait_until(atomic_load(&refused_count) == 300);
 	for (unsigned i = 0; i < 2; i++) {
 		char words[16] = "";
 
@@ -296,7 +302,9 @@ tells_those_who_find_no_descriptor(void **state)
 	wait_until(atomic_load(&accepted_count) == 1);
 	transport->ops->listener_close(listener);
 	wait_until(atomic_load(&unheard_count) == 1);
-	assert_int_equal(atomic_load(&refused_count), 2);
+	assert_int_equal(atomic_load(&refused_count), 302);
+	for (unsigned i = 0; i < 300; i++)
+		close(silent[i]);
 	for (unsigned i = 0; i < 3; i++)
 		close(fds[i]);
 }

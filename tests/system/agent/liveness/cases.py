@@ -203,13 +203,8 @@ def an_outage_of_four_seconds_ends_no_write_and_no_event_stream():
                 stream.close()
 
 
-@case("faults")
-def connections_that_a_firewall_has_forgotten_end():
-    agent = AGENTS[0]
-    agent.ok("PUT", "/v1/kv/app/watched", "old")
-    index = agent.ok("GET", "/v1/kv/app/watched")[0]["ModifyIndex"]
-    queries = [agent.send("GET", f"/v1/kv/app/watched?raw&index={index}") for _ in range(6)]
-    time.sleep(1)
+@contextlib.contextmanager
+def forgotten_connections(agent):
     with agent.host.entered():
         lines = subprocess.check_output(["ss", "-Htn", "state", "established", "dport", "7480"], text=True).splitlines()
     ports = ", ".join({line.split()[2].split(":")[1] for line in lines})
@@ -219,10 +214,40 @@ def connections_that_a_firewall_has_forgotten_end():
         for member in members:
             set_firewall(member, "ip saddr %s tcp sport { %s } drop" % (agent.host.address, ports))
         set_firewall(agent.host, "tcp dport { %s } drop" % ports)
-        members[0].admin.ok("PUT", "/v1/kv/app/watched", "new")
-        for query in queries:
-            query.sock.settimeout(40)  # the request's own timeout is 75 s
-            assert response_of(query) == (200, b"new")
+        yield
+
+
+def start_blocking_queries(agent):
+    agent.ok("PUT", "/v1/kv/app/watched", "old")
+    index = agent.ok("GET", "/v1/kv/app/watched")[0]["ModifyIndex"]
+    queries = [agent.send("GET", f"/v1/kv/app/watched?raw&index={index}") for _ in range(6)]
+    time.sleep(1)
+    return queries
+
+
+def wake(queries):
+    members[0].admin.ok("PUT", "/v1/kv/app/watched", "new")
+    for query in queries:
+        query.sock.settimeout(40)  # the request's own timeout is 75 s
+        assert response_of(query) == (200, b"new")
+
+
+@case("faults")
+def connections_that_a_firewall_has_forgotten_end():
+    queries = start_blocking_queries(AGENTS[0])
+    with forgotten_connections(AGENTS[0]):
+        wake(queries)
+
+
+@case("faults")
+def a_report_passes_connections_that_a_firewall_has_forgotten():
+    agent = AGENTS[0]
+    agent.register("reported", Check={"TTL": "1h"})
+    wake(start_blocking_queries(agent))  # they leave idle connections to every member
+    with forgotten_connections(agent):
+        agent.ok("PUT", "/v1/agent/check/pass/service:reported")
+        assert passing("reported") == names(agent)
+    agent.ok("PUT", "/v1/agent/service/deregister/reported")
 
 
 @case("faults")
