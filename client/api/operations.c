@@ -1,6 +1,7 @@
 /* The calls on nodes.  Each encodes and checks its request in the calling thread. */
 #include "client/api/submit.h"
 #include "client/internal/local.h"
+#include "client/internal/recipe_support.h"
 #include "client/session/pages.h"
 #include "client/session/request.h"
 #include "shared/base/error.h"
@@ -133,6 +134,43 @@ register_call(struct synod *synod, const struct register_request *request,
 	if (error != SYNOD_OK)
 		return error;
 	error = request_register(&call->body, request, options, &why);
+	return submit(synod, call, &options->call, error, why, result);
+}
+
+int
+handle_add(struct synod *synod, const char *path, int64_t delta, const struct synod_call *how,
+           struct synod_result **result)
+{
+	const struct operation add = {
+		.op = OP_ADD, .path = slice_of(path), .delta = (uint64_t)delta};
+	const char *why = NULL;
+	struct call *call;
+	int error = submit_begin(synod, how, add.op, result, &call);
+
+	if (error != SYNOD_OK)
+		return error;
+	error = request_read(&call->body, &add, &why);
+	return submit(synod, call, how, error, why, result);
+}
+
+int
+handle_take(struct synod *synod, const char *path, const struct take_options *options,
+            struct synod_result **result)
+{
+	const struct operation take = {.op = options->claims ? OP_CLAIM : OP_TAKE,
+	                               .path = slice_of(path)};
+	const char *why = NULL;
+	struct call *call;
+	int error = submit_begin(synod, &options->call, take.op, result, &call);
+
+	if (error != SYNOD_OK)
+		return error;
+	call->take = (struct call_take){.op = take.op,
+	                                .patience_ms = options->patience_ms,
+	                                .outlasts_cancel = options->outlasts_cancel,
+	                                .on_late = options->on_late,
+	                                .late_context = synod};
+	error = request_read(&call->body, &take, &why);
 	return submit(synod, call, &options->call, error, why, result);
 }
 

@@ -84,11 +84,12 @@ read_page(struct slice result, struct owners_block *block)
 }
 
 static bool
-is_from_leader(struct slice result)
+is_from_leader(struct slice result, uint64_t responder)
 {
 	struct cursor cursor;
 	struct fields fields;
 
+	(void)responder;
 	cursor_init(&cursor, result);
 	fields = fields_enter(&cursor, 2);
 	return fields_next(&fields) && cursor_bool(&cursor);

@@ -81,7 +81,7 @@ on_end(struct question *question)
 	struct round *round = question->context;
 
 	if (question->error == SYNOD_OK && round->is_final != NULL &&
-	    round->is_final(question->result))
+	    round->is_final(question->result, question->target.member))
 		for (unsigned i = 0; i < round->count; i++)
 			question_settle(&round->questions[i], SYNOD_CLOSED, NULL);
 	leave(round);

@@ -54,8 +54,8 @@ int series_next(struct series *series, struct answer *answer);
 /* Close the connection.  Accepts NULL. */
 void series_free(struct series *series);
 
-/* Does one member's RESULT make those of the others unnecessary? */
-typedef bool query_is_final(struct slice result);
+/* Does the RESULT of the member with the id RESPONDER make those of the others unnecessary? */
+typedef bool query_is_final(struct slice result, uint64_t responder);
 
 /* Ask every endpoint that is known; *ANSWERS has *COUNT of them.  Free with answers_free().  Once
  * IS_FINAL (may be NULL) accepts a result, the answers that are still due are SYNOD_CLOSED. */

@@ -16,6 +16,7 @@ struct status_block {
 struct members_block {
 	struct synod_members members;
 	struct arena arena;
+	uint64_t responder; /* the id of the member whose list it is */
 };
 
 static const char *
@@ -256,46 +257,44 @@ read_members(struct members_block *block, struct slice result)
 	return block->arena.has_failed ? SYNOD_NO_MEMORY : cursor_finish(&cursor);
 }
 
-static bool
-knows_a_leader(const struct synod_members *members)
+static const struct synod_member *
+leader_of(const struct synod_members *members)
 {
 	for (size_t i = 0; i < members->member_count; i++)
 		if (strcmp(members->members[i].role, "leader") == 0)
-			return true;
-	return false;
+			return &members->members[i];
+	return NULL;
 }
 
-/* Only the leader knows how far the others are; a follower knows of itself. */
+/* Return the client address of the leader in MEMBERS, or NULL if it has none to dial. */
 static const char *
-better_address(const struct synod_members *members)
+leader_address(const struct synod_members *members)
 {
-	const char *address = NULL;
-	size_t known = 0;
+	const struct synod_member *leader = leader_of(members);
 
-	for (size_t i = 0; i < members->member_count; i++) {
-		const struct synod_member *member = &members->members[i];
-
-		known += member->matched > 0;
-		if (strcmp(member->role, "leader") == 0 && member->client_address[0])
-			address = member->client_address;
-	}
-	return known > 1 || members->member_count < 2 ? NULL : address;
+	if (leader == NULL || leader->client_address[0] == '\0' ||
+	    naming_host_is_any(leader->client_address))
+		return NULL;
+	return leader->client_address;
 }
 
-/* 2: the leader's own list; 1: one that names a leader; 0: any other. */
+/* 2: the leader's own list; 1: one that names a leader; 0: any other.  Only the leader knows how
+ * far the others are. */
 static unsigned
-rank_of(const struct synod_members *members)
+rank_of(const struct members_block *block)
 {
-	if (!knows_a_leader(members))
+	const struct synod_member *leader = leader_of(&block->members);
+
+	if (leader == NULL)
 		return 0;
-	return better_address(members) == NULL ? 2 : 1;
+	return leader->id == block->responder ? 2 : 1;
 }
 
 static bool
-is_complete(struct slice result)
+is_complete(struct slice result, uint64_t responder)
 {
-	struct members_block block = {0};
-	bool is_leaders = read_members(&block, result) == SYNOD_OK && rank_of(&block.members) == 2;
+	struct members_block block = {.responder = responder};
+	bool is_leaders = read_members(&block, result) == SYNOD_OK && rank_of(&block) == 2;
 
 	arena_fini(&block.arena);
 	return is_leaders;
@@ -322,9 +321,9 @@ choose_members(const struct answer *answers, unsigned count, struct members_bloc
 		block = calloc(1, sizeof *block);
 		if (block == NULL)
 			return SYNOD_NO_MEMORY;
+		block->responder = answers[i].target.member;
 		error = read_members(block, answers[i].result);
-		if (error == SYNOD_OK &&
-		    (*best == NULL || rank_of(&block->members) > rank_of(&(*best)->members)))
+		if (error == SYNOD_OK && (*best == NULL || rank_of(block) > rank_of(*best)))
 			members_replace(best, block);
 		else
 			synod_members_free(&block->members);
@@ -336,10 +335,10 @@ choose_members(const struct answer *answers, unsigned count, struct members_bloc
 static void
 ask_leader(struct synod *synod, struct slice body, unsigned timeout_ms, struct members_block **best)
 {
-	struct answer answer = {.address = better_address(&(*best)->members)};
+	struct answer answer = {.address = leader_address(&(*best)->members)};
 	struct members_block *block = NULL;
 
-	if (answer.address == NULL)
+	if (answer.address == NULL || rank_of(*best) == 2)
 		return;
 	if (query(synod, &answer, 1, OP_MEMBERS, body, timeout_ms) == SYNOD_OK &&
 	    choose_members(&answer, 1, &block) == SYNOD_OK && block != NULL)
@@ -441,21 +440,6 @@ is_worth_going_on(int error)
 {
 	return requests_is_transient(error) ||
 	       (error >= SYNOD_WRONG_PROTOCOL && error <= SYNOD_UNTRUSTED);
-}
-
-/* Return the client address of the leader in MEMBERS, or NULL if it has none that can be dialled.
- */
-static const char *
-leader_address(const struct synod_members *members)
-{
-	for (size_t i = 0; i < members->member_count; i++) {
-		const struct synod_member *member = &members->members[i];
-
-		if (strcmp(member->role, "leader") == 0 && member->client_address[0] &&
-		    !naming_host_is_any(member->client_address))
-			return member->client_address;
-	}
-	return NULL;
 }
 
 /* Ask the follower at ADDRESS for its leader, and send TRANSFER there.  Returns the leader's

@@ -18,6 +18,12 @@ submit_refuse(struct synod_result **result, int error, const char *why)
 	return error;
 }
 
+void
+submit_to_waiter(void *waiter, const struct synod_result *result)
+{
+	waiter_finish(waiter, result->error, NULL);
+}
+
 static int
 wait_for(struct synod *synod, struct call *call, struct synod_result **result)
 {
@@ -107,8 +113,12 @@ start(struct synod *synod, struct call *call, const struct synod_call *how, int 
 	call->timeout_ms = how->timeout_ms;
 	if (how->done == NULL)
 		return wait_for(synod, call, result);
-	call->done = how->done;
-	call->context = how->context;
+	if (how->done == submit_to_waiter) {
+		call->waiter = how->context;
+	} else {
+		call->done = how->done;
+		call->context = how->context;
+	}
 	session_submit(synod->session, call);
 	return SYNOD_OK;
 }

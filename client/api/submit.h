@@ -16,6 +16,10 @@ int submit_begin(struct synod *synod, const struct synod_call *how, uint8_t op,
 int submit(struct synod *synod, struct call *call, const struct synod_call *how, int error,
            const char *why, struct synod_result **result);
 
+/* As the `done` of a call, with a struct waiter as its context: the waiter gets the outcome, as in
+ * a blocking call, but the caller waits for it later. */
+void submit_to_waiter(void *waiter, const struct synod_result *result);
+
 /* What was wrong before anything was asked, in a result like any other if one is wanted.  Returns
  * ERROR. */
 int submit_refuse(struct synod_result **result, int error, const char *why);

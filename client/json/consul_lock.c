@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/json/node.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 
@@ -15,8 +16,7 @@ held_keys_visit(struct held_keys *keys, const char *parent, const struct synod_n
 	const char *key = parent + strlen(KV_METADATA_PATH);
 	bool is_delay = key[0] != '\0' && strcmp(child->path, KV_DELAY) == 0;
 
-	if (!is_delay && child->stat.children == 0 &&
-	    child->stat.children_modified != 0) /* 0: hidden by rules */
+	if (!is_delay && !stat_may_have_children(&child->stat))
 		return false;
 	if (!is_delay && (strcmp(child->path, KV_LOCK_NODE) != 0 || key[0] == '\0'))
 		return true;

@@ -45,4 +45,17 @@ const char *contender_mode_name(const struct synod_stat *lock, const struct syno
 
 const char *node_kind_name(enum synod_node_kind kind);
 
+/* Where rules hide some of a node's children, all counts in its STAT can read 0. */
+static inline bool
+stat_hides_children(const struct synod_stat *stat)
+{
+	return stat->children == 0 && stat->children_modified == 0;
+}
+
+static inline bool
+stat_may_have_children(const struct synod_stat *stat)
+{
+	return stat->children > 0 || stat_hides_children(stat);
+}
+
 #endif

@@ -9,6 +9,9 @@
  *
  * Who comes while the barrier is open belongs to the next round, and waits.  Every
  * step has a condition that makes it harmless in a round that is not the step's own.
+ *
+ * A waiting client counts the other participants from its watch, and lists the children again only
+ * when its wait may be over.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -48,7 +51,8 @@ struct barrier {
 	struct task task;
 	struct children children;
 	const struct phase *phase;
-	unsigned count; /* 0: leaving */
+	struct view view; /* at children.listed */
+	unsigned count;   /* 0: leaving */
 	bool try_only;
 	bool finishes_delete;
 	bool is_waiting; /* for a change; no request is in flight */
@@ -105,6 +109,12 @@ fail_with(struct barrier *barrier, int error)
 
 /* ---- listing and waiting ---- */
 
+static bool
+is_participant(const char *name)
+{
+	return strncmp(name, PARTICIPANT, strlen(PARTICIPANT)) == 0;
+}
+
 static struct view
 view_of(const struct barrier *barrier, const struct synod_result *listing)
 {
@@ -116,7 +126,7 @@ view_of(const struct barrier *barrier, const struct synod_result *listing)
 
 		if (strcmp(child->path, READY) == 0)
 			view.opened = child->stat.created;
-		if (strncmp(child->path, PARTICIPANT, strlen(PARTICIPANT)) == 0)
+		if (is_participant(child->path))
 			view.participants++;
 		if (strcmp(child->path, own) == 0)
 			view.has_own = true;
@@ -128,16 +138,14 @@ static void
 on_listed(void *context, const struct synod_result *result)
 {
 	struct barrier *barrier = context;
-	struct view view = {0};
 
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
 		barrier->phase->fail(barrier, result);
 		return;
 	}
-	if (result->error == SYNOD_OK)
-		view = view_of(barrier, result);
+	barrier->view = result->error == SYNOD_OK ? view_of(barrier, result) : (struct view){0};
 	children_on_listing(&barrier->children, result->revision, barrier->events);
-	barrier->phase->on_view(barrier, &view);
+	barrier->phase->on_view(barrier, &barrier->view);
 }
 
 static void
@@ -177,6 +185,39 @@ on_change(void *context)
 
 	if (barrier->is_waiting)
 		await_change(barrier);
+}
+
+static bool
+is_other_participant(const struct barrier *barrier, const char *path)
+{
+	return strcmp(path, barrier->own) != 0 && strcmp(path, barrier->task.path) != 0 &&
+	       is_participant(strrchr(path, '/') + 1);
+}
+
+/* An open barrier waits for its last participant to leave, and a closed one for COUNT. */
+static bool
+count_participants(void *context, const struct synod_event *event)
+{
+	struct barrier *barrier = context;
+	unsigned participants = barrier->view.participants;
+	bool has_counted = false;
+
+	if (!barrier->is_waiting)
+		return false;
+	for (size_t i = 0; i < event->change_count; i++) {
+		const struct synod_change *change = &event->changes[i];
+
+		if (change->revision <= barrier->children.listed)
+			continue;
+		if (!is_other_participant(barrier, change->path))
+			return false;
+		participants += change->kind == SYNOD_CREATED;
+		participants -= change->kind == SYNOD_DELETED;
+		has_counted = true;
+	}
+	barrier->view.participants = participants;
+	return has_counted &&
+	       (barrier->view.opened != 0 ? participants > 0 : participants < barrier->count);
 }
 
 /* ---- writes ---- */
@@ -470,7 +511,12 @@ start_barrier(struct task *task)
 	struct barrier *barrier = (struct barrier *)task;
 
 	barrier->children = (struct children){
-		.synod = task->synod, .path = task->path, .on_change = on_change, .context = task};
+		.synod = task->synod,
+		.path = task->path,
+		.on_change = on_change,
+		.absorb = count_participants,
+		.context = task,
+	};
 	name_paths(barrier);
 	if (barrier->count > 0)
 		begin_phase(barrier, &arriving);

@@ -22,12 +22,23 @@ children_have_changed(const struct children *children)
 	return children->changed > children->listed;
 }
 
+static bool
+is_absorbed(const struct children *children, const struct synod_event *event)
+{
+	return event->kind == SYNOD_EVENT_CHANGES && !event->more &&
+	       !children_have_changed(children) && children->absorb(children->context, event);
+}
+
 static void
 on_event(void *context, struct synod_watch *watch, const struct synod_event *event)
 {
 	struct children *children = context;
 
 	(void)watch;
+	if (is_absorbed(children, event)) {
+		children->listed = event->revision;
+		return;
+	}
 	switch (event->kind) {
 	case SYNOD_EVENT_MARK: return;
 	case SYNOD_EVENT_END: children->error = event->error; break;

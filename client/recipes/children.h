@@ -9,6 +9,9 @@ struct children {
 	struct synod *synod;
 	const char *path;
 	void (*on_change)(void *context); /* call children_watch() again; may free the structure */
+	/* Applies EVENT to the caller's view of the latest listing, and returns true if
+	 * that spares a new one.  on_change is then not called. */
+	bool (*absorb)(void *context, const struct synod_event *event);
 	void *context;
 	struct synod_watch *watch;
 	uint64_t events;  /* how many the watch has delivered */

@@ -1,53 +1,32 @@
 /*
- * Queues: items are sequential children, and the client that deletes an item has taken it.  A claim
- * is a take that keeps the item until it is acknowledged: see queue_item.h.
+ * Queues: the member takes or claims the first free item, so consumers of a backlog do not compete.
  *
- * Each take starts with its own listing, so that it fails as a read would.  It then joins the
- * waiting takes of its handle, which share the listed names and one watch.  No two of them try to
- * delete the same item, and a change makes only the first of them list again.
- *
- * Every idle handle is notified of a new item, and each failed attempt is a proposal.  So a handle
- * that has lost such a race pauses for a random time before it lists again, until it gets an item.
+ * The takes of a handle that have found the queue empty share one watch, and ask again only while
+ * its events show a free item.  Every idle handle sees that item, so one that has lost the race for
+ * it pauses for a random time from then on, until it gets an item.  If the item goes during the
+ * pause, the handle sends nothing.  No consumer relies on another, which may die at any time.
  */
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "client/internal/local.h"
 #include "client/internal/recipe_support.h"
-#include "client/recipes/children.h"
-#include "client/recipes/queue_item.h"
-#include "client/recipes/queue_scan.h"
+#include "client/recipes/queue_arrivals.h"
 #include "client/recipes/task.h"
+#include "shared/protocol/recipe_nodes.h"
 
-/* A claim with more time left gives its requests the handle's timeout, and then tries again. */
-#define CLAIM_TIMED_MAX_MS 30000
+/* An item can wait this long although consumers are idle, so a longer pause would save requests at
+ * the cost of latency. */
+#define PAUSE_MIN_MS 8
+#define PAUSE_MAX_MS 64
 
-/* Names to list beyond those that this handle needs, because other clients take items too. */
-#define SPARE_NAMES 16
-
-/* A larger item is reserved first, so that only one consumer reads and sends its data. */
-#define SMALL_ITEM_MAX_BYTES 4096
-
-/* The longest pause after one lost race, and after several. */
-#define BACKOFF_FIRST_MS 32
-#define BACKOFF_MAX_MS   256
-
-/* Items that other clients took first, while the queue was never seen empty. */
-#define MISSES_MAX (10000 * SPARE_NAMES)
+/* How long a claim waits for its response at least, so that a short wait can get an item. */
+#define CLAIM_PATIENCE_MS 1000
 
 struct queue {
 	struct task_group group;
-	struct children children;
-	struct task_list trying;  /* takes that end when the queue is empty */
-	struct task_list waiting; /* takes that wait for an item */
-	struct queue_scan *scan;  /* the items to try; may be NULL */
-	size_t requests;          /* listings, pauses and attempts in flight */
-	size_t attempts;          /* deletions and claims in flight */
-	size_t long_listings;     /* in flight for waiting takes, with their timeouts */
-	uint64_t empty_listings;  /* so far */
-	bool is_empty;            /* in the latest listing */
-	bool has_lost;            /* a write for an item since the last empty listing */
+	struct task_list waiting;  /* takes without a request in flight */
+	struct task *paused;       /* the one of them whose timer ends the pause, or NULL */
+	size_t retries;            /* requests in flight for items that the watch has shown */
+	struct synod_watch *watch; /* NULL: no take has had to wait */
+	struct arrivals arrivals;
 	bool is_serving;
 };
 
@@ -55,27 +34,13 @@ struct take {
 	struct task task;
 	bool claims;
 	bool finishes_delete;
-	bool is_parked;  /* in `trying` or `waiting` */
-	bool was_parked; /* it returns to the front */
-	bool is_paused;  /* it is about to list, and counts as a listing */
-	uint64_t events; /* for children_on_listing() */
-	unsigned misses;
-	uint64_t empty_listings;   /* when `misses` was last reset */
-	struct queue_scan *scan;   /* during a listing */
-	uint64_t read_revision;    /* of the read before a claim's first write; 0: none yet */
-	struct queue_item *item;   /* during an attempt */
-	struct synod_result *read; /* during a claim's write: the item */
+	bool is_waiting;
+	bool is_retry; /* it has waited */
+	uint64_t gaps; /* for arrivals_on_empty() */
 };
 
+static void send_request(struct take *take);
 static void serve(struct queue *queue);
-
-static bool
-path_of(const char *path, const char *name, char *item, size_t size)
-{
-	int length = snprintf(item, size, "%s/%s", strcmp(path, "/") != 0 ? path : "", name);
-
-	return length >= 0 && (size_t)length < size;
-}
 
 int
 queue_put_start(struct synod *synod, const char *path, const void *data, size_t size,
@@ -83,16 +48,19 @@ queue_put_start(struct synod *synod, const char *path, const void *data, size_t 
 {
 	const struct synod_write_options options = {
 		.call = *call, .sequential = true, .make_parents = true};
-	char item[ITEM_PATH_SIZE];
+	struct buffer prefix = BUFFER_EMPTY;
+	int error = SYNOD_NO_MEMORY;
 
 	if (synod == NULL || path == NULL)
 		return SYNOD_BAD_ARGUMENT;
-	if (!path_of(path, ITEM, item, sizeof item))
-		return SYNOD_BAD_PATH;
-	return synod_create(synod, item, data, size, &options, NULL);
+	item_path(&prefix, slice_of(path), ITEM_NEW, slice_of(""));
+	if (!prefix.failed)
+		error = synod_create(synod, (const char *)prefix.bytes, data, size, &options, NULL);
+	buffer_fini(&prefix);
+	return error;
 }
 
-/* ---- takes without a request in flight ---- */
+/* ---- waiting ---- */
 
 static struct queue *
 queue_of(const struct take *take)
@@ -100,488 +68,235 @@ queue_of(const struct take *take)
 	return (struct queue *)take->task.group;
 }
 
-static struct task_list *
-list_of(const struct take *take)
+/* A take that has waited before returns to the front. */
+static void
+wait_unless_interrupted(struct take *take)
 {
 	struct queue *queue = queue_of(take);
+	int error = task_interruption(&take->task);
 
-	return take->task.call.timeout_ms == 0 ? &queue->trying : &queue->waiting;
-}
-
-static void
-park(struct take *take)
-{
-	struct task_list *list = list_of(take);
-
-	if (take->was_parked)
-		TAILQ_INSERT_HEAD(list, &take->task, link);
+	if (error != SYNOD_OK) {
+		task_finish_with(&take->task, error);
+		return;
+	}
+	take->is_waiting = true;
+	if (take->is_retry)
+		TAILQ_INSERT_HEAD(&queue->waiting, &take->task, link);
 	else
-		TAILQ_INSERT_TAIL(list, &take->task, link);
-	take->is_parked = true;
-	take->was_parked = true;
+		TAILQ_INSERT_TAIL(&queue->waiting, &take->task, link);
 }
 
 static struct take *
-unpark(struct task *task)
+end_wait(struct task *task)
 {
 	struct take *take = (struct take *)task;
+	struct queue *queue = queue_of(take);
 
-	TAILQ_REMOVE(list_of(take), task, link);
-	take->is_parked = false;
+	TAILQ_REMOVE(&queue->waiting, task, link);
+	take->is_waiting = false;
+	if (queue->paused == task)
+		queue->paused = NULL;
 	return take;
 }
 
 static void
-park_unless_interrupted(struct take *take)
+fail_watch(struct queue *queue, int error)
+{
+	synod_watch_close(queue->watch);
+	queue->watch = NULL;
+	queue->arrivals.count = 0;
+	while (!TAILQ_EMPTY(&queue->waiting))
+		task_finish_with(&end_wait(TAILQ_FIRST(&queue->waiting))->task, error);
+}
+
+static void
+on_event(void *context, struct synod_watch *watch, const struct synod_event *event)
+{
+	struct queue *queue = context;
+
+	(void)watch;
+	task_group_refer(&queue->group);
+	arrivals_on_event(&queue->arrivals, queue->group.path, event);
+	if (event->kind == SYNOD_EVENT_END)
+		fail_watch(queue, event->error);
+	serve(queue);
+	task_group_unrefer(&queue->group);
+}
+
+static void
+watch_after(struct queue *queue, uint64_t revision)
+{
+	const struct synod_watch_options options = {.scope = SYNOD_WATCH_CHILDREN,
+	                                            .from = revision + 1,
+	                                            .on_event = on_event,
+	                                            .context = queue};
+	int error =
+		synod_watch_open(queue->group.synod, queue->group.path, &options, &queue->watch);
+
+	if (error != SYNOD_OK)
+		fail_watch(queue, error);
+}
+
+/* ---- requests ---- */
+
+/* The caller has been told SYNOD_UNKNOWN or SYNOD_TIMEOUT, so nobody has seen this item. */
+static void
+return_item(void *context, const struct synod_result *result)
+{
+	const struct synod_write_options options = {.call = {cleanup_done, NULL, RECIPE_FOREVER}};
+	const struct synod_node *item = &result->node;
+
+	if (result->token != 0)
+		queue_end_claim_start(context, item->path, result->token, false, NULL);
+	else if (item->has_stat && item->stat.acl_summary == 0 &&
+	         item->stat.kind == SYNOD_PERSISTENT) /* a copy would lose an ACL or a lifetime */
+		synod_create(context, item->path, item->data, item->size, &options, NULL);
+}
+
+static void
+retry_unless_interrupted(struct take *take)
 {
 	int error = task_interruption(&take->task);
 
 	if (error != SYNOD_OK)
 		task_finish_with(&take->task, error);
 	else
-		park(take);
+		send_request(take);
 }
 
 static void
-finish_all(struct task_list *list, const struct synod_result *result)
+on_empty(struct take *take, const struct synod_result *result)
 {
-	while (!TAILQ_EMPTY(list))
-		task_finish(&unpark(TAILQ_FIRST(list))->task, result);
-}
+	struct queue *queue = queue_of(take);
+	struct task_hints *hints = queue->group.hints;
 
-/* ---- listed names ---- */
-
-static void
-drop_names(struct queue *queue)
-{
-	queue_scan_free(queue->scan);
-	queue->scan = NULL;
-}
-
-/* Names from another listing could be the same as those that are in use. */
-static bool
-has_names_in_use(const struct queue *queue)
-{
-	return queue->attempts > 0 || queue_scan_has_next(queue->scan);
-}
-
-/* ---- deleting or claiming one item ---- */
-
-static void
-finish_with_item(struct take *take, const struct synod_result *write)
-{
-	struct synod_result result = {.revision = write->revision, .failed_index = -1};
-
-	if (take->claims) {
-		result.node = take->read->node;
-		result.token = write->revision;
-		result.deliveries = queue_item_deliveries(take->item);
-	} else {
-		result = *write;
-		result.node = write->previous;
-	}
-	result.node.path = take->item->path;
-	result.node.has_stat = true;
-	task_finish(&take->task, &result);
-}
-
-static void
-on_missed(struct take *take)
-{
-	const struct queue *queue = queue_of(take);
-
-	if (take->empty_listings != queue->empty_listings)
-		take->misses = 0;
-	take->empty_listings = queue->empty_listings;
-	if (++take->misses == MISSES_MAX)
-		task_finish_with(&take->task, SYNOD_CONFLICT);
-	else
-		park_unless_interrupted(take);
-}
-
-/* A claim loses nothing in an outage, so it goes on waiting. */
-static void
-on_attempt_failed(struct take *take, const struct synod_result *result)
-{
-	int error = result->error;
-
-	if (!take->claims ||
-	    (error != SYNOD_UNKNOWN && error != SYNOD_TIMEOUT && error != SYNOD_NO_QUORUM)) {
-		task_finish(&take->task, result);
+	if (result->id == QUEUE_RETRY_NOW) {
+		retry_unless_interrupted(take);
 		return;
 	}
-	if (take->task.call.timeout_ms != 0 || task_is_cancelled(&take->task))
-		park_unless_interrupted(take);
+	arrivals_on_empty(&queue->arrivals, result->revision, take->gaps,
+	                  result->id != QUEUE_RETRY_ON_ITEM);
+	hints->was_empty = true;
+	hints->has_lost |= take->is_retry;
+	if (take->task.call.timeout_ms == 0)
+		task_finish_with(&take->task, SYNOD_NOT_FOUND);
 	else
-		task_finish_with(&take->task, error == SYNOD_UNKNOWN ? SYNOD_TIMEOUT : error);
+		wait_unless_interrupted(take);
+	if (queue->watch == NULL && !TAILQ_EMPTY(&queue->waiting))
+		watch_after(queue, result->revision);
 }
 
-/* Remove the nodes that an attempt which has ended with ERROR would leave behind. */
+/* A claim with an unknown outcome is released or ends with its session, so it can be repeated. */
 static void
-clean_up(const struct take *take, int error)
+on_failed(struct take *take, const struct synod_result *result)
 {
-	const struct queue_item *item = take->item;
-	bool is_gone = error == SYNOD_NOT_FOUND || (error == SYNOD_OK && !take->claims);
-
-	if (error != SYNOD_OK && take->read_revision != 0 &&
-	    (error == SYNOD_UNKNOWN || item->reservation != 0))
-		queue_item_cancel_claim(take->task.synod, item, take->read_revision);
-	if (is_gone && item->counter == item->count_path)
-		queue_item_remove_counter(take->task.synod, item);
-}
-
-/* Return whether an attempt that missed its item has cost a proposal. */
-static bool
-has_written(const struct take *take)
-{
-	return !take->claims || take->read_revision != 0 ||
-	       (take->item != NULL && take->item->counter == take->item->count_path);
+	if (!take->claims || result->error != SYNOD_UNKNOWN)
+		task_finish(&take->task, result);
+	else if (task_remaining_ms(&take->task) > 1 || task_is_cancelled(&take->task))
+		retry_unless_interrupted(take);
+	else
+		task_finish_with(&take->task, SYNOD_TIMEOUT);
 }
 
 static void
-on_attempted(void *context, const struct synod_result *result)
+on_response(void *context, const struct synod_result *result)
 {
 	struct take *take = context;
 	struct queue *queue = queue_of(take);
-	struct queue_item *item = take->item;
-	struct synod_result *read = take->read;
 
 	task_group_refer(&queue->group);
-	queue->requests--;
-	queue->attempts--;
-	if (item != NULL)
-		clean_up(take, result->error);
-	if (result->error == SYNOD_OK) {
-		queue->has_lost = false;
-		*queue->group.backoff_ms = 0;
-		finish_with_item(take, result);
-	} else if (result->error == SYNOD_NOT_FOUND || result->error == SYNOD_CONFLICT) {
-		queue->has_lost |= has_written(take);
-		on_missed(take);
+	queue->retries -= take->is_retry;
+	if (result->error != SYNOD_OK) {
+		on_failed(take, result);
+	} else if (!result->node.has_stat) {
+		on_empty(take, result);
 	} else {
-		drop_names(queue); /* this item may still be the first */
-		on_attempt_failed(take, result);
+		*queue->group.hints = (struct task_hints){0};
+		task_finish(&take->task, result);
 	}
-	free(item);
-	synod_result_free(read);
 	serve(queue);
 	task_group_unrefer(&queue->group);
 }
 
-/* The deletion has the handle's timeout instead of the remaining time, because an item whose
- * deletion is interrupted may be lost. */
+/* An item whose deletion is interrupted may be lost, so a take waits as long as any other call. */
 static void
-delete_item(struct take *take)
+send_request(struct take *take)
 {
-	const struct synod_call call = task_request(&take->task, on_attempted,
-	                                            take->finishes_delete ? 0 : TASK_CANCELLABLE);
+	struct queue *queue = queue_of(take);
+	const struct take_options options = {
+		.call = task_request(&take->task, on_response, TASK_TIMED | TASK_CANCELLABLE),
+		.claims = take->claims,
+		.patience_ms = take->claims ? CLAIM_PATIENCE_MS : 0,
+		.outlasts_cancel = take->finishes_delete,
+		.on_late = return_item,
+	};
 	struct synod_result *refusal = NULL;
-	int error = SYNOD_CANCELLED;
-
-	if (!task_is_cancelled(&take->task))
-		error = queue_item_take(take->task.synod, take->item, &call, &refusal);
-	task_requested(&call, error, refusal);
-}
-
-static struct synod_call
-claim_request(struct take *take, synod_done *done)
-{
-	bool is_timed = task_remaining_ms(&take->task) <= CLAIM_TIMED_MAX_MS;
-
-	return task_request(&take->task, done, TASK_CANCELLABLE | (is_timed ? TASK_TIMED : 0));
-}
-
-static void
-on_item_read(void *context, const struct synod_result *result)
-{
-	struct synod_result *refusal = NULL;
-	struct take *take = context;
-	struct synod_call call;
-	int error = SYNOD_NO_MEMORY;
-
-	if (result->error != SYNOD_OK) {
-		on_attempted(take, result);
-		return;
-	}
-	if (take->read_revision == 0)
-		take->read_revision = result->revision;
-	take->read = result_duplicate(result);
-	call = claim_request(take, on_attempted);
-	if (take->read != NULL)
-		error = queue_item_claim(take->task.synod, take->item, &result->node, &call,
-		                         &refusal);
-	task_requested(&call, error, refusal);
-}
-
-/* The read needs no quorum, because the claim fails if the item has changed. */
-static void
-read_item(struct take *take)
-{
-	const struct synod_read_options options = {.call = claim_request(take, on_item_read),
-	                                           .consistency = SYNOD_AT_LEAST};
-	struct synod_result *refusal = NULL;
-	int error = synod_get(take->task.synod, take->item->source, &options, &refusal);
-
-	task_requested(&options.call, error, refusal);
-}
-
-static void
-on_reserved(void *context, const struct synod_result *result)
-{
-	struct take *take = context;
-
-	if (result->error != SYNOD_OK) {
-		on_attempted(take, result);
-		return;
-	}
-	take->item->reservation = result->revision;
-	read_item(take);
-}
-
-static void
-on_stat_read(void *context, const struct synod_result *result)
-{
-	struct synod_result *refusal = NULL;
-	struct take *take = context;
-	struct synod_call call;
 	int error;
 
-	if (result->error != SYNOD_OK) {
-		on_attempted(take, result);
-		return;
-	}
-	take->read_revision = result->revision;
-	call = claim_request(take, on_reserved);
-	error = queue_item_reserve(take->task.synod, take->item, &result->node, &call, &refusal);
-	task_requested(&call, error, refusal);
-}
-
-/* The listing's revision cannot serve as read_revision, because it may precede an earlier claim. */
-static void
-reserve_item(struct take *take)
-{
-	const struct synod_read_options options = {.call = claim_request(take, on_stat_read),
-	                                           .consistency = SYNOD_AT_LEAST};
-	struct synod_result *refusal = NULL;
-	int error = synod_stat(take->task.synod, take->item->source, &options, &refusal);
-
+	queue->retries += take->is_retry;
+	take->gaps = queue->arrivals.gaps;
+	error = handle_take(take->task.synod, take->task.path, &options, &refusal);
 	task_requested(&options.call, error, refusal);
-}
-
-static void
-attempt_item(struct take *take, const struct queue_candidate *candidate)
-{
-	struct queue *queue = queue_of(take);
-
-	queue->requests++;
-	queue->attempts++;
-	take->item = queue_item_new(take->task.path, candidate);
-	take->read = NULL;
-	take->read_revision = 0;
-	if (take->item == NULL)
-		on_attempted(take,
-		             &(struct synod_result){.error = SYNOD_NO_MEMORY, .failed_index = -1});
-	else if (take->claims && candidate->stat.data_size > SMALL_ITEM_MAX_BYTES)
-		reserve_item(take);
-	else if (take->claims)
-		read_item(take);
-	else
-		delete_item(take);
-}
-
-/* ---- listing ---- */
-
-static void list_items(struct take *take, size_t limit);
-static void list_page(struct take *take);
-
-static void
-count_listing(const struct take *take, int change)
-{
-	struct queue *queue = queue_of(take);
-
-	queue->requests += (size_t)change;
-	if (list_of(take) == &queue->waiting)
-		queue->long_listings += (size_t)change;
-}
-
-static void
-on_empty(struct take *take, const struct synod_result *listing)
-{
-	struct queue *queue = queue_of(take);
-	struct synod_result result = *listing;
-	unsigned *backoff_ms = queue->group.backoff_ms;
-
-	queue->is_empty = true;
-	queue->empty_listings++;
-	if (queue->has_lost)
-		*backoff_ms = *backoff_ms == 0 ? BACKOFF_FIRST_MS : BACKOFF_MAX_MS;
-	queue->has_lost = false;
-	drop_names(queue);
-	park_unless_interrupted(take);
-	result.error = SYNOD_NOT_FOUND;
-	result.child_count = 0;
-	finish_all(&queue->trying, &result);
-}
-
-/* The takes in `trying` have no deadline.  They list together, so that they do not wait for one
- * timeout after another. */
-static void
-on_listing_failed(struct take *take, const struct synod_result *result)
-{
-	struct queue *queue = queue_of(take);
-	bool was_serving = queue->is_serving;
-
-	task_finish(&take->task, result);
-	if (was_serving || result->error == SYNOD_CANCELLED)
-		return;
-	queue->is_serving = true;
-	while (!TAILQ_EMPTY(&queue->trying))
-		list_items(unpark(TAILQ_FIRST(&queue->trying)), SPARE_NAMES);
-	queue->is_serving = false;
-}
-
-/* LISTING is the last page of SCAN, which this function takes over. */
-static void
-on_scanned(struct take *take, struct queue_scan *scan, const struct synod_result *listing)
-{
-	struct queue *queue = queue_of(take);
-	/* A scan of several pages can end after one that began later. */
-	bool is_outdated = queue_scan_revision(scan) < queue->children.listed;
-
-	children_on_listing(&queue->children, queue_scan_revision(scan), take->events);
-	if (queue_scan_is_done(scan) && !queue_scan_has_next(scan) && !is_outdated) {
-		queue_scan_free(scan);
-		on_empty(take, listing);
-		return;
-	}
-	queue->is_empty = false;
-	if (has_names_in_use(queue)) {
-		queue_scan_free(scan);
-	} else {
-		drop_names(queue);
-		queue->scan = scan;
-	}
-	park_unless_interrupted(take);
 }
 
 static void
 on_listed(void *context, const struct synod_result *result)
 {
-	static const struct synod_result no_memory = {.error = SYNOD_NO_MEMORY, .failed_index = -1};
-	struct take *take = context;
-	struct queue *queue = queue_of(take);
-	struct queue_scan *scan = take->scan;
-	bool is_listed = result->error == SYNOD_OK || result->error == SYNOD_NOT_FOUND;
-	bool is_added = is_listed && queue_scan_add(scan, result);
+	const struct synod_result no_item = {.revision = result->revision,
+	                                     .id = QUEUE_RETRY_ON_ITEM};
 
-	if (is_added && !queue_scan_is_done(scan) && !has_names_in_use(queue)) {
-		list_page(take);
-		return;
-	}
-	task_group_refer(&queue->group);
-	count_listing(take, -1);
-	if (is_added) {
-		on_scanned(take, scan, result);
-	} else {
-		queue_scan_free(scan);
-		on_listing_failed(take, is_listed ? &no_memory : result);
-	}
-	serve(queue);
-	task_group_unrefer(&queue->group);
+	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
+		on_response(context, result);
+	else if (result->child_count == 0)
+		on_response(context, &no_item);
+	else
+		send_request(context);
 }
 
+/* A program that polls an empty queue should cause no writes, and fail in an outage like a read. */
 static void
-list_page(struct take *take)
+look_for_item(struct take *take)
 {
-	struct synod_read_options options = {0};
+	const struct synod_read_options options = {
+		.call = task_request(&take->task, on_listed, TASK_TIMED | TASK_CANCELLABLE),
+		.after = item_prefix(ITEM_CLAIM),
+		.limit = 1};
 	struct synod_result *refusal = NULL;
-	int error = SYNOD_NO_MEMORY;
+	int error;
 
-	if (take->scan != NULL)
-		options = queue_scan_request(take->scan);
-	options.call = task_request(&take->task, on_listed, TASK_TIMED | TASK_CANCELLABLE);
-	if (take->scan != NULL)
-		error = synod_list(take->task.synod, take->task.path, &options, &refusal);
+	take->gaps = queue_of(take)->arrivals.gaps;
+	error = synod_list(take->task.synod, take->task.path, &options, &refusal);
 	task_requested(&options.call, error, refusal);
 }
 
-static void
-list_items(struct take *take, size_t limit)
+/* ---- serving the waiting takes ---- */
+
+static bool
+has_item_to_ask_for(const struct queue *queue)
 {
-	count_listing(take, 1);
-	take->events = queue_of(take)->children.events;
-	take->scan = queue_scan_new(limit, handle_random(take->task.synod));
-	list_page(take);
+	return !TAILQ_EMPTY(&queue->waiting) &&
+	       arrivals_count_free(&queue->arrivals) > queue->retries;
 }
 
-/* ---- backing off ---- */
+static void
+ask_for_item(struct task *task)
+{
+	struct take *take = end_wait(task);
+
+	take->is_retry = true;
+	send_request(take);
+}
 
 /* Half of the take's time remains for getting an item. */
 static void
-pause_take(struct take *take, unsigned backoff_ms)
+pause_take(struct queue *queue, struct task *task)
 {
-	unsigned least_ms = backoff_ms / 8;
-	unsigned delay_ms =
-		least_ms + (unsigned)(handle_random(take->task.synod) % (backoff_ms - least_ms));
-	unsigned most_ms = task_remaining_ms(&take->task) / 2;
+	unsigned delay_ms = PAUSE_MIN_MS + (unsigned)(handle_random(task->synod) %
+	                                              (PAUSE_MAX_MS - PAUSE_MIN_MS + 1));
+	unsigned most_ms = task_remaining_ms(task) / 2;
 
-	count_listing(take, 1);
-	take->is_paused = true;
-	task_wake_after(&take->task, delay_ms < most_ms ? delay_ms : most_ms);
-}
-
-static void
-end_pause(struct take *take)
-{
-	struct queue *queue = queue_of(take);
-
-	task_group_refer(&queue->group);
-	count_listing(take, -1);
-	take->is_paused = false;
-	queue->is_empty = false; /* so that it lists without another pause */
-	park_unless_interrupted(take);
-	serve(queue);
-	task_group_unrefer(&queue->group);
-}
-
-/* ---- serving the parked takes ---- */
-
-static void
-watch_queue(struct queue *queue)
-{
-	const struct synod_result failure = {.error = children_watch(&queue->children),
-	                                     .failed_index = -1};
-
-	if (failure.error != SYNOD_OK)
-		finish_all(&queue->waiting, &failure);
-}
-
-/* Make one request for the first parked take.  Returns false if there is nothing more to do. */
-static bool
-serve_first(struct queue *queue)
-{
-	struct task *first = TAILQ_EMPTY(&queue->trying) ? TAILQ_FIRST(&queue->waiting)
-	                                                 : TAILQ_FIRST(&queue->trying);
-	bool is_idle = queue->is_empty && TAILQ_EMPTY(&queue->trying);
-
-	if (first == NULL)
-		return false;
-	if (queue_scan_has_next(queue->scan)) {
-		attempt_item(unpark(first), queue_scan_next(queue->scan));
-		return true;
-	}
-	/* A take in `trying` has no deadline, so it must not wait for a request with a long one. */
-	if (queue->requests > (TAILQ_EMPTY(&queue->trying) ? 0 : queue->long_listings))
-		return false;
-	if (is_idle && !children_have_changed(&queue->children)) {
-		watch_queue(queue);
-		return false;
-	}
-	if (is_idle && *queue->group.backoff_ms > 0)
-		pause_take(unpark(first), *queue->group.backoff_ms);
-	else
-		list_items(unpark(first), SPARE_NAMES + queue->group.references);
-	return true;
+	queue->paused = task;
+	task_wake_after(task, delay_ms < most_ms ? delay_ms : most_ms);
 }
 
 /* The caller holds a reference.  A refused request calls this again, from inside the loop. */
@@ -591,21 +306,13 @@ serve(struct queue *queue)
 	if (queue->is_serving)
 		return;
 	queue->is_serving = true;
-	while (serve_first(queue))
-		continue;
+	while (!queue->group.hints->has_lost && has_item_to_ask_for(queue))
+		ask_for_item(TAILQ_FIRST(&queue->waiting));
 	queue->is_serving = false;
-	if (queue->attempts == 0)
-		drop_names(queue); /* a later take has a newer listing */
-}
-
-static void
-on_change(void *context)
-{
-	struct queue *queue = context;
-
-	task_group_refer(&queue->group);
-	serve(queue);
-	task_group_unrefer(&queue->group);
+	if (!has_item_to_ask_for(queue))
+		queue->paused = NULL;
+	else if (queue->paused == NULL)
+		pause_take(queue, TAILQ_FIRST(&queue->waiting));
 }
 
 /* ---- the task ---- */
@@ -613,38 +320,46 @@ on_change(void *context)
 static void
 queue_init(struct task_group *group)
 {
-	struct queue *queue = (struct queue *)group;
-
-	queue->children = (struct children){.synod = group->synod,
-	                                    .path = group->path,
-	                                    .on_change = on_change,
-	                                    .context = queue};
-	TAILQ_INIT(&queue->trying);
-	TAILQ_INIT(&queue->waiting);
+	TAILQ_INIT(&((struct queue *)group)->waiting);
 }
 
 static void
 queue_fini(struct task_group *group)
 {
-	struct queue *queue = (struct queue *)group;
-
-	children_fini(&queue->children);
-	drop_names(queue);
+	synod_watch_close(((struct queue *)group)->watch);
 }
 
+/* Behind waiting takes, the watch already tells whether there is an item. */
 static void
 start_take(struct task *task)
 {
-	list_items((struct take *)task, SPARE_NAMES);
+	struct take *take = (struct take *)task;
+
+	if (task->call.timeout_ms != 0 && !TAILQ_EMPTY(&queue_of(take)->waiting))
+		wait_unless_interrupted(take);
+	else if (task->group->hints->was_empty)
+		look_for_item(take);
+	else
+		send_request(take);
 }
 
+/* The timer of a pause that has been called off ends here too. */
 static void
 interrupt_take(struct task *task)
 {
-	if (((struct take *)task)->is_paused)
-		end_pause((struct take *)task);
-	else if (((struct take *)task)->is_parked)
-		task_finish_with(&unpark(task)->task, task_interruption(task));
+	struct take *take = (struct take *)task;
+	struct queue *queue = queue_of(take);
+	int error = task_interruption(task);
+
+	if (!take->is_waiting)
+		return;
+	task_group_refer(&queue->group);
+	if (error != SYNOD_OK)
+		task_finish_with(&end_wait(task)->task, error);
+	else if (queue->paused == task)
+		ask_for_item(task);
+	serve(queue);
+	task_group_unrefer(&queue->group);
 }
 
 static int

@@ -26,8 +26,8 @@ int queue_put_start(struct synod *synod, const char *path, const void *data, siz
  * Take the first item into result->node.  With a timeout of 0, an empty queue gives
  * SYNOD_NOT_FOUND.  The takes of one handle are served in order, unless other clients compete.
  *
- * With FINISHES_DELETE, cancellation does not interrupt the deletion of an item, so it never causes
- * SYNOD_UNKNOWN.  The caller must then expect an item after cancelling.
+ * With FINISHES_DELETE, a cancelled take that was sent waits for the handle's timeout, instead of a
+ * second.  The caller must then expect an item after cancelling.
  */
 int queue_take_start(struct synod *synod, const char *path, bool finishes_delete,
                      const struct synod_call *call);

@@ -15,7 +15,7 @@
 /* Tasks that start or expire before the handle does other work, such as sending keepalives. */
 #define TASKS_PER_TURN 1024
 
-#define BACKOFF_SLOTS  64
+#define HINT_SLOTS     64
 
 /* Created with a handle's first task, and freed with the handle. */
 struct scheduler {
@@ -33,7 +33,7 @@ struct scheduler {
 	struct deadlines deadlines;
 	struct hash_map groups;
 	size_t started_count;
-	unsigned backoffs_ms[BACKOFF_SLOTS]; /* by the hash of a group's path */
+	struct task_hints hints[HINT_SLOTS]; /* by the hash of a group's path */
 };
 
 static struct {
@@ -71,7 +71,7 @@ group_new(const struct task *task, uint64_t hash)
 	group->synod = task->synod;
 	group->path = memcpy((char *)group + task->type->group_size, task->path, path_size);
 	group->references = 1;
-	group->backoff_ms = &task->scheduler->backoffs_ms[hash % BACKOFF_SLOTS];
+	group->hints = &task->scheduler->hints[hash % HINT_SLOTS];
 	hash_map_insert(&task->scheduler->groups, &group->entry, hash);
 	group->type->group_init(group);
 	return group;
@@ -445,18 +445,6 @@ task_interruption(const struct task *task)
 	if (task->scheduler->is_closed)
 		return SYNOD_CLOSED;
 	return task->is_expired ? SYNOD_TIMEOUT : SYNOD_OK;
-}
-
-void
-task_expire_within(struct task *task, unsigned delay_ms)
-{
-	uint64_t due_ms = now_ms() + delay_ms;
-
-	if (due_ms >= task->end_ms)
-		return;
-	task->end_ms = due_ms;
-	deadlines_set(&task->scheduler->deadlines, &task->deadline, due_ms);
-	schedule_turn(task->scheduler);
 }
 
 void

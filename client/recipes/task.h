@@ -34,6 +34,12 @@ struct task_type {
 	void (*group_fini)(struct task_group *group); /* may be NULL */
 };
 
+/* What the latest tasks of a type have learnt.  Only their cost may depend on it. */
+struct task_hints {
+	bool has_lost; /* a race for an item, since it last got one */
+	bool was_empty;
+};
+
 struct task_group {
 	struct hash_entry entry;
 	const struct task_type *type;
@@ -41,8 +47,8 @@ struct task_group {
 	struct synod *synod;
 	const char *path;
 	size_t references;
-	/* For the type.  It outlives the group, and some other paths of the handle share it. */
-	unsigned *backoff_ms;
+	/* They outlive the group, and some other paths of the handle share them. */
+	struct task_hints *hints;
 };
 
 struct task {
@@ -83,9 +89,6 @@ void task_finish_with(struct task *task, int error);
 /* Return why TASK must not wait any longer (SYNOD_CANCELLED, CLOSED, TIMEOUT), or SYNOD_OK. */
 int task_interruption(const struct task *task);
 bool task_is_cancelled(const struct task *task);
-
-/* Let TASK expire in DELAY_MS, unless it does so earlier. */
-void task_expire_within(struct task *task, unsigned delay_ms);
 
 /* Have type->interrupt called in DELAY_MS, without expiring TASK. */
 void task_wake_after(struct task *task, unsigned delay_ms);

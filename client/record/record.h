@@ -34,6 +34,12 @@ struct record {
 	atomic_uint references;
 };
 
+static inline struct record *
+record_of_instance(const struct synod_instance *instance)
+{
+	return (struct record *)((char *)instance - offsetof(struct record, instance));
+}
+
 /*
  * Read TEXT as the record of the instance ID.  SYNOD_OK; SYNOD_BAD_MESSAGE, with WHY
  * (RECORD_WHY_SIZE bytes, or NULL; here and below) saying what is wrong, naming the field;

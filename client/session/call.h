@@ -37,10 +37,20 @@ void waiter_finish(struct waiter *waiter, int error, struct outcome *outcome);
 struct one_shot;
 struct pages;
 
+/* What keeps the item of a TAKE or CLAIM from being lost: see struct take_options. */
+struct call_take {
+	uint8_t op; /* 0: the call is neither.  Unlike the call's own, it outlasts the timeout. */
+	bool outlasts_cancel;
+	unsigned patience_ms;
+	synod_done *on_late;
+	void *late_context;
+};
+
 struct call {
 	struct actor_item item; /* first: the actor hands it back */
 	TAILQ_ENTRY(call) link; /* in its backlog, or among the unused */
 	uint8_t op;
+	uint8_t unsupported_op; /* its own, if a filler is sent in its place; else 0 */
 	uint8_t consistency;
 	bool is_abandoned; /* its caller has its outcome; only the session's number is still in use
 	                    */
@@ -56,6 +66,7 @@ struct call {
 	uint64_t unknown_seq; /* the session's, when the call was made */
 	struct buffer body;   /* one packed element */
 	struct trace trace;
+	struct call_take take;
 	size_t admitted_bytes;
 	size_t sent_bytes;         /* among those of its backlog */
 	struct cancel_link cancel; /* until its outcome is delivered */

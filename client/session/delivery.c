@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "client/session/result.h"
 #include "shared/base/error.h"
@@ -113,6 +114,7 @@ read_change(struct delivery *delivery, struct position *position, const struct e
 	change_decode(items, &change);
 	if (items->failed || !is_in_order(position, event, &change))
 		return SYNOD_BAD_MESSAGE;
+	position->changed_revision = MAX(position->changed_revision, change.revision);
 	position->stream.revision = change.revision;
 	position->stream.ordinal = change.ordinal;
 	if (position->partial_revision != 0 &&
@@ -258,7 +260,7 @@ enter_state(struct position *position, const struct event *event)
 {
 	uint64_t mark = event->revision + 1; /* nothing was ever written: revision 0 */
 
-	if (mark == 0 || (position->is_known && event->revision < position->revision))
+	if (mark == 0 || event->revision < position->changed_revision)
 		return SYNOD_BAD_MESSAGE;
 	if (position->stream.state_mark == 0) {
 		position->stream.state_mark = mark;
@@ -276,7 +278,9 @@ enter_state(struct position *position, const struct event *event)
 static void
 leave_state(struct position *position, const struct event *event)
 {
-	*position = (struct position){.is_known = true, .revision = event->revision};
+	*position = (struct position){.is_known = true,
+	                              .revision = MAX(position->revision, event->revision),
+	                              .changed_revision = event->revision};
 }
 
 static int

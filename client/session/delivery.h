@@ -18,6 +18,9 @@
 struct position {
 	bool is_known;     /* everything up to `revision` has been told */
 	uint64_t revision; /* grows only */
+	/* Of the last change or state.  A mark can be higher than any state that the member has,
+	 * because a write that changes nothing takes a revision too. */
+	uint64_t changed_revision;
 	/* Of this revision the changes up to this ordinal have been told; 0: of none but whole
 	 * ones. */
 	uint64_t partial_revision;

@@ -59,6 +59,20 @@ outcomes_tell_error(struct session *session, struct call *call, int error, const
 	outcomes_tell(session, call, &session->scratch);
 }
 
+void
+outcomes_tell_late(struct session *session, const struct call *call,
+                   const struct response *response)
+{
+	struct outcome *outcome = outcomes_scratch(session);
+
+	if (outcome == NULL)
+		return;
+	outcome_decode(outcome, call->take.op, buffer_slice(&call->body), response);
+	session_enter_callback();
+	call->take.on_late(call->take.late_context, &outcome->result);
+	session_leave_callback();
+}
+
 /* ---- results that came early ---- */
 
 /* Does a callback in LIST, in the order of numbers, still wait for a write before number SEQ? */

@@ -31,7 +31,7 @@ int request_member_add(struct buffer *out, const char *name, const char *address
 int request_member_change(struct buffer *out, const char *name,
                           const struct synod_member_options *options, const char **why);
 
-/* One page of a GET, STAT, LIST, LOG or OWNED; OPERATION has everything but its op's conditions. */
+/* An OPERATION without conditions: a read or one page of it, ADD, TAKE or CLAIM. */
 int request_read(struct buffer *out, const struct operation *operation, const char **why);
 
 uint32_t request_read_flags(uint8_t op, const struct synod_read_options *options);

@@ -11,6 +11,7 @@
 #include "server/namespace/session/client_record.h"
 #include "server/namespace/session/session.h"
 #include "shared/base/check.h"
+#include "shared/protocol/access.h"
 
 #define RULE_PATH_SIZE (sizeof LEASES_PATH + 1 + ACCESS_NAME_MAX)
 

@@ -58,6 +58,7 @@ enum command_type {
  *                    command the first one only, from feature level 1 on
  *   RECORD_REVISION_OFFSET  see revision.h.  It is never a command
  *   RECORD_ADDRESSES  see readdress.h.  It is only a command
+ *   RECORD_HAS_HIDDEN  an ACL has hidden a node, see acl/table.h.  It is never a command
  */
 #define RECORD_LEVEL           (UINT64_C(1) << 32)
 #define RECORD_ENSEMBLE        (RECORD_LEVEL + 1)
@@ -65,6 +66,7 @@ enum command_type {
 #define RECORD_CONFIGURATION   (RECORD_LEVEL + 3)
 #define RECORD_REVISION_OFFSET (RECORD_LEVEL + 8)
 #define RECORD_ADDRESSES       (RECORD_LEVEL + 16)
+#define RECORD_HAS_HIDDEN      (RECORD_LEVEL + 32)
 
 /* A ballot, without depending on server/paxos. */
 struct command_ballot {

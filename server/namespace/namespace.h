@@ -206,7 +206,6 @@ void namespace_explain_denial(const struct namespace *namespace, struct slice us
                               struct slice path, struct buffer *out);
 /* Call EACH for every rule at the root, at LEASES_PATH and at its children.  A rule for a role is
  * also reported for each user who has the role. */
-#define LEASES_PATH "/synod/leases"
 void namespace_each_lease_rule(const struct namespace *namespace,
                                void (*each)(void *context, struct slice path, struct slice subject,
                                             unsigned rights),

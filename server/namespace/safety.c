@@ -346,7 +346,7 @@ safety_note(struct namespace *namespace, const struct operation *operation)
 		return SYNOD_OK;
 	if (operation->op == OP_CREATE_ONCE) /* on a low disk it only repeats a result */
 		return SYNOD_OK;
-	if (coordinates_checks(operation))
+	if (coordinates_checks(operation) || (op_row(operation->op)->traits & OP_HAS_STEPS) != 0)
 		return SYNOD_OK;
 	error = note_new_host(namespace, operation, &is_noted);
 	if (error != SYNOD_OK || is_noted)

@@ -15,6 +15,7 @@
 #include "server/namespace/discovery/state.h"
 #include "server/namespace/history/change.h"
 #include "server/namespace/history/held.h"
+#include "server/namespace/kv/old_folders.h"
 #include "server/namespace/kv/results.h"
 #include "server/namespace/lock/state.h"
 #include "server/namespace/membership/configuration.h"
@@ -48,7 +49,8 @@ struct namespace
 	MEMBER_LOCAL uint64_t committed;
 	uint64_t revision;
 	MEMBER_LOCAL uint64_t keys_modified; /* no key of Consul's API has changed in a later one */
-	uint64_t revision_offset;            /* see revision.h */
+	MEMBER_LOCAL struct kv_old_folders old_folders;
+	uint64_t revision_offset; /* see revision.h */
 	uint64_t uptime_ms;
 	uint64_t nodes;
 	unsigned level;                 /* the feature level: see level.h */
@@ -88,6 +90,7 @@ struct namespace
 	MEMBER_LOCAL struct holding holding;
 	struct undo undo;
 	struct lock_table locks;
+	struct hash_map queues; /* see recipes/queue_index.h */
 	struct counts counts;
 	struct discovery_state discovery;
 	struct access access;

@@ -30,6 +30,7 @@
 
 #include "shared/base/buffer.h"
 
+#define LEASES_PATH        "/synod/leases" /* has only rules, and no nodes */
 #define ACCESS_PATH        "/synod/access"
 #define ACCESS_CLOSED_PATH ACCESS_PATH "/closed"
 #define ACCESS_USERS_PATH  ACCESS_PATH "/users"

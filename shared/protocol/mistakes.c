@@ -3,9 +3,8 @@
 
 #include <string.h>
 
+#include "shared/protocol/access.h"
 #include "shared/protocol/path.h"
-
-#define LEASES_PATH "/synod/leases"
 
 static bool
 has_outer_space(const char *name, size_t size)

@@ -44,6 +44,7 @@ enum op_trait {
 	OP_WHEN_FULL = 1 << 4,   /* a write that is taken while the disk is nearly full */
 	OP_OWN_BODY = 1 << 5,    /* has a codec of its own: transaction_decode() and others */
 	OP_INSIDE_READ = 1 << 6, /* allowed in a READ_TXN, though not in a TXN */
+	OP_HAS_STEPS = 1 << 7,   /* reads its node, and writes by running other operations */
 };
 
 enum op_flags {

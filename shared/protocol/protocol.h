@@ -226,6 +226,8 @@ struct operation {
 	bool replaces_checks; /* remove the check nodes that are not named */
 	bool sets_kind;       /* an existing record gets KIND even if that is persistent */
 
+	uint64_t delta; /* of ADD, in two's complement */
+
 	/* Locks. */
 	uint64_t holders;  /* how many may hold it at a time; 0: 1 */
 	uint64_t delay_ms; /* how long nobody is granted it after this holder's expiry */

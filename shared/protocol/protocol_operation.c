@@ -263,6 +263,9 @@ check_target(struct verdict *verdict, const struct operation *operation, const s
 		return;
 	}
 	check_written_path(verdict, operation->path);
+	if (verdict->error == SYNOD_OK && (row->traits & OP_HAS_STEPS) != 0 &&
+	    path_is_reserved(operation->path))
+		refuse(verdict, SYNOD_RESERVED, "a counter or a queue cannot be below /synod");
 	if (verdict->error == SYNOD_OK && path_is_root(operation->path) &&
 	    (row->traits & OP_TAKES_ROOT) == 0)
 		refuse(verdict, SYNOD_BAD_ARGUMENT,

@@ -43,6 +43,8 @@ uint64_t generate_lease(struct driver *driver); /* mostly the client's own, gran
 void act_end_owner(struct driver *driver);
 void act_session(struct driver *driver);
 
+/* recipes.c: runs repeatedly at the end of a seed.  SUM is the expected value of its counter. */
+void act_recipe(struct driver *driver, int64_t *sum);
 /* logins.c: runs once, at the end of a seed. */
 void act_logins(struct driver *driver);
 /* secrets.c: runs after that. */

@@ -8,6 +8,7 @@
 #include "tests/property/describe.h"
 #include "tests/property/generate.h"
 
+#define RECIPE_STEPS 100
 #define HEAVY_STEPS  60
 #define COLLECTS_MAX 10000
 
@@ -168,9 +169,22 @@ start(struct driver *driver)
 }
 
 static void
+run_recipes(struct driver *driver)
+{
+	int64_t sum = 0;
+
+	for (unsigned i = 0; i < RECIPE_STEPS && level_has_op(driver->level, OP_CLAIM); i++) {
+		act_recipe(driver, &sum);
+		if (one_in(driver->choice, 4))
+			act_commit(driver);
+	}
+}
+
+static void
 finish(struct driver *driver)
 {
 	settle(driver);
+	run_recipes(driver);
 	act_logins(driver);
 	act_secrets(driver);
 	if (driver->group.allocation_peak > driver->totals->allocation_peak)

@@ -117,6 +117,8 @@ try_enabling(struct driver *driver)
 	                                                  .path = slice_of("/" USER "-cannot-read"),
 	                                                  .acl = buffer_slice(&acl)});
 	buffer_fini(&acl);
+	if (choose(driver->choice, 2) == 0) /* the history keeps the node */
+		delete_tree(driver, "/" USER "-cannot-read");
 	if (is_hidden && write_as_user(driver, 1, &enable) == SYNOD_OK &&
 	    level_has(driver->level, RULE_ACLS_NEED_ACCESS_KEY))
 		property_fail("secret", "a client that an ACL binds has enabled access control");

@@ -136,7 +136,7 @@ def test_the_counter_of_a_vanished_item_is_removed(client: synod.Client, path: s
     assert client.names(path) == []
 
 
-def test_a_failed_claim_leaves_no_reservation(client: synod.Client, ensemble: Ensemble, path: str, name: str) -> None:
+def test_a_denied_claim_leaves_no_node(client: synod.Client, ensemble: Ensemble, path: str, name: str) -> None:
     client.create(path + "/item-", "y" * 5000, sequential=True, parents=True, acl=[("world", "anyone", "w")])
     consumer = ensemble.client(credentials=ensemble.add_user(name, {path: "read,watch,create,delete"}))
     with pytest.raises(synod.Denied):
@@ -164,6 +164,26 @@ def test_idle_consumers_do_not_copy_an_item(ensemble: Ensemble, client: synod.Cl
         totals = [consumer.statistics() for consumer in consumers]
     assert sum(total.sent_bytes for total in totals) < 1.5 * count * size
     assert sum(total.received_bytes for total in totals) < 1.5 * count * size
+
+
+def requests(clients: "list[synod.Client]") -> int:
+    return sum(statistics.succeeded + statistics.refused for statistics in map(synod.Client.statistics, clients))
+
+
+def test_competing_clients_need_one_request_for_each_step(ensemble: Ensemble, client: synod.Client, path: str) -> None:
+    def work(consumer: synod.Client) -> "list[tuple[int, str, int]]":
+        results = []
+        for _ in range(10):
+            with consumer.queue(path).claim(0) as claim:
+                results.append((claim.token, claim.path, consumer.counter(path).add()))
+        return results
+
+    consumers = [ensemble.client() for _ in range(20)]
+    paths = [client.queue(path).put("x") for _ in range(10 * len(consumers))]
+    with concurrent.futures.ThreadPoolExecutor(len(consumers)) as pool:
+        _, claimed, sums = zip(*sorted(sum(pool.map(work, consumers), [])))
+    assert list(claimed) == paths and sorted(sums) == list(range(1, len(paths) + 1))
+    assert requests(consumers) == 3 * len(paths)
 
 
 def test_a_claim_is_refused_as_a_guard(client: synod.Client, path: str) -> None:

@@ -93,3 +93,17 @@ def test_greenlets_run_while_a_client_closes(ensemble: Ensemble, path: str, patc
         finally:
             os.kill(member, signal.SIGCONT)
         """, path, ensemble.members[0].pid, patches_threads)
+
+
+@pytest.mark.parametrize("claims", [False, True])
+def test_an_item_that_arrives_too_late_returns_to_its_queue(ensemble: Ensemble, path: str, claims: bool) -> None:
+    client = ensemble.client(session_timeout=600)
+    item = client.queue(path).put("x")
+    consumer = ensemble.client(session_timeout=600, timeout=0.5)
+    consumer.put(path + "-session", "", timeout=WAIT)
+    ensemble.members[0].pause()
+    with pytest.raises((synod.Timeout, synod.Unknown)):
+        (consumer.queue(path).claim if claims else consumer.queue(path).take)(0.5)
+    ensemble.members[0].resume()
+    consumer.put(path + "-session", "", timeout=WAIT)  # the request has been answered, or was never sent
+    assert client.queue(path).take(WAIT)[:2] == (item, b"x")

@@ -150,11 +150,11 @@ async def test_many_takes_need_no_threads_and_few_requests(aio_client, client, p
     await queue.take()
     thread_count = len(os.listdir("/proc/self/task"))
     takes = asyncio.gather(*(queue.take() for _ in range(MANY)))
-    await async_until(lambda: requests(aio_client) >= MANY)
+    await async_until(lambda: aio_client.statistics().watches)
     assert len(os.listdir("/proc/self/task")) <= thread_count + 2  # name lookups after a reconnection
     await asyncio.gather(*(queue.put(str(number)) for number in range(MANY)))
     assert sorted(int(node.data) for node in await takes) == list(range(MANY))
-    assert requests(aio_client) < 6 * MANY
+    assert requests(aio_client) < 4 * MANY
 
 
 def test_ctrl_c_ends_a_take_and_a_forked_child_cannot_take(ensemble, path):
@@ -278,7 +278,7 @@ async def test_concurrent_additions_get_distinct_sums_with_few_requests(ensemble
     async with ensemble.aio_client() as other:
         counters = aio_client.counter(path), other.counter(path)
         sums = await asyncio.gather(*(counters[number % 2].add() for number in range(MANY)))
-        assert requests(aio_client) + requests(other) < 8 * MANY
+        assert requests(aio_client) + requests(other) == MANY
     assert sorted(sums) == list(range(1, MANY + 1))
     assert await counters[0].get() == MANY
 

@@ -518,12 +518,20 @@ play_key_permissions(struct client *alice)
 	send_key(alice, KV_SET, "services/shop/password", 0);
 }
 
-/* ACLS_NEED_ACCESS_KEY: the scenarios of the schemes have left nodes that ACLs hide. */
+/* ACLS_NEED_ACCESS_KEY: first only a deleted node was hidden, and later the scenarios of the
+ * schemes have left others. */
 static void
 play_access_key(void)
 {
+	const struct acl_entry entry = {ACL_ALL, slice_of("ip"), slice_of("192.0.2.1")};
 	struct client anonymous = open_session("");
+	struct buffer acl = BUFFER_EMPTY;
 
+	pack_array(&acl, 1);
+	acl_entry_encode(&acl, &entry);
+	SEND(&admin, CREATE, "/hidden", .flags = OP_WITH_ACL, .acl = buffer_slice(&acl));
+	buffer_fini(&acl);
+	delete_tree("/hidden");
 	SEND(&anonymous, PUT, ACCESS_CLOSED_PATH, VALUE(""));
 	delete_tree(ACCESS_CLOSED_PATH);
 }
@@ -612,6 +620,24 @@ play_quota(void)
 	buffer_fini(&text);
 }
 
+/* The operations of counters and queues.  Before their level, they use up no number of a session.
+ */
+static void
+play_recipes(void)
+{
+	struct client client = open_session(ACCESS_ENSEMBLE);
+
+	put("/jobs/item-1", "first");
+	put("/jobs/item-2", "second");
+	for (unsigned i = 0; i < 2; i++) {
+		SEND(&client, ADD, "/counters/jobs", .delta = 5);
+		SEND(&client, CLAIM, "/jobs");
+		SEND(&admin, DELETE, "/jobs/item+claim-1");
+	}
+	SEND(&client, TAKE, "/jobs");
+	delete_tree("/jobs");
+}
+
 /* RAISE_FOLLOWS_CLOCK.  It comes last, because revisions may differ from slots afterwards. */
 static void
 play_raise(void)
@@ -648,9 +674,12 @@ play_all(void)
 	if (level == 1)
 		return;
 	play_keys();
+	play_access_key();
 	play_acl_scheme(ACL_X509, "CN=app");
 	play_acl_scheme(ACL_SASL, "app");
 	play_access_key();
+	if (level >= LEVEL_FLOOR)
+		play_recipes();
 	play_raise();
 }
 

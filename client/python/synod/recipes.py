@@ -299,10 +299,7 @@ class Counter(CounterBase):
         self._client = client
 
     def add(self, delta: int = 1, timeout: Optional[float] = None) -> int:
-        """Add DELTA atomically, and return the sum.  Raises BadArgument if the data is no number or it overflows.
-
-        One client's concurrent additions share writes, so a watch misses intermediate values.
-        """
+        """Add DELTA atomically, and return the sum.  Raises BadArgument if the data is no number or it overflows."""
         return self._client._run_request(self._add_request(delta, timeout))
 
     def get(self, timeout: Optional[float] = None) -> int:

@@ -34,6 +34,7 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 
 /* Rows that are not yet answered.  Beyond that, a keepalive is dropped unless it names no lease and
  * is the only one of its connection: a flood from one client must not end the others' sessions. */

@@ -158,6 +158,9 @@ check_acls(struct namespace *namespace, const struct operation *operation, struc
 	case OP_GET:
 	case OP_LIST:
 	case OP_LOG:
+	case OP_ADD:
+	case OP_TAKE:
+	case OP_CLAIM:
 	case OP_COUNT: return acl_require(namespace, path, ACL_READ, answer);
 	case OP_STAT: /* with conditions it is ZooKeeper's `check` */
 		return acl_require(namespace, path, operation->condition_count > 0 ? ACL_READ : 0,

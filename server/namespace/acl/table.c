@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/namespace/acl/past.h"
+#include "server/namespace/membership/member.h"
 #include "server/namespace/state.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
@@ -160,6 +161,7 @@ acls_retain(struct namespace *namespace, uint64_t id, struct slice acl)
 	if (list == NULL)
 		add(table, id, acl);
 	change_uses(table, id, 1);
+	table->is_hiding |= !acl_gives_world(id, ACL_READ);
 }
 
 void
@@ -234,11 +236,30 @@ acls_roll_back(struct namespace *namespace)
 
 /* ---- rows ---- */
 
+static int
+record_hiding(struct namespace *namespace)
+{
+	struct acl_table *table = namespace->acls;
+	const struct slice none = slice_of("");
+	bool hides = table->is_hiding || table->used_hiding_count > 0;
+
+	table->is_hiding = false;
+	if (!hides || table->has_hidden || !level_has(namespace->level, RULE_ACLS_NEED_ACCESS_KEY))
+		return SYNOD_OK;
+	return records_write(namespace, &(struct command){.type = COMMAND_MEMBER,
+	                                                  .member = RECORD_HAS_HIDDEN,
+	                                                  .name = none,
+	                                                  .peer_address = none,
+	                                                  .client_address = none,
+	                                                  .disk_id = none});
+}
+
 int
 acls_settle(struct namespace *namespace)
 {
 	struct acl_table *table = namespace->acls;
 	struct acl_list *next;
+	int error = record_hiding(namespace);
 
 	for (struct acl_list *list = TAILQ_FIRST(&table->released); list != NULL; list = next) {
 		if (list->released >= past_acls_from(namespace) &&
@@ -248,7 +269,7 @@ acls_settle(struct namespace *namespace)
 		next = TAILQ_NEXT(list, link);
 		drop(table, list);
 	}
-	return past_acls_settle(namespace);
+	return error == SYNOD_OK ? past_acls_settle(namespace) : error;
 }
 
 static int

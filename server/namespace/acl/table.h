@@ -9,6 +9,9 @@
  * counts are in memory only.  A list that restricts reading stays afterwards, *released*, for as
  * long as the history may need it (past.h).  Members may trim their histories differently, so
  * released lists are not replicated state and no command depends on them.
+ *
+ * A hidden value outlasts its node in histories and journals, for a time that differs between
+ * members.  So RECORD_HAS_HIDDEN says that there has been one, and only a restore removes it.
  */
 #ifndef SERVER_NAMESPACE_ACL_TABLE_H
 #define SERVER_NAMESPACE_ACL_TABLE_H
@@ -70,6 +73,8 @@ struct acl_table {
 	uint64_t uses;         /* of all lists */
 	uint64_t hiding_count; /* of the lists in memory that withhold READ from world:anyone */
 	uint64_t used_hiding_count; /* those of them that are in use */
+	bool is_hiding;             /* the running command has given one of them to a node */
+	bool has_hidden;            /* there is a RECORD_HAS_HIDDEN */
 	uint64_t *dirty;            /* the numbers whose rows must be written or deleted */
 	size_t dirty_count, dirty_capacity;
 	struct acl_step *steps;

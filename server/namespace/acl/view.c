@@ -15,11 +15,22 @@ namespace_acl_is_bypassed(const struct namespace *namespace, const struct reques
 	       acl_identities_have(caller->identities, ACL_SUPER);
 }
 
+static bool
+only_acls_bind(const struct namespace *namespace, const struct requester *caller)
+{
+	return !namespace->access.is_closed && !namespace_acl_is_bypassed(namespace, caller);
+}
+
 bool
 namespace_acl_needs_key(const struct namespace *namespace, const struct requester *caller)
 {
-	return !namespace->access.is_closed && namespace->acls->used_hiding_count > 0 &&
-	       !namespace_acl_is_bypassed(namespace, caller);
+	return namespace->acls->has_hidden && only_acls_bind(namespace, caller);
+}
+
+bool
+namespace_acl_backup_needs_key(const struct namespace *namespace, const struct requester *caller)
+{
+	return namespace_acl_hides(namespace) && only_acls_bind(namespace, caller);
 }
 
 bool

@@ -39,9 +39,13 @@ bool namespace_acl_may_read(const struct namespace *namespace, const struct requ
 enum acl_view namespace_acl_view(const struct namespace *namespace, const struct requester *caller,
                                  struct slice top, struct slice path, uint64_t since);
 
-/* Return true if only an ACL keeps CALLER from reading a node, because access control is off.  What
- * leads to all data, such as a backup, then needs a member's access key. */
+/* Return true if an ACL has ever hidden a node, ACLs bind CALLER, and access control is off.  A
+ * write that leads to all data, such as adding a member, then needs a member's access key. */
 bool namespace_acl_needs_key(const struct namespace *namespace, const struct requester *caller);
+
+/* The same for a backup, but only while this member's state or history has such a node. */
+bool namespace_acl_backup_needs_key(const struct namespace *namespace,
+                                    const struct requester *caller);
 
 /* Return true if an ACL of the present state or of the history withholds READ from world:anyone. */
 bool namespace_acl_hides(const struct namespace *namespace);

@@ -78,6 +78,8 @@ history_append(struct namespace *namespace, enum change_kind kind, struct slice 
 	if (concerns_keys(path)) {
 		namespace->keys_modified = namespace->revision;
 	}
+	if (stat->has_data)
+		kv_old_folders_note(namespace, path);
 }
 
 int

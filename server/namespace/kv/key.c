@@ -1,14 +1,15 @@
 /* Reads one key of Consul's KV store. */
 #include "server/namespace/kv/key.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/tree/row_cursor.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+
+#define HOLDER_NAME_SIZE (1 + SEQUENCE_DIGITS_MAX)
 
 bool
 kv_node_is_key(const struct node_stat *stat)
@@ -35,31 +36,55 @@ kv_metadata_find(struct namespace *namespace, const struct kv_text *metadata, co
 	return node_find(namespace, kv_slice(path), node);
 }
 
+/* This is "h%010u", without snprintf(), which would take a tenth of a listing of held keys. */
+static struct slice
+holder_name(uint64_t number, uint8_t name[HOLDER_NAME_SIZE])
+{
+	size_t first = HOLDER_NAME_SIZE;
+
+	for (; number > 0 || first > HOLDER_NAME_SIZE - 10; number /= 10)
+		name[--first] = (uint8_t)('0' + (number % 10));
+	name[--first] = 'h';
+	return (struct slice){name + first, HOLDER_NAME_SIZE - first};
+}
+
 void
 kv_holder_path(struct kv_text *lock, uint64_t number)
 {
-	char name[SEQUENCE_DIGITS_MAX + 2];
+	uint8_t name[HOLDER_NAME_SIZE];
 
-	snprintf(name, sizeof name, "h%010" PRIu64, number);
-	kv_text_join(lock, slice_of(name));
+	kv_text_join(lock, holder_name(number, name));
 }
 
 static int
-load_lock(struct namespace *namespace, const struct kv_text *metadata, struct kv_entry *entry)
+find_child(struct namespace *namespace, struct row_cursor *cursor, const struct kv_text *parent,
+           struct slice name, struct node_brief *node)
 {
-	struct kv_text path;
-	struct node *node;
-	int error = kv_metadata_find(namespace, metadata, KV_LOCK_NODE, &path, &node);
+	const struct row_key key = {kv_slice(parent), name};
 
-	if (error != SYNOD_OK || node == NULL)
+	return cursor != NULL ? row_cursor_find(cursor, key, node)
+	                      : node_find_brief(namespace, key, node);
+}
+
+static int
+load_lock(struct namespace *namespace, struct row_cursor *cursor, const struct kv_text *metadata,
+          struct kv_entry *entry)
+{
+	uint8_t name[HOLDER_NAME_SIZE];
+	struct kv_text path;
+	struct node_brief node;
+	int error = find_child(namespace, cursor, metadata, slice_of(KV_LOCK_NODE), &node);
+
+	if (error != SYNOD_OK || !node.exists)
 		return error;
-	entry->lock_index = node->stat.has_data ? number_of(node_data(node)) : node->stat.sequence;
-	if (node->stat.children == 0)
+	entry->lock_index = node.data.bytes != NULL ? number_of(node.data) : node.sequence;
+	if (node.children == 0)
 		return SYNOD_OK;
-	kv_holder_path(&path, node->stat.sequence - 1);
-	error = node_find(namespace, kv_slice(&path), &node);
-	if (error == SYNOD_OK && node != NULL)
-		entry->session = node->stat.owner;
+	kv_text_set(&path, kv_slice(metadata));
+	kv_text_join(&path, slice_of(KV_LOCK_NODE));
+	error = find_child(namespace, cursor, &path, holder_name(node.sequence - 1, name), &node);
+	if (error == SYNOD_OK && node.exists)
+		entry->session = node.owner;
 	return error;
 }
 
@@ -74,22 +99,36 @@ read_flags(struct slice text, struct kv_entry *entry)
 			(struct slice){space + 1, text.size - (size_t)(space + 1 - text.bytes)});
 }
 
+static int
+load_children(struct namespace *namespace, struct row_cursor *cursor,
+              const struct kv_text *metadata, struct kv_entry *entry)
+{
+	struct node_brief flags;
+	int error = find_child(namespace, cursor, metadata, slice_of(KV_FLAGS), &flags);
+
+	if (error != SYNOD_OK)
+		return error;
+	if (flags.exists)
+		read_flags(flags.data, entry);
+	return load_lock(namespace, cursor, metadata, entry);
+}
+
 int
 kv_metadata_load(struct namespace *namespace, const struct kv_text *metadata,
                  struct kv_entry *entry)
 {
-	struct kv_text path;
 	struct node *node;
 	int error = node_find(namespace, kv_slice(metadata), &node);
 
 	if (error != SYNOD_OK || node == NULL)
 		return error;
-	error = kv_metadata_find(namespace, metadata, KV_FLAGS, &path, &node);
-	if (error != SYNOD_OK)
-		return error;
-	if (node != NULL)
-		read_flags(node_data(node), entry);
-	return load_lock(namespace, metadata, entry);
+	return load_children(namespace, NULL, metadata, entry);
+}
+
+int
+kv_metadata_merge(struct row_cursor *cursor, const struct kv_text *metadata, struct kv_entry *entry)
+{
+	return load_children(cursor->namespace, cursor, metadata, entry);
 }
 
 /* Find the node of KEY, at its old place if it is still there. */

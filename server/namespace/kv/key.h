@@ -30,6 +30,10 @@ int kv_key_load_in(struct namespace *namespace, enum kv_layout layout, struct sl
 /* Add the flags and the lock below METADATA to ENTRY. */
 int kv_metadata_load(struct namespace *namespace, const struct kv_text *metadata,
                      struct kv_entry *entry);
+/* The same for a read of many keys, which is fastest in the order of their nodes. */
+struct row_cursor;
+int kv_metadata_merge(struct row_cursor *cursor, const struct kv_text *metadata,
+                      struct kv_entry *entry);
 /* Return the value of KEY, which exists.  It is valid until the namespace is used again. */
 int kv_key_value(struct namespace *namespace, const struct kv_key *key, struct slice *value);
 /* Compute the X-Consul-Index of KEY, which never decreases. */

@@ -88,6 +88,8 @@ collect(struct walk *walk, struct slice name, const struct state_item *item)
 		.layout = kv_layout_allows(KV_LAYOUT_SHORT, item->path) ? KV_LAYOUT_SHORT
 	                                                                : KV_LAYOUT_LONG,
 		.is_old_folder = walk->is_metadata,
+		.is_plain = slice_equal(name,
+	                                (struct slice){item->path.bytes + 1, item->path.size - 1}),
 		.has_children = item->stat.children > 0 || item->stat.kind == NODE_LOCK,
 	};
 	buffer_append(&scan->bytes, name.bytes, name.size);
@@ -306,7 +308,7 @@ scan_below(struct namespace *namespace, struct kv_scan *scan, struct slice paren
 	int error = visit_range(&keys, parent);
 
 	kv_metadata_of(parent, &path);
-	if (error == SYNOD_OK)
+	if (error == SYNOD_OK && !scan->skips_metadata)
 		error = visit_range(&metadata, kv_slice(&path));
 	kv_raise(&scan->index, keys.index);
 	if (!level_has(namespace->level, RULE_REPLICATED_KV)) /* see raise_by_metadata() in key.c */
@@ -329,7 +331,7 @@ scan_short_layout(struct namespace *namespace, struct kv_scan *scan)
 		return SYNOD_OK;
 	kv_metadata_of(kv_slice(&parent), &path);
 	error = visit_child(&keys, kv_slice(&parent), folder);
-	if (error == SYNOD_OK)
+	if (error == SYNOD_OK && !scan->skips_metadata)
 		error = visit_child(&metadata, kv_slice(&path), folder);
 	kv_text_join(&parent, folder);
 	if (error == SYNOD_OK && keys.index == 0)

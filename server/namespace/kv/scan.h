@@ -13,6 +13,7 @@ struct kv_found {
 	uint64_t created, modified;
 	uint8_t layout; /* enum kv_layout: the first that stores the key at its node */
 	bool is_old_folder;
+	bool is_plain;      /* its node is a slash and the name */
 	bool has_children;  /* or is a lock: deleting the key alone only clears the node's data */
 	bool is_in_subtree; /* one of kv_scan.subtrees */
 };
@@ -25,6 +26,7 @@ struct kv_scan {
 	struct slice separator;      /* if not empty, cut each name after it */
 	size_t count_max, bytes_max; /* beyond these, stop collecting */
 	bool needs_index;            /* and scan on nevertheless */
+	bool skips_metadata;         /* no key is there, and the index does not depend on it */
 	struct kv_budget *budget;    /* if it is exceeded, the scan stops and finds no keys */
 
 	struct kv_range range;
@@ -36,7 +38,7 @@ struct kv_scan {
 	bool exceeds_range; /* some keys are in the short layout, and not below range.parent */
 	uint64_t visited;   /* nodes */
 	uint64_t index;     /* the prefix's X-Consul-Index, which never decreases */
-	bool has_metadata;  /* some of the keys may have flags or locks */
+	bool has_metadata;  /* the scan has visited a metadata node */
 
 	/* What decides whether subtrees can be deleted as a whole. */
 	uint64_t extra_weight;     /* of the visited nodes, beyond 1 each: see cuts_weight() */

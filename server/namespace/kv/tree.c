@@ -9,30 +9,61 @@
 #include "server/namespace/op/undo.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/tree/row_cursor.h"
 #include "shared/base/error.h"
 
 /* ---- get-tree ---- */
 
-static int
-add_found(struct kv_run *run, const struct kv_scan *scan, const struct kv_found *found)
+static bool
+find_metadata_path(const struct kv_found *found, struct kv_text *metadata)
 {
-	struct kv_entry entry = {.key = found->name};
-	struct kv_text node, metadata;
+	struct kv_text node;
+
+	if (found->is_plain) {
+		kv_text_set(metadata, slice_of(KV_METADATA_PATH));
+		kv_text_join(metadata, found->name);
+		return true;
+	}
+	if (!kv_key_to_node_in(found->layout, found->name, &node))
+		return false;
+	kv_metadata_of(kv_slice(&node), metadata);
+	return true;
+}
+
+static int
+add_metadata(struct row_cursor *cursor, const struct kv_scan *scan, const struct kv_found *found,
+             struct kv_entry *entry)
+{
+	struct kv_text metadata;
+	int error;
+
+	if (!(scan->skips_metadata || scan->has_metadata) || !find_metadata_path(found, &metadata))
+		return SYNOD_OK;
+	if (scan->skips_metadata)
+		return kv_metadata_merge(cursor, &metadata, entry);
+	error = nodes_trim(cursor->namespace);
+	return error == SYNOD_OK ? kv_metadata_load(cursor->namespace, &metadata, entry) : error;
+}
+
+static int
+add_entries(struct kv_run *run, const struct kv_scan *scan)
+{
+	struct row_cursor cursor = {.namespace = run->namespace};
 	int error = SYNOD_OK;
 
-	if (scan->with_values) {
-		entry.value = found->value;
-		entry.created = found->created;
-		entry.modified = found->modified;
+	for (size_t i = 0; error == SYNOD_OK && i < scan->count && !run->is_truncated; i++) {
+		const struct kv_found *found = &scan->keys[i];
+		struct kv_entry entry = {.key = found->name};
+
+		if (scan->with_values) {
+			entry.value = found->value;
+			entry.created = found->created;
+			entry.modified = found->modified;
+			error = add_metadata(&cursor, scan, found, &entry);
+		}
+		kv_run_add(run, entry);
 	}
-	if (scan->with_values && scan->has_metadata &&
-	    kv_key_to_node_in(found->layout, found->name, &node)) {
-		kv_metadata_of(kv_slice(&node), &metadata);
-		error = nodes_trim(run->namespace);
-		if (error == SYNOD_OK)
-			error = kv_metadata_load(run->namespace, &metadata, &entry);
-	}
-	kv_run_add(run, entry);
+	row_cursor_fini(&cursor);
 	return error;
 }
 
@@ -47,6 +78,7 @@ kv_get_tree(struct kv_run *run, struct slice prefix)
 		.count_max = run->is_truncated ? 0 : run->count_max,
 		.bytes_max = run->bytes_max,
 		.needs_index = run->needs_index,
+		.skips_metadata = run->merges_metadata,
 		.budget = &run->budget,
 	};
 	int error = kv_scan_run(run->namespace, &scan, run->answer);
@@ -56,8 +88,8 @@ kv_get_tree(struct kv_run *run, struct slice prefix)
 		scan.count = 0;
 	run->index = scan.index;
 	run->is_truncated |= scan.is_truncated;
-	for (size_t i = 0; error == SYNOD_OK && i < scan.count && !run->is_truncated; i++)
-		error = add_found(run, &scan, &scan.keys[i]);
+	if (error == SYNOD_OK)
+		error = add_entries(run, &scan);
 	kv_scan_fini(&scan);
 	return error;
 }

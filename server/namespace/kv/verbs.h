@@ -16,6 +16,7 @@ struct kv_run {
 	uint32_t position;           /* of the current operation */
 	size_t count_max, bytes_max; /* of the entries */
 	bool needs_index;
+	bool merges_metadata; /* of listed keys, so that scans can skip it: only for a read */
 
 	struct buffer entries, failures; /* packed */
 	size_t count;

@@ -11,6 +11,7 @@
 #include "server/namespace/lock/lock.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/op/undo.h"
+#include "server/namespace/recipes/queue_index.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/cut.h"
@@ -84,6 +85,7 @@ delete_or_cut(struct namespace *namespace, struct slice path, uint64_t count, ui
 		if (error != SYNOD_OK)
 			return error;
 		locks_cut_off(namespace, path);
+		queue_index_forget(&namespace->queues, path);
 		return cut_off(namespace, path, count, bytes);
 	}
 	/* Backwards, so that children come before their parents.  The first is the top, which

@@ -72,6 +72,19 @@ operation_run(struct namespace *namespace, const struct operation *operation, st
 	return run_permitted(namespace, operation, answer);
 }
 
+int
+operation_run_step(struct namespace *namespace, const struct operation *step, struct answer *answer)
+{
+	struct answer own = {.result = &namespace->results};
+	int error;
+
+	buffer_clear(own.result);
+	error = operation_run(namespace, step, &own);
+	if (own.error != SYNOD_OK)
+		answer_error(answer, own.error, own.why);
+	return error;
+}
+
 void
 answer_finish(const struct namespace *namespace, struct answer *answer, size_t start)
 {

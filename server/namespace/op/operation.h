@@ -34,6 +34,9 @@ typedef int operation_function(struct namespace *namespace, const struct operati
 /* Run a decoded operation other than TXN. */
 int operation_run(struct namespace *namespace, const struct operation *operation,
                   struct answer *answer);
+/* Run a valid STEP of an operation with OP_HAS_STEPS.  Only an error reaches ANSWER. */
+int operation_run_step(struct namespace *namespace, const struct operation *step,
+                       struct answer *answer);
 int transaction_run(struct namespace *namespace, struct slice body, struct answer *answer);
 int read_transaction_run(struct namespace *namespace, struct slice body, struct answer *answer);
 

@@ -26,6 +26,7 @@
 #include "server/namespace/history/change.h"
 #include "server/namespace/lock/lock.h"
 #include "server/namespace/op/undo.h"
+#include "server/namespace/recipes/queue_index.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
@@ -213,6 +214,7 @@ roll_back_rows(struct namespace *namespace)
 	if (error == SYNOD_OK)
 		error = release_savepoint(namespace);
 	cache_discard(&namespace->cache);
+	queue_index_forget(&namespace->queues, slice_of("/"));
 	namespace->counts.lock_holders = namespace->undo.lock_holders;
 	namespace->counts.lock_waiters = namespace->undo.lock_waiters;
 	if (error == SYNOD_OK)

@@ -55,6 +55,19 @@ def reconnect(client):
             event = watch.next()
 
 
+def digest_after_a_mark():
+    """The state that a digest reveals is at the last change, which can be below the last mark."""
+    with connect() as client, client.cache("/app") as cache:
+        assert cache.snapshot().get("/app/secret").data is None
+        changed = client.put("/app/public", "again")
+        raises(synod.NotFound, client.delete, "/missing")
+        wait_until(lambda: cache.status.revision > changed, "a mark arrives")
+        client.add_digest("super", "test")
+        wait_until(lambda: cache.snapshot().get("/app/secret").data == b"s3cret", "the cache has the secret")
+        client.put("/app/public", "later")
+        wait_until(lambda: cache.snapshot().get("/app/public").data == b"later", "the cache follows")
+
+
 def takeover():
     old_states, new_states = [], []
     with connect(on_state=old_states.append) as old:
@@ -80,4 +93,5 @@ def takeover():
 with connect() as holder:
     acls(holder)
     reconnect(holder)
+digest_after_a_mark()
 takeover()

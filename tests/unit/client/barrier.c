@@ -306,6 +306,66 @@ closing_the_handle_ends_the_wait(void **state)
 	assert_ended(&ending, SYNOD_CLOSED);
 }
 
+/* ---- many participants ---- */
+
+/* Create or delete participant NUMBER, and report it to the watch. */
+static void
+move(unsigned number, enum synod_change_kind kind)
+{
+	struct synod_watch *watch = LIST_FIRST(&loop.watches);
+	char path[32];
+	struct synod_change change = {.path = path, .kind = kind};
+
+	snprintf(path, sizeof path, "/b/in-%016x", 0x100 + number);
+	if (kind == SYNOD_CREATED)
+		nodes_write(path, NULL);
+	else
+		nodes_delete(path);
+	watch->delivered = change.revision = nodes.revision;
+	loop_tell(watch, &(struct synod_event){.kind = SYNOD_EVENT_CHANGES,
+	                                       .revision = change.revision,
+	                                       .changes = &change,
+	                                       .change_count = 1});
+	loop_settle();
+}
+
+/* Move the participants 0 to COUNT - 1.  Only the last one causes requests, and ends the wait. */
+static void
+move_all(unsigned count, enum synod_change_kind kind, const struct ending *ending)
+{
+	unsigned calls = nodes.calls;
+
+	for (unsigned i = 0; i < count; i++) {
+		assert_int_equal(nodes.calls, calls);
+		assert_int_equal(ending->count, 0);
+		move(i, kind);
+	}
+	assert_ended(ending, SYNOD_OK);
+}
+
+static void
+a_waiting_participant_counts_the_others_without_requests(void **state)
+{
+	struct ending ending;
+	const struct synod_call call = call_for(&ending, RECIPE_FOREVER);
+	unsigned calls;
+
+	(void)state;
+	assert_int_equal(barrier_enter_start(&nodes.handle, "/b", 21, false, &call), SYNOD_OK);
+	loop_settle();
+	calls = nodes.calls;
+	move(99, SYNOD_CREATED);
+	move(99, SYNOD_DELETED); /* it has given up */
+	assert_int_equal(nodes.calls, calls);
+	move_all(20, SYNOD_CREATED, &ending);
+
+	ending.count = 0;
+	assert_int_equal(barrier_leave_start(&nodes.handle, "/b", false, false, &call), SYNOD_OK);
+	loop_settle();
+	move_all(20, SYNOD_DELETED, &ending);
+	assert_null(nodes_find(READY));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, loop_tear_down)
 
 int
@@ -328,6 +388,7 @@ main(void)
 		TEST(a_single_try_enters_only_as_the_last_participant),
 		TEST(a_cancelled_participant_is_not_counted),
 		TEST(closing_the_handle_ends_the_wait),
+		TEST(a_waiting_participant_counts_the_others_without_requests),
 	};
 
 	alarm(120);

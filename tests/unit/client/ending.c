@@ -105,9 +105,9 @@ wait_for_status(void)
 
 static const struct {
 	int (*wait)(void);
-	uint8_t op; /* that is never answered; the thread waits when it has arrived */
+	uint8_t op; /* the thread waits when this request has arrived */
 } waits[] = {
-	{wait_for_read, OP_GET},     {wait_for_event, OP_WATCH},   {wait_for_item, OP_LIST},
+	{wait_for_read, OP_GET},     {wait_for_event, OP_WATCH},   {wait_for_item, OP_TAKE},
 	{wait_for_lock, OP_ACQUIRE}, {wait_for_status, OP_STATUS},
 };
 
@@ -162,12 +162,18 @@ await_inside(unsigned count)
 static void
 start_all(struct worker *workers)
 {
+	static const uint8_t no_item[] = {0x94, 0xc0, 0xc0, 0, 0};
+
 	/* The first write opens the session, and nothing else is sent before a watch begins. */
 	assert_int_equal(synod_put(synod, "/first", "x", 1, NULL, NULL), SYNOD_OK);
 	assert_int_equal(synod_watch_open(synod, "/a", NULL, &watch), SYNOD_OK);
 	assert_int_equal(synod_get(synod, "/a", NULL, NULL), SYNOD_OK);
+	fake_member_fault(member, (struct fake_fault){.op = OP_TAKE,
+	                                              .count = FOREVER,
+	                                              .action = FAKE_RESULT,
+	                                              .result = {no_item, sizeof no_item}});
 	for (unsigned i = 0; i < WAITS; i++) {
-		if (waits[i].op != OP_WATCH)
+		if (waits[i].op != OP_WATCH && waits[i].op != OP_TAKE)
 			ignore(waits[i].op);
 		start(&workers[i], waits[i].wait);
 	}

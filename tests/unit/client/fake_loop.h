@@ -30,6 +30,7 @@ static struct {
 	unsigned watch_count;
 	struct synod_hook hook;
 	bool is_closed;
+	void (*take)(struct fake_result *made); /* plays the member for TAKE and CLAIM */
 } loop;
 
 static void
@@ -179,6 +180,32 @@ handle_random(struct synod *synod)
 {
 	(void)synod;
 	return UINT64_MAX;
+}
+
+/* Counters are tested against real members. */
+int
+handle_add(struct synod *synod, const char *path, int64_t delta, const struct synod_call *call,
+           struct synod_result **result)
+{
+	(void)synod;
+	(void)path;
+	(void)delta;
+	(void)call;
+	(void)result;
+	return SYNOD_UNSUPPORTED;
+}
+
+int
+handle_take(struct synod *synod, const char *path, const struct take_options *options,
+            struct synod_result **result)
+{
+	struct fake_result *made = calloc(1, sizeof *made);
+	int error = nodes_begin("take", path);
+
+	(void)synod;
+	if (error == SYNOD_OK)
+		loop.take(made);
+	return nodes_end(made, error, &options->call, result);
 }
 
 int

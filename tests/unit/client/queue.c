@@ -7,23 +7,64 @@
 #include <cmocka.h>
 #include <unistd.h>
 
+#include "client/recipes/queue_arrivals.h"
+#include "shared/protocol/recipe_nodes.h"
 #include "tests/unit/client/fake_loop.h"
 
-static unsigned waits;
+/* The queue has the items from FRONT up to BACK. */
+static unsigned front, back;
+static char values[1000][16];
+static enum queue_retry retry;
+
+static void
+tell(enum synod_change_kind kind, const char *prefix, unsigned number)
+{
+	char path[64];
+	const struct synod_change change = {
+		.revision = ++nodes.revision, .path = path, .kind = kind};
+
+	snprintf(path, sizeof path, "/q/%s%010u", prefix, number);
+	if (loop.watch_count > 0)
+		loop_tell(LIST_FIRST(&loop.watches),
+		          &(struct synod_event){.kind = SYNOD_EVENT_CHANGES,
+		                                .revision = change.revision,
+		                                .changes = &change,
+		                                .change_count = 1});
+}
+
+static void
+put(const char *data)
+{
+	snprintf(values[back], sizeof values[0], "%s", data);
+	nodes_write("/q/item-listed", NULL);
+	tell(SYNOD_CREATED, "item-", back++);
+}
+
+static void
+take_first(struct fake_result *made)
+{
+	made->result.id = retry;
+	if (retry == QUEUE_RETRY_NOW)
+		retry = QUEUE_RETRY_ON_ITEM;
+	else if (front < back) {
+		snprintf(made->path, sizeof made->path, "/q/item-%010u", front);
+		made->result.node = (struct synod_node){.path = made->path,
+		                                        .data = values[front],
+		                                        .size = strlen(values[front]),
+		                                        .has_stat = true};
+		tell(SYNOD_DELETED, "item-", front++);
+	}
+}
 
 static int
 set_up(void **state)
 {
 	(void)state;
 	loop_reset();
-	waits = 0;
+	loop.take = take_first;
+	front = back = 0;
+	retry = QUEUE_RETRY_ON_ITEM;
 	return 0;
-}
-
-static void
-put(const char *data)
-{
-	assert_int_equal(synod_queue_put(&nodes.handle, "/q", data, strlen(data)), SYNOD_OK);
 }
 
 static void
@@ -47,6 +88,8 @@ first_in_is_first_out(void **state)
 	assert_taken("/q/item-0000000000", "a", 0);
 	put("c");
 	assert_taken("/q/item-0000000001", "b", 0);
+	assert_int_equal(nodes.calls, 2);
+	retry = QUEUE_RETRY_NOW;
 	assert_taken("/q/item-0000000002", "c", 0);
 }
 
@@ -59,63 +102,31 @@ an_empty_queue_is_not_found(void **state)
 	assert_int_equal(synod_queue_take(&nodes.handle, "/q", 0, &result), SYNOD_NOT_FOUND);
 	assert_int_equal(result->error, SYNOD_NOT_FOUND);
 	synod_result_free(result);
-	nodes_write("/q", NULL);
-	nodes_write("/q/a-note", "not an item");
-	nodes_write("/q/other", "not an item");
-	assert_int_equal(synod_queue_take(&nodes.handle, "/q", 0, &result), SYNOD_NOT_FOUND);
-	synod_result_free(result);
-	assert_int_equal(synod_queue_take(&nodes.handle, "/q", 0, NULL), SYNOD_NOT_FOUND);
-}
-
-/* Somebody takes each of the first two right before us. */
-static void
-be_faster(const char *what, const char *path)
-{
-	if (strcmp(what, "delete") == 0 && strcmp(path, "/q/item-0000000002") != 0)
-		nodes_delete(path);
+	assert_int_equal(synod_queue_take(&nodes.handle, "/q", 5, NULL), SYNOD_TIMEOUT);
 }
 
 static void
-what_others_took_is_passed_over(void **state)
-{
-	struct synod_result *result;
-
-	(void)state;
-	put("a");
-	put("b");
-	put("c");
-	nodes.meanwhile = be_faster;
-	assert_taken("/q/item-0000000002", "c", 0);
-	put("d");
-	assert_int_equal(synod_queue_take(&nodes.handle, "/q", 0, &result), SYNOD_NOT_FOUND);
-	synod_result_free(result);
-}
-
-/* Another node changes first, then an item comes. */
-static void
-bring_an_item(const char *what, const char *path)
+refuse_takes(const char *what, const char *path)
 {
 	(void)path;
-	if (strcmp(what, "wait") != 0)
-		return;
-	waits++;
-	if (waits == 1)
-		nodes_write("/q/other", "x");
-	if (waits == 3)
-		nodes_write("/q/item-0000000077", "late");
+	assert_string_not_equal(what, "take");
 }
 
 static void
-waits_until_an_item_comes(void **state)
+polling_an_empty_queue_only_reads(void **state)
 {
 	(void)state;
-	nodes_write("/q", NULL);
-	nodes.meanwhile = bring_an_item;
-	nodes_write("/q/other", "0");
-	waits = 1; /* the second look finds nothing: the time is over */
-	assert_int_equal(synod_queue_take(&nodes.handle, "/q", 50, NULL), SYNOD_TIMEOUT);
-	waits = 2;
-	assert_taken("/q/item-0000000077", "late", 60000);
+	assert_int_equal(synod_queue_take(&nodes.handle, "/q", 0, NULL), SYNOD_NOT_FOUND);
+	nodes.meanwhile = refuse_takes;
+	assert_int_equal(synod_queue_take(&nodes.handle, "/q", 0, NULL), SYNOD_NOT_FOUND);
+	assert_int_equal(synod_queue_take(&nodes.handle, "/q", 5, NULL), SYNOD_TIMEOUT);
+	nodes.meanwhile = NULL;
+	put("a");
+	put("b");
+	assert_taken("/q/item-0000000000", "a", 0);
+	nodes.calls = 0;
+	assert_taken("/q/item-0000000001", "b", 0);
+	assert_int_equal(nodes.calls, 1);
 }
 
 static void
@@ -178,7 +189,7 @@ many_takes_share_one_watch_and_are_served_in_order(void **state)
 		assert_ended(&endings[i], SYNOD_OK);
 		assert_string_equal(endings[i].data, text);
 	}
-	assert_in_range(nodes.calls, 0, 5 * MANY);
+	assert_in_range(nodes.calls, MANY, 2 * MANY);
 	assert_int_equal(loop.watch_count, 0);
 }
 
@@ -196,50 +207,7 @@ concurrent_takes_do_not_compete_for_an_item(void **state)
 	loop_settle();
 	for (unsigned i = 0; i < MANY; i++)
 		assert_ended(&endings[i], i < items ? SYNOD_OK : SYNOD_NOT_FOUND);
-	assert_in_range(nodes.calls, 0, MANY + 2 * items + 5);
-}
-
-/* The second take sees the empty queue while the first one's deletion is in flight. */
-static void
-a_single_try_that_loses_the_last_item_ends(void **state)
-{
-	struct ending first, second;
-
-	(void)state;
-	put("a");
-	start_take(&first, 0);
-	loop_step();
-	nodes_delete("/q/item-0000000000");
-	start_take(&second, 0);
-	loop_fire_hook();
-	loop_settle();
-	assert_ended(&first, SYNOD_NOT_FOUND);
-	assert_ended(&second, SYNOD_NOT_FOUND);
-}
-
-/* Without a quorum, the waiting take's listing would last as long as its timeout. */
-static void
-a_single_try_does_not_wait_for_the_listing_of_a_waiting_take(void **state)
-{
-	struct ending trying, waiting;
-	struct fake_result *unanswered;
-
-	(void)state;
-	put("a");
-	start_take(&trying, 0);
-	loop_step();
-	nodes_delete("/q/item-0000000000");
-	loop_step();
-	start_take(&waiting, RECIPE_FOREVER);
-	loop_fire_hook();
-	unanswered = loop.last;
-	loop.last = loop.first;
-	loop.first->next = NULL;
-	loop_settle();
-	assert_ended(&trying, SYNOD_NOT_FOUND);
-	loop_defer(unanswered);
-	loop_close();
-	assert_ended(&waiting, SYNOD_CLOSED);
+	assert_int_equal(nodes.calls, MANY);
 }
 
 static void
@@ -261,6 +229,7 @@ each_waiting_take_ends_for_its_own_reason(void **state)
 	assert_ended(&expired, SYNOD_TIMEOUT);
 	synod_cancel(cancel);
 	synod_cancel_free(cancel);
+	loop_settle();
 	put("a");
 	loop_settle();
 	assert_ended(&cancelled, SYNOD_CANCELLED);
@@ -285,21 +254,40 @@ the_end_of_the_watch_ends_all_waiting_takes(void **state)
 		assert_ended(&endings[i], SYNOD_DENIED);
 }
 
+/* What the watch shows when another consumer claims the first item. */
+static void
+claim_elsewhere(void)
+{
+	tell(SYNOD_CREATED, "item+claim-", front);
+	tell(SYNOD_DELETED, "item-", front);
+	tell(SYNOD_CREATED, "item+data-", front++);
+}
+
 static void
 take_it_first(const char *what, const char *path)
 {
-	if (strcmp(what, "delete") == 0)
-		nodes_delete(path);
+	(void)path;
+	if (strcmp(what, "take") == 0 && front < back)
+		tell(SYNOD_DELETED, "item-", front++);
 }
 
 static void
 lose_a_race(void)
 {
 	loop_settle();
-	put("lost");
 	nodes.meanwhile = take_it_first;
+	put("lost");
 	loop_settle();
 	nodes.meanwhile = NULL;
+	nodes.calls = 0;
+}
+
+static void
+await_calls(unsigned count)
+{
+	while (nodes.calls < count)
+		loop_fire_hook();
+	loop_settle();
 }
 
 /* The second take inherits the pause, so that a loop with short waits backs off too. */
@@ -315,8 +303,6 @@ a_handle_that_lost_a_race_pauses_until_it_gets_an_item(void **state)
 	start_take(&loser, RECIPE_FOREVER);
 	synod_cancel_use(NULL);
 	lose_a_race();
-	nodes_write("/q/other", "x");
-	assert_true(loop_step());
 	synod_cancel(cancel);
 	synod_cancel_free(cancel);
 	loop_settle();
@@ -324,13 +310,11 @@ a_handle_that_lost_a_race_pauses_until_it_gets_an_item(void **state)
 
 	start_take(&paused, 3600000);
 	loop_settle();
-	put("a");
 	nodes.calls = 0;
-	assert_true(loop_step());
+	put("a");
 	assert_int_equal(nodes.calls, 0);
-	assert_in_range(loop.hook.delay_ms, 0, 32);
-	loop_fire_hook();
-	loop_settle();
+	assert_in_range(loop.hook.delay_ms, 0, 64);
+	await_calls(1);
 	assert_ended(&paused, SYNOD_OK);
 
 	start_take(&prompt, RECIPE_FOREVER);
@@ -341,6 +325,113 @@ a_handle_that_lost_a_race_pauses_until_it_gets_an_item(void **state)
 }
 
 static void
+the_pause_stays_short_after_many_lost_races(void **state)
+{
+	struct ending ending;
+
+	(void)state;
+	start_take(&ending, RECIPE_FOREVER);
+	lose_a_race();
+	nodes.meanwhile = take_it_first;
+	for (unsigned i = 1; i <= 10; i++) {
+		put("lost");
+		assert_in_range(loop.hook.delay_ms, 0, 64);
+		await_calls(i);
+	}
+	assert_int_equal(ending.count, 0);
+	loop_close();
+}
+
+static void
+a_paused_take_asks_only_for_an_item_that_stays_free(void **state)
+{
+	struct ending ending;
+
+	(void)state;
+	start_take(&ending, RECIPE_FOREVER);
+	lose_a_race();
+	for (unsigned i = 0; i < 2 * ARRIVALS_MAX; i++) {
+		put("acknowledged");
+		claim_elsewhere();
+		tell(SYNOD_DELETED, "item+claim-", front - 1);
+		tell(SYNOD_DELETED, "item+data-", front - 1);
+		tell(SYNOD_CREATED, "other-", i);
+	}
+	put("abandoned");
+	claim_elsewhere();
+	while (loop.hook.delay_ms != UINT_MAX)
+		loop_fire_hook();
+	assert_int_equal(nodes.calls, 0);
+	tell(SYNOD_DELETED, "item+claim-", --front);
+	await_calls(1);
+	assert_ended(&ending, SYNOD_OK);
+	assert_string_equal(ending.data, "abandoned");
+}
+
+static void
+a_take_asks_again_when_the_events_may_hide_an_item(void **state)
+{
+	struct ending ending;
+
+	(void)state;
+	start_take(&ending, RECIPE_FOREVER);
+	lose_a_race();
+	for (unsigned i = 0; i <= ARRIVALS_MAX; i++) {
+		put("in progress");
+		claim_elsewhere();
+	}
+	await_calls(1);
+	retry = QUEUE_RETRY_ON_CHANGE;
+	loop_tell(LIST_FIRST(&loop.watches), &(struct synod_event){.kind = SYNOD_EVENT_STATE});
+	assert_in_range(loop.hook.delay_ms, 0, 64);
+	await_calls(2);
+	tell(SYNOD_DELETED, "item+claim-", 1);
+	tell(SYNOD_DELETED, "item+data-", 1);
+	await_calls(3);
+	assert_int_equal(ending.count, 0);
+	loop_close();
+}
+
+static void
+an_item_whose_event_precedes_the_empty_response_is_taken(void **state)
+{
+	struct ending waiting, trying;
+
+	(void)state;
+	start_take(&waiting, RECIPE_FOREVER);
+	lose_a_race();
+	nodes_delete("/q/item-listed");
+	start_take(&trying, 0);
+	loop_fire_hook();
+	put("a");
+	loop_settle();
+	assert_ended(&trying, SYNOD_NOT_FOUND);
+	await_calls(2);
+	assert_ended(&waiting, SYNOD_OK);
+}
+
+static void
+the_next_take_inherits_the_item_of_a_cancelled_one(void **state)
+{
+	struct ending cancelled, next;
+	struct synod_cancel *cancel;
+
+	(void)state;
+	assert_int_equal(synod_cancel_new(&cancel), SYNOD_OK);
+	synod_cancel_use(cancel);
+	start_take(&cancelled, RECIPE_FOREVER);
+	synod_cancel_use(NULL);
+	start_take(&next, RECIPE_FOREVER);
+	lose_a_race();
+	put("a");
+	synod_cancel(cancel);
+	synod_cancel_free(cancel);
+	await_calls(1);
+	assert_ended(&cancelled, SYNOD_CANCELLED);
+	assert_ended(&next, SYNOD_OK);
+}
+
+static void
 closing_ends_a_paused_take(void **state)
 {
 	struct ending ending;
@@ -348,8 +439,7 @@ closing_ends_a_paused_take(void **state)
 	(void)state;
 	start_take(&ending, RECIPE_FOREVER);
 	lose_a_race();
-	nodes_write("/q/other", "x");
-	assert_true(loop_step());
+	tell(SYNOD_DELETED, "item+claim-", 7);
 	loop_close();
 	assert_ended(&ending, SYNOD_CLOSED);
 }
@@ -362,7 +452,7 @@ a_take_still_expires_after_a_pause(void **state)
 	(void)state;
 	start_take(&ending, 200);
 	lose_a_race();
-	nodes_write("/q/other", "x");
+	tell(SYNOD_DELETED, "item+claim-", 7);
 	while (ending.count == 0)
 		synod_dispatch(&nodes.handle);
 	assert_ended(&ending, SYNOD_TIMEOUT);
@@ -399,17 +489,19 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(first_in_is_first_out),
 		TEST(an_empty_queue_is_not_found),
-		TEST(what_others_took_is_passed_over),
-		TEST(waits_until_an_item_comes),
+		TEST(polling_an_empty_queue_only_reads),
 		TEST(says_when_the_outcome_is_not_known),
 		TEST(refuses_nonsense),
 		TEST(many_takes_share_one_watch_and_are_served_in_order),
 		TEST(concurrent_takes_do_not_compete_for_an_item),
-		TEST(a_single_try_that_loses_the_last_item_ends),
-		TEST(a_single_try_does_not_wait_for_the_listing_of_a_waiting_take),
 		TEST(each_waiting_take_ends_for_its_own_reason),
 		TEST(the_end_of_the_watch_ends_all_waiting_takes),
 		TEST(a_handle_that_lost_a_race_pauses_until_it_gets_an_item),
+		TEST(the_pause_stays_short_after_many_lost_races),
+		TEST(a_paused_take_asks_only_for_an_item_that_stays_free),
+		TEST(a_take_asks_again_when_the_events_may_hide_an_item),
+		TEST(an_item_whose_event_precedes_the_empty_response_is_taken),
+		TEST(the_next_take_inherits_the_item_of_a_cancelled_one),
 		TEST(closing_ends_a_paused_take),
 		TEST(a_take_still_expires_after_a_pause),
 		TEST(requests_carry_the_traceparent_of_the_caller),

@@ -524,6 +524,31 @@ tells_the_members(void **state)
 }
 
 static void
+prefers_the_list_of_a_leader_without_a_client_address(void **state)
+{
+	/* [[2, "b", "", "", leader]], from member 1. */
+	static const uint8_t followers[] = {0x91, 0x95, 2, 0xa1, 'b', 0xa0, 0xa0, ROLE_LEADER};
+	const char *address = fake_member_address(member);
+	char endpoints[200];
+	struct synod_options options = {.endpoints = endpoints};
+	struct synod_members *members;
+
+	(void)state;
+	snprintf(endpoints, sizeof endpoints, "%s,localhost%s", address, strrchr(address, ':'));
+	assert_int_equal(synod_open(&options, &synod), SYNOD_OK);
+	fake_member_fault(member, (struct fake_fault){OP_MEMBERS,
+	                                              1,
+	                                              FAKE_RESULT,
+	                                              SYNOD_OK,
+	                                              NULL,
+	                                              {followers, sizeof followers},
+	                                              0});
+	assert_int_equal(synod_members(synod, PATIENCE_MS, &members), SYNOD_OK);
+	assert_string_equal(members->members[0].name, "a");
+	synod_members_free(members);
+}
+
+static void
 access_query_skips_a_member_without_a_leader(void **state)
 {
 	const char *address = fake_member_address(member);
@@ -611,6 +636,7 @@ main(void)
 		TEST(tells_of_a_member_that_does_not_answer_in_time),
 		TEST(tells_of_a_member_that_refuses_or_talks_nonsense),
 		TEST(tells_the_members),
+		TEST(prefers_the_list_of_a_leader_without_a_client_address),
 		TEST(access_query_skips_a_member_without_a_leader),
 		TEST(asks_the_next_member_to_hand_over_when_one_does_not_lead),
 		TEST(says_whom_a_question_to_members_did_not_reach),

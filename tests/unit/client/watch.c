@@ -642,6 +642,7 @@ leaves_a_member_whose_marks_or_states_go_back(void **state)
 	(void)state;
 	setting_open(setting, 1, 0);
 	open_watch("/a", (struct synod_watch_options){.marks = true});
+	tell_change("/a", 130);
 	tell_mark("/a", 140);
 	tell_mark("/a", 139);
 	fake_world_run_for(setting->world, 1000);
@@ -649,7 +650,11 @@ leaves_a_member_whose_marks_or_states_go_back(void **state)
 	tell_state("/a", 120, false, 0, 1, true);
 	fake_world_run_for(setting->world, 1000);
 	assert_int_equal(connections(), 3);
-	assert_string_equal(record.text, "M140;");
+	assert_string_equal(record.text, "C130 130.0/a;M140;");
+	tell_state("/a", 130, false, 0, 1, true); /* below the mark, but not below a change */
+	fake_world_run_for(setting->world, 1000);
+	assert_int_equal(connections(), 3);
+	assert_non_null(strstr(record.text, "M140;S130"));
 }
 
 static void

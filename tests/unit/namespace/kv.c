@@ -238,6 +238,59 @@ folder_keys_of_the_previous_release_stay_where_they_are(void **state)
 	assert_int_equal(stat_of(fixture, KV_METADATA_PATH).children, 0);
 }
 
+static void
+folder_key_of_the_previous_release_is_listed_whenever_it_appears(void **state)
+{
+	struct fixture *fixture = *state;
+
+	put(fixture, "/dir/a", "a");
+	index_of(fixture, KV_GET_TREE, "dir/");
+	assert_true(slice_equal(kv_first(fixture).key, slice_of("dir/a")));
+	put(fixture, "/consul/keys/dir/!folder", "old"); /* as an import would */
+	for (unsigned i = 0; i < 2; i++) {
+		index_of(fixture, KV_GET_TREE, "dir/");
+		assert_true(slice_equal(kv_first(fixture).key, slice_of("dir/")));
+		fixture->namespace->old_folders =
+			(struct kv_old_folders){0}; /* as after a restart */
+	}
+	index_of(fixture, KV_GET_TREE, "dir/");
+	assert_int_equal(kv_do(fixture, KV_DELETE, "dir/", 0), SYNOD_OK);
+	index_of(fixture, KV_GET_TREE, "dir/");
+	assert_true(fixture->namespace->old_folders.are_absent);
+}
+
+/* Return how many nodes a listing of PREFIX looks up one by one. */
+static uint64_t
+lookups_to_list(struct fixture *fixture, const char *prefix, enum kv_verb other_verb)
+{
+	const struct kv_operation operations[] = {{.verb = KV_GET_TREE, .key = slice_of(prefix)},
+	                                          {.verb = other_verb, .key = slice_of("none")}};
+	uint64_t before = fixture->namespace->cache.lookups;
+
+	assert_int_equal(kv_send(fixture, other_verb < KV_GET ? OP_KV_WRITE : OP_KV_READ,
+	                         &(struct kv_request){.count = 2}, operations),
+	                 SYNOD_OK);
+	assert_int_not_equal(kv_first(fixture).session, 0);
+	assert_int_equal(kv_first(fixture).flags, 7);
+	return fixture->namespace->cache.lookups - before;
+}
+
+/* The lookups of a write are charged, which decides its outcome, so they must stay. */
+static void
+only_a_read_merges_keys_with_their_metadata(void **state)
+{
+	struct fixture *fixture = *state;
+	uint64_t session = kv_session(fixture, false, 0);
+	char key[32];
+
+	for (unsigned i = 0; i < 100; i++) {
+		snprintf(key, sizeof key, "held/dir/%u", i);
+		assert_int_equal(kv_do(fixture, KV_LOCK, key, session), SYNOD_OK);
+	}
+	assert_in_range(lookups_to_list(fixture, "held/", KV_GET_OR_EMPTY), 0, 50);
+	assert_in_range(lookups_to_list(fixture, "held/", KV_DELETE), 400, 500);
+}
+
 /* ---- permissions ---- */
 
 static void
@@ -619,6 +672,8 @@ main(void)
 		TEST_AT_LEVEL(key_that_cannot_be_stored_is_missing, 2),
 		TEST_AT_LEVEL(locks_of_the_previous_release_survive_the_upgrade, 1),
 		TEST_AT_LEVEL(folder_keys_of_the_previous_release_stay_where_they_are, 1),
+		TEST(folder_key_of_the_previous_release_is_listed_whenever_it_appears),
+		TEST(only_a_read_merges_keys_with_their_metadata),
 		TEST(permissions_follow_from_the_key),
 		TEST_AT_LEVEL(writer_may_create_only_the_session_node_of_its_lease, 1),
 		TEST(quota_covers_every_form_of_key),

@@ -1,5 +1,6 @@
 /* Seeded random KV transactions, native deletes and session ends, against a flat model. */
 /* test: subject=consul */
+#include "server/namespace/deferred/sweep.h"
 #include "tests/support/random.h"
 #include "tests/unit/namespace/keys.h"
 
@@ -287,14 +288,19 @@ run(uint64_t seed)
 {
 	const struct namespace_options options = {.cut_nodes = seed % 2 == 0 ? 2 : 0,
 	                                          .purge_nodes = 3,
-	                                          .cache_nodes = seed % 3 == 0 ? 8 : 0};
+	                                          .cache_nodes = seed % 3 == 0 ? 8 : 0,
+	                                          .row_bytes = seed == 5 ? 20 : 0};
 	struct model model = {.random = random_for(seed, 0)};
 
 	fixture_open_with(&model.fixture, ":memory:", &options);
 	for (unsigned i = 0; i < SESSIONS; i++)
 		model.sessions[i] = kv_session(&model.fixture, i == 1, i);
-	for (unsigned i = 0; i < STEPS; i++)
+	for (unsigned i = 0; i < STEPS; i++) {
+		if (seed % 3 == 1 && i == STEPS / 5)
+			sweep_start_deferring(model.fixture.namespace);
 		step(&model);
+	}
+	assert_int_equal(model.fixture.namespace->deferred.total > 0, seed % 3 == 1);
 	assert_hash_is_true(&model.fixture);
 	/* Nothing remains of the metadata. */
 	assert_int_equal(kv_do(&model.fixture, KV_DELETE_TREE, "", 0), SYNOD_OK);

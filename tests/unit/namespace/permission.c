@@ -205,7 +205,7 @@ a_rule_at_its_node_hides_a_key(void **state)
 }
 
 static void
-enabling_access_control_needs_the_key_while_an_acl_hides_a_node(void **state)
+enabling_access_control_needs_the_key_once_an_acl_has_hidden_a_node(void **state)
 {
 	struct fixture *fixture = *state;
 
@@ -214,6 +214,15 @@ enabling_access_control_needs_the_key_while_an_acl_hides_a_node(void **state)
 	assert_int_equal(put(fixture, ACCESS_CLOSED_PATH, ""), SYNOD_DENIED);
 	assert_int_equal(put(fixture, ACCESS_CLOSED_PATH "/x", ""), SYNOD_DENIED);
 	assert_int_equal(delete_node(fixture, "/hidden"), SYNOD_OK);
+	assert_int_equal(put(fixture, ACCESS_CLOSED_PATH, ""), SYNOD_DENIED);
+}
+
+static void
+enabling_access_control_needs_no_key_below_level_8(void **state)
+{
+	struct fixture *fixture = *state;
+
+	assert_int_equal(create_with_acl(fixture, "/hidden", "v", "ip:192.0.2.1:r"), SYNOD_OK);
 	assert_int_equal(put(fixture, ACCESS_CLOSED_PATH, ""), SYNOD_OK);
 }
 
@@ -234,7 +243,8 @@ main(void)
 		TEST(a_rule_at_its_node_opens_a_key_but_not_the_catalog),
 		TEST(a_rule_of_the_catalog_still_hides_a_key),
 		TEST(a_rule_at_its_node_hides_a_key),
-		TEST(enabling_access_control_needs_the_key_while_an_acl_hides_a_node),
+		TEST(enabling_access_control_needs_the_key_once_an_acl_has_hidden_a_node),
+		TEST_AT_LEVEL(enabling_access_control_needs_no_key_below_level_8, 7),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

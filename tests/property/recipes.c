@@ -1,0 +1,189 @@
+/*
+ * Checks counters and queues, from feature level 8 on.  Clients also change the nodes of a queue
+ * directly, as libraries of 0.9.0 do, and the first free item is computed from those nodes.
+ */
+#include <stdio.h>
+
+#include "shared/base/error.h"
+#include "shared/protocol/recipe_nodes.h"
+#include "tests/property/generate.h"
+
+#define QUEUE     "/recipes/queue"
+#define COUNTER   "/recipes/counter"
+#define ITEMS     4
+
+#define PATH_SIZE 64
+
+struct item_view {
+	struct node_view nodes[ITEM_NODES];
+};
+
+static struct slice
+path_of(char path[PATH_SIZE], enum item_node node, unsigned number)
+{
+	snprintf(path, PATH_SIZE, QUEUE "/%s%u", item_prefix(node), number);
+	return slice_of(path);
+}
+
+static void
+inspect(const struct driver *driver, struct slice path, struct node_view *view)
+{
+	const struct group_member *member = &driver->group.members[0];
+
+	member->ops->inspect(member->replica, path, view);
+}
+
+static void
+inspect_items(const struct driver *driver, struct item_view items[ITEMS])
+{
+	char path[PATH_SIZE];
+
+	for (unsigned i = 0; i < ITEMS; i++)
+		for (enum item_node node = ITEM_CLAIM; node < ITEM_NODES; node++)
+			inspect(driver, path_of(path, node, i), &items[i].nodes[node]);
+}
+
+static const struct node_view *
+source_of(const struct item_view *item)
+{
+	return &item->nodes[item->nodes[ITEM_DATA].exists ? ITEM_DATA : ITEM_NEW];
+}
+
+/* Return ITEMS if none is free. */
+static unsigned
+first_free(const struct item_view items[ITEMS])
+{
+	unsigned returned = ITEMS, fresh = ITEMS;
+	uint64_t place = UINT64_MAX;
+
+	for (unsigned i = 0; i < ITEMS; i++) {
+		const struct node_view *nodes = items[i].nodes;
+		const struct node_view *counter =
+			&nodes[nodes[ITEM_DATA].exists ? ITEM_DATA : ITEM_COUNT];
+		uint64_t own = counter->stat.cversion > 0 ? counter->children_modified : 0;
+
+		if (nodes[ITEM_CLAIM].exists || !source_of(&items[i])->exists)
+			continue;
+		if (!counter->exists && fresh == ITEMS)
+			fresh = i;
+		if (counter->exists && own < place) {
+			returned = i;
+			place = own;
+		}
+	}
+	return fresh < ITEMS && items[fresh].nodes[ITEM_NEW].created < place ? fresh : returned;
+}
+
+static bool
+is_delivered(const struct driver *driver, uint8_t op, const struct item_view *before,
+             const struct item_view *after)
+{
+	if (op == OP_TAKE)
+		return source_of(after)->created != source_of(before)->created ||
+		       after->nodes[ITEM_DATA].exists != before->nodes[ITEM_DATA].exists;
+	return after->nodes[ITEM_CLAIM].created == driver->revision &&
+	       after->nodes[ITEM_CLAIM].owner == driver->client->session &&
+	       !before->nodes[ITEM_CLAIM].exists && source_of(after)->exists &&
+	       source_of(after)->value == source_of(before)->value;
+}
+
+static void
+consume(struct driver *driver, uint8_t op)
+{
+	struct item_view before[ITEMS], after[ITEMS];
+	unsigned expected;
+	int error;
+
+	driver_open_session(driver);
+	inspect_items(driver, before);
+	error = driver_send_operation(driver,
+	                              &(struct operation){.op = op, .path = slice_of(QUEUE)})
+	                .error;
+	inspect_items(driver, after);
+	expected = error == SYNOD_OK ? first_free(before) : ITEMS;
+	for (unsigned i = 0; i < ITEMS; i++)
+		if (is_delivered(driver, op, &before[i], &after[i]) != (i == expected))
+			property_fail("queue", "%s has %s item %u", op_name(op),
+			              i == expected ? "not delivered" : "delivered", i);
+}
+
+static void
+add(struct driver *driver, int64_t *sum)
+{
+	int64_t delta = (int64_t)ONE_OF(driver->choice, 1, 10, UINT64_MAX, INT64_MAX);
+	const struct operation operation = {
+		.op = OP_ADD, .path = slice_of(COUNTER), .delta = (uint64_t)delta};
+	char text[COUNTER_TEXT_SIZE];
+	struct node_view view;
+
+	if (driver_send_operation(driver, &operation).error == SYNOD_OK &&
+	    __builtin_add_overflow(*sum, delta, sum))
+		property_fail("counter", "an addition has overflowed");
+	inspect(driver, operation.path, &view);
+	if (view.exists ? view.value != value_digest(counter_format(*sum, text)) : *sum != 0)
+		property_fail("counter", "it is not the sum of the successful additions");
+}
+
+static void
+change_item(struct driver *driver, uint8_t op)
+{
+	struct choice *choice = driver->choice;
+	enum item_node node = one_in(choice, 3) ? choose(choice, ITEM_NODES)
+	                      : op == OP_DELETE ? ITEM_CLAIM
+	                                        : ITEM_NEW;
+	char path[PATH_SIZE];
+	struct operation operation = {.op = op, .path = path_of(path, node, choose(choice, ITEMS))};
+
+	if (op == OP_CREATE) {
+		operation.flags = OP_PARENTS;
+		operation.kind = one_in(choice, 4) ? NODE_EPHEMERAL : NODE_PERSISTENT;
+		operation.data = generate_bytes(driver, ONE_OF(choice, 0, 1, 2, 100));
+	}
+	driver_send_operation(driver, &operation);
+}
+
+/* With IS_UNDONE, the transaction fails after it has deleted the queue. */
+static void
+delete_queue(struct driver *driver, bool is_undone)
+{
+	const struct operation deletion = {
+		.op = OP_DELETE, .flags = OP_RECURSIVE, .path = slice_of(QUEUE)};
+	struct buffer body = BUFFER_EMPTY;
+
+	pack_array(&body, 3);
+	pack_array(&body, 0);
+	pack_array(&body, is_undone ? 2 : 1);
+	for (unsigned i = 0; i < (is_undone ? 2 : 1); i++) {
+		pack_array(&body, 2);
+		pack_u64(&body, OP_DELETE);
+		operation_encode(&body, &deletion, NULL);
+	}
+	pack_array(&body, 0);
+	driver_send(driver, OP_TXN, &body);
+}
+
+void
+act_recipe(struct driver *driver, int64_t *sum)
+{
+	struct choice *choice = driver->choice;
+
+	driver->client = &driver->clients[one_in(choice, 4) ? choose(choice, CLIENTS) : 0];
+	driver->space = COMMAND_SPACE_AMPLE;
+	switch (choose(choice, 12)) {
+	case 0: add(driver, sum); break;
+	case 1: consume(driver, OP_TAKE); break;
+	case 2:
+	case 3:
+	case 4: consume(driver, OP_CLAIM); break;
+	case 5:
+	case 6:
+	case 7: change_item(driver, OP_CREATE); break;
+	default:
+		if (one_in(choice, 8))
+			delete_queue(driver, one_in(choice, 2));
+		else if (one_in(choice, 16))
+			act_end_owner(driver);
+		else
+			change_item(driver, OP_DELETE);
+	}
+}
