@@ -55,14 +55,14 @@ class Host:
 
     def __init__(self, number: int) -> None:
         self.address = f"10.77.0.{number}"
-        self._port = f"host{number}"
+        self.port = f"host{number}"  # of the bridge
         self._processes: list[subprocess.Popen] = []
         with _restoring_namespace():
             _check(_LIBC.unshare(CLONE_NEWNET))
             self._namespace = _open_namespace()
         mac = f"02:00:00:00:00:{number:02x}"
         # Without permanent neighbours, ARP would turn a cut link into "no route to host".
-        run_ip(f"link add {self._port} master {BRIDGE} arp off up type veth "
+        run_ip(f"link add {self.port} master {BRIDGE} arp off up type veth "
                f"peer name eth0 address {mac} netns /proc/{os.getpid()}/fd/{self._namespace}",
                f"neighbour replace {self.address} lladdr {mac} dev {BRIDGE}")
         with self.entered():
@@ -103,16 +103,16 @@ class Host:
 
     def cut(self) -> None:
         """Drop all packets to and from this host.  Neither the host nor the ensemble gets an error."""
-        run_ip(f"link set {self._port} nomaster")
+        run_ip(f"link set {self.port} nomaster")
 
     def restore(self) -> None:
-        run_ip(f"link set {self._port} master {BRIDGE}")
+        run_ip(f"link set {self.port} master {BRIDGE}")
 
     def close(self) -> None:
         for process in self._processes:
             process.kill()
             process.wait()
-        run_ip(f"link delete {self._port}")
+        run_ip(f"link delete {self.port}")
         os.close(self._namespace)
 
     def __enter__(self) -> "Host":

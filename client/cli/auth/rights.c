@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/base/credentials.h"
+#include "client/cli/transfer/snapshot_listing.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "shared/base/error.h"
@@ -20,24 +21,14 @@
 
 /* ---- reading ---- */
 
-/* The children of PATH; *LISTING is NULL if there is no such node. */
-static int
-list(struct cli *cli, const char *path, struct synod_result **listing)
-{
-	const struct synod_read_options options = {.with_data = true, .with_stat = true};
-	int error = synod_list(cli->synod, path, &options, listing), code = 0;
-
-	if (error == SYNOD_OK)
-		return 0;
-	if (error != SYNOD_NOT_FOUND)
-		code = cli_fail(cli, path, error, *listing);
-	synod_result_free(*listing);
-	*listing = NULL;
-	return code;
-}
+struct reading {
+	struct cli *cli;
+	struct rights *rights;
+	int code;
+};
 
 static char *
-copy_data(const struct synod_node *node)
+copy_data(const struct snapshot_node *node)
 {
 	return must_format("%.*s", (int)node->size, node->data ? (const char *)node->data : "");
 }
@@ -53,31 +44,23 @@ grow(void *rows, size_t *count, size_t size)
 	return grown;
 }
 
-static int
-read_rules_at(struct cli *cli, struct rights *rights, const struct synod_node *place)
+static void
+add_rules(struct rights *rights, const struct snapshot_node *place, size_t count)
 {
-	char *node = must_format("%s/%s", ACCESS_RULES_PATH, place->path);
-	char *path = copy_data(place);
-	struct synod_result *listing = NULL;
-	int code = list(cli, node, &listing);
-	bool is_in_effect =
-		access_is_rules_path(slice_of(node), (struct slice){place->data, place->size});
+	bool is_in_effect = access_is_rules_path(slice_of(place->path),
+	                                         (struct slice){place->data, place->size});
 
-	for (size_t i = 0; listing && i < listing->child_count; i++) {
+	for (const struct snapshot_node *node = place + 1; node <= place + count; node++) {
 		struct rule *rule;
-		struct slice text = {listing->children[i].data, listing->children[i].size};
 
 		rights->rules = grow(rights->rules, &rights->rule_count, sizeof *rule);
 		rule = &rights->rules[rights->rule_count - 1];
-		rule->path = must_copy(path);
-		rule->subject = must_copy(listing->children[i].path);
-		if (!is_in_effect || !access_parse(text, &rule->rights, NULL))
+		rule->path = copy_data(place);
+		rule->subject = must_copy(snapshot_name(node));
+		if (!is_in_effect ||
+		    !access_parse((struct slice){node->data, node->size}, &rule->rights, NULL))
 			rule->rights = 0;
 	}
-	synod_result_free(listing);
-	free(path);
-	free(node);
-	return code;
 }
 
 struct person *
@@ -100,41 +83,54 @@ rights_find_rule(const struct rights *rights, const char *path, const char *subj
 }
 
 static struct person *
+add_person(struct rights *rights, const char *name)
+{
+	rights->people = grow(rights->people, &rights->person_count, sizeof *rights->people);
+	rights->people[rights->person_count - 1].name = must_copy(name);
+	return &rights->people[rights->person_count - 1];
+}
+
+static void
+add_user(struct rights *rights, const struct snapshot_node *node, size_t count)
+{
+	(void)count;
+	add_person(rights, snapshot_name(node))->has_password = node->stat.children > 0;
+	rights->user_count++;
+}
+
+static int
+compare_name(const void *name, const void *person)
+{
+	return strcmp(name, ((const struct person *)person)->name);
+}
+
+/* Owners of tokens who have no node follow the sorted users. */
+static struct person *
 find_or_add_person(struct rights *rights, const char *name)
 {
-	struct person *person = rights_find_person(rights, name);
+	struct person *person = rights->user_count > 0
+	                                ? bsearch(name, rights->people, rights->user_count,
+	                                          sizeof *rights->people, compare_name)
+	                                : NULL;
 
-	if (person)
-		return person;
-	rights->people = grow(rights->people, &rights->person_count, sizeof *person);
-	person = &rights->people[rights->person_count - 1];
-	person->name = must_copy(name);
-	return person;
+	if (person == NULL)
+		person = rights_find_person(rights, name);
+	return person != NULL ? person : add_person(rights, name);
 }
 
-static int
-read_person(struct cli *cli, struct rights *rights, const struct synod_node *node)
-{
-	struct person *person = find_or_add_person(rights, node->path);
-
-	(void)cli;
-	person->has_password = node->has_stat && node->stat.children > 0;
-	return 0;
-}
-
-static int
-read_token(struct cli *cli, struct rights *rights, const struct synod_node *node)
+static void
+add_token(struct rights *rights, const struct snapshot_node *node, size_t count)
 {
 	char *text = copy_data(node), *note = strchr(text, '\n');
 	struct token *token;
 
-	(void)cli;
+	(void)count;
 	if (note)
 		*note++ = '\0';
 	rights->tokens = grow(rights->tokens, &rights->token_count, sizeof *token);
 	token = &rights->tokens[rights->token_count - 1];
 	*token = (struct token){
-		.id = must_copy(node->path),
+		.id = must_copy(snapshot_name(node)),
 		.user = text,
 		.note = note && note[0] ? must_copy(note) : NULL,
 		.created_ms = node->stat.created_ms,
@@ -143,7 +139,6 @@ read_token(struct cli *cli, struct rights *rights, const struct synod_node *node
 	};
 	if (text[0])
 		find_or_add_person(rights, text)->token_count++;
-	return 0;
 }
 
 static void
@@ -158,33 +153,47 @@ add_membership(struct rights *rights, const char *role, const char *user)
 	membership->user = user ? must_copy(user) : NULL;
 }
 
-static int
-read_role(struct cli *cli, struct rights *rights, const struct synod_node *role)
+static void
+add_role(struct rights *rights, const struct snapshot_node *role, size_t count)
 {
-	char *path = must_format("%s/%s", ACCESS_ROLES_PATH, role->path);
-	struct synod_result *listing = NULL;
-	int code = list(cli, path, &listing);
-
-	for (size_t i = 0; listing && i < listing->child_count; i++)
-		add_membership(rights, role->path, listing->children[i].path);
-	if (listing && listing->child_count == 0)
-		add_membership(rights, role->path, NULL);
-	synod_result_free(listing);
-	free(path);
-	return code;
+	for (size_t i = 1; i <= count; i++)
+		add_membership(rights, snapshot_name(role), snapshot_name(&role[i]));
+	if (count == 0)
+		add_membership(rights, snapshot_name(role), NULL);
 }
 
-static int
-read_each(struct cli *cli, struct rights *rights, const char *path,
-          int (*take)(struct cli *cli, struct rights *rights, const struct synod_node *node))
+static bool
+on_listing_error(void *context, const struct snapshot_node *parent, uint64_t depth,
+                 const struct synod_result *result)
 {
-	struct synod_result *listing = NULL;
-	int code = list(cli, path, &listing);
+	struct reading *reading = context;
 
-	for (size_t i = 0; code == 0 && listing && i < listing->child_count; i++)
-		code = take(cli, rights, &listing->children[i]);
-	synod_result_free(listing);
-	return code;
+	(void)depth;
+	if (result->error != SYNOD_NOT_FOUND)
+		reading->code = cli_fail(reading->cli, parent->path, result->error, result);
+	return reading->code == 0;
+}
+
+/* Read DEPTH levels below PATH, and pass each child to ADD.  The COUNT nodes below it follow it. */
+static void
+read_each(struct reading *reading, const char *path, unsigned depth,
+          void (*add)(struct rights *rights, const struct snapshot_node *child, size_t count))
+{
+	const struct snapshot_listing listing = {.read.with_data = true,
+	                                         .depth_max = depth,
+	                                         .on_error = on_listing_error,
+	                                         .context = reading};
+	struct snapshot tree = {0};
+
+	snapshot_add(&tree, must_copy(path), &(struct synod_node){0});
+	if (reading->code == 0)
+		snapshot_list(reading->cli, &listing, &tree);
+	snapshot_sort(&tree);
+	for (size_t i = 1, end; reading->code == 0 && i < tree.count; i = end) {
+		end = snapshot_end(&tree, i);
+		add(reading->rights, &tree.nodes[i], end - i - 1);
+	}
+	snapshot_fini(&tree);
 }
 
 /* Of a node that may be missing. */
@@ -204,24 +213,20 @@ read_stat(struct cli *cli, const char *path, bool *exists, uint64_t *version)
 int
 rights_read(struct cli *cli, struct rights *rights)
 {
+	struct reading reading = {.cli = cli, .rights = rights};
 	uint64_t unused;
 	bool exists;
-	int code;
 
 	*rights = (struct rights){0};
-	code = read_stat(cli, ACCESS_PATH, &exists, &rights->version);
+	reading.code = read_stat(cli, ACCESS_PATH, &exists, &rights->version);
 	rights->is_new = !exists;
-	if (code == 0)
-		code = read_stat(cli, ACCESS_CLOSED_PATH, &rights->is_closed, &unused);
-	if (code == 0)
-		code = read_each(cli, rights, ACCESS_USERS_PATH, read_person);
-	if (code == 0)
-		code = read_each(cli, rights, ACCESS_TOKENS_PATH, read_token);
-	if (code == 0)
-		code = read_each(cli, rights, ACCESS_ROLES_PATH, read_role);
-	if (code == 0)
-		code = read_each(cli, rights, ACCESS_RULES_PATH, read_rules_at);
-	return code;
+	if (reading.code == 0)
+		reading.code = read_stat(cli, ACCESS_CLOSED_PATH, &rights->is_closed, &unused);
+	read_each(&reading, ACCESS_USERS_PATH, 1, add_user);
+	read_each(&reading, ACCESS_TOKENS_PATH, 1, add_token);
+	read_each(&reading, ACCESS_ROLES_PATH, 2, add_role);
+	read_each(&reading, ACCESS_RULES_PATH, 2, add_rules);
+	return reading.code;
 }
 
 void

@@ -44,6 +44,7 @@ struct rights {
 	struct person
 		*people; /* those with a password or a node of their own, and owners of tokens */
 	size_t person_count;
+	size_t user_count; /* the first people, who have a node */
 	struct membership *memberships;
 	size_t membership_count;
 	struct token *tokens;

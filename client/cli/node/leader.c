@@ -6,6 +6,8 @@
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
+#include "client/cli/util/monotonic.h"
+#include "client/cli/util/outage.h"
 #include "client/cli/util/outlet.h"
 #include "client/cli/util/signals.h"
 
@@ -53,6 +55,21 @@ on_leader(void *context, const struct synod_leader *leader)
 	signals_wake();
 }
 
+/* The last line may name a former leader while the ensemble is unavailable.  *HEARD_NS is when it
+ * was last available. */
+static void
+report_outage(struct outage *outage, uint64_t *heard_ns)
+{
+	uint64_t age_ms = (monotonic_ns() - *heard_ns) / NANOSECONDS_PER_MS;
+
+	if (synod_problem(outage->cli->synod, NULL, 0) == SYNOD_OK) {
+		*heard_ns = monotonic_ns();
+		outage_note_current(outage);
+	} else if (outage->is_stale || age_ms >= OUTAGE_AFTER_MS) {
+		outage_note_stale(outage, age_ms, SYNOD_OK);
+	}
+}
+
 static int
 watch_leader(struct cli *cli, const char *path)
 {
@@ -60,9 +77,13 @@ watch_leader(struct cli *cli, const char *path)
 	struct synod_observer *observer = NULL;
 	int error = synod_election_observe(cli->synod, path, on_leader, &observation, &observer);
 	int code = 128 + SIGPIPE;
+	uint64_t heard_ns = monotonic_ns();
+	struct outage outage;
 
+	outage_init(&outage, cli, path);
 	while (error == SYNOD_OK && !outlet_is_broken() && !ferror(stdout)) {
 		signals_wait(LOOK_MS);
+		report_outage(&outage, &heard_ns);
 		error = observation.error;
 	}
 	synod_observer_close(observer);

@@ -97,15 +97,16 @@ struct tree {
 
 /* A node that has gone since its parent was listed is no error. */
 static bool
-tree_on_error(void *context, const char *path, uint64_t depth, const struct synod_result *result)
+tree_on_error(void *context, const struct snapshot_node *parent, uint64_t depth,
+              const struct synod_result *result)
 {
 	struct tree *tree = context;
 
 	if (result->error == SYNOD_DENIED && depth > 0)
-		cli_warn(path, "children are not shown: %s",
+		cli_warn(parent->path, "children are not shown: %s",
 		         result->message ? result->message : synod_error_text(result->error));
 	else if (result->error != SYNOD_NOT_FOUND || depth == 0)
-		tree->code = cli_fail(tree->cli, path, result->error, result);
+		tree->code = cli_fail(tree->cli, parent->path, result->error, result);
 	return tree->code == 0;
 }
 

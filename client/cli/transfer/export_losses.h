@@ -11,6 +11,12 @@ size_t export_count_probes(const char *path, struct slice data);
 /* Return true if DATA holds a key's flags, given its RELATIVE path in an export of the root. */
 bool export_file_has_flags(const char *relative, struct slice data);
 
+typedef void export_on_flags(void *context, const char *file);
+
+/* If DIRECTORY is part of an export of the root, visit the files elsewhere in that export that hold
+ * the flags of its keys. */
+void export_each_flags_outside(const char *directory, export_on_flags *visit, void *context);
+
 /* Return 0, or an exit code after a message if keys at or below PATH have Consul flags. */
 int export_check_flags(struct cli *cli, const char *path, const struct synod_read_options *read);
 

@@ -52,6 +52,12 @@ node_file_is_living(const struct synod_stat *stat)
 	return stat->owner != 0;
 }
 
+bool
+node_file_counter_is_unused(const struct synod_stat *stat)
+{
+	return stat->children_version == 0 && stat->sequence % NODE_FILE_UNUSED_STEP == 0;
+}
+
 char *
 node_file_format(const struct synod_stat *stat, uint64_t children, const char *acl)
 {
@@ -60,7 +66,9 @@ node_file_format(const struct synod_stat *stat, uint64_t children, const char *a
 	size_t size = 0;
 	FILE *out;
 
-	if (kind == SYNOD_PERSISTENT && stat->sequence <= children && acl == NULL)
+	if (kind == SYNOD_PERSISTENT && acl == NULL &&
+	    (stat->sequence <= children ||
+	     (stat->data_size > 0 && node_file_counter_is_unused(stat))))
 		return NULL;
 	out = must(open_memstream(&text, &size));
 	fprintf(out, "kind: %s\n", node_kind_name(kind));

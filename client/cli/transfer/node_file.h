@@ -24,6 +24,13 @@
 
 #define NODE_FILE_ACL_KEY "acl: "
 
+/* A restore gives a node that never had children a multiple of this prime as its counter.  If that
+ * node is a plain value, an export omits the counter, so that the node is still a file. */
+#define NODE_FILE_UNUSED_STEP 1000003
+
+/* Return true if the counter is 0 or such a multiple, and no child has used it. */
+bool node_file_counter_is_unused(const struct synod_stat *stat);
+
 /* Return true if the node ends with its owner, or is a lock without data or an ACL.  An import
  * would make it permanent, so it is not exported. */
 bool node_file_is_living(const struct synod_stat *stat);

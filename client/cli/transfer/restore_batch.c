@@ -2,10 +2,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/transfer/node_file.h"
 #include "client/cli/transfer/restore.h"
 #include "client/cli/util/acl_list.h"
 #include "client/cli/util/memory.h"
 #include "client/internal/register_call.h"
+#include "shared/protocol/path.h"
+#include "shared/protocol/recipe_nodes.h"
 
 #define ATTEMPTS_MAX 5 /* for a node that other clients change meanwhile */
 
@@ -28,17 +31,42 @@ restore_set_counter_gap(struct restore *restore, uint64_t revision)
 		COUNTER_MARGIN + (since < COUNTER_REVISIONS_MAX ? since : COUNTER_REVISIONS_MAX);
 }
 
-/* A value that never had children keeps the counter 0, so that `export` still writes it as a file.
- * A node that a client has created again counts from 0. */
+/* The counter of a queue's item is its number of deliveries, and names no children. */
+static bool
+counts_deliveries(const char *path)
+{
+	enum item_node node;
+	struct slice number;
+
+	return item_parse_name(path_name(slice_of(path)), &node, &number) && node != ITEM_NEW;
+}
+
+static uint64_t
+higher_counter(const struct restore_entry *entry)
+{
+	uint64_t counter = entry->saved.stat.sequence + entry->restore->counter_gap;
+
+	if (counts_deliveries(entry->path))
+		return entry->saved.stat.sequence;
+	if (node_file_counter_is_unused(&entry->saved.stat))
+		return counter + NODE_FILE_UNUSED_STEP - counter % NODE_FILE_UNUSED_STEP;
+	return counter;
+}
+
+/* A node that a client has created again counts from 0, but a mere value is not rewritten for that.
+ * A container that waits for its first child would be deleted if its counter rose. */
 static bool
 needs_higher_counter(const struct restore_entry *entry)
 {
 	const struct synod_stat *saved = &entry->saved.stat, *current = &entry->current.stat;
 
-	if (saved->sequence == 0 && entry->saved.data.size > 0)
+	if (saved->sequence == 0 && saved->kind == SYNOD_CONTAINER)
 		return false;
 	if (!entry->current.exists)
 		return true;
+	if (counts_deliveries(entry->path) ||
+	    (node_file_counter_is_unused(saved) && entry->saved.data.size > 0))
+		return false;
 	return current->created != saved->created && current->owner == 0 &&
 	       current->kind != SYNOD_LOCK && current->sequence < saved->sequence + COUNTER_MARGIN;
 }
@@ -224,9 +252,7 @@ start_write(struct restore_entry *entry)
 		if (entry->check_count > 0 && !entry->current.stat.has_data)
 			wanted.data = (struct slice){0};
 	}
-	wanted.stat.sequence = entry->raises_counter
-	                               ? entry->saved.stat.sequence + entry->restore->counter_gap
-	                               : 0;
+	wanted.stat.sequence = entry->raises_counter ? higher_counter(entry) : 0;
 	error = node_state_write(entry->restore->cli->synod, entry->path, &entry->current, &wanted,
 	                         call, NULL);
 	if (error != SYNOD_OK)

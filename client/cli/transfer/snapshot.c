@@ -135,28 +135,35 @@ gather_state(struct snapshot *snapshot, struct synod_watch *watch, unsigned time
 	return error;
 }
 
+int
+snapshot_read_state(struct cli *cli, const char *path, struct synod_watch_options options,
+                    struct snapshot *snapshot)
+{
+	struct synod_watch *watch;
+	int error;
+
+	options.scope = SYNOD_WATCH_SUBTREE;
+	options.initial = true;
+	snapshot_clear(snapshot);
+	snapshot->revision = 0;
+	error = synod_watch_open(cli->synod, path, &options, &watch);
+	if (error)
+		return error;
+	error = gather_state(snapshot, watch, cli_timeout_ms(cli));
+	synod_watch_close(watch);
+	return error;
+}
+
 /* The member that is asked may be behind the one that answered first: then once more. */
 static int
 take_state(struct cli *cli, const char *path, uint64_t least, struct snapshot *snapshot)
 {
-	struct synod_watch_options options = {
-		.scope = SYNOD_WATCH_SUBTREE,
-		.initial = true,
-		.with_data = true,
-	};
+	const struct synod_watch_options options = {.with_data = true};
 	int error;
 
-	do {
-		struct synod_watch *watch;
-
-		snapshot_clear(snapshot);
-		snapshot->revision = 0;
-		error = synod_watch_open(cli->synod, path, &options, &watch);
-		if (error)
-			return error;
-		error = gather_state(snapshot, watch, cli_timeout_ms(cli));
-		synod_watch_close(watch);
-	} while (error == SYNOD_OK && snapshot->revision < least);
+	do
+		error = snapshot_read_state(cli, path, options, snapshot);
+	while (error == SYNOD_OK && snapshot->revision < least);
 	return error;
 }
 
@@ -164,10 +171,11 @@ take_state(struct cli *cli, const char *path, uint64_t least, struct snapshot *s
 
 /* What has gone since its parent was listed is a change, and found as one. */
 static bool
-is_gone(void *context, const char *path, uint64_t depth, const struct synod_result *result)
+is_gone(void *context, const struct snapshot_node *parent, uint64_t depth,
+        const struct synod_result *result)
 {
 	(void)context;
-	(void)path;
+	(void)parent;
 	(void)depth;
 	return result->error == SYNOD_NOT_FOUND;
 }

@@ -18,6 +18,7 @@ struct snapshot {
 	size_t count;
 	size_t capacity;
 	uint64_t revision;
+	uint64_t first_revision; /* after snapshot_list(): no node is older */
 	bool is_mixed;      /* nodes changed faster than they could be read: they are of several
 	                       revisions */
 	bool is_incomplete; /* listings have missed a readable node */
@@ -43,6 +44,11 @@ void snapshot_remove(struct snapshot *snapshot, const char *path);
 /* Add a piece of a watch's state, in the order of its nodes, and return whether it is the last.
  * A state that starts again after a reconnection replaces the incomplete one. */
 bool snapshot_add_state(struct snapshot *snapshot, const struct synod_event *event);
+
+/* Replace the nodes of SNAPSHOT with the state of a watch of the subtree at PATH, which has
+ * OPTIONS.  Returns an error of the library. */
+int snapshot_read_state(struct cli *cli, const char *path, struct synod_watch_options options,
+                        struct snapshot *snapshot);
 
 /* Put each node before what is below it, and siblings in the order of their names. */
 void snapshot_sort(struct snapshot *snapshot);

@@ -1,4 +1,4 @@
-/* Lists a subtree level by level, with many listings in flight. */
+/* Lists a subtree in few round trips.  It needs no permission besides `read`. */
 #ifndef CLIENT_CLI_SNAPSHOT_LISTING_H
 #define CLIENT_CLI_SNAPSHOT_LISTING_H
 
@@ -7,8 +7,11 @@
 struct snapshot_listing {
 	struct synod_read_options read; /* the consistency, and with_data */
 	uint64_t depth_max;             /* at least 1, which lists only the top */
+	/* Called with each node below the top.  Returns true to list it too.  NULL: list those that
+	 * have children. */
+	bool (*descends)(void *context, const char *parent, const struct snapshot_node *child);
 	/* Called with a failed listing; DEPTH is 0 for the top.  Returns false to stop the walk. */
-	bool (*on_error)(void *context, const char *path, uint64_t depth,
+	bool (*on_error)(void *context, const struct snapshot_node *parent, uint64_t depth,
 	                 const struct synod_result *result);
 	void *context;
 };

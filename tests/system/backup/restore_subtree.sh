@@ -68,6 +68,24 @@ nodes_return_with_their_metadata() {
 	[[ $(synod create -s /top/app/queue/job-) > $last ]]
 }
 
+counters_jump_only_where_they_name_children() {
+	local last
+	synod -q txn <<<'put -p /counted/parent v ; put /counted/file v ; put /counted/item+data-1 v ; put /counted/item+data-1/n ""'
+	synod -q delete /counted/item+data-1/n
+	synod -q create --container /counted/container v
+	take_backup
+	last=$(synod create -s /counted/parent/job-)
+	synod -q delete -r /counted
+	restore 0 /counted
+	[[ $(synod create -s /counted/parent/job-) > $last ]]
+	same "$(field sequence /counted/item+data-1) $(field sequence /counted/container)" '1 0'
+	synod -q delete -r /counted/parent/"$(synod ls /counted/parent)"
+	synod -q export /counted "$out/counted"
+	same "$(cat "$out/counted/file")" v
+	has "$out/counted/parent/.synod-node" '^sequence: '
+	synod -q delete -r /counted
+}
+
 only_overwrite_replaces_nodes() {
 	synod -q put --ttl 600 /top/app/plain new
 	synod -q acl set /top/app/secret ip:192.0.2.2:r
@@ -267,6 +285,7 @@ permissions_apply_and_do_not_return
 bad_input_changes_nothing
 parents_of_locks_return_only_for_other_nodes
 checks_run_again
+counters_jump_only_where_they_name_children
 old_folder_key_returns
 backups_of_every_release
 large_restore_resumes

@@ -274,7 +274,7 @@ elections() {
 	has "$out/b" ' holds .*"host-b"$'
 	[ "$(synod locks /leaders/x | awk 'NR == 2 { print $2 }')" = free ]
 	[ "$(synod who /leaders/x)" = 'no owner: the lock is free' ]
-	until_true eval "tr '\n' , <$out/leaders | grep -x ',host-a,host-b,,'"
+	until_true eval "grep -v 'results are' $out/leaders | tr '\n' , | grep -x ',host-a,host-b,,'"
 	kill "$watch"
 }
 
@@ -345,10 +345,13 @@ documented() {
 # Members that cannot be reached: the command, which ignores SIGTERM, and what it started in the
 # background are dead before the ensemble could have given the lock to somebody else.
 lost_majority() {
-	local at deadline_ms remaining_ms process other
+	local at deadline_ms remaining_ms process other watch
 	ensemble_start a b c
 	export SYNOD_ENDPOINTS=$ENDPOINTS
 	out=$ENSEMBLE_DIR
+	spawn leaders leader --watch /lock
+	watch=$pid
+	until_true test -s "$out/leaders"
 	# shellcheck disable=SC2016
 	spawn lock lock --session-timeout 6 /lock -- bash -c '
 		cd "$0"
@@ -377,8 +380,11 @@ lost_majority() {
 	[ "$at" -lt "$deadline_ms" ] || fail "ran $((at - deadline_ms)) ms too long"
 	# It was not stopped needlessly early either.
 	[ "$at" -gt $((deadline_ms - 4500)) ] || fail "stopped $((deadline_ms - at)) ms too early"
+	until_true has "$out/leaders" 'results are stale'
 	kill -CONT "${MEMBER_PID[a]}" "${MEMBER_PID[b]}"
 	exits 0 synod lock --wait 60 /lock -- true
+	until_true has "$out/leaders" 'up to date again'
+	kill "$watch"
 }
 
 # ---- side by side ----
