@@ -1,20 +1,22 @@
 #!/usr/bin/env bash
-# Storms, deploys, pushes, listings and locks on Synod, ZooKeeper 3.9, etcd and Consul: `make bench-peers BENCH_PARTS=loads`.
+# Storms, deploys, pushes, listings, locks, counters and queues on Synod, ZooKeeper 3.9, etcd and Consul:
+# `make bench-peers BENCH_PARTS=loads`.
 # Reports each turn on standard error, and prints the results for docs/internals/benchmarks.md.
 # ZooKeeper and etcd run twice: with the clients spread over the members, and with all at the leader.
 # Consul's column needs the consul that .ci/tools.sh installs.
 #
 #   BENCH_ROWS     any of the rows below (all)
-#   BENCH_CLIENTS  Synod's clients: any of go, c, zookeeper, consul and stream (all)
+#   BENCH_CLIENTS  Synod's clients: any of go, c, zookeeper, curator, consul and stream (all)
 #   BENCH_PEERS    any of zookeeper, etcd and consul (all)
 #   BENCH_RUNS     turns, of which the median and the range are printed (3)
 #   BENCH_SECONDS  of a turn that measures a rate (3)
 #   BENCH_PERCENT  of the clients and nodes of each row (100)
-#   BENCH_WARMUP   seconds of load before ZooKeeper is measured (60)
+#   BENCH_WARMUP   seconds of load before ZooKeeper or Curator is measured (60)
 #   TMPDIR         where the members write: use a real disk
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
-: "${BENCH_ROWS:=storm deploy push locks handoffs children load writes storm-tls}" "${BENCH_CLIENTS:=go c zookeeper consul stream}"
+: "${BENCH_ROWS:=storm deploy push locks handoffs counter counter-1 queue queue-1 children load writes storm-tls}"
+: "${BENCH_CLIENTS:=go c zookeeper curator consul stream}"
 : "${BENCH_PEERS=zookeeper etcd consul}" "${BENCH_RUNS:=3}" "${BENCH_SECONDS:=3}" "${BENCH_PERCENT:=100}" "${BENCH_WARMUP:=60}"
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
@@ -32,12 +34,16 @@ declare -A ROWS=(
 	[push]='push time 2000 go,c,zookeeper,consul,stream zookeeper,etcd,consul 300 KB reach SIZE watchers'
 	[locks]='locks rate 0 go,c,zookeeper,consul zookeeper,etcd,consul locks with new names'
 	[handoffs]='handoffs rate 0 go,c,zookeeper,consul zookeeper,etcd,consul hand-offs of one lock'
+	[counter]='counter rate 100 c,curator zookeeper,etcd additions to a counter by SIZE clients'
+	[counter-1]='counter rate 1 c,curator zookeeper,etcd additions to a counter by one client'
+	[queue]='queue rate 100 c,curator zookeeper,etcd items through a queue with SIZE clients'
+	[queue-1]='queue rate 1 c,curator zookeeper,etcd items through a queue with one client'
 	[children]='children rate 10000 zookeeper zookeeper getChildren of SIZE'
 	[load]='load time 100000 go,c,zookeeper,consul zookeeper,etcd,consul loading SIZE nodes'
 	[writes]='writes rate 1000000 go,c zookeeper,etcd writes among SIZE nodes'
 )
 declare -A MEMBERS=([synod]='a b c' [zookeeper]=$(echo zookeeper-{0..2}) [etcd]=$(echo etcd-{0..2}) [consul]=$(echo consul-{0..2}))
-declare -A ADDRESSES=() # by SYSTEM/CLIENT
+declare -A ADDRESSES=() IS_WARM=() # by SYSTEM/CLIENT
 WORK=$SYNOD_BIN/../bench
 TLS_FILES=
 ADMIN=() # the environment of the command-line client
@@ -47,12 +53,22 @@ is_in() {
 	[[ " ${2//,/ } " == *" $1 "* ]]
 }
 
+# ask_curator WORD...: one turn of loads/Recipes.java.
+ask_curator() {
+	local result
+	echo "$@" >&"${CURATOR[1]}" && read -r result <&"${CURATOR[0]}" && [ "$result" != failed ] && echo "$result"
+}
+
 # run SYSTEM/CLIENT[@leader] WORKLOAD SIZE [OPTION...]
 run() {
 	local name pids='' holder=() target=${1%@leader}
 	local endpoints=${ADDRESSES[$target]}
 	[ "$1" = "$target" ] || endpoints=127.0.0.1:$(leader_port "${1%/*}" "${endpoints//127.0.0.1:/}")
 	for name in ${MEMBERS[${1%/*}]}; do pids+=" ${MEMBER_PID[$name]}"; done
+	if [[ $target == */curator ]]; then
+		ask_curator "$2" "$3" "$BENCH_SECONDS" "$endpoints" "$pids"
+		return
+	fi
 	# An existing session with default settings must survive a storm.
 	[ "${1%/*} $2" != 'synod storm' ] ||
 		holder=(env "${ADMIN[@]}" "$SYNOD_BIN/synod" -e "$ENDPOINTS" lock /bystander --)
@@ -67,7 +83,7 @@ start_synod() {
 	unset SYNOD_CREDENTIALS # all clients get TLS_FILES instead
 	ADDRESSES+=([synod/go]=$ENDPOINTS [synod/c]=$ENDPOINTS [synod/zookeeper]=$(ensemble_zookeeper))
 	ADDRESSES[synod/consul]=${MEMBER_HTTP[a]},${MEMBER_HTTP[b]},${MEMBER_HTTP[c]}
-	ADDRESSES[synod/stream]=${ADDRESSES[synod/consul]}
+	ADDRESSES+=([synod/stream]=${ADDRESSES[synod/consul]} [synod/curator]=${ADDRESSES[synod/zookeeper]})
 	[ "$ENSEMBLE_SECURE" != no ] || return 0
 	TLS_FILES=$(printf '%s,' "$ENSEMBLE_PKI"/admin/{members.crt,admin.crt,admin.key})
 	TLS_FILES=${TLS_FILES%,}
@@ -76,12 +92,18 @@ start_synod() {
 	REFERENCE_CA=$ENSEMBLE_DIR/both.crt
 }
 
-# Java compiles the code that runs often.
-warm_up_zookeeper() {
-	local deadline=$((SECONDS + BENCH_WARMUP)) workload
+# warm_up_java SYSTEM/CLIENT: Java compiles the code that runs often.
+warm_up_java() {
+	local deadline=$((SECONDS + BENCH_WARMUP)) workload workloads=(storm deploy push handoffs locks) size=300
+	[[ $1 == zookeeper/* || $1 == */curator ]] && [ -z "${IS_WARM[$1]:-}" ] || return 0
+	IS_WARM[$1]=yes
+	if [[ $1 == */curator ]]; then
+		[ -n "${CURATOR_PID:-}" ] || coproc CURATOR { exec java -cp "$ZOOKEEPER_JARS" tests/bench/loads/Recipes.java; }
+		workloads=(counter queue) size=10
+	fi
 	while ((SECONDS < deadline)); do
-		for workload in storm deploy push handoffs locks; do
-			run zookeeper/zookeeper "$workload" 300 >/dev/null
+		for workload in "${workloads[@]}"; do
+			run "$1" "$workload" "$size" >/dev/null || true # the first turn may be too slow
 		done
 	done
 }
@@ -92,6 +114,7 @@ start_peer() {
 	ports=$(three_ports)
 	ADDRESSES[$1/$1]=127.0.0.1:${ports//,/,127.0.0.1:}
 	if [ "$1" = zookeeper ]; then
+		ADDRESSES[zookeeper/curator]=${ADDRESSES[zookeeper/zookeeper]}
 		start_zookeeper "$ENSEMBLE_DIR" "$ports" maxClientCnxns=0 clientPortListenBacklog=4096
 	else
 		"start_$1" "$ENSEMBLE_DIR" "$ports"
@@ -100,7 +123,6 @@ start_peer() {
 		((SECONDS < deadline)) || fail "$1 did not start: $(tail -qn 5 "$ENSEMBLE_DIR/$1"-0{.,/}log 2>/dev/null)"
 		sleep 1
 	done
-	[ "$1" != zookeeper ] || warm_up_zookeeper
 }
 
 # prepare SYSTEM/CLIENT WORKLOAD SIZE
@@ -121,21 +143,24 @@ warm_up_writes() {
 
 # measure ROW: appends its turns to WORK/turns.
 measure() {
-	local workload kind size clients peers title name round result runs=()
+	local workload kind size clients peers title name target round result runs=()
 	read -r workload kind size clients peers title <<<"${ROWS[$1]}"
-	size=$((size * BENCH_PERCENT / 100))
+	size=$(((size * BENCH_PERCENT + 99) / 100))
 	title=${title/SIZE/$(sed -E ':again; s/([0-9])([0-9]{3})($|,)/\1,\2\3/; t again' <<<"$size")}
 	for name in $BENCH_CLIENTS; do
-		! is_in "$name" "$clients" || runs+=("synod/$name")
+		! is_in "$name" "$clients" || { runs+=("synod/$name") && warm_up_java "synod/$name"; }
 	done
 	((${#runs[@]} > 0)) || return 0
 	prepare synod/go "$workload" "$size"
 	for name in $BENCH_PEERS; do
 		is_in "$name" "$peers" || continue
 		[ -n "${ADDRESSES[$name/$name]:-}" ] || start_peer "$name"
-		prepare "$name/$name" "$workload" "$size"
-		runs+=("$name/$name")
-		[ "$name" = consul ] || runs+=("$name/$name@leader")
+		target=$name/$name
+		[[ $name != zookeeper || $clients != *curator* ]] || target=zookeeper/curator
+		warm_up_java "$target"
+		prepare "$target" "$workload" "$size"
+		runs+=("$target")
+		[ "$name" = consul ] || runs+=("$target@leader")
 	done
 	[ "$workload" != writes ] || warm_up_writes "$size" "${runs[@]}"
 	for ((round = 0; round < BENCH_RUNS; round++)); do

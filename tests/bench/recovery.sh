@@ -2,7 +2,7 @@
 # How long writes pause, and how many locks are lost, when the leader of Synod, ZooKeeper 3.9 or etcd fails: `make bench-recovery`.
 # Reports each fault on standard error, and prints the tables of docs/internals/benchmarks.md, which has the method.
 #
-#   BENCH_FAULTS  any of stopped, killed, frozen, cut and loss (all)
+#   BENCH_FAULTS  any of stopped, killed, frozen, cut, loss, congested and disk (all)
 #   BENCH_RUNS    faults of each kind; each takes about 25 s (10)
 #   TMPDIR        where the members write: use a real disk
 set -eu -o pipefail
@@ -14,6 +14,7 @@ cd "$(dirname "$0")/../.."
 PATH=$PATH:/usr/sbin
 need_tool nft nftables
 need_tool ip iproute2
+need_tool strace strace
 need_namespaces --net --pid --fork --kill-child --mount-proc
 
 ensemble_prepare

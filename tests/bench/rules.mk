@@ -12,6 +12,7 @@ bench-%: programs
 
 .PHONY: bench
 bench: bench-run ## measure three members on loopback (BENCH_SECONDS, BENCH_RUNS)
+bench-features: deps-all shared-library go-modules java-package typescript-client ## measure the cost of each feature, and its growth at ten times the size (BENCH_AREAS, BENCH_ROWS, BASELINE)
 bench-gateways: ## measure HTTP and DNS of a member (BENCH_SECONDS, BENCH_RUNS, BENCH_PARTS)
 bench-agent: ## compare the agent's latency and memory with HAProxy and Consul's agent (BENCH_SECONDS, BENCH_RUNS)
 bench-catalog: ## measure catalog and DNS requests with 100,000 instances (BENCH_INSTANCES)
@@ -35,7 +36,7 @@ bench-compare: ## compare this build with the programs in BASELINE=DIR (BENCH_SE
 bench-operations: ## measure pauses under heavy loads, restart, backup and a new member (BENCH_PARTS, BENCH_NODES)
 bench-replay: ## measure small requests while a member catches up on large values (REPLAY_MB)
 
-NEEDS_peers := curl=curl libnghttp2-dev=file:/usr/include/nghttp2/nghttp2.h
+NEEDS_peers := curl=curl strace=strace libnghttp2-dev=file:/usr/include/nghttp2/nghttp2.h
 $(eval $(call dependency_rule,peers,deps-build))
 
 .PHONY: peer-etcd peer-zookeeper

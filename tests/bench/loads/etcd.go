@@ -5,10 +5,12 @@ package main
 import (
 	"encoding/json"
 	"path"
+	"strconv"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+	recipe "go.etcd.io/etcd/client/v3/experimental/recipes"
 )
 
 type etcd struct {
@@ -108,4 +110,18 @@ func (c *etcd) watch(key string, onValue func(int)) {
 	responses := c.Watch(ctx, key, clientv3.WithCreatedNotify())
 	<-responses
 	go eachEvent(responses, func(_, value []byte) { onValue(len(value)) })
+}
+
+func (c *etcd) add(key string, delta int64) (sum int64) {
+	must(concurrency.NewSTM(c.Client, func(stm concurrency.STM) error {
+		sum = must(strconv.ParseInt("0"+stm.Get(key), 10, 64)) + delta
+		stm.Put(key, strconv.FormatInt(sum, 10))
+		return nil
+	}))
+	return sum
+}
+
+func (c *etcd) enqueue(prefix, item string) { check(recipe.NewQueue(c.Client, prefix).Enqueue(item)) }
+func (c *etcd) dequeue(prefix string) string {
+	return must(recipe.NewQueue(c.Client, prefix).Dequeue())
 }

@@ -156,3 +156,20 @@ func (c cClient) load(path string) int {
 	_, keys := c.watchState(path, C.SYNOD_WATCH_SUBTREE)
 	return keys
 }
+
+func (c cClient) add(path string, delta int64) int64 {
+	var sum C.int64_t
+	checkC(C.synod_counter_add(c.handle, cString(path), C.int64_t(delta), &sum))
+	return int64(sum)
+}
+
+func (c cClient) enqueue(path, item string) {
+	checkC(C.synod_queue_put(c.handle, cString(path), unsafe.Pointer(cString(item)), C.size_t(len(item))))
+}
+
+func (c cClient) dequeue(path string) string {
+	var result *C.struct_synod_result
+	checkC(C.synod_queue_take(c.handle, cString(path), C.UINT_MAX, &result))
+	defer C.synod_result_free(result)
+	return C.GoStringN((*C.char)(result.node.data), C.int(result.node.size))
+}

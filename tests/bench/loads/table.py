@@ -10,9 +10,9 @@ from typing import NamedTuple
 
 SYSTEMS = {"zookeeper": "ZooKeeper", "etcd": "etcd", "consul": "Consul"}
 CLIENTS = {"go": "Go", "c": "libsynod", "zookeeper": "ZooKeeper's protocol", "consul": "Consul's API",
-           "stream": "event streams"}
+           "stream": "event streams", "curator": "Curator"}
 # A compatible interface is compared with the system that it replaces.
-PEERS = {"zookeeper": ["zookeeper"], "consul": ["consul"], "stream": ["consul"]}
+PEERS = {"zookeeper": ["zookeeper"], "consul": ["consul"], "stream": ["consul"], "curator": ["zookeeper"]}
 NATIVE_PEERS = ["zookeeper", "etcd"]
 
 
@@ -80,7 +80,7 @@ def main() -> None:
         label = title + (", per second" if is_rate else ", ms")
         for client in [client for system, client in runs if system == "synod"]:
             peers = {peer: better_placement(runs, peer, is_rate)
-                     for peer in PEERS.get(client, NATIVE_PEERS) if (peer, peer) in runs}
+                     for peer in PEERS.get(client, NATIVE_PEERS) if peer in dict(runs.keys())}
             own = runs["synod", client]
             print_row([label, CLIENTS[client], summarize(own), *(summarize(peers.get(peer, [])) for peer in SYSTEMS),
                        *compare(median(own), [median(turns) for turns in peers.values()], is_rate)])

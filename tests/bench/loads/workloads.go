@@ -23,6 +23,8 @@ var workloads = map[string]func(){
 	"locks":         newLocks,
 	"handoffs":      handOffs,
 	"writes":        scatteredWrites,
+	"counter":       additions,
+	"queue":         queueItems,
 	"fill-children": func() { fill("/children", *size, 256) },
 	"fill-load":     func() { fill("/load", folderSize, 128) },
 	"fill-writes":   func() { fill("/writes", folderSize, 256) },

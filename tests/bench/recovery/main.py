@@ -26,6 +26,8 @@ from waiting import wait_until
 
 STAGGER_S = 1  # between the faults of the systems, so that their elections do not compete for the cores
 RENEWAL_S = 10 / 3  # of sessions; the runs spread the faults over this period
+SYNC_US = 1500000  # of a slow disk
+NOTICEABLE_S = 0.25
 SYSTEMS = [Synod, Etcd, ZooKeeper]
 GROUPS = {False: "the other members", True: "the faulty member"}
 
@@ -36,17 +38,32 @@ class Fault(NamedTuple):
     seconds: int = 20  # at least a session's timeout
 
 
+def slow_down_syncs(process: subprocess.Popen, network: Network, _: Host) -> None:
+    """etcd does not call the C library, so a preloaded one could not delay its syncs."""
+    tracer = subprocess.Popen(["strace", "-fqq", "-o", os.devnull, "-e", "trace=fsync,fdatasync",
+                               "-e", f"inject=fsync,fdatasync:delay_exit={SYNC_US}", "-p", str(process.pid)])
+
+    def detach() -> None:
+        assert tracer.poll() is None, "strace has not delayed the syncs"
+        tracer.terminate()
+        tracer.wait()
+    network.at_repair(detach)
+
+
 FAULTS = {
     "stopped": Fault("stopped", lambda process, *_: process.terminate(), 12),
     "killed": Fault("killed", lambda process, *_: process.kill(), 12),
     "frozen": Fault("frozen", lambda process, *_: process.send_signal(signal.SIGSTOP)),
     "cut": Fault("cut off", lambda _, network, host: network.cut_off(host)),
     "loss": Fault("40 % loss", lambda _, network, host: network.lose_packets(host, 40)),
+    "congested": Fault("congested link", lambda _, network, host: network.congest(host, 2, 1)),
+    "disk": Fault("slow disk", slow_down_syncs),
 }
 
 
 class Outcome(NamedTuple):
     pause_s: float
+    waited_s: float  # in all noticeable pauses
     has_lost_lock: bool
     disconnections: int
 
@@ -77,8 +94,9 @@ class Client:
         self._process.wait()
         assert self._times["kept"] or self._times["lost"], f"a client of {self.library.title} has failed"
         writes = self._times["wrote"]
-        pause_s = max(end - start for start, end in zip(writes, writes[1:]) if end > began and start < ended)
-        return Outcome(pause_s, bool(self._times["lost"]), sum(at > began for at in self._times["suspended"]))
+        pauses = [end - start for start, end in zip(writes, writes[1:]) if end > began and start < ended]
+        return Outcome(max(pauses), sum(pause for pause in pauses if pause > NOTICEABLE_S), bool(self._times["lost"]),
+                       sum(at > began for at in self._times["suspended"]))
 
     def _read(self) -> None:
         with self._process.stdout as lines:
@@ -146,19 +164,25 @@ def format_cell(outcomes: list[Outcome]) -> str:
     return f"{cell}; {lost} lost" if lost else cell
 
 
+def print_table(libraries: list[Library], faults: list[str], cell: Callable[[str, str], str]) -> None:
+    print("| Leader |", " | ".join(library.title for library in libraries), "|")
+    print("|---|" + "--:|" * len(libraries))
+    for name in faults:
+        print(f"| {FAULTS[name].title} |", " | ".join(cell(name, library.title) for library in libraries), "|")
+    print()
+
+
 def print_tables(outcomes: Outcomes, faults: list[str], runs: int) -> None:
     libraries = [library for kind in (Synod, ZooKeeper, Etcd) for library in kind.libraries]
     for is_faulty, group in GROUPS.items():
         print(f"\nClients of {group}: median / longest pause in seconds; locks lost of {runs * (2 - is_faulty)}\n")
-        print("| Leader |", " | ".join(library.title for library in libraries), "|")
-        print("|---|" + "--:|" * len(libraries))
-        for name in faults:
-            cells = (format_cell(outcomes[name, library.title, is_faulty]) for library in libraries)
-            print(f"| {FAULTS[name].title} |", " | ".join(cells), "|")
-        print()
+        print_table(libraries, faults, lambda name, title: format_cell(outcomes[name, title, is_faulty]))
         for title in (library.title for library in libraries if library.command == CURATOR):
             counts = {name: sum(each.disconnections for each in outcomes[name, title, is_faulty]) for name in faults}
             print(f"{title}: disconnections:", ", ".join(f"{name} {count}" for name, count in counts.items()))
+    print(f"\nAll clients: median sum of the pauses over {NOTICEABLE_S} s, in seconds\n")
+    print_table(libraries, faults, lambda name, title: "{:.1f}".format(statistics.median(
+        each.waited_s for is_faulty in GROUPS for each in outcomes[name, title, is_faulty])))
 
 
 def main() -> None:
