@@ -372,10 +372,13 @@ delete_if_present(struct cli *cli, const char *path)
 }
 
 static int
-remove_hold(struct cli *cli)
+remove_hold(struct cli *cli, const struct upgrade *upgrade)
 {
-	int code = delete_if_present(cli, UPGRADE_HOLD_PATH);
+	char *gains = key_access_gains(cli, upgrade->level);
+	int code = gains != NULL ? cli_refuse("upgrade", SYNOD_NOT_READY, gains, KEY_GAINS_ADVICE)
+	                         : delete_if_present(cli, UPGRADE_HOLD_PATH);
 
+	free(gains);
 	return code != 0 ? code : delete_if_present(cli, UPGRADE_HOLD_LEVEL_0_PATH);
 }
 
@@ -386,7 +389,7 @@ command_upgrade_release(struct cli *cli)
 	int code = look(cli, true, &upgrade);
 
 	if (code == 0)
-		code = remove_hold(cli);
+		code = remove_hold(cli, &upgrade);
 	return code != 0 ? code : command_upgrade_status(cli);
 }
 
@@ -416,7 +419,7 @@ command_upgrade_finalize(struct cli *cli)
 		return report(cli, &upgrade);
 	if (upgrade.blockers[0] != '\0')
 		return refuse_to_finalize(&upgrade);
-	code = remove_hold(cli);
+	code = remove_hold(cli, &upgrade);
 	if (code == 0)
 		code = await_members(cli, 0, upgrade.target, &upgrade);
 	upgrade.is_held = false;

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # At level 8, rules of the catalog stop covering Consul's keys below services/.  Before that, `synod upgrade` and
-# `synod doctor` name the users who lose access.
+# `synod doctor` name the users who lose access, and the hold stays while a hidden key would become readable.
 # test: subject=access,consul
 set -eu
 # shellcheck source=tests/support/ensemble.sh
@@ -44,7 +44,16 @@ has "$out/doctor" 'lose access .*: caller'
 as_user caller spawn watch watch --initial $KEY
 until_true has "$out/watch" $KEY
 
+# The advised grant would override a rule that hides a key.
+ensemble_user intern read /services/web none /services/web/password read /consul/kv/services/web
+for command in finalize release; do
+	refuses 1 'gain permissions .*: intern' upgrade $command
+done
+synod --json upgrade | jq -e '.held and .level == 7'
+synod -q access grant intern none $KEY
+
 synod -q upgrade finalize
+as_user intern refuses 1 "on $KEY" get $KEY
 [ -z "$(losers)" ]
 synod -q put $KEY changed
 ends 1 "$pid"
