@@ -65,6 +65,7 @@ const (
 var (
 	notInName    = regexp.MustCompile(`[^A-Za-z0-9._-]`)
 	wildcardIPv4 = regexp.MustCompile(`^(0[xX])?0+(\.(0[xX])?0+){0,3}\.?$`) // the spellings of inet_aton
+	longGroup    = regexp.MustCompile(`^[^%]*[[:xdigit:]]{5}`)              // the netip of Go 1.19 accepts fd00::00001
 )
 
 // hasNameCharacters is the opposite of notInName, which is too slow to apply to every record.
@@ -87,7 +88,7 @@ func isPrintable(s string) bool {
 
 func isHost(s string) bool {
 	name := s
-	if ip, err := netip.ParseAddr(s); err == nil {
+	if ip, err := netip.ParseAddr(s); err == nil && (ip.Is4() || !longGroup.MatchString(s)) {
 		name = orDefault(ip.Zone(), "none")
 	}
 	return len(s) <= 253 && hasNameCharacters(name)
