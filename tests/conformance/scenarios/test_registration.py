@@ -5,8 +5,10 @@ import json
 import socket
 from typing import Any
 
+import pytest
+
 import synod
-from cluster import PERMISSIONS, Cluster
+from cluster import PERMISSIONS, RELEASED_MEMBERS, Cluster
 from harness import STEADY
 from hosts import ENSEMBLE_HOST
 from program import SHORT_SESSION, Program, until
@@ -129,6 +131,7 @@ def test_a_drain_lasts_until_the_operator_ends_it(program: Program, ensemble: Cl
     assert record(ensemble, program)["state"] == "passing"
 
 
+@pytest.mark.skipif(bool(RELEASED_MEMBERS), reason="it needs feature level 8")
 def test_a_drain_outlasts_a_crash_but_not_a_deregistration(program: Program, ensemble: Cluster) -> None:
     client, process = program.connect(), program.spawn()
     register(program.connect(SHORT_SESSION, process), program)

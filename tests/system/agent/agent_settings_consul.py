@@ -78,7 +78,7 @@ def with_consuls_agents(stack: contextlib.ExitStack) -> None:
 def with_synods_agents(stack: contextlib.ExitStack) -> None:
     watcher, agents = scenario(stack, Agent)
     # The end of their TTL does not turn the failures into silence, which would be kept.
-    wait_until(lambda: sum("expired" in output for output in heartbeats(watcher)) == 3, lambda: heartbeats(watcher))
+    wait_until(lambda: sum("not live" in output for output in heartbeats(watcher)) == 3, lambda: heartbeats(watcher))
     assert lookup(watcher, "web") == [] and watcher.ok("GET", "/v1/health/service/web?passing") == []
     # One member is frozen.  The members take turns, so one of these notices goes to it.
     for one in agents:

@@ -127,6 +127,10 @@ def displace_by_quota(service: str) -> None:
     synod("delete", f"{path}/newcomer")
 
 
+def statuses_of(service: str) -> dict[str, str]:
+    return {check["CheckID"]: check["Status"] for check in ask_members(f"/v1/health/service/{service}")[0]["Checks"]}
+
+
 @case
 def a_failure_during_a_partition_is_never_hidden(agent: Agent) -> None:
     agent.host.cut()
@@ -135,8 +139,9 @@ def a_failure_during_a_partition_is_never_hidden(agent: Agent) -> None:
     agent.put("service/deregister/restarted")
     displace_by_quota("s98")
     agent.host.restore()
-    found = wait_until(lambda: (now := checks())["serfHealth"]["Status"] == "passing" and now)
-    assert found["s99"]["Status"] == "critical"
+    # The node's serfHealth passes with the first instance that returns, and that of an instance with itself.
+    found = wait_until(lambda: (now := statuses_of("s99"))["serfHealth"] == "passing" and now)
+    assert found["s99"] == "critical"
     wait_until(lambda: "restarted" not in services())
     set_all(agent, 200)
     expect_all("passing")
