@@ -80,6 +80,7 @@ REQUESTS = {
     "inventory_service_get": ["/web", "/wide?limit=0", "/wide?search=i{n}&offset=1", "/web?tag=blue", "/missing"],
     "leases_post": ["?ttl=2"],
     "leases_put": ["/{lease}?ttl=600", "/99999999?ttl=1"],
+    "leases_delete": ["/{spare_lease}", "/99999999"],
     "sessions_delete": ["/{spare_lease}"],
     "sessions_get": ["", "/{lease}"],
     "locks_get": ["", "?below=/stress/held", "?below=/missing", "?below=x"],

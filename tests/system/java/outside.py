@@ -66,7 +66,8 @@ def build_from_package() -> str:
 
 def check_module_path() -> None:
     write("shop/Main.java", "package shop;\n" + Path("Main.java").read_text())
-    write("shop/module-info.java", "module shop { %s }" % re.search(r"`(requires [^`]*)`", PAGE.text)[1])
+    requires = re.search(r"`(requires [^`]*)`", PAGE.text)[1]
+    write("shop/module-info.java", "module shop { requires jdk.httpserver; %s }" % requires)
     shell('javac -p "$JARS" -d modules shop/*.java')
     shell('java -p "$JARS:modules" -m shop/shop.Main')
 
