@@ -131,6 +131,8 @@ struct journal_options {
 	size_t slice_bytes;     /* zero-filled at a time, some 16 of them ahead; default 512 KiB */
 	uint64_t space_reserve; /* refuse growth below this many free bytes; default
 	                           SPACE_RESERVE_BYTES */
+	uint64_t commit_room;   /* also leave as much free as the closed segments take, up to this:
+	                         * they can go only after the database has committed */
 	unsigned tail_entries;  /* how many of the newest entries recovery returns; default 4096 */
 	size_t tail_bytes;      /* default 16 MiB */
 	bool passes_over; /* segments with nothing behind CHOSEN_HINT are not read before they are

@@ -31,13 +31,28 @@ trap 'ensemble_cleanup; umount "$volume"; rmdir "$volume"' EXIT
 out=$ENSEMBLE_DIR
 export SYNOD_ENDPOINTS=${MEMBER_CLIENTS[a]},${MEMBER_CLIENTS[b]}
 
-head -c 1000000 /dev/urandom >"$out/value"
-for round in 1 2; do
-	member_stop c
-	for _ in {1..70}; do
+# write_much ROUND COUNT
+write_much() {
+	for _ in $(seq "$2"); do
 		until_true synod put /overwritten --file "$out/value"
 	done
-	until_true synod put /last "$round"
+	until_true synod put /last "$1"
+}
+
+head -c 1000000 /dev/urandom >"$out/value"
+
+# The journal takes all the space that it may, before the database has any of these writes.
+python3 -B tests/support/hold_thread.py "${MEMBER_PID[c]}" executor >"$out/held" &
+holder=$!
+until_true test -s "$out/held"
+write_much 0 90
+until_true grep -q 'cannot extend the journal' "$out/c.log"
+kill "$holder"
+until_true has_recovered 0
+
+for round in 1 2; do
+	member_stop c
+	write_much "$round" 70
 	member_start c
 	until_true has_recovered "$round"
 done

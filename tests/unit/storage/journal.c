@@ -285,15 +285,14 @@ a_full_disk_changes_nothing(void **state)
 	reopen();
 }
 
-static void
-keeps_the_reserve_free(void **state)
+/* Return the bytes that are still free when the journal refuses to grow. */
+static uint64_t
+fill_the_disk(uint64_t capacity)
 {
 	uint64_t free_bytes;
 
-	(void)state;
-	fixture->options.space_reserve = 20000;
 	assert_int_equal(fixture_open(fixture, 0), SYNOD_OK);
-	memory_disk_set_capacity(fixture->disk, 100000);
+	memory_disk_set_capacity(fixture->disk, capacity);
 	fixture_fill(fixture, 1, 1);
 	for (;;) {
 		fixture_append(fixture, 5);
@@ -302,7 +301,37 @@ keeps_the_reserve_free(void **state)
 	}
 	assert_int_equal(fixture->disk->ops->free_bytes(fixture->disk, "data", &free_bytes),
 	                 SYNOD_OK);
-	assert_true(free_bytes >= 20000);
+	return free_bytes;
+}
+
+static void
+keeps_the_reserve_free(void **state)
+{
+	(void)state;
+	fixture->options.space_reserve = 20000;
+	assert_true(fill_the_disk(100000) >= 20000);
+}
+
+static void
+leaves_room_for_the_commit_that_frees_its_segments(void **state)
+{
+	(void)state;
+	fixture->options.space_reserve = 5000;
+	fixture->options.commit_room = 40000;
+	assert_in_range(fill_the_disk(200000), 40000, 60000);
+	assert_int_equal(journal_trim(fixture->journal, journal_length(fixture->journal), 0),
+	                 SYNOD_OK);
+	fixture_append(fixture, 5);
+	assert_int_equal(fixture_commit(fixture), SYNOD_OK);
+}
+
+static void
+leaves_no_more_room_than_its_segments_would_free(void **state)
+{
+	(void)state;
+	fixture->options.space_reserve = 5000;
+	fixture->options.commit_room = 1000000;
+	assert_in_range(fill_the_disk(200000), 80000, 120000);
 }
 
 static void
@@ -497,6 +526,8 @@ main(void)
 		TEST(the_tail_follows_a_cut),
 		TEST(a_full_disk_changes_nothing),
 		TEST(keeps_the_reserve_free),
+		TEST(leaves_room_for_the_commit_that_frees_its_segments),
+		TEST(leaves_no_more_room_than_its_segments_would_free),
 		TEST(a_failed_operation_is_never_reported_durable),
 		TEST(what_a_failed_sync_left_in_the_cache_is_made_durable_or_dropped),
 		TEST(a_failed_sync_beside_stops_the_writing),
