@@ -77,15 +77,19 @@ def ended_host_drains_are_not_shown(difference: Difference) -> bool:
 
 
 def the_host_of_a_reachable_member_is_not_dead(difference: Difference) -> bool:
-    def rows(text: str) -> list[str]:
+    """Its checks decide its state instead, and a search for dead hosts omits it."""
+    def rows(text: str, state: str) -> list[str]:
         text = re.sub(r" +", " ", text)
-        text = re.sub(r"(?m)^(a \S+ )dead( \d+ )its instances are silent", r"\1passing\2-", text)
-        text = re.sub(r'("host":"a",[^{}]*"state":)"dead","dead":true,"reason":"its instances are silent"',
-                      r'\1"passing","dead":false,"reason":""', text)
+        text = re.sub(rf"(?m)^(a \S+ ){state}( \d+ ).*", r"\1\2", text)
+        text = re.sub(rf'("host":"a",[^{{}}]*"state":)"{state}","dead":\w+,"reason":"[^"]*"', r"\1", text)
         return sorted(re.split(r',?(?=\{"host":)|\]\}$', text))
 
+    old = rows(difference.old, "dead")
+    if difference.request == "GET /v1/hosts?search=dead":
+        old = [re.sub(r'(?<="matching":)\d+', lambda count: str(int(count[0]) - 1), row)
+               for row in old if not row.startswith('{"host":"a",')]
     return difference.request.startswith(("GET /v1/hosts", "synod host list")) and \
-        rows(difference.new) == rows(difference.old)
+        rows(difference.new, "(?:passing|warning|critical)") == old
 
 
 def the_inventory_has_more_fields(difference: Difference) -> bool:
