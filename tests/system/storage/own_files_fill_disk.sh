@@ -32,6 +32,7 @@ head -c 1000000 /dev/urandom >"$ENSEMBLE_DIR/value"
 # The member starts with no room for a commit, so it must trim its journal without one.
 overwrite 20
 member_stop a
+rm -f "$volume/data/journal/next" # a start removes it, which would make room
 fallocate -l $(($(df --output=avail -B1 "$volume" | tail -n 1) - (1 << 20))) "$volume/filler"
 member_start a
 until_true has "$ENSEMBLE_DIR/a.log" 'cannot commit the database'
