@@ -19,7 +19,8 @@ SYNOD_PYTHON=(python3)
 if is_sanitized; then
 	SANITIZER_FLAGS=("-fsanitize=address,undefined" -fno-sanitize-recover=undefined)
 	# The runtime must be loaded before the interpreter starts, which does not free its memory at exit.
-	SYNOD_PYTHON=(env "LD_PRELOAD=$("${CC:-cc}" -print-file-name=libasan.so)"
+	# ASan looks for __cxa_throw only when it starts, and greenlet throws C++ exceptions.
+	SYNOD_PYTHON=(env "LD_PRELOAD=$("${CC:-cc}" -print-file-name=libasan.so):libstdc++.so.6"
 		"ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0" python3)
 	# A shim that passes its calls on may come before the runtime.
 	export ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0
