@@ -22,7 +22,7 @@ func (r *Registration) newAddressChecker() *checker {
 		return nil
 	}
 	return &checker{
-		Check:  Check{Run: run, Interval: 2 * time.Second, Timeout: time.Hour, Rise: 1, Fall: 1},
+		Run: run, Interval: 2 * time.Second, Timeout: time.Hour, Rise: 1, Fall: 1,
 		result: failure{ID: "address", Kind: "function", Status: Passing},
 	}
 }

@@ -125,7 +125,7 @@ func newClient(settings *settings) *Client {
 func (c *Client) startWorkers() {
 	c.profile.since = c.uptime()
 	c.locked(func() { c.wake.start(c.pollPause(c.uptime()), c.runTimers) })
-	goIn(&c.workers, c.runConnections)
+	c.workers.Go(c.runConnections)
 }
 
 func (c *Client) start(ctx context.Context) error {
@@ -207,7 +207,7 @@ func (c *Client) spawn(f func()) error {
 	if c.isClosed {
 		return ErrClosed
 	}
-	goIn(&c.workers, f)
+	c.workers.Go(f)
 	return nil
 }
 

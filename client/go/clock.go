@@ -2,7 +2,7 @@ package synod
 
 import (
 	"context"
-	"hash/maphash"
+	"math/rand/v2"
 	"sync"
 	"time"
 )
@@ -101,20 +101,14 @@ type backoff struct{ limit time.Duration }
 
 func (b *backoff) next() time.Duration {
 	b.limit = clamp(2*b.limit, 20*time.Millisecond, time.Second)
-	return b.limit - time.Duration(random()%uint64(b.limit/2))
+	return b.limit - rand.N(b.limit/2)
 }
-
-// random differs between processes, unlike math/rand before Go 1.20.
-func random() uint64 { return maphash.String(maphash.MakeSeed(), "synod") }
 
 func clamp(d, low, high time.Duration) time.Duration {
 	if d < low {
 		return low
 	}
-	if d > high {
-		return high
-	}
-	return d
+	return min(d, high)
 }
 
 // sleep waits for d or for wake, which may be nil. It returns false if ctx is done.

@@ -119,7 +119,7 @@ func describeProcess() string {
 }
 
 func parseEndpoints(list string) (endpoints []string, err error) {
-	for _, word := range strings.Split(list, ",") {
+	for word := range strings.SplitSeq(list, ",") {
 		address := strings.TrimSpace(word)
 		if !strings.Contains(address, ":") || strings.HasSuffix(address, "]") {
 			address += ":7400"

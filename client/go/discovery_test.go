@@ -157,7 +157,7 @@ func TestANewInstanceIsRegisteredWithoutARead(t *testing.T) {
 
 func TestAShortDeadlineIsNotABadArgument(t *testing.T) {
 	c, path := setUp(t)
-	for i := 0; i < 1000; i++ {
+	for i := range 1000 {
 		short, cancel := context.WithTimeout(ctx, time.Duration(i)*time.Microsecond)
 		r, err := c.Register(short, path[1:], synod.Instance{Port: 80})
 		if cancel(); err == nil {

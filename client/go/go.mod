@@ -1,10 +1,10 @@
 module example.org/synod.git/client/go
 
-go 1.19
+go 1.27
 
 require (
-	github.com/tidwall/btree v1.7.0
-	github.com/zeebo/xxh3 v1.0.2
+	github.com/tidwall/btree v1.8.2
+	github.com/zeebo/xxh3 v1.2.1
 )
 
-require github.com/klauspost/cpuid/v2 v2.0.9 // indirect
+require golang.org/x/sys v0.41.0 // indirect

@@ -3,6 +3,7 @@ package synod
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/netip"
 	"regexp"
@@ -48,9 +49,7 @@ func (in Instance) HostPort() string { return net.JoinHostPort(in.Address, strco
 
 func (in Instance) clone() Instance {
 	metadata := make(map[string]string, len(in.Metadata))
-	for key, value := range in.Metadata {
-		metadata[key] = value
-	}
+	maps.Copy(metadata, in.Metadata)
 	in.Tags, in.Metadata = append([]string(nil), in.Tags...), metadata
 	return in
 }
@@ -65,7 +64,6 @@ const (
 var (
 	notInName    = regexp.MustCompile(`[^A-Za-z0-9._-]`)
 	wildcardIPv4 = regexp.MustCompile(`^(0[xX])?0+(\.(0[xX])?0+){0,3}\.?$`) // the spellings of inet_aton
-	longGroup    = regexp.MustCompile(`^[^%]*[[:xdigit:]]{5}`)              // the netip of Go 1.19 accepts fd00::00001
 )
 
 // hasNameCharacters is the opposite of notInName, which is too slow to apply to every record.
@@ -88,7 +86,7 @@ func isPrintable(s string) bool {
 
 func isHost(s string) bool {
 	name := s
-	if ip, err := netip.ParseAddr(s); err == nil && (ip.Is4() || !longGroup.MatchString(s)) {
+	if ip, err := netip.ParseAddr(s); err == nil {
 		name = orDefault(ip.Zone(), "none")
 	}
 	return len(s) <= 253 && hasNameCharacters(name)

@@ -95,7 +95,7 @@ func TestDecodingARecordAllocatesLittle(t *testing.T) {
 }
 
 func TestNameCharactersAgreeWithTheirPattern(t *testing.T) {
-	for c := 0; c < 256; c++ {
+	for c := range 256 {
 		if name := string([]byte{'a', byte(c)}); hasNameCharacters(name) == notInName.MatchString(name) {
 			t.Errorf("they differ for %q", name)
 		}

@@ -53,7 +53,7 @@ func TestMain(m *testing.M) {
 // goroutines returns the stacks that contain one of these texts.
 func goroutines(texts ...string) (found string) {
 	all := make([]byte, 4<<20)
-	for _, stack := range strings.Split(string(all[:runtime.Stack(all, true)]), "\n\n") {
+	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
 		for _, text := range texts {
 			if strings.Contains(stack, text) {
 				found += stack + "\n\n"
@@ -121,7 +121,7 @@ func async[T any](f func() T) <-chan T {
 func concurrently(n int, f func(i int)) {
 	var group sync.WaitGroup
 	group.Add(n)
-	for i := 0; i < n; i++ {
+	for i := range n {
 		go func(i int) { defer group.Done(); f(i) }(i)
 	}
 	group.Wait()

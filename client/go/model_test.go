@@ -92,7 +92,7 @@ func TestSnapshotsMatchAModelAndNeverChange(t *testing.T) {
 		for revision := uint64(2); revision < 300; revision += 2 {
 			s = s.after([]Event{randomEvent(dice, revision-1, model), randomEvent(dice, revision, model)})
 			s, nodes, p := s, sortedValues(model), path.Dir(randomPath(dice))
-			goIn(&readers, func() {
+			readers.Go(func() {
 				checkSnapshot(t, s, nodes, p)
 				<-finished
 				checkSnapshot(t, s, nodes, p)
@@ -162,10 +162,10 @@ func checkPool(t *testing.T, p *pool, want []modelInstance) {
 func TestCatalogMatchesAModel(t *testing.T) {
 	forSeeds(t, func(t *testing.T, dice *rand.Rand) {
 		c := catalog{path: "/s", targets: targets{zone: "near"}, filters: []instanceFilter{func(in Instance) bool { return in.Zone != "filtered" }}}
-		for load := 0; load < 8; load++ {
+		for range 8 {
 			model, count, checkEarlier := map[string]modelInstance{}, oneOf(dice, 4, 20, 200), func() {}
 			c.apply(Event{IsState: true})
-			for step := 0; step < 100; step++ {
+			for step := range 100 {
 				for i := oneOf(dice, 0, 1, 1, 20); i > 0; i-- {
 					c.apply(Event{Changes: []Change{randomChange(dice, count, []string{"passing", "critical"}[step/70], model)}})
 				}
@@ -183,7 +183,7 @@ func TestCatalogMatchesAModel(t *testing.T) {
 }
 
 func numberedInstances(count int) (instances []*Instance) {
-	for i := 0; i < count; i++ {
+	for i := range count {
 		instances = append(instances, &Instance{ID: fmt.Sprintf("%05d", i), Port: i, Weight: 1 + i%3, Zone: []string{"near", "far"}[i%2]})
 	}
 	return instances
@@ -240,7 +240,7 @@ func TestOneChangeOrPickDoesNotCopyEverything(t *testing.T) {
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		for i := 0; i < 2000; i++ {
+		for i := range 2000 {
 			step(i)
 		}
 		if runtime.ReadMemStats(&after); (after.TotalAlloc-before.TotalAlloc)/2000 > count {

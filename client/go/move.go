@@ -2,6 +2,7 @@ package synod
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -53,7 +54,7 @@ func (c *Client) moveTargets(member uint64, from *conn) (addresses []string) {
 	known := set[string]{from.address: true}
 	for id, address := range c.route.members {
 		known[address] = true
-		if id == member && (c.settings.Moves == "any" || contains(c.route.given, address)) {
+		if id == member && (c.settings.Moves == "any" || slices.Contains(c.route.given, address)) {
 			addresses = append(addresses, address)
 		}
 	}

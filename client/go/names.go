@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -128,7 +129,7 @@ func (t *nameTable) resolve(ctx context.Context, host string, name *hostName, wa
 	}
 	known = t.read(name)
 	switch {
-	case known.working != "" && !contains(known.answer, known.working):
+	case known.working != "" && !slices.Contains(known.answer, known.working):
 		return append(alternateFamilies(known.answer), known.working), nil
 	case len(known.answer) > 0:
 		return alternateFamilies(known.answer), nil
@@ -188,7 +189,7 @@ func dialAny(ctx context.Context, dialer *net.Dialer, network string, ips []stri
 	sockets, errs := make([]net.Conn, len(ips)), make([]error, len(ips))
 	for i := range ips {
 		i, failed := i, newSignal()
-		goIn(&attempts, func() {
+		attempts.Go(func() {
 			if sockets[i], errs[i] = dialer.DialContext(ctx, network, net.JoinHostPort(ips[i], port)); errs[i] == nil {
 				cancel()
 			} else {
@@ -226,7 +227,7 @@ func (t *nameTable) confirms(conn *conn, since time.Time) bool {
 	defer t.mu.Unlock()
 	name := t.names[hostOf(conn.address)]
 	return name == nil || name.err == nil && name.finished.After(since) &&
-		contains(name.answer, hostOf(conn.socket.RemoteAddr().String()))
+		slices.Contains(name.answer, hostOf(conn.socket.RemoteAddr().String()))
 }
 
 // refreshNames resolves all members' names in the background, so that a failover does not depend on DNS.

@@ -53,7 +53,7 @@ func TestNameTableIsBounded(t *testing.T) {
 	table := newNameTable(ctx, false)
 	table.lookup = func(ctx context.Context, _ string) ([]string, error) { <-ctx.Done(); return nil, ctx.Err() }
 	first := table.query("first.test:80")
-	for i := 0; i < 2*maxNames; i++ {
+	for i := range 2 * maxNames {
 		table.query(fmt.Sprint("host", i, ".test:80"))
 	}
 	cancel()

@@ -80,7 +80,7 @@ func TestLargeListingsStatesAndBacklogs(t *testing.T) {
 	c, path := setUp(t)
 	must(c.Create(ctx, path, nil))
 	unread := must(c.Watch(ctx, path, synod.WithSubtree()))
-	for i := 0; i < 8; i++ {
+	for i := range 8 {
 		must(c.Put(ctx, fmt.Sprint(path, "/", i), make([]byte, 700<<10)))
 	}
 	equal(t, len(must(c.List(ctx, path)).Children), 8)
@@ -150,7 +150,7 @@ func TestLargeWritesReuseTheirFrames(t *testing.T) {
 	var before, after runtime.MemStats
 	data := make([]byte, size)
 	runtime.ReadMemStats(&before)
-	for i := 0; i < count; i++ {
+	for range count {
 		must(c.Put(ctx, path, data))
 	}
 	// Each call copies its data once. A frame for each would double that.

@@ -166,7 +166,7 @@ func busyClient() *Client {
 		l := &Lock{client: c}
 		l.relyOn(&c.needSession().owner)
 		c.addLease(&owner{id: 21})
-		for i := 0; i < 8; i++ {
+		for range 8 {
 			c.submit(&call{op: opAcquire, isWrite: true, onFinish: l.onQueued})
 			c.submit(&call{op: opGet, isLinearizable: true})
 			c.openStream(&stream{onEnd: l.lose, onEvent: func(event Event, size int) {
@@ -251,7 +251,7 @@ func TestOnlyAClientThatHoldsNothingAndIsServedPollsRarely(t *testing.T) {
 		"an overdue answer": func(c *Client) { c.conn.unanswered.since = time.Now().Add(-time.Second) },
 		"no leader":         func(c *Client) { c.conn.away = time.Millisecond },
 	} {
-		c := newClient(&settings{Config: Config{SessionTimeout: 4 * time.Second}})
+		c := newClient(&settings{SessionTimeout: 4 * time.Second})
 		c.conn, c.session = &conn{}, &session{}
 		idle := c.idleInterval()
 		if change(c); idle != 200*time.Millisecond || c.idleInterval() != 0 {

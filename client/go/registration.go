@@ -141,7 +141,7 @@ func (r *Registration) start(ctx context.Context) (err error) {
 			c.callbacks.call(func() { err = run(ctx) })
 			return err
 		}
-		goIn(&c.workers, func() { k.run(life, func(err error) { r.report(life, k, err) }) })
+		c.workers.Go(func() { k.run(life, func(err error) { r.report(life, k, err) }) })
 	}
 	return nil
 }

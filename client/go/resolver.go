@@ -1,6 +1,10 @@
 package synod
 
-import "context"
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+)
 
 // A ResolverOption modifies [Client.NewResolver].
 type ResolverOption interface{ applyResolver(*Resolver) }
@@ -15,7 +19,7 @@ func WithFilter(matches func(Instance) bool) ResolverOption { return instanceFil
 
 // WithTag keeps only the instances that have this tag.
 func WithTag(tag string) ResolverOption {
-	return WithFilter(func(in Instance) bool { return contains(in.Tags, tag) })
+	return WithFilter(func(in Instance) bool { return slices.Contains(in.Tags, tag) })
 }
 
 type preferredZone string
@@ -52,7 +56,7 @@ func (c *Client) NewResolver(ctx context.Context, service string, options ...Res
 		client: c, op: "resolve", name: service, path: path, scope: WithChildren(),
 		apply: r.apply, onEnd: r.transport.CloseIdleConnections,
 	}
-	r.balancer.position.Store(random())
+	r.balancer.position.Store(rand.Uint64())
 	for _, option := range options {
 		option.applyResolver(r)
 	}

@@ -21,7 +21,7 @@ func TestWatchAndResolverConvergeAfterARollback(t *testing.T) {
 	// These two clients learn revisions only from events.
 	watch, resolver := must(own.Client(t).Watch(ctx, "/value")), must(own.Client(t).NewResolver(ctx, "api"))
 	writer := own.Client(t)
-	for i := 0; i < 100; i++ {
+	for range 100 {
 		must(writer.Put(ctx, "/other", nil))
 	}
 	must(writer.Put(ctx, "/value", []byte("lost")))

@@ -2,6 +2,8 @@ package synod
 
 import (
 	"errors"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -66,10 +68,10 @@ func (r *route) learn(members []member) {
 			addresses = append(addresses, m.address)
 		}
 	}
-	r.order = filter(r.order, func(address string) bool { return contains(addresses, address) })
+	r.order = filter(r.order, func(address string) bool { return slices.Contains(addresses, address) })
 	for _, address := range addresses {
-		if !contains(r.order, address) {
-			i := random() % uint64(len(r.order)+1)
+		if !slices.Contains(r.order, address) {
+			i := rand.IntN(len(r.order) + 1)
 			r.order = append(append(r.order[:i:i], address), r.order[i:]...)
 		}
 	}
@@ -97,7 +99,7 @@ func (r *route) isShared(address string) bool {
 			advertisers++
 		}
 	}
-	return contains(r.given, address) && advertisers != 1 && r.size != 1
+	return slices.Contains(r.given, address) && advertisers != 1 && r.size != 1
 }
 
 // samples returns how many attempts at address must fail before that counts for all its members.
@@ -116,7 +118,7 @@ func (r *route) onLeader() {
 
 func (r *route) onDisconnect(address string, reason error) {
 	for known, h := range r.history {
-		if h.failures = 0; !contains(r.order, known) {
+		if h.failures = 0; !slices.Contains(r.order, known) {
 			delete(r.history, known)
 		}
 	}
@@ -144,7 +146,7 @@ func (r *route) isForeign(conn *conn) bool { return r.cluster != "" && conn.clus
 func (r *route) admit(conn *conn, isConfirmed bool, a *attempt) error {
 	h, samples := r.historyOf(conn.address), r.samples(conn.address)
 	mayFollow := isConfirmed && h.failures+1 >= samples &&
-		contains(r.given, conn.address) && r.haveAllFailed() && r.down.exceeds(3*time.Second)
+		slices.Contains(r.given, conn.address) && r.haveAllFailed() && r.down.exceeds(3*time.Second)
 	switch {
 	case conn.cluster == "":
 		return errorf(ErrNoQuorum, "the ensemble has not formed yet")

@@ -2,6 +2,7 @@ package synod
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 )
@@ -46,7 +47,7 @@ func TestScheduleOfSilentAttempts(t *testing.T) {
 		c.route.onFailure(test.given[0], ErrClosed)
 		var starts []time.Duration
 		runSearch(c, func(a *attempt) bool {
-			isGiven := contains(test.given, a.target.address)
+			isGiven := slices.Contains(test.given, a.target.address)
 			if isGiven {
 				starts = append(starts, a.began)
 			}

@@ -102,9 +102,7 @@ func (c *Client) withSession(ctx context.Context, use func(*session)) error {
 func (c *Client) needSession() *session {
 	if c.session == nil {
 		c.session = &session{secret: make([]byte, 16)}
-		if _, err := rand.Read(c.session.secret); err != nil {
-			panic(err) // as crypto/rand does itself since Go 1.24
-		}
+		rand.Read(c.session.secret)
 	}
 	return c.session
 }

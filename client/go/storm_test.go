@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"math/rand/v2"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -78,7 +79,7 @@ func TestASearchNoticesGoroutinesThatWaitForTheCPU(t *testing.T) {
 	for i := 0; i < 8*runtime.GOMAXPROCS(0); i++ {
 		go func() {
 			for !isOver.Load() {
-				random()
+				rand.Uint64()
 			}
 		}()
 	}

@@ -1,7 +1,5 @@
 package synod
 
-import "sync"
-
 // A signal wakes one goroutine. Notifications that it has not yet received are merged.
 type signal chan struct{}
 
@@ -47,14 +45,6 @@ func isClosed(channel <-chan struct{}) bool {
 	}
 }
 
-func goIn(group *sync.WaitGroup, f func()) {
-	group.Add(1)
-	go func() {
-		defer group.Done()
-		f()
-	}()
-}
-
 type set[T comparable] map[T]bool
 
 // pop removes the first element of a queue, and keeps no reference to it.
@@ -76,13 +66,4 @@ func filter[T any](all []T, keep func(T) bool) (kept []T) {
 		}
 	}
 	return kept
-}
-
-func contains(all []string, wanted string) bool {
-	for _, element := range all {
-		if element == wanted {
-			return true
-		}
-	}
-	return false
 }

@@ -50,7 +50,6 @@ func TestTransportAndDialerBalanceAndFailOver(t *testing.T) {
 	service, servers := path[1:], map[string]*httptest.Server{}
 	var aborted atomic.Int64
 	for id, weight := range map[string]int{"a": 100, "b": 300} {
-		id := id
 		servers[id] = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/abort" {
 				aborted.Add(1)
@@ -129,7 +128,7 @@ func TestOnlyAFailureThatIsNotACancellationCountsAgainstAnInstance(t *testing.T)
 		})
 		is(t, errOf(resolver.Transport(failing).RoundTrip(must(http.NewRequestWithContext(limited, "GET", "http:/"+path, nil)))), io.EOF)
 		picked := map[string]bool{}
-		for i := 0; i < 10; i++ {
+		for range 10 {
 			picked[must(resolver.Pick()).ID] = true
 		}
 		equal(t, len(picked), want)

@@ -5,7 +5,7 @@
 # The other systems, and the programs that put them under load.  go.mod and loads/pom.xml pin their versions.
 BENCH_TOOLS := $(abspath $(BUILD))/bench
 BENCH_ENV    = PATH="$(BENCH_TOOLS):$$PATH" ZOOKEEPER_JARS='$(BENCH_TOOLS)/zookeeper/*'
-BENCH_GO     = cd tests/bench && PATH="$(GO_PREFIX)/bin:$$PATH" CC=cc CGO_ENABLED=1 $(BENCH_CGO) go build -buildvcs=false -o $@
+BENCH_GO     = cd tests/bench && CC=cc CGO_ENABLED=1 $(BENCH_CGO) go build -buildvcs=false -o $@
 
 bench-%: programs
 	+$(Q)$(BENCH_ENV) SYNOD_BIN=$(abspath $(B)) bash tests/bench/$(subst -,_,$*).sh $(if $(filter compare discovery,$*),"$(BASELINE)")
@@ -45,10 +45,10 @@ peer-zookeeper: $(BENCH_TOOLS)/zookeeper/complete
 
 $(BENCH_TOOLS)/zookeeper/complete: tests/bench/loads/pom.xml | deps-java
 	$(Q)rm -rf $(@D)
-	$(Q)mvn -B -q -f $< org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=$(@D)
+	$(Q)mvn -B -q -f $< org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=$(@D)
 	$(Q)touch $@
 
-$(BENCH_TOOLS)/etcd: tests/bench/go.mod $(GO_PREFIX)/complete | deps-build
+$(BENCH_TOOLS)/etcd: tests/bench/go.mod | deps-build
 	$(Q)$(BENCH_GO) go.etcd.io/etcd/server/v3
 
 # Go's cache does not notice changes of the C headers, so their hash is a flag.

@@ -1,7 +1,7 @@
 # Support for scripts that use Go: sourced after skip.sh.  The first go in PATH is used, without the network.
 # shellcheck shell=bash
 
-need_tool go golang-go
+need_tool go "Go 1.27"
 # All build flavours share one cache.
 GOCACHE=$(realpath -m "$SYNOD_BIN/../go-cache")
 export GOCACHE GOPATH=$GOCACHE/path GOENV=off GOFLAGS='-buildvcs=false -modcacherw' GOPROXY=off GOTOOLCHAIN=local GOWORK=off

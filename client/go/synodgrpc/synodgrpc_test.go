@@ -76,7 +76,7 @@ func answers(conn *grpc.ClientConn) string {
 	limited, cancel := context.WithTimeout(ctx, waitLimit)
 	defer cancel()
 	var ids []string
-	for i := 0; i < 12; i++ {
+	for range 12 {
 		var header metadata.MD
 		if _, err := healthpb.NewHealthClient(conn).Check(limited, &healthpb.HealthCheckRequest{}, grpc.Header(&header)); err != nil {
 			return err.Error()

@@ -1,6 +1,6 @@
 module synod.test/consulclient
 
-go 1.26
+go 1.27
 
 require github.com/hashicorp/consul/api/v2 v2.0.0
 

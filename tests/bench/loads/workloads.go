@@ -214,7 +214,6 @@ func isKey(path string) bool { return strings.Contains(path, "/key-") }
 
 func scatteredWrites() {
 	clients, value := openMany(8), text(256)
-	rand.Seed(time.Now().UnixNano()) // before Go 1.20, all turns would write the same nodes
 	reportRate(64, func(worker int) bool {
 		clients[worker%len(clients)].put(key("/writes", folderSize, rand.Intn(*size)), value)
 		return true

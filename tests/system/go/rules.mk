@@ -2,11 +2,6 @@
 
 ##@ Test with other software
 
-NEWEST_GO := $(abspath $(BUILD))/newest-go
-$(NEWEST_GO)/complete:
-	$(call conda_install,go-nocgo)
-	$(Q)touch $@
-
 # Tests that run in parallel have no network.  Without the modules, they report that they are skipped.
 # The manual's `go get` reads more go.mod files than a build does.  One that changes no version reads the same ones.
 .PHONY: go-modules
@@ -16,13 +11,10 @@ go-modules: deps-all
 		mkdir -p $(B)/go-outside && cp tests/system/go/outside/go.* $(B)/go-outside && cd $(B)/go-outside && \
 		go mod download && go get "$$(go list -m google.golang.org/grpc | tr ' ' @)"
 
-.PHONY: check-go-platforms check-go-newest fuzz-go
+.PHONY: check-go-platforms fuzz-go
 check-go-platforms: deps-all ## cross-compile the Go module for macOS, Windows and 32-bit Linux
 	$(Q)cd client/go && for target in darwin/arm64 windows/amd64 linux/386; do \
 		echo "  GO   $$target"; CGO_ENABLED=0 GOOS=$${target%/*} GOARCH=$${target#*/} go build ./... || exit 1; done
-
-check-go-newest: $(NEWEST_GO)/complete ## run the Go tests with the newest Go from conda-forge
-	+$(Q)PATH=$(NEWEST_GO)/bin:$$PATH TEST_JOBS=1 ADAPTERS=go $(MAKE) ONLY="$(or $(ONLY),tests/system/go/% tests/system/conformance/%)" check
 
 ##@ Simulate and fuzz
 
