@@ -1,7 +1,7 @@
 # Support for scripts that use the Java library: sourced after skip.sh.  The first java in PATH is used.
 # shellcheck shell=bash disable=SC2034 # the scripts read JAVA
 
-need_tool java default-jdk-headless
+need_tool java "Java 25"
 # All build flavours share it.
 JAVA_BUILD=$(realpath -m "$SYNOD_BIN/../java")
 [ -f "$JAVA_BUILD/adapter.jar" ] || skip_without "the Java library" "make java-client builds it"

@@ -7,7 +7,7 @@
     <version>0.10.0</version>
   </parent>
   <artifactId>synod-junit</artifactId>
-  <description>A JUnit 5 extension that starts a Synod member</description>
+  <description>A JUnit extension that starts a Synod member</description>
 
   <properties>
     <checkout>${project.basedir}/../../..</checkout>

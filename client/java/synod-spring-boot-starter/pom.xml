@@ -13,7 +13,7 @@
   <properties>
     <checkout>${project.basedir}/../../..</checkout>
     <module.name>synod.spring</module.name>
-    <boot.version>4.2.0</boot.version>
+    <boot.version>4.2.1</boot.version>
   </properties>
 
   <dependencies>
@@ -30,24 +30,24 @@
     <dependency>
       <groupId>org.springframework.cloud</groupId>
       <artifactId>spring-cloud-starter-loadbalancer</artifactId>
-      <version>5.1.0</version>
+      <version>5.1.1</version>
     </dependency>
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-core</artifactId>
-      <version>5.16.0</version>
+      <version>7.12.0</version>
       <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>io.micrometer</groupId>
       <artifactId>micrometer-core</artifactId>
-      <version>1.12.13</version>
+      <version>1.18.1</version>
       <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-web</artifactId>
-      <version>7.1.0</version>
+      <version>7.1.1</version>
       <optional>true</optional>
     </dependency>
     <!-- The health API of Spring Boot 4, that of Spring Boot 3, and the annotations that they use. -->
@@ -60,13 +60,13 @@
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-actuator</artifactId>
-      <version>3.2.12</version>
+      <version>3.5.16</version>
       <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-annotations</artifactId>
-      <version>2.21</version>
+      <version>2.23</version>
       <optional>true</optional>
     </dependency>
   </dependencies>

@@ -21,7 +21,7 @@ BLOCKS, DEPENDENCIES, (INSTALL, WITHOUT_MAVEN) = PAGE.blocks, PAGE.others["xml"]
 HOST_OPTION = re.search(r"`(-Djdk.httpclient[^`]*)`", PAGE.text)[1]
 POM = """<project><modelVersion>4.0.0</modelVersion>
 <groupId>outside</groupId><artifactId>program</artifactId><version>1</version>
-<properties><maven.compiler.release>17</maven.compiler.release></properties>
+<properties><maven.compiler.release>25</maven.compiler.release></properties>
 <dependencies>%s</dependencies><build>%s</build></project>
 """
 METRICS = """import io.micrometer.core.instrument.*;

@@ -9,7 +9,7 @@ set -eu
 # shellcheck source=tests/support/java.sh
 . tests/support/java.sh
 need_tool git
-need_tool mvn maven
+need_tool mvn "Maven 3.10"
 need_namespaces --net # the page names a fixed port
 ip link set lo up
 

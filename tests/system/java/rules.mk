@@ -2,17 +2,15 @@
 
 ##@ Install and package
 
-NEEDS_java := default-jdk-headless=javac maven=mvn
+NEEDS_java := -=javac -=mvn
 $(eval $(call dependency_rule,java,))
 
 JAVA_BUILD   := $(abspath $(BUILD))/java
 JAVA_SOURCES := $(shell command find client/java ! -path '*-starter/*' \( -name '*.java' -o -name pom.xml -o -name README.md \))
 JAVA_ADAPTER := $(wildcard tests/conformance/adapters/java/*.java)
-JAVA_RUNNER  := org.junit.platform:junit-platform-console-standalone:1.14.5
-# Spring Boot 3.2 imposes Jackson 2.15.
-JAVA_JACKSON := com.fasterxml.jackson.core:jackson-core:2.15.3
+JAVA_RUNNER  := org.junit.platform:junit-platform-console-standalone:6.1.3
 # For the example in docs/using/java.md.
-JAVA_METRICS := io.micrometer:micrometer-core:1.12.13 io.micrometer:micrometer-commons:1.12.13
+JAVA_METRICS := io.micrometer:micrometer-core:1.18.1 io.micrometer:micrometer-commons:1.18.1
 MAVEN        := MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC $$MAVEN_OPTS" \
                 mvn -B -q -f client/java -Doutput=$(JAVA_BUILD) -Dmaven.repo.local=$(JAVA_BUILD)/repository
 
@@ -28,7 +26,6 @@ $(JAVA_BUILD)/complete: $(JAVA_SOURCES) | deps-java
 $(JAVA_BUILD)/runner/complete: tests/system/java/rules.mk | $(JAVA_BUILD)/complete
 	$(Q)rm -rf $(@D)
 	$(Q)$(MAVEN) -N dependency:copy -Dartifact=$(JAVA_RUNNER) -DoutputDirectory=$(@D)
-	$(Q)$(MAVEN) -N dependency:copy -Dartifact=$(JAVA_JACKSON) -DoutputDirectory=$(@D)/oldest
 	$(Q)for jar in $(JAVA_METRICS); do $(MAVEN) -N dependency:copy -Dartifact=$$jar -DoutputDirectory=$(@D)/metrics || exit; done
 	$(Q)touch $@
 
@@ -37,20 +34,12 @@ $(JAVA_BUILD)/adapter.jar: $(JAVA_ADAPTER) $(JAVA_BUILD)/complete
 	$(Q)javac -J-XX:TieredStopAtLevel=1 -Xlint:all -Werror -cp '$(@D)/jars/*' -d $(@D)/adapter $(JAVA_ADAPTER)
 	$(Q)jar -cf $@ -C $(@D)/adapter .
 
-# Debian 12 has no Java with virtual threads.  In 21, unlike later versions, a monitor pins one to its carrier.
-$(JAVA_BUILD)/jdk%/complete:
-	$(call conda_install,openjdk=$*)
-	$(Q)touch $@
-
-.PHONY: java-runtimes
-java-runtimes: $(JAVA_BUILD)/jdk21/complete $(JAVA_BUILD)/jdk25/complete
-
 # It has a repository of its own, because Maven's does not support concurrent downloads.
 $(JAVA_BUILD)/kotlin/complete: tests/system/java/kotlin/pom.xml | deps-java
 	@echo "  MVN  $(<D)"
 	$(Q)rm -rf $(@D)/jars
 	$(Q)mvn -B -q -f $< -Dmaven.repo.local=$(@D)/repository \
-		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=$(@D)/jars
+		org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=$(@D)/jars
 	$(Q)touch $@
 
 .PHONY: kotlin-compiler

@@ -22,7 +22,7 @@ $(addsuffix /pom.xml,$(SPRING_PROJECTS) $(SPRING_GATEWAYS) $(SPRING_RECIPES)): %
 	$(Q)rm -rf $*/jars && mkdir -p $*
 	$(Q)python3 -B $< $(SPRING_PAGE) $(subst /, ,$(*:$(JAVA_BUILD)/spring/%=%)) >$*/new.xml
 	$(Q)$(call spring_maven,$*/new.xml) \
-		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=$*/jars
+		org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=$*/jars
 	$(Q)mv $*/new.xml $@
 
 $(SPRING_PROJECTS:%=%/tests.jar): %/tests.jar: %/pom.xml $(shell command find $(SPRING_STARTER)/src/it -type f)

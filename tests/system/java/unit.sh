@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The Java library's own tests.  JAVA_TESTS=REGEX selects classes.  Java 17 runs them with the oldest supported Jackson.
+# The Java library's own tests.  JAVA_TESTS=REGEX selects classes.
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -28,11 +28,6 @@ openssl req -x509 -nodes -subj /CN=admin -keyout "$KEYS/stranger.key" -out "$KEY
 echo "127.0.0.1 localhost other.test" >"$ENSEMBLE_DIR/hosts"
 
 path="$JAVA_BUILD/runner/*:$JAVA_BUILD/jars/*:$JAVA_BUILD/synod-client/test-classes:$JAVA_BUILD/synod-junit/test-classes"
-tags='!host'
-if java -version 2>&1 | grep -q 'version "17'; then
-	path="$JAVA_BUILD/runner/oldest/*:$path"
-	tags+=' & !virtual'
-fi
 
 # junit TAGS CLASSES JVM_OPTION: the counts get the form that tests/run.sh reads.
 junit() {
@@ -43,5 +38,5 @@ junit() {
 			s/^\[ *([1-9][0-9]*) tests (skipped|aborted).*/[  SKIPPED ] \1 test(s)./'
 }
 set -o pipefail
-junit "$tags" "${JAVA_TESTS:-Test}" -Djdk.virtualThreadScheduler.parallelism=2
+junit '!host' "${JAVA_TESTS:-Test}" -Djdk.virtualThreadScheduler.parallelism=2
 [ -n "${JAVA_TESTS:-}" ] || junit host HttpTest -Djdk.httpclient.allowRestrictedHeaders=host

@@ -1,9 +1,5 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
 import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -22,6 +18,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import synod.ErrorCode;
 import synod.SynodException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.json.JsonFactory;
 
 /** The conformance suite's adapter for the Java library. tests/conformance/README.md describes its protocol. */
 final class Adapter {
@@ -116,32 +118,33 @@ final class Adapter {
 
     private static Request parse(String line) throws IOException {
         Map<String, String> fields = new HashMap<>();
-        try (JsonParser parser = JSON.createParser(line)) {
+        try (JsonParser parser = JSON.createParser(ObjectReadContext.empty(), line)) {
             for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
                 if (token.isScalarValue() && token != JsonToken.VALUE_NULL) {
-                    fields.put(parser.currentName(), parser.getText());
+                    fields.put(parser.currentName(), parser.getString());
                 }
             }
         }
         return new Request(fields);
     }
 
-    private static void write(JsonGenerator out, Object value) throws IOException {
-        if (value instanceof Map<?, ?> fields) {
-            out.writeStartObject();
-            for (Map.Entry<?, ?> field : fields.entrySet()) {
-                out.writeFieldName((String) field.getKey());
-                write(out, field.getValue());
+    private static void write(JsonGenerator out, Object value) {
+        switch (value) {
+            case null -> out.writeNull();
+            case Boolean flag -> out.writeBoolean(flag);
+            case Number number -> out.writeNumber(number.toString());
+            case byte[] bytes -> out.writeBinary(bytes);
+            case Map<?, ?> fields -> {
+                out.writeStartObject();
+                fields.forEach((key, field) -> write(out.writeName((String) key), field));
+                out.writeEndObject();
             }
-            out.writeEndObject();
-        } else if (value instanceof List<?> items) {
-            out.writeStartArray();
-            for (Object item : items) {
-                write(out, item);
+            case List<?> items -> {
+                out.writeStartArray();
+                items.forEach(item -> write(out, item));
+                out.writeEndArray();
             }
-            out.writeEndArray();
-        } else {
-            out.writeObject(value);
+            default -> out.writeString((String) value);
         }
     }
 
@@ -156,7 +159,7 @@ final class Adapter {
             response.putAll(Map.of("error", errorNumber(e), "message", e.toString()));
         }
         ByteArrayOutputStream line = new ByteArrayOutputStream();
-        try (JsonGenerator out = JSON.createGenerator(line)) {
+        try (JsonGenerator out = JSON.createGenerator(ObjectWriteContext.empty(), line)) {
             write(out, response);
             out.writeRaw('\n');
         }

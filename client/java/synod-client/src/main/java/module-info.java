@@ -2,9 +2,9 @@
 @SuppressWarnings("requires-automatic") // msgpack-core has no module descriptor
 module synod {
     requires com.dynatrace.hash4j;
-    requires com.fasterxml.jackson.core;
     requires msgpack.core;
     requires org.pcollections;
+    requires tools.jackson.core;
     requires transitive java.net.http;
 
     exports synod;

@@ -92,7 +92,7 @@ public final class Check extends RegisterOption {
         }
     }
 
-    /** Avoids java.net.http, whose clients have a thread that Java 17 cannot stop. */
+    /** Avoids java.net.http, whose clients each start a thread. */
     private static void get(URI uri, int timeoutMillis) throws IOException, Warning {
         HttpURLConnection connection = (HttpURLConnection) uri.toURL().openConnection(Proxy.NO_PROXY);
         try {

@@ -1,8 +1,5 @@
 package synod;
 
-import java.lang.invoke.MethodHandle;
-import java.lang.invoke.MethodHandles;
-import java.lang.invoke.MethodType;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -15,8 +12,6 @@ import java.util.function.Supplier;
  */
 final class Handoff {
     private static final int BATCH = 64;
-    /** Null before Java 21. */
-    private static final MethodHandle IS_VIRTUAL = findIsVirtual();
 
     private final Core core;
     private final Queue<Runnable> actions = new ConcurrentLinkedQueue<>();
@@ -25,21 +20,8 @@ final class Handoff {
         this.core = core;
     }
 
-    private static MethodHandle findIsVirtual() {
-        try {
-            return MethodHandles.publicLookup()
-                    .findVirtual(Thread.class, "isVirtual", MethodType.methodType(boolean.class));
-        } catch (ReflectiveOperationException e) {
-            return null;
-        }
-    }
-
     static boolean isNeeded() {
-        try {
-            return IS_VIRTUAL != null && (boolean) IS_VIRTUAL.invokeExact(Thread.currentThread());
-        } catch (Throwable e) {
-            throw unchecked(e);
-        }
+        return Thread.currentThread().isVirtual();
     }
 
     private static RuntimeException unchecked(Throwable thrown) {

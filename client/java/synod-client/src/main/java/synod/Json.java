@@ -2,14 +2,8 @@ package synod;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.core.StreamReadConstraints;
 import java.io.IOException;
 import java.io.StringWriter;
-import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -17,14 +11,26 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.ObjectWriteContext;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.json.JsonFactory;
 
 /** Converts between JSON and maps, lists, strings, booleans and null, with the limits of an instance's record. */
 final class Json {
     static final int MAX_BYTES = 64 << 10;
 
     private static final JsonFactory FACTORY = JsonFactory.builder()
-            .disable(JsonFactory.Feature.CANONICALIZE_FIELD_NAMES)
-            .streamReadConstraints(limits())
+            .disable(JsonFactory.Feature.CANONICALIZE_PROPERTY_NAMES)
+            .streamReadConstraints(StreamReadConstraints.builder()
+                    .maxNestingDepth(32)
+                    .maxNumberLength(MAX_BYTES)
+                    .maxNameLength(MAX_BYTES)
+                    .build())
             .build();
 
     /** Group 1 is half of a surrogate pair. It is replaced before parsing, because Jackson refuses one in a key. */
@@ -44,28 +50,21 @@ final class Json {
 
     private Json() {}
 
-    private static StreamReadConstraints limits() {
-        StreamReadConstraints.Builder limits =
-                StreamReadConstraints.builder().maxNestingDepth(32).maxNumberLength(MAX_BYTES);
-        try {
-            return limits.maxNameLength(MAX_BYTES).build();
-        } catch (NoSuchMethodError e) { // Jackson 2.15, which Spring Boot 3.2 imposes, does not limit names
-            return limits.build();
-        }
-    }
-
     /** Throws IOException unless the data is one object within the limits. */
     static Members parseObject(byte[] data) throws IOException {
         if (data == null || data.length > MAX_BYTES) {
             throw new IOException("a record is missing or too large");
         }
         String text = ESCAPES.matcher(Text.decode(data)).replaceAll(match -> match.group(1) == null ? "$0" : "\ufffd");
-        try (JsonParser parser = FACTORY.createParser(text.startsWith("\ufeff") ? text.substring(1) : text)) {
+        try (JsonParser parser =
+                FACTORY.createParser(ObjectReadContext.empty(), text.startsWith("\ufeff") ? text.substring(1) : text)) {
             Members object = parser.nextToken() == JsonToken.START_OBJECT ? readObject(parser) : null;
             if (object == null || parser.nextToken() != null) {
                 throw new IOException("a record is not one object");
             }
             return object;
+        } catch (JacksonException e) {
+            throw new IOException(e.getOriginalMessage(), e);
         }
     }
 
@@ -98,12 +97,12 @@ final class Json {
             case VALUE_STRING -> readText(parser);
             case VALUE_TRUE, VALUE_FALSE -> parser.getBooleanValue();
             case VALUE_NULL -> null;
-            default -> new Numeral(parser.getText());
+            default -> new Numeral(parser.getString());
         };
     }
 
     private static String readText(JsonParser parser) throws IOException {
-        String text = parser.getText();
+        String text = parser.getString();
         if (text.indexOf(0) >= 0) {
             throw new IOException("a string contains NUL");
         }
@@ -112,32 +111,30 @@ final class Json {
 
     static byte[] encode(Map<String, ?> object) {
         StringWriter text = new StringWriter();
-        try (JsonGenerator generator = FACTORY.createGenerator(text)) {
+        try (JsonGenerator generator = FACTORY.createGenerator(ObjectWriteContext.empty(), text)) {
             write(generator, object);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
         }
         return text.toString().getBytes(UTF_8);
     }
 
-    private static void write(JsonGenerator generator, Object value) throws IOException {
-        if (value instanceof Map<?, ?> members) {
-            generator.writeStartObject();
-            for (Map.Entry<?, ?> member : members.entrySet()) {
-                generator.writeFieldName((String) member.getKey());
-                write(generator, member.getValue());
+    private static void write(JsonGenerator generator, Object value) {
+        switch (value) {
+            case null -> generator.writeNull();
+            case String text -> generator.writeString(text);
+            case Boolean flag -> generator.writeBoolean(flag);
+            case Number number -> generator.writeNumber(number.toString());
+            case Numeral(String text) -> generator.writeNumber(text);
+            case Map<?, ?> members -> {
+                generator.writeStartObject();
+                members.forEach((key, member) -> write(generator.writeName((String) key), member));
+                generator.writeEndObject();
             }
-            generator.writeEndObject();
-        } else if (value instanceof List<?> elements) {
-            generator.writeStartArray();
-            for (Object element : elements) {
-                write(generator, element);
+            case List<?> elements -> {
+                generator.writeStartArray();
+                elements.forEach(element -> write(generator, element));
+                generator.writeEndArray();
             }
-            generator.writeEndArray();
-        } else if (value instanceof Numeral numeral) {
-            generator.writeNumber(numeral.text);
-        } else {
-            generator.writeObject(value);
+            default -> throw new IllegalArgumentException("not a JSON value: " + value.getClass());
         }
     }
 }

@@ -8,15 +8,9 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.InvocationInterceptor;
 import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
 
-/** Runs each test on a virtual thread, where Java has those. */
+/** Runs each test on a virtual thread. */
 final class OnVirtualThread implements InvocationInterceptor {
-    static final Executor EXECUTOR = job -> {
-        try {
-            Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, job);
-        } catch (ReflectiveOperationException e) {
-            job.run();
-        }
-    };
+    static final Executor EXECUTOR = Thread::startVirtualThread;
 
     @Override
     public void interceptTestMethod(

@@ -7,19 +7,14 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledForJreRange;
-import org.junit.jupiter.api.condition.JRE;
 import org.junit.jupiter.api.extension.ExtendWith;
 import synod.junit.SynodExtension;
 import synod.junit.SynodMember;
 
-/** tests/system/java/versions.sh runs it with two carriers. */
+/** tests/system/java/unit.sh runs it with two carriers. */
 @ExtendWith(SynodExtension.class)
-@EnabledForJreRange(min = JRE.JAVA_21)
-@Tag("virtual")
 @Timeout(120)
 class VirtualThreadsTest {
     private static List<CompletableFuture<Void>> start(int count, Runnable job) {

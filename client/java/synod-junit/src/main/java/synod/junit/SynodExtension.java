@@ -32,6 +32,7 @@ public final class SynodExtension implements ParameterResolver, AfterEachCallbac
     }
 
     @Override
+    @SuppressWarnings("deprecation") // Spring Boot 3.5 imposes JUnit 5, which has no computeIfAbsent
     public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
         SynodMember member = context.getStore(NAMESPACE)
                 .getOrComputeIfAbsent(Resource.class, key -> new Resource(SynodMember.start()), Resource.class)
