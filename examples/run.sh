@@ -28,7 +28,7 @@ cpp) exec "$bin/examples/tour_cpp" ;;
 python) SYNOD_LIBRARY=$bin/libsynod.so PYTHONPATH=client/python exec python3 -B examples/python/tour.py ;;
 go) cd examples/go && exec go run . ;;
 java) exec java -cp "$bin/../java/jars/*" examples/java/Tour.java ;;
-typescript) PATH=$bin/../typescript/node/bin:$PATH exec node "$bin/../typescript/example/tour.mjs" ;;
+typescript) exec node "$bin/../typescript/example/tour.mjs" ;;
 spring) exec java -jar "$bin/../java/example/shop.jar" ;;
 esac
 echo "usage: $0 c|cpp|python|go|java|typescript|spring" >&2

@@ -5,6 +5,6 @@
 TYPESCRIPT_BUILD=$(realpath -m "${TYPESCRIPT_BUILD:-$SYNOD_BIN/../typescript}")
 TYPESCRIPT_PACKAGE=$TYPESCRIPT_BUILD/package
 NPM_NAME=$(sed -n 's/^npm-name = //p' etc/release/names.conf)
-export NPM_NAME PATH=${TYPESCRIPT_NODE:-$TYPESCRIPT_BUILD/node}/bin:$PATH
+export NPM_NAME
 [ -e "$TYPESCRIPT_PACKAGE/built" ] || skip_without "the TypeScript client" "make typescript-client builds it"
-need_tool node nodejs
+need_tool node "Node.js 26"

@@ -27,7 +27,7 @@ function createAgent(life: Scope, tls: ConnectionOptions): Agent {
   void Response; // loads Node's own copy of undici first, or this one would become the process's global dispatcher
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- it is loaded late, and Jest refuses import()
   const { Agent, buildConnector } = require('undici') as typeof import('undici');
-  const secure = buildConnector(tls);
+  const secure = buildConnector({ ...tls, allowH2: false });
   const agent = new Agent({
     connect: (target, done) => {
       const isSecure = target.protocol === 'https:';

@@ -1,5 +1,5 @@
 // Waiting and cancellation. Internal calls take a Scope, because an AbortSignal for each request would cost
-// more than the request, and Node 20 can collect a combined signal before it aborts.
+// more than the request.
 
 import { now } from './clock';
 import { SynodError } from './errors';

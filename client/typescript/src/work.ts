@@ -10,7 +10,6 @@ import { Lock } from './lock';
 
 /** The contenders whose functions have called the current code. */
 const callers = new AsyncLocalStorage<Contender[]>();
-let runningCount = 0;
 
 const runningCallers = () => (callers.getStore() ?? []).filter((contender) => contender.core.working.has(contender));
 
@@ -26,9 +25,7 @@ export async function runWork<T>(contender: Contender, work: () => T | Promise<T
     if (contender.core.phase !== 'open') throw about('lock', contender.path, new SynodError('CLOSED'));
     return callers.run([...runningCallers(), contender], work);
   };
-  runningCount++;
   const [outcome] = await Promise.allSettled([start()]);
-  if (--runningCount === 0) callers.disable(); // before Node 24, it slows down every promise of the process
   return outcome;
 }
 

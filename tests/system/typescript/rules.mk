@@ -8,19 +8,12 @@ TS_ADAPTER := tests/conformance/adapters/typescript/adapter.ts
 TS_BENCH   := tests/bench/clients/load.mjs
 TS_SOURCES := $(addprefix client/typescript/,src test README.md tsconfig.json eslint.config.mjs .prettierrc.json)
 TS_PINS    := $(addprefix client/typescript/,package.json package-lock.json .npmrc)
-TS_ENV     := export PATH="$(TS_BUILD)/node/bin:$(TS_PACKAGE)/node_modules/.bin:$$PATH" npm_config_cache=$(TS_BUILD)/cache \
+TS_ENV     := export PATH="$(TS_PACKAGE)/node_modules/.bin:$$PATH" npm_config_cache=$(TS_BUILD)/cache \
               npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false npm_config_loglevel=error;
 TS_FORMAT   = $(TS_ENV) prettier --config client/typescript/.prettierrc.json --log-level warn $(1) $(TS_SOURCES) $(TS_ADAPTER) $(TS_BENCH) \
               tests/system/typescript/toolchains/*js
 
-# The linter needs Node 20.19.  Debian 12 has 18, and no npm beside it.
-$(TS_BUILD)/node/complete:
-	$(call conda_install,nodejs=20)
-	$(Q)touch $@
-
 $(TS_PACKAGE)/installed: $(TS_PINS) tests/system/typescript/rules.mk
-	+$(Q)$(TS_ENV) { command -v npm && node --version | { echo v20.19; cat; } | sort -CV; } >/dev/null 2>&1 || \
-		$(MAKE) $(TS_BUILD)/node/complete
 	@echo "  NPM  client/typescript"
 	$(Q)mkdir -p $(@D) && cp $(TS_PINS) $(@D)
 	$(Q)$(TS_ENV) cd $(@D) && npm ci --ignore-scripts >/dev/null
@@ -47,7 +40,7 @@ $(TS_BUILD)/toolchains/installed: $(addprefix tests/system/typescript/toolchains
 .PHONY: typescript-toolchains
 typescript-toolchains: $(TS_BUILD)/toolchains/installed
 
-.PHONY: typescript-client typescript-package lint-typescript format-typescript check-typescript-newest
+.PHONY: typescript-client typescript-package lint-typescript format-typescript
 typescript-client: $(TS_PACKAGE)/built
 
 typescript-package: typescript-client ## build the npm package of the TypeScript client
@@ -63,13 +56,3 @@ lint-typescript: typescript-client ## check the TypeScript client with Prettier 
 
 format-typescript: $(TS_PACKAGE)/installed ## format the TypeScript client
 	$(Q)$(call TS_FORMAT,--write)
-
-##@ Test with other software
-
-$(TS_BUILD)/newest-node/complete:
-	$(call conda_install,nodejs)
-	$(Q)touch $@
-
-check-typescript-newest: $(TS_BUILD)/newest-node/complete typescript-client ## run the TypeScript tests with the newest Node from conda-forge
-	+$(Q)TYPESCRIPT_NODE=$(TS_BUILD)/newest-node ADAPTERS=typescript $(MAKE) \
-		ONLY="$(or $(ONLY),tests/system/typescript/% tests/system/conformance/%)" check
