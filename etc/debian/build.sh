@@ -112,7 +112,7 @@ echo "libsynod $soversion $library (>= $version)" >"$work/$library/DEBIAN/shlibs
 # The package calls functions of the library that may change in any release, so it has its own copy, as the wheel does.
 cp --remove-destination "$work/$library/$libdir/libsynod.so.$version" \
 	"$root/usr/lib/python3/dist-packages/synod/_native/libsynod.so.$soversion"
-package python3-synod python "python3 (>= 3.9), $curl" "client library of Synod for Python 3
+package python3-synod python "python3 (>= 3.11), $curl" "client library of Synod for Python 3
 This package contains the module synod, with blocking and asyncio clients and helpers for tests." \
 	usr/lib/python3/dist-packages/synod
 # What root's Python has compiled of it is in no list of files.

@@ -28,4 +28,5 @@ mount --bind "$CONFORMANCE_DIR/hosts" /etc/hosts
 . tests/conformance/build_adapters.sh
 build_adapters "$CONFORMANCE_DIR"
 
-run_pytest -c tests/conformance/pytest.ini --rootdir . || exit $(($? == 5 ? 77 : $?)) # 5: no scenario is selected
+need_module pytest python3-pytest
+run_pytest /usr/bin/python3 -c tests/conformance/pytest.ini --rootdir . || exit $(($? == 5 ? 77 : $?)) # 5: no scenario is selected

@@ -19,7 +19,8 @@ if needs firewall; then
 	need_tool nft nftables
 	nft add table ip probe 2>/dev/null || skip "cannot use nftables in a network namespace"
 fi
-! needs gevent || need_module gevent python3-gevent
-! needs python-servers || PATH=$(realpath "$SYNOD_BIN"):$(realpath "$SYNOD_BIN/../python-servers/bin"):$PATH
+programs=$(realpath -m "$SYNOD_BIN/../python/bin")
+[ -e "$programs/../installed" ] || skip_without "the tests' virtual environment" "make build/python/installed creates it"
+! needs python-servers || PATH=$(realpath "$SYNOD_BIN"):$programs:$PATH
 
-EXAMPLE_CFLAGS=${SANITIZER_FLAGS[*]} run_pytest "$TEST_MODULE"
+EXAMPLE_CFLAGS=${SANITIZER_FLAGS[*]} run_pytest "$programs/python" "$TEST_MODULE"

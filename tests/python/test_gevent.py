@@ -1,5 +1,5 @@
 """Locks and exits of programs that use gevent."""
-# test: suite=nightly needs=gevent
+# test: suite=nightly
 
 import textwrap
 

@@ -178,7 +178,7 @@ def test_a_time_may_exceed_the_range_of_a_float(client, path):
 
 
 def test_an_old_python_is_refused():
-    assert "needs Python 3.9 or later, and this is Python 3.8" in run_python(None, """
+    assert "needs Python 3.11 or later, and this is Python 3.8" in run_python(None, """
         import sys
         sys.version_info = (3, 8, 18)
         try:

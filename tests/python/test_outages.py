@@ -1,5 +1,4 @@
 """What clients do while their only member is frozen."""
-# test: needs=gevent
 
 import asyncio
 import math

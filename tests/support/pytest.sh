@@ -1,7 +1,7 @@
 # Runs tests of the Python package against this build: sourced, not run.
 # shellcheck shell=bash
 #
-#     run_pytest tests/python/test_NAME.py [OPTION...]
+#     run_pytest INTERPRETER tests/python/test_NAME.py [OPTION...]
 #
 # PYTEST_ADDOPTS="-k NAME" selects tests.  tests/python/conftest.py has the fixtures.
 
@@ -15,10 +15,9 @@
 run_pytest() {
 	local bin path=$PWD/client/python
 	bin=$(realpath "$SYNOD_BIN")
-	need_module pytest python3-pytest
 	! is_sanitized || path+=:$PWD/tests/python/sanitized
-	# Only Debian's interpreter has Debian's modules.  Bytecode is cached in the build directory.
+	# Bytecode is cached in the build directory.
 	env -u PYTHONDONTWRITEBYTECODE PYTHONPYCACHEPREFIX="$bin/pycache" PYTHONPATH="$path" \
 		SYNOD_LIBRARY="$bin/libsynod.so.1" SYNODD="$bin/synodd" PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 \
-		"${SYNOD_PYTHON[@]/#python3//usr/bin/python3}" -X dev -W error -m pytest -c tests/python/pytest.ini "$@"
+		"${SYNOD_PYTHON[@]/#python3/$1}" -X dev -W error -m pytest -c tests/python/pytest.ini "${@:2}"
 }

@@ -58,8 +58,8 @@ import sys as _sys
 from types import ModuleType as _ModuleType
 from typing import TYPE_CHECKING as _TYPE_CHECKING
 
-if _sys.version_info < (3, 9):
-    raise ImportError("synod needs Python 3.9 or later, and this is Python %d.%d" % _sys.version_info[:2])
+if _sys.version_info < (3, 11):
+    raise ImportError("synod needs Python 3.11 or later, and this is Python %d.%d" % _sys.version_info[:2])
 
 from .admin import *  # noqa: F401, F403
 from .balancing import *  # noqa: F401, F403

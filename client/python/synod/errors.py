@@ -1,6 +1,5 @@
 """One exception class for each error code of the library."""
 
-import sys
 from ctypes import c_int
 from typing import Optional
 
@@ -18,14 +17,6 @@ __all__ = [
 _name = text_function("synod_error_name", c_int)
 _text = text_function("synod_error_text", c_int)
 _hint = text_function("synod_error_hint", c_int)
-
-if sys.version_info >= (3, 11):
-    _TimeoutBase = TimeoutError
-else:
-    import asyncio
-
-    class _TimeoutBase(TimeoutError, asyncio.TimeoutError):
-        """Before Python 3.11 these are different classes."""
 
 
 class Error(Exception):
@@ -243,7 +234,7 @@ class OutOfOrder(Error):
     code = 44
 
 
-class Timeout(Error, _TimeoutBase):
+class Timeout(Error, TimeoutError):
     """Timed out.  It is also a TimeoutError, and therefore an OSError, and an asyncio.TimeoutError."""
     code = 45
 
