@@ -35,7 +35,7 @@ export PATH ?= /usr/local/bin:/usr/bin:/bin
 
 CC ?= cc
 ifneq ($(filter default undefined,$(origin CC)),)
-CC := $(if $(shell command -v ccache 2>/dev/null),ccache )$(if $(filter fuzz,$(FLAVOUR)),clang,cc)
+CC := $(if $(shell command -v ccache 2>/dev/null),ccache )$(if $(filter fuzz,$(FLAVOUR)),clang-22,cc)
 endif
 
 # By default these are the compiler's own, so that CC alone selects a cross toolchain.
@@ -65,7 +65,7 @@ endif
 
 # The prefix map keeps the build's directory out of the programs, so that they can be reproduced.
 REAL_CPPFLAGS = -I. -D_GNU_SOURCE -DSYNOD_RELEASE='"$(VERSION)"' $(CPPFLAGS) $(CFLAGS_libraries)
-REAL_CFLAGS   = -std=c11 -fPIC -fvisibility=hidden -pthread -ffile-prefix-map=$(CURDIR)=. $(WARNINGS) \
+REAL_CFLAGS   = -std=c23 -fPIC -fvisibility=hidden -pthread -ffile-prefix-map=$(CURDIR)=. $(WARNINGS) \
                 $(FLAVOUR_CFLAGS_$(FLAVOUR)) $(HARDENING_$(FLAVOUR)) $(CFLAGS)
 REAL_LDFLAGS  = -pthread $(FLAVOUR_CFLAGS_$(FLAVOUR)) $(HARDENING_LD_$(FLAVOUR)) $(LDFLAGS)
 

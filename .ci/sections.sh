@@ -39,8 +39,6 @@ nightly newest          alone     1000
 # This runs only by name.  .github/workflows/minimal.yml has its schedule.
 weekly  minimal         alone     4000
 
-# Debian's Go is the oldest that the module supports.  The section "newest" tests the newest.
-PATH=/usr/lib/go/bin:$PATH
 export CFLAGS=-g1 # line tables are enough for stack traces, and compile faster
 export TEST_TIMEOUT_S=600 # the first Go test also compiles the standard library
 
@@ -77,7 +75,7 @@ build_more-tsan() { make_quickly FLAVOUR=tsan RUN=no check-nightly; }
 run_more-tsan() { make_quickly FLAVOUR=tsan check-nightly; }
 
 build_newest() { make_quickly RUN=no check-newest; }
-run_newest() { make_quickly check-newest && make -j1 check-go-newest check-go-platforms check-typescript-newest; }
+run_newest() { make_quickly check-newest && make check-go-platforms; }
 
 run_site() { make check-site && make check-site STEPS=faults ROUNDS=10; }
 
@@ -88,7 +86,7 @@ run_planted() { make sim-planted SEARCH=no; }
 run_more-planted() { make sim-planted; }
 
 # The seed is fixed, so that a failure comes from the change; `make fuzz` searches further.
-build_fuzz() { make deps-fuzz && make FLAVOUR=fuzz CC=clang fuzz-build; }
+build_fuzz() { make deps-fuzz && make FLAVOUR=fuzz CC=clang-22 fuzz-build; }
 run_fuzz() { make FUZZ_SECONDS="${FUZZ_SECONDS:-30}" FUZZ_SEED=1 fuzz; }
 
 # The nightly run has analyzed the earlier commits.

@@ -6,7 +6,7 @@ place=$PWD/build/ci
 mkdir -p "$place"
 
 tests/install-packages.sh chromium-headless-shell chromium libnss3-tools fonts-dejavu-core fish haproxy nginx-light \
-	dnsmasq-base node-typescript musl-tools bsdutils curl git cmake man-db clang golang-go
+	dnsmasq-base node-typescript musl-tools bsdutils curl git cmake man-db clang-22
 command -v systemd-analyze >/dev/null || tests/install-packages.sh systemd
 command -v ping >/dev/null || tests/install-packages.sh iputils-ping
 

@@ -9,6 +9,7 @@
 # A LIBRARY is a name from the table below.  It is found through pkg-config; without a .pc file (nng has
 # none) or without pkg-config, through the compiler's search paths and CPPFLAGS and LDFLAGS.
 # A TOOL is DEBIAN_PACKAGE=PROGRAM, DEBIAN_PACKAGE=file:PATH, DEBIAN_PACKAGE=python:MODULE or DEBIAN_PACKAGE=clang:RUNTIME_LIBRARY.
+# The package is - if Debian's is too old.
 set -u
 export PATH # bash's default if the environment is empty; gcc needs it
 : "${CC:=cc}" "${PKG_CONFIG:=pkg-config}" "${CPPFLAGS:=}" "${LDFLAGS:=}"
@@ -117,7 +118,7 @@ has_tool() {
 	case $1 in
 	python:*) /usr/bin/python3 -c "import ${1#python:}" 2>/dev/null ;;
 	file:*) [ -e "${1#file:}" ] ;;
-	clang:*) compgen -G "$(clang -print-resource-dir 2>/dev/null)/lib/*/${1#clang:}*.a" >/dev/null ;;
+	clang:*) compgen -G "$(clang-22 -print-resource-dir 2>/dev/null)/lib/*/${1#clang:}*.a" >/dev/null ;;
 	*) PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null ;;
 	esac
 }
@@ -137,6 +138,14 @@ refuse_other_libc() {
 	macros=$(echo '#include <stdio.h>' | $CC $CPPFLAGS -dM -E -x c - 2>/dev/null) || return 0
 	[[ $macros != *'define __GLIBC__ '* ]] || return 0
 	echo "Synod needs Linux with glibc, but $CC uses another C library, such as musl." >&2
+	exit 1
+}
+
+# shellcheck disable=SC2086
+refuse_old_compiler() {
+	$CC -E -x c /dev/null >/dev/null 2>&1 || return 0 # it is reported as missing
+	! $CC -std=c23 -E -x c /dev/null >/dev/null 2>&1 || return 0
+	echo "Synod is written in C23, which $CC does not support.  Use GCC 16, which .ci/toolchains.sh installs." >&2
 	exit 1
 }
 
@@ -162,6 +171,7 @@ local_name() {
 # add_missing DEBIAN_PACKAGE DESCRIPTION: to $packages, or without a known package to $descriptions.
 add_missing() {
 	local name
+	[ "$1" != - ] || { descriptions+=("$2 (.ci/toolchains.sh installs it)") && return; }
 	name=$(local_name "$1")
 	if [ -z "$name" ]; then
 		descriptions+=("$2")
@@ -177,7 +187,7 @@ find_missing() {
 			has_tool "${need#*=}" || add_missing "${need%%=*}" "$(describe_tool "${need#*=}")"
 			continue
 		fi
-		[ "$need" != libc ] || refuse_other_libc
+		[ "$need" != libc ] || { refuse_other_libc && refuse_old_compiler; }
 		look_up "$need"
 		if [ -z "$module" ]; then
 			has_header || add_missing "$package" "the development files of $need (<$header>)"
@@ -214,8 +224,9 @@ require() {
 	find_package_manager
 	find_missing "$@"
 	[ -n "${packages[*]}${descriptions[*]}" ] || return 0
-	if [ "$command" = require ] && [ "$manager" = apt-get ]; then
-		"${0%/*}/../tests/install-packages.sh" "${packages[@]}" && return
+	if [ "$command" = require ] && [ "$manager" = apt-get ] && [ ${#packages[@]} != 0 ]; then
+		"${0%/*}/../tests/install-packages.sh" "${packages[@]}" && packages=()
+		[ -n "${packages[*]}${descriptions[*]}" ] || return 0
 	fi
 	report_missing >&2
 	return 1

@@ -13,7 +13,7 @@ CXX_EXAMPLES := $(patsubst examples/cpp/%.cc,$(B)/examples/%,$(wildcard examples
 $(CXX_EXAMPLES): $(B)/examples/%: examples/cpp/%.cc $(EXAMPLE_INPUTS) | deps-test
 	@mkdir -p $(@D)
 	$(call say,LD   $@)
-	$(Q)$(CXX) -std=c++17 -Wall -Wextra $(if $(filter 1,$(WERROR)),-Werror) -isystem $(B)/include \
+	$(Q)$(CXX) -std=c++23 -Wall -Wextra $(if $(filter 1,$(WERROR)),-Werror) -isystem $(B)/include \
 		$(if $(filter asan,$(FLAVOUR)),-Wno-maybe-uninitialized) \
 		$(FLAVOUR_CFLAGS_$(FLAVOUR)) $(REAL_LDFLAGS) -o $@ $< $(B)/libsynod.a $(LIBS_client) $(LIBS_shared)
 
@@ -32,7 +32,7 @@ $(JAVA_BUILD)/example/shop.jar: $(shell command find examples/spring -type f) $(
 	$(Q)rm -rf $(@D)
 	$(Q)$(call spring_maven,examples/spring) -Dmaven.test.skip package
 
-NEEDS_go := golang-go=go
+NEEDS_go := -=go
 $(eval $(call dependency_rule,go,))
 
 TOUR_OF_c          := $(B)/examples/tour

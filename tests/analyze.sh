@@ -39,7 +39,7 @@ tidy() {
 	# This header tells the analyzer that a failed cmocka assertion does not return.
 	[[ $1 != tests/*.c ]] || ! grep -q 'assert_' "$1" || flags+=(-include tests/support/analyzer.h)
 	! grep -qxF "$1" "$UNCHANGED" || options+=('--checks=-clang-analyzer-*')
-	output=$(clang-tidy "${options[@]}" "$1" -- -x c "${flags[@]}" 2>&1) && return
+	output=$(clang-tidy-22 "${options[@]}" "$1" -- -x c "${flags[@]}" 2>&1) && return
 	grep -v ' generated\.$' <<<"$output" >&2
 	return 1
 }

@@ -6,16 +6,17 @@ $(eval $(call dependency_rule,test,deps-build))
 NEEDS_all := libuv zsh=zsh abigail-tools=abidiff valgrind=valgrind python3-consul=python:consul \
              python3-grpcio=python:grpc bind9-dnsutils=dig sqlite3=sqlite3 procps=pgrep pkg-config=pkg-config \
              zookeeper=/usr/share/zookeeper/bin/zkServer.sh python3-kazoo=python:kazoo \
-             python3-pytest=python:pytest python3-venv=python:ensurepip nodejs=node \
-             python3-dnslib=python:dnslib python3-gevent=python:gevent etcd-client=etcdctl \
+             python3-pytest=python:pytest python3-venv=python:ensurepip -=node \
+             python3-dnslib=python:dnslib etcd-client=etcdctl \
              nftables=nft vde-switch=vde_switch vde-wirefilter=wirefilter \
-             btrfs-progs=mkfs.btrfs golang-go=go git=git xz-utils=xz \
+             btrfs-progs=mkfs.btrfs -=go git=git xz-utils=xz \
              krb5-kdc=krb5kdc krb5-admin-server=kadmin.local krb5-user=kinit python3-pure-sasl=python:puresasl \
              python3-kerberos=python:kerberos $(SASL_PLUGINS)
 $(eval $(call dependency_rule,all,deps-test))
 
-$(BUILD)/python-servers/installed: tests/python/server-requirements.txt | deps-all
-	$(Q)/usr/bin/python3 -m venv --clear $(@D)
+# The tests of the Python package run here.  Others run it with Debian's interpreter, like the package python3-synod.
+$(BUILD)/python/installed: tests/python/requirements.txt .python-version | deps-all
+	$(Q)python$(file <.python-version) -m venv --clear $(@D)
 	$(Q)$(@D)/bin/python -m pip install -q --disable-pip-version-check --only-binary :all: -r $<
 	$(Q)touch $@
 

@@ -2,7 +2,7 @@
 
 ##@ Format and lint
 
-NEEDS_lint := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy=clang-tidy \
+NEEDS_lint := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy-22=clang-tidy-22 \
               checkstyle=checkstyle flake8=flake8 mypy=mypy $(ZOOKEEPER_C)
 $(eval $(call dependency_rule,lint,deps-all))
 
@@ -18,4 +18,4 @@ lint: analyze lint-java lint-typescript ## check includes, formatting, scripts a
 
 .PHONY: analyze
 analyze: deps-lint $(SCHEMA) $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) ## clang-tidy, Checkstyle, flake8 and mypy; FILES="..." for some files only
-	+$(Q)ANALYZE_FLAGS='-std=c11 -I$(B)/gen -I$(B)/include $(subst ',,$(REAL_CPPFLAGS))' tests/analyze.sh $(FILES)
+	+$(Q)ANALYZE_FLAGS='-std=c23 -I$(B)/gen -I$(B)/include $(subst ',,$(REAL_CPPFLAGS))' tests/analyze.sh $(FILES)

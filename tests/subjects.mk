@@ -11,12 +11,11 @@ USES_A_RELEASE = $(shell grep -lE 'released_build|use_release' $(SYSTEM_SCRIPTS)
 TARGETS_ABOUT_agent      := check-agent-applications
 TARGETS_ABOUT_consul     := check-consul-clients
 TARGETS_ABOUT_ensemble   := sim-planted
-TARGETS_ABOUT_go         := check-go-newest check-go-platforms
+TARGETS_ABOUT_go         := check-go-platforms
 TARGETS_ABOUT_namespace  := sim-planted
 TARGETS_ABOUT_packaging  := installcheck check-artifacts check-containers check-kubernetes check-minimal
 TARGETS_ABOUT_storage    := sim-planted check-newest
 TARGETS_ABOUT_tls        := check-newest
-TARGETS_ABOUT_typescript := check-typescript-newest
 TARGETS_ABOUT_zookeeper  := check-zookeeper-clients
 
 # $(call tests_about,SUBJECT,FLAVOUR)

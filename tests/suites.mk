@@ -15,15 +15,13 @@ TARGETS_FOR_crashing-server       = $(B)/synodd-crashing
 TARGETS_FOR_curator               = deps-curator
 TARGETS_FOR_firewall              = deps-all
 TARGETS_FOR_forced-rules          = $(B)/replay/apply-forced $(B)/replay/scenarios
-TARGETS_FOR_gevent                = deps-all
 TARGETS_FOR_go-modules            = go-modules
 TARGETS_FOR_java                  = java-client
-TARGETS_FOR_java-runtimes         = java-runtimes
 TARGETS_FOR_jdk                   = deps-java
 TARGETS_FOR_kotlin                = kotlin-compiler java-client
 TARGETS_FOR_name-rules            = $(B)/name-rules deps-java
 TARGETS_FOR_property              = $(B)/synod-property
-TARGETS_FOR_python-servers        = $(BUILD)/python-servers/installed
+TARGETS_FOR_python-servers        = $(BUILD)/python/installed
 TARGETS_FOR_released-clients      = released-clients
 TARGETS_FOR_releases              = releases
 TARGETS_FOR_replay                = $(B)/replay/apply $(B)/replay/commands
@@ -60,6 +58,7 @@ ALL_TESTS         = $(TESTS_OF_$(FLAVOUR))
 prerequisites = deps-test $(addprefix $(B)/,$(filter-out tests/%,$(1))) \
                 $(if $(filter $(SYSTEM_TESTS),$(1)),all) \
                 $(if $(filter-out $(SHORT_TESTS),$(filter $(SYSTEM_SCRIPTS),$(1))),deps-all examples) \
+                $(if $(filter tests/python/%,$(1)),$(BUILD)/python/installed) \
                 $(foreach name,$(TEST_NEEDS),$(if $(filter $(call tests_with,needs=$(name)),$(1)),$(TARGETS_FOR_$(name))))
 
 # A target sets SUITE.  ONLY replaces it with tests by name or pattern, and RUN=no only builds the tests.

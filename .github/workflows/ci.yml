@@ -55,6 +55,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - run: .ci/toolchains.sh /opt/synod-toolchains >>"$GITHUB_PATH"
       - run: .ci/run ${{ matrix.section }}
       - if: failure()
         uses: actions/upload-artifact@v4

@@ -53,6 +53,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - run: .ci/toolchains.sh /opt/synod-toolchains >>"$GITHUB_PATH"
       - uses: actions/download-artifact@v4
         with:
           name: image-root

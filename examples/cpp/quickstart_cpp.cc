@@ -1,7 +1,7 @@
 /*
- * First steps in C++17: put, get, list, a lock whose writes are fenced, and an error.
+ * First steps in C++: put, get, list, a lock whose writes are fenced, and an error.
  *
- *     c++ -std=c++17 quickstart_cpp.cc $(pkg-config --cflags --libs synod) -o quickstart_cpp
+ *     c++ -std=c++23 quickstart_cpp.cc $(pkg-config --cflags --libs synod) -o quickstart_cpp
  *     ./quickstart_cpp 127.0.0.1:7400
  *
  * Omit the address to use $SYNOD_ENDPOINTS, or a member on this machine.

@@ -1,7 +1,7 @@
 /*
  * Registration, lookup, an election and a lock.  Run it with `make example-cpp`, or:
  *
- *     c++ -std=c++17 tour_cpp.cc $(pkg-config --cflags --libs synod) -o tour_cpp && ./tour_cpp
+ *     c++ -std=c++23 tour_cpp.cc $(pkg-config --cflags --libs synod) -o tour_cpp && ./tour_cpp
  *
  * Each object ends with its scope: the instance is removed, the leader resigns, the lock is released.
  */

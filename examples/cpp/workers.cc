@@ -1,7 +1,7 @@
 /*
  * A thread pool that claims jobs from a queue, and shuts down cleanly without losing a job.
  *
- *     c++ -std=c++17 -pthread workers.cc $(pkg-config --cflags --libs synod) -o workers
+ *     c++ -std=c++23 -pthread workers.cc $(pkg-config --cflags --libs synod) -o workers
  *     ./workers 4 100 &      start four threads and enqueue 100 jobs
  *     kill %1                each thread finishes its current job and exits
  */

@@ -6,7 +6,7 @@ NEEDS_patroni := haproxy=file:/usr/sbin/haproxy patroni=patroni postgresql=pg_cr
 $(eval $(call dependency_rule,patroni,deps-all))
 NEEDS_proxy := haproxy=file:/usr/sbin/haproxy
 $(eval $(call dependency_rule,proxy,deps-all))
-NEEDS_spring := $(NEEDS_proxy) default-jdk-headless=javac maven=mvn
+NEEDS_spring := $(NEEDS_proxy) -=javac -=mvn
 $(eval $(call dependency_rule,spring,deps-all))
 NEEDS_curator := libcurator-recipes-java=file:/usr/share/java/curator-recipes.jar
 $(eval $(call dependency_rule,curator,deps-all deps-java))
@@ -32,21 +32,16 @@ $(SPRING_JAR): $(shell command find examples/compatibility/spring -type f) | dep
 	$(Q)mvn -B -q -f examples/compatibility/spring -Doutput=$(@D) -Dmaven.test.skip package
 	$(Q)touch $@
 
-# Consul's client needs a newer Go than Debian's.
 GO_CLIENT := $(abspath $(BUILD))/programs/go/consul-go-client
-GO_PREFIX := $(abspath $(BUILD))/programs/go-1.26
-$(GO_PREFIX)/complete:
-	$(call conda_install,go-nocgo=1.26)
-	$(Q)touch $@
-$(GO_CLIENT): $(wildcard tests/applications/go/*) $(GO_PREFIX)/complete
-	$(Q)cd tests/applications/go && export PATH=$(GO_PREFIX)/bin:$$PATH CGO_ENABLED=0 && go vet && go build -buildvcs=false -o $@
+$(GO_CLIENT): $(wildcard tests/applications/go/*)
+	$(Q)cd tests/applications/go && export CGO_ENABLED=0 && go vet && go build -buildvcs=false -o $@
 
 CONSUL_TEMPLATE := $(dir $(GO_CLIENT))consul-template
-$(CONSUL_TEMPLATE): $(GO_PREFIX)/complete
-	$(Q)PATH=$(GO_PREFIX)/bin:$$PATH CGO_ENABLED=0 GOBIN=$(@D) go install -gcflags='all=-N -l' github.com/hashicorp/consul-template@v0.41.1
+$(CONSUL_TEMPLATE):
+	$(Q)CGO_ENABLED=0 GOBIN=$(@D) go install -gcflags='all=-N -l' github.com/hashicorp/consul-template@v0.41.1
 
-$(BUILD)/programs/go/consul_exporter: $(GO_PREFIX)/complete
-	$(Q)PATH=$(GO_PREFIX)/bin:$$PATH CGO_ENABLED=0 GOBIN=$(abspath $(@D)) go install -gcflags='all=-N -l' \
+$(BUILD)/programs/go/consul_exporter:
+	$(Q)CGO_ENABLED=0 GOBIN=$(abspath $(@D)) go install -gcflags='all=-N -l' \
 		github.com/prometheus/consul_exporter/cmd/consul_exporter@v0.13.0
 
 NEEDED_BY_agents  := deps-patroni deps-spring $(SPRING_JAR) $(CONSUL_TEMPLATE) $(B)/synod-agent
@@ -101,7 +96,7 @@ APPLICATIONS_PREFIX := $(abspath $(BUILD))/programs/java
 $(APPLICATIONS_PREFIX)/complete:
 	$(call conda_install,apache-solr=10.0 apache-flink-libraries=2.2 openjdk=21)
 	$(Q)touch $@
-NEEDS_jars := default-jdk-headless=javac maven=mvn
+NEEDS_jars := -=javac -=mvn
 $(eval $(call dependency_rule,jars,deps-all))
 MAVEN_JARS := $(abspath $(BUILD))/programs/jars
 $(MAVEN_JARS)/%/complete: tests/zookeeper/programs/pom.xml | deps-jars

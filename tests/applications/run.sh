@@ -28,7 +28,7 @@ export PYTHONPATH=$PWD/tests/support${PYTHONPATH:+:$PYTHONPATH}
 case $program in
 patroni) need_tool patroni "patroni postgresql" ;;
 opentofu) need_tool tofu opentofu ;;
-spring) need_tool java default-jdk-headless ;;
+spring) need_tool java "Java 25" ;;
 go) need_tool consul-go-client "make check-applications" ;;
 agents) need_tool consul-template "make check-agent-applications" ;;
 agent_https) need_tool vault ;;

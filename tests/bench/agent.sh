@@ -15,7 +15,7 @@ ip link set lo up
 
 ensemble_start a
 for program in doors check_target; do
-	"${CC:-cc}" -O2 -std=c11 -D_GNU_SOURCE -o "$ENSEMBLE_DIR/$program" "tests/bench/$program.c"
+	"${CC:-cc}" -O2 -std=c23 -D_GNU_SOURCE -o "$ENSEMBLE_DIR/$program" "tests/bench/$program.c"
 done
 consul version | head -n 1
 haproxy -v | head -n 1

@@ -63,7 +63,7 @@ fi
 
 work=$(mktemp -d)
 trap 'kill_own TERM "${target:-}"; rm -rf "$work"' EXIT
-"${CC:-cc}" -O2 -std=c11 -D_GNU_SOURCE -o "$work/target" tests/bench/check_target.c
+"${CC:-cc}" -O2 -std=c23 -D_GNU_SOURCE -o "$work/target" tests/bench/check_target.c
 port=$(free_port)
 "$work/target" "$port" &
 target=$!

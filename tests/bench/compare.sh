@@ -55,7 +55,7 @@ baseline=${1:-}
 [ -x "$baseline/synodd" ] || { echo "BASELINE must be a directory with synodd and synod" >&2; exit 2; }
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
-"${CC:-cc}" -O2 -std=c11 -D_GNU_SOURCE -o "$results/load" tests/bench/doors.c || exit 1
+"${CC:-cc}" -O2 -std=c23 -D_GNU_SOURCE -o "$results/load" tests/bench/doors.c || exit 1
 declare -A programs=([baseline]=$baseline [current]=$SYNOD_BIN)
 for ((run = 0; run < BENCH_RUNS; run++)); do
 	order=(baseline current)

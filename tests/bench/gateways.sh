@@ -24,7 +24,7 @@ member_start a
 ensemble_agrees 30 || exit 1
 export SYNOD_ENDPOINTS=$ENDPOINTS
 doors=$ENSEMBLE_DIR/doors
-"${CC:-cc}" -O2 -std=c11 -D_GNU_SOURCE -o "$doors" tests/bench/doors.c || exit 1
+"${CC:-cc}" -O2 -std=c23 -D_GNU_SOURCE -o "$doors" tests/bench/doors.c || exit 1
 
 # measure TITLE ARGUMENT...
 measure() {

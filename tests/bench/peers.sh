@@ -121,7 +121,7 @@ start_systems() {
 	ensemble_start a b c || exit 1
 	PEERS_DIR=$ENSEMBLE_DIR
 	[ "$ENSEMBLE_SECURE" = no ] || { references_use_tls && export PEERS_PEM=$REFERENCE_PEM; }
-	"${CC:-cc}" -O2 -std=c11 -D_GNU_SOURCE -o "$PEERS_DIR/load" tests/bench/peers.c -lnghttp2 -lssl || exit 1
+	"${CC:-cc}" -O2 -std=c23 -D_GNU_SOURCE -o "$PEERS_DIR/load" tests/bench/peers.c -lnghttp2 -lssl || exit 1
 	three_ports >"$PEERS_DIR/zookeeper.ports"
 	three_ports >"$PEERS_DIR/etcd.ports"
 	start_zookeeper "$PEERS_DIR" "$(cat "$PEERS_DIR/zookeeper.ports")"

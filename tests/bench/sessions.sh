@@ -111,7 +111,7 @@ report_losses() {
 ENSEMBLE_SECURE=$BENCH_SECURE # `make bench-security` measures TLS
 MEMBER_OPTIONS=(--connections-max 19000)
 ensemble_start a b c
-"${CC:-cc}" -O2 -std=c11 -D_GNU_SOURCE -I. -o "$ENSEMBLE_DIR/clients" tests/bench/sessions.c \
+"${CC:-cc}" -O2 -std=c23 -D_GNU_SOURCE -I. -o "$ENSEMBLE_DIR/clients" tests/bench/sessions.c \
 	-L"$SYNOD_BIN" -Wl,-rpath,"$SYNOD_BIN" -lsynod -pthread
 add_learners
 # Only after all members listen: an outgoing connection could otherwise take the port of a learner.

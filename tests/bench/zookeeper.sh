@@ -58,7 +58,7 @@ row() {
 ulimit -n "$(ulimit -Hn)"
 ensemble_start a b c
 out=$ENSEMBLE_DIR
-"${CC:-cc}" -O2 -std=c11 -D_GNU_SOURCE -I. -o "$out/load" tests/bench/zookeeper.c shared/zookeeper/{jute,wire}.c \
+"${CC:-cc}" -O2 -std=c23 -D_GNU_SOURCE -I. -o "$out/load" tests/bench/zookeeper.c shared/zookeeper/{jute,wire}.c \
 	shared/base/{buffer,check}.c
 ports[synod]=$(ensemble_zookeeper | sed 's/127.0.0.1://g')
 processes[synod]=${MEMBER_PID[*]}

@@ -2,7 +2,7 @@
 
 ##@ Simulate and fuzz
 
-NEEDS_fuzz := clang=clang libclang-rt-dev=clang:libclang_rt.fuzzer
+NEEDS_fuzz := clang-22=clang-22 libclang-rt-22-dev=clang:libclang_rt.fuzzer
 $(eval $(call dependency_rule,fuzz,deps-test))
 
 # New inputs are gathered in build/fuzz/corpus; what is worth keeping moves to tests/fuzz/corpus.
@@ -11,7 +11,7 @@ FUZZ_SECONDS ?= 60
 FUZZ_SEED    ?= 0
 .PHONY: fuzz fuzz-build fuzz-run
 fuzz: deps-fuzz ## fuzz each parser for FUZZ_SECONDS
-	+$(Q)$(MAKE) -k FLAVOUR=fuzz CC=clang fuzz-run
+	+$(Q)$(MAKE) -k FLAVOUR=fuzz CC=clang-22 fuzz-run
 # With the two main files, this build shows all of clang's warnings about the product.
 fuzz-build: $(FUZZ_TARGETS:%=$(B)/fuzz/%) $(call objects,server/daemon/main.c client/cli/main.c)
 fuzz-run: fuzz-build $(addprefix fuzz-run/,$(FUZZ_TARGETS))

@@ -258,7 +258,7 @@ systemctl() {
 build() {
 	local source=program.c compiler=("${CC:-cc}")
 	take "$1"
-	[ "$LANGUAGE" = c ] || source=program.cc compiler=("${CXX:-c++}" -std=c++17)
+	[ "$LANGUAGE" = c ] || source=program.cc compiler=("${CXX:-c++}" -std=c++23)
 	[[ $BLOCK == *'int main('* ]] || BLOCK="
 #include <limits.h>
 #include <stdio.h>

@@ -26,7 +26,7 @@ for version in $(tested_releases "${RELEASED_VERSIONS[@]}"); do
 		ln -sf ../configuration.h "$B/property-include/server/namespace/membership"
 	fi
 	# shellcheck disable=SC2086 # both variables hold several words
-	${CC:-cc} -std=c11 -D_GNU_SOURCE -O1 -fPIC -shared -I"$B/property-include" -I. -o "$library" \
+	${CC:-cc} -std=c23 -D_GNU_SOURCE -O1 -fPIC -shared -I"$B/property-include" -I. -o "$library" \
 		tests/property/replica.c -Wl,-Bsymbolic,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=free \
 		"${archives[@]}" "$build/lib/shared.a" -lsqlite3 -lsodium ${SHARED_LIBS:--lmsgpackc -lxxhash -lssl -lcrypto}
 

@@ -29,7 +29,7 @@ is_same_address(const union inet_address *found, const nng_sockaddr *wanted)
 static bool
 is_connection(int fd, const nng_sockaddr *local, const nng_sockaddr *remote)
 {
-	union inet_address here = {0}, there = {0};
+	union inet_address here = {}, there = {};
 	int type = 0;
 	socklen_t here_size = sizeof here, there_size = sizeof there, type_size = sizeof type;
 

@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 top=$PWD version=$(sed -n 's/^VERSION *:= *//p' Makefile)
-export FILES=${BUILD:?names the build directory}/artifacts PATH=$BUILD/typescript/node/bin:$PATH:/usr/sbin
+export FILES=${BUILD:?names the build directory}/artifacts PATH=$PATH:/usr/sbin
 unset "${!SYNOD_@}"
 
 # blocks PAGE HEADING LANGUAGE [COUNT]: prints the first COUNT code blocks of that section, or all.
@@ -41,7 +41,7 @@ resolve_with_maven() {
 		<project><modelVersion>4.0.0</modelVersion><groupId>outside</groupId><artifactId>program</artifactId><version>1</version>
 		<dependencies>$(blocks java Java xml)$(blocks java Testing xml)$(blocks spring 'Getting started' xml 1)</dependencies></project>
 	END
-	mvn -B -q -Dmaven.repo.local="$PWD/m2/repository" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+	mvn -B -q -Dmaven.repo.local="$PWD/m2/repository" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
 	ls target/dependency/synod-{client,junit,spring-boot-starter}-"$version".jar
 }
 

@@ -28,7 +28,7 @@ int main()
 }
 END
 cat >"$work/CMakeLists.txt" <<END
-cmake_minimum_required(VERSION 3.19)
+cmake_minimum_required(VERSION 4.4)
 project(programs C CXX)
 
 foreach(request "99" "0.1;EXACT" "0.1...0.2" "0.1...<$version")

@@ -44,7 +44,7 @@ use_packages() {
 	cc -static-libgcc /usr/share/doc/synod/examples/c/quickstart.c $(pkg-config --cflags synod) -Wl,-Bstatic -lsynod \
 		-Wl,-Bdynamic $(pkg-config --libs-only-l --static synod | sed 's/-lsynod//') -pthread -o static
 	# shellcheck disable=SC2046
-	c++ -std=c++17 /usr/share/doc/synod/examples/cpp/quickstart_cpp.cc $(pkg-config --cflags --libs synod) -o cpp
+	c++ -std=c++23 /usr/share/doc/synod/examples/cpp/quickstart_cpp.cc $(pkg-config --cflags --libs synod) -o cpp
 	ldd shared | grep -q 'libsynod\.so\.1 => /' || fail "not linked with the package's library"
 
 	synodd -f /etc/synod.conf --data /var/lib/synod --log-file /root/log &

@@ -21,7 +21,7 @@ check-artifacts: deps-downloads artifacts ## install and use each file of a rele
 NEEDS_minimal := debootstrap=debootstrap git=git iproute2=ip
 $(eval $(call dependency_rule,minimal,))
 
-SYSTEMS ?= bookworm:root trixie:sudo bookworm:container
+SYSTEMS ?= trixie:root trixie:sudo trixie:container
 .PHONY: check-minimal
-check-minimal: deps-minimal ## run `make demo` and `make check` on a minimal Debian 12 and 13, or SYSTEMS=trixie:root (as root)
+check-minimal: deps-minimal ## run `make demo` and `make check` on a minimal Debian 13, or SYSTEMS=trixie:root for one account (as root)
 	+$(Q)for system in $(SYSTEMS); do tests/packaging/install/minimal.sh $${system%:*} $${system#*:} || exit; done

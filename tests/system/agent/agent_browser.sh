@@ -6,7 +6,7 @@ set -eu
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-need_tool node nodejs
+need_tool node "Node.js 26"
 browser=$(command -v chromium-headless-shell chromium chromium-browser google-chrome | head -n 1)
 [ -n "$browser" ] || need_tool chromium
 # shellcheck source=tests/support/hosts.sh

@@ -258,7 +258,7 @@ load_the_machine(void)
 		assert_true(pid >= 0);
 		if (pid == 0) {
 			alarm(120);
-			for (volatile unsigned turns = 0;; turns++)
+			for (;;)
 				continue;
 		}
 		crowd.pids[crowd.pid_count++] = pid;

@@ -28,7 +28,7 @@ run_history() {
 
 need_proxy
 ensemble_prepare
-if have_tool go golang-go; then
+if have_tool go "Go 1.27"; then
 	# shellcheck source=tests/support/go.sh
 	. tests/support/go.sh
 	export FLEET_GO=$ENSEMBLE_DIR/go-resolver

@@ -227,12 +227,12 @@ compile() {
 }
 
 c_library() {
-	compile "$CC -std=c11 -D_GNU_SOURCE" instances.c
+	compile "$CC -std=c23 -D_GNU_SOURCE" instances.c
 	"$out/program"
 }
 
 cplusplus_library() {
-	compile "$CXX -std=c++17" instances.cc
+	compile "$CXX -std=c++23" instances.cc
 	"$out/program"
 }
 

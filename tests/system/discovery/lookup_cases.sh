@@ -11,7 +11,7 @@ ENSEMBLE_GATEWAYS=yes
 ensemble_start a
 programs=tests/system/discovery/programs
 flags=(-Wall -Wextra -Werror "${SANITIZER_FLAGS[@]}" -I. -I"$SYNOD_BIN/include" "$SYNOD_BIN/libsynod.so" "-Wl,-rpath,$SYNOD_BIN")
-"${CXX:-c++}" -std=c++17 -o "$ENSEMBLE_DIR/c++" "$programs/lookup.cc" "${flags[@]}"
+"${CXX:-c++}" -std=c++23 -o "$ENSEMBLE_DIR/c++" "$programs/lookup.cc" "${flags[@]}"
 
 export SYNOD_ENDPOINTS=$ENDPOINTS PATH=$SYNOD_BIN:$PATH
 drive tests/system/discovery/lookup_cases.py

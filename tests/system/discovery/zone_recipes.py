@@ -78,7 +78,7 @@ def main() -> None:
     python = textwrap.indent(block("python", "Zones and retries", "python"), "    ")
     commands = {
         "c": compiled([os.environ.get("CC", "cc")], "caller.c", C % repeated(block("libraries", "Discovery", "c"))),
-        "cpp": compiled([os.environ.get("CXX", "c++"), "-std=c++17"], "caller.cc",
+        "cpp": compiled([os.environ.get("CXX", "c++"), "-std=c++23"], "caller.cc",
                         CPP % block("libraries", "Zones and retries in C++", "cpp")),
         "python": [sys.executable, "-Bc", PYTHON % python],
     }

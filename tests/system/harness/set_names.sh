@@ -7,7 +7,7 @@ set -eu -o pipefail
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_tool git
-need_tool gofmt golang-go
+need_tool gofmt "Go 1.27"
 git rev-parse HEAD >/dev/null 2>&1 || skip_without "the git history" "a clone of the repository"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -11,8 +11,8 @@ compilers=(g++)
 # A program has one sanitizer runtime, which must be that of the library's compiler.
 if is_sanitized; then
 	compilers=("${CXX:-c++}")
-elif have_tool clang++ clang; then
-	compilers+=(clang++)
+elif have_tool clang++-22 clang-22; then
+	compilers+=(clang++-22)
 fi
 
 ensemble_start a
@@ -21,7 +21,7 @@ credentials=$(as_user stranger printenv SYNOD_CREDENTIALS)
 program=$ENSEMBLE_DIR/program
 
 for compiler in "${compilers[@]}"; do
-	"$compiler" -std=c++17 -Wall -Wextra -Wshadow -Wpedantic -Werror "${SANITIZER_FLAGS[@]}" -pthread \
+	"$compiler" -std=c++23 -Wall -Wextra -Wshadow -Wpedantic -Werror "${SANITIZER_FLAGS[@]}" -pthread \
 		-I"$SYNOD_BIN/include" -o "$program" tests/system/library/programs/cplusplus_api.cc \
 		"$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN"
 	"$program" "$credentials" "${MEMBER_PID[a]}" 2>"$program.err" || { cat "$program.err"; exit 1; }

@@ -21,7 +21,7 @@ build() {
 		"$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN" -ldl
 }
 
-c="$CC -std=c11 -D_GNU_SOURCE"
+c="$CC -std=c23 -D_GNU_SOURCE"
 building=()
 for name in event_loop prefork workers signals once many_handles; do
 	build "$c" "$name.c" "$name" &
@@ -29,12 +29,12 @@ for name in event_loop prefork workers signals once many_handles; do
 done
 build "$c" plugin.c plugin.so -shared -fPIC &
 building+=($!)
-$CC "${SANITIZER_FLAGS[@]}" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -o "$programs/plugin_host" \
+$CC "${SANITIZER_FLAGS[@]}" -std=c23 -D_GNU_SOURCE -Wall -Wextra -Werror -o "$programs/plugin_host" \
 	tests/system/library/programs/plugin_host.c -ldl &
 building+=($!)
 build "$c" libuv.c libuv -luv &
 building+=($!)
-build "$CXX -std=c++17" cplusplus.cc cplusplus &
+build "$CXX -std=c++23" cplusplus.cc cplusplus &
 building+=($!)
 for pid in "${building[@]}"; do wait "$pid"; done
 

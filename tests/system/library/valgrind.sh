@@ -12,7 +12,7 @@ ENSEMBLE_SECURE=no # with TLS, OpenSSL's process-wide tables would still be allo
 ! is_sanitized || skip "valgrind cannot run a program that was built with AddressSanitizer"
 mkdir -p "$SYNOD_BIN/programs"
 program=$SYNOD_BIN/programs/everything
-"$CC" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -g -I. -I"$SYNOD_BIN/include" -o "$program" \
+"$CC" -std=c23 -D_GNU_SOURCE -Wall -Wextra -Werror -g -I. -I"$SYNOD_BIN/include" -o "$program" \
 	tests/system/library/programs/everything.c "$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN"
 ensemble_start a b c
 SYNOD_ENDPOINTS=$ENDPOINTS valgrind --quiet --leak-check=full --show-leak-kinds=all --errors-for-leak-kinds=all \

@@ -6,7 +6,7 @@ set -eu
 
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
-"${CC:-cc}" -std=c11 "${SANITIZER_FLAGS[@]}" -I. -I"$SYNOD_BIN/include" -o "$ENSEMBLE_DIR/read_txn" tests/system/namespace/programs/read_txn.c \
+"${CC:-cc}" -std=c23 "${SANITIZER_FLAGS[@]}" -I. -I"$SYNOD_BIN/include" -o "$ENSEMBLE_DIR/read_txn" tests/system/namespace/programs/read_txn.c \
 	"$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN"
 "$SYNOD_BIN/synod" -q put -p /app/a value
 "$SYNOD_BIN/synod" -q put /secret hidden

@@ -200,7 +200,7 @@ grep -q '^synod: revoked certificates: status unknown: 127.0.0.1:[0-9]*: connect
 # A thousand clients lose their leader, and none its session, though each has to log in again.
 synod access grant crowd all /
 token=$(synod user token crowd)
-"${CC:-cc}" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pthread "${SANITIZER_FLAGS[@]}" \
+"${CC:-cc}" -std=c23 -D_GNU_SOURCE -Wall -Wextra -Werror -pthread "${SANITIZER_FLAGS[@]}" \
 	-I. -I"$SYNOD_BIN/include" -o "$out/crowd" tests/system/tls/programs/crowd.c "$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN"
 mkfifo "$out/crowd.in" "$out/crowd.out"
 SYNOD_TOKEN=$token "$out/crowd" <"$out/crowd.in" >"$out/crowd.out" 2>"$out/crowd.log" &

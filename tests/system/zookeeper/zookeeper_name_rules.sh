@@ -10,6 +10,6 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_tool /usr/share/zookeeper/bin/zkServer.sh zookeeper
-need_tool javac default-jdk-headless
+need_tool javac "Java 25"
 python3 -B tests/system/zookeeper/name_rules/compare.py "$SYNOD_BIN/name-rules" \
 	"${ZOOKEEPER_JARS:-/usr/share/java/zookeeper.jar}" "${SEED:-1}" "${LISTS:-1500}"

@@ -9,7 +9,7 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_tool /usr/share/zookeeper/bin/zkServer.sh zookeeper
-need_tool javac default-jdk-headless
+need_tool javac "Java 25"
 need_tool jq
 [ -f /usr/share/java/curator-recipes.jar ] || skip_without Curator libcurator-recipes-java
 need_namespaces --net

@@ -9,7 +9,7 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_tool /usr/share/zookeeper/bin/zkServer.sh zookeeper
-need_tool javac default-jdk-headless
+need_tool javac "Java 25"
 
 ENSEMBLE_ZOOKEEPER=yes
 MEMBER_OPTIONS=(--zookeeper-tls optional --zookeeper-user apps)

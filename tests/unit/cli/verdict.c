@@ -27,7 +27,7 @@ member(uint64_t id, const char *role, uint64_t applied, const char *hash)
 }
 
 static struct synod_member_status
-unreachable(void)
+unreachable_member(void)
 {
 	return (struct synod_member_status){.error = SYNOD_TIMEOUT};
 }
@@ -198,8 +198,8 @@ sees_a_lost_quorum(void **state)
 {
 	struct synod_member_status members[] = {
 		member(1, "candidate", 10, "aa"),
-		unreachable(),
-		unreachable(),
+		unreachable_member(),
+		unreachable_member(),
 	};
 	struct verdict verdict = judge(members, 3);
 
@@ -217,7 +217,7 @@ counts_a_member_with_two_addresses_once(void **state)
 	struct synod_member_status members[] = {
 		member(1, "leader", 10, "aa"),
 		member(1, "leader", 10, "aa"),
-		unreachable(),
+		unreachable_member(),
 	};
 	struct verdict verdict = judge(members, 3);
 
@@ -243,7 +243,7 @@ needs_no_comparison_with_one_voter(void **state)
 static void
 knows_nothing_of_an_ensemble_that_does_not_answer(void **state)
 {
-	struct synod_member_status members[] = {unreachable()};
+	struct synod_member_status members[] = {unreachable_member()};
 	struct verdict verdict = judge(members, 1);
 
 	(void)state;

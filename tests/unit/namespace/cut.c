@@ -231,7 +231,7 @@ a_session_has_room_for_other_locks_at_once(void **state)
 	delete_tree(&fixture, "/l");
 	assert_int_equal(fixture.namespace->cuts.count, 1);
 	assert_int_equal(contend(&fixture, "/l/7"), SYNOD_OK);
-	for (unsigned i = 0; fixture.namespace->cuts.count > 0; i++)
+	while (fixture.namespace->cuts.count > 0)
 		collect_at(&fixture, 0);
 	assert_int_equal(contend(&fixture, "/l/7"), SYNOD_EXISTS);
 	assert_int_equal(session_find(fixture.namespace, fixture.session)->contender_count, 1);

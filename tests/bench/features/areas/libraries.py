@@ -32,7 +32,7 @@ def wait(result):
 @functools.cache
 def cpp():
     program = driver.DIRECTORY / "calls"
-    subprocess.run([os.environ.get("CXX", "c++"), "-std=c++17", "-O1", f"-I{SOURCE}", f"-L{BUILD}", "-o", program,
+    subprocess.run([os.environ.get("CXX", "c++"), "-std=c++23", "-O1", f"-I{SOURCE}", f"-L{BUILD}", "-o", program,
                     "tests/bench/features/programs/calls.cpp", "-lsynod", f"-Wl,-rpath,{BUILD}"], check=True)
     return Program(program)
 
