@@ -22,8 +22,9 @@ packages_of() {
 	dpkg-query --search "${patterns[@]}" | sed -n 's,^\([^ ]*\): /.*,\1,p' | sort -u
 }
 
+# Debian's copy: a compiler that was installed separately has its own libgcc_s.
 find_library() {
-	ldconfig -p | awk -v name="$1" '$1 == name && !found { print $NF; found = 1 } END { exit !found }' ||
+	ldconfig -p | awk -v name="$1" '$1 == name && $NF ~ "^(/usr)?/lib/" && !found { print $NF; found = 1 } END { exit !found }' ||
 		{ echo "$0: the library $1 is not installed" >&2; return 1; }
 }
 
