@@ -1,5 +1,6 @@
 """Every function of the public C headers has a Python name in both APIs, or a reason for having none."""
 
+import inspect
 import pathlib
 import re
 
@@ -172,7 +173,7 @@ def is_public(module, dotted):
     owner = getattr(module, name, None)
     if owner is None or not member:
         return owner is not None
-    return hasattr(owner, member) or any(member in vars(base).get("__annotations__", {}) for base in owner.__mro__)
+    return hasattr(owner, member) or any(member in inspect.get_annotations(base) for base in owner.__mro__)
 
 
 def test_every_c_function_is_listed_once():

@@ -239,7 +239,8 @@ def test_picks_continue_while_the_ensemble_is_down(ensemble, client, service):
 
 def test_an_inherited_resolver_raises_forked(ensemble, service):
     run_python(ensemble, """if True:
-        import os, sys, synod
+        import os, sys, synod, warnings
+        warnings.filterwarnings("ignore", ".*multi-threaded", DeprecationWarning)
         client = synod.Client()
         resolver = client.resolver(sys.argv[1])
         resolver.wait(3, None)

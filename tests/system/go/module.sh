@@ -16,7 +16,7 @@ check_sources() {
 	go vet ./...
 	go vet ../../tests/conformance/adapters/go/*.go
 	found=$(go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}' ./... | sort -u | xargs)
-	[ "$found" = 'github.com/klauspost/cpuid/v2 github.com/tidwall/btree github.com/zeebo/xxh3' ] || fail "docs/using/go.md names other dependencies than $found"
+	[ "$found" = 'github.com/tidwall/btree github.com/zeebo/xxh3 golang.org/x/sys' ] || fail "docs/using/go.md names other dependencies than $found"
 	[ -z "$(CGO_ENABLED=1 go list -f '{{join .CgoFiles ""}}' ./...)" ] || fail "the module must not use cgo"
 	# The files for other systems, with this system's standard library.  `make check-go-platforms` cross-compiles.
 	GOOS=windows go list -f '{{join .GoFiles " "}}' . | xargs go vet
