@@ -37,7 +37,7 @@ tidy() {
 	# The default of 225,000 states per function takes three times as long.
 	flags+=(-Xclang -analyzer-config -Xclang max-nodes=40000)
 	# This header tells the analyzer that a failed cmocka assertion does not return.
-	[[ $1 != tests/*.c ]] || ! grep -q 'assert_' "$1" || flags+=(-include tests/support/analyzer.h)
+	[[ $1 != tests/* ]] || ! grep -q 'assert_\|fail_msg' "$1" || flags+=(-include tests/support/analyzer.h)
 	! grep -qxF "$1" "$UNCHANGED" || options+=('--checks=-clang-analyzer-*')
 	output=$(clang-tidy-22 "${options[@]}" "$1" -- -x c "${flags[@]}" 2>&1) && return
 	grep -v ' generated\.$' <<<"$output" >&2

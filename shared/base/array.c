@@ -32,10 +32,11 @@ array_grow(void *items, size_t item_size, void *capacity, size_t capacity_size, 
 	narrow = (uint32_t)wide;
 
 	memcpy(&memory, items, sizeof memory);
-	memory = realloc(memory, (size_t)wide * item_size);
-	if (memory == NULL)
+	void *grown = realloc(memory, (size_t)wide * item_size);
+
+	if (grown == NULL)
 		return false;
-	memcpy(items, &memory, sizeof memory);
+	memcpy(items, &grown, sizeof grown);
 	memcpy(capacity, is_narrow ? (void *)&narrow : (void *)&wide, capacity_size);
 	return true;
 }

@@ -71,7 +71,10 @@ leading_node(const struct item *item)
 static uint64_t
 place_of(const struct item *item)
 {
-	return item->places[leading_node(item)];
+	enum item_node node = leading_node(item);
+
+	CHECK(node < ITEM_NODES); /* record_node() frees an item without nodes */
+	return item->places[node];
 }
 
 static void
