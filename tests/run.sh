@@ -118,6 +118,7 @@ if [ -x /usr/bin/python3 ]; then
 fi
 
 mkdir -p "$B/log"
+chmod 1777 "$B/log" # the sanitizers of other users' processes also write there
 rm -f "$B"/log/*.result "$B"/log/*.result.text
 together=()
 apart=()

@@ -9,7 +9,6 @@ import pickle
 import queue
 import socket
 import threading
-import weakref
 
 import pytest
 import synod
@@ -103,10 +102,9 @@ def test_function_check_does_not_keep_a_dropped_client(ensemble, client, name):
     owner = synod.Client(ensemble.endpoints, credentials=ensemble.credentials)
     owner.register(name, ADDRESS, PORT, checks=[lambda: True])
     await_state(client, name, "passing")
-    reference = weakref.ref(owner)
-    with pytest.warns(ResourceWarning):
+    with pytest.warns(ResourceWarning, match="collected without close") as recorded:
         del owner
-        until(lambda: gc.collect() >= 0 and reference() is None)
+        until(lambda: (gc.collect(), len(recorded))[1])
         until(lambda: not record(client, name))
 
 
