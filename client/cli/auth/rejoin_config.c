@@ -46,8 +46,11 @@ rejoin_config_append(const char *directory, char **text)
 		free(bytes);
 		free(*text);
 		*text = longer;
-	} else if (access(path, F_OK) == 0) {
-		code = cli_fail_system(path, errno != 0 ? errno : EIO);
+	} else {
+		int cause = errno != 0 ? errno : EIO;
+
+		if (access(path, F_OK) == 0)
+			code = cli_fail_system(path, cause);
 	}
 	free(path);
 	return code;

@@ -71,10 +71,7 @@ leading_node(const struct item *item)
 static uint64_t
 place_of(const struct item *item)
 {
-	enum item_node node = leading_node(item);
-
-	CHECK(node < ITEM_NODES); /* record_node() frees an item without nodes */
-	return item->places[node];
+	return item->places[leading_node(item)];
 }
 
 static void

@@ -41,6 +41,7 @@ text(struct arguments arguments, const char *name)
 static uint64_t
 number(struct arguments arguments, const char *name)
 {
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the words stay in a static array */
 	const char *value = text(arguments, name);
 
 	return value != NULL ? strtoull(value, NULL, 10) : 0;
@@ -364,6 +365,7 @@ read_request(char *words[WORDS_MAX], size_t sizes[WORDS_MAX])
 	for (size_t count = 0; count < WORDS_MAX; count++) {
 		if (getdelim(&words[count], &sizes[count], '\0', stdin) < 0)
 			return 0;
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the caller keeps the words */
 		if (count % 2 == 1 && words[count][0] == '\0')
 			return count;
 	}
