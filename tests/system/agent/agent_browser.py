@@ -21,8 +21,8 @@ PATH = "/v1/kv/colour"
 def node_gets_the_default_token():
     script = "fetch(process.argv[1]).then((response) => console.log(response.status))"
     for origin in ORIGINS:
-        assert HOST.check_output("env", "NODE_EXTRA_CA_CERTS=" + SITE.file, "node", "-e", script,
-                                 origin + PATH) == "200\n", origin
+        status = HOST.check_output("env", "NODE_EXTRA_CA_CERTS=" + SITE.file, "node", "-e", script, origin + PATH)
+        assert status == "200\n", (origin, status)
 
 
 @case
@@ -32,7 +32,7 @@ def a_page_does_not_get_it():
         options = {"referrerPolicy": "no-referrer", "cache": "no-store", **options}
         return browser.value(f"fetch('{PATH}', {json.dumps(options)}).then((response) => response.status)")
 
-    like_node = {"Accept-Language": "*", "Sec-Fetch-Mode": "cors", "User-Agent": "node"}
+    like_node = {"Accept-Language": "*", "Sec-Fetch-Mode": "cors", "User-Agent": "node", "connection": "keep-alive"}
     with HOST.entered():
         browser = Browser(os.environ["CHROMIUM"])
     with contextlib.closing(browser):

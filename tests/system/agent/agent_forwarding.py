@@ -44,6 +44,9 @@ def clients_have_only_their_own_permissions() -> None:
 @case
 def web_pages_are_refused() -> None:
     assert AGENT.request("GET", KEY, headers={"Host": "example.test"})[0] == 421
+    for connection, is_refused in ("connection", False), ("Connection", True):  # Node's fetch(), and a page
+        headers = {"Host": "consul", "Accept-Language": "*", connection: "keep-alive"}
+        assert (AGENT.request("GET", KEY, headers=headers)[0] == 421) == is_refused, connection
     assert AGENT.request("GET", "http://example.test" + KEY, headers={"Host": "localhost"})[0] == 421
     headers = {"X-Consul-Token": TOKEN, "Origin": "http://example.test", "Connection": "origin"}
     assert AGENT.request("GET", KEY, headers=headers)[0] == 403

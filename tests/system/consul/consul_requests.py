@@ -114,6 +114,9 @@ def host_names_rule_out_rebinding():
         assert status(host) == 200, host
         assert status(host, **{"Accept-Language": "", "User-Agent": "Go-http-client/1.1"}) == 421, host
         assert status(host, **{"Accept-Language": "*", "Sec-Fetch-Mode": "cors"}) == 200, "Node's fetch()"
+        assert status(host, **{"Accept-Language": "*", "connection": "keep-alive"}) == 200, "that of Node 26"
+        assert status(host, **{"Accept-Language": "*", "Connection": "keep-alive", "User-Agent": "node"}) == 421, host
+        assert status(host, **{"accept-language": "*", "connection": "close"}) == 421, "a page behind a proxy"
     for host in ("evil.example", "consul.evil.example:8500", "evil.xconsul", "a" * 300 + ".evil.example"):
         assert status(host) == 421, host
     assert status("consul.example.com", **TOKEN) == 200
