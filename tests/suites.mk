@@ -121,7 +121,7 @@ check-newest: deps-all $(NEWEST)/prefix/complete ## run the storage, TLS and hea
 	@cd $(NEWEST)/prefix/conda-meta && echo "testing with" $$(ls libsqlite-* openssl-* nng-* msgpack-c-* libcurl-* | sed 's/-[^-]*$$//')
 	+$(Q)$(MAKE) BUILD=$(BUILD)/newest PKG_CONFIG_PATH=$(NEWEST)/prefix/lib/pkgconfig ONLY="$(or $(ONLY),$(NEWEST_TESTS))" \
 		CPPFLAGS="$(CPPFLAGS) -isystem$(NEWEST)/prefix/include" \
-		LDFLAGS="$(LDFLAGS) -L$(NEWEST)/prefix/lib -Wl,-rpath,$(NEWEST)/prefix/lib" check
+		LDFLAGS="$(LDFLAGS) -L$(NEWEST)/prefix/lib -Wl,--enable-new-dtags,-rpath,$(NEWEST)/prefix/lib" check
 
 # Otherwise the first test that needs a release compiles it within its time limit.  The tests report a release that the
 # history lacks.

@@ -14,6 +14,7 @@ import random
 import re
 import socket
 import struct
+import subprocess
 import threading
 import time
 import uuid
@@ -332,11 +333,23 @@ class Stress:
                     connection.receive_until(b"event: state")
                 continue
             if route[2] == "sessions_delete":
+                self.end_a_session(client)
+                continue
+            if route[2] == "leases_delete":
                 self.fixture.refresh(client)
                 target = self.fixture.request(route, REQUESTS[route[2]][0], generator)[1]
             if route[2] == "consul_agent_force_leave":
                 client.ok("PUT", "/v1/agent/sync", {"Join": True}, AGENT)
             client.ok(method, target, body, AGENT if route[2] in AGENT_ROUTES else None)
+
+    @staticmethod
+    def end_a_session(client):
+        """HTTP creates only leases.  The command holds its lock until its input ends."""
+        command = [os.environ["SYNOD_BIN"] + "/synod", "lock", "/stress/session", "--", "sh", "-c", "echo; exec cat"]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+            holder.stdout.readline()
+            session = client.ok("GET", "/v1/locks/stress/session")["contenders"][0]["session"]
+            client.ok("DELETE", f"/v1/sessions/{session}")
 
     def resolves(self, address):
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as link:

@@ -17,5 +17,5 @@ mkdir "$ENSEMBLE_DIR/classes"
 sed -n '/^```kotlin/,/^```$/{/^```/!p}' docs/using/java.md >"$ENSEMBLE_DIR/Report.kt"
 path=$(printf '%s:' "$kotlin"/jars/kotlin{-stdlib-2,x-coroutines}*.jar "$JAVA_BUILD"/jars/*.jar)$ENSEMBLE_DIR/classes
 "${JAVA[@]}" -Djava.io.tmpdir="$ENSEMBLE_DIR" -cp "$kotlin/jars/*" org.jetbrains.kotlin.cli.jvm.K2JVMCompiler -no-stdlib -no-reflect \
-	-jvm-target 17 -cp "$path" -d "$ENSEMBLE_DIR/classes" "$ENSEMBLE_DIR/Report.kt" tests/system/java/kotlin/Timeouts.kt
+	-jvm-target 25 -cp "$path" -d "$ENSEMBLE_DIR/classes" "$ENSEMBLE_DIR/Report.kt" tests/system/java/kotlin/Timeouts.kt
 SYNOD_ENDPOINTS=$ENDPOINTS "${JAVA[@]}" -cp "$path" TimeoutsKt

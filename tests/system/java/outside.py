@@ -18,7 +18,7 @@ PROJECTS, RUNNER = sys.argv[2:]
 SECTIONS = [*BODIES, "Futures and cancellation", "Shutting down"]
 PAGE = Page("docs/using/java.md", "java", [*SECTIONS, "Metrics"], ["sh", "xml", "kotlin"])  # kotlin.sh runs the last
 BLOCKS, DEPENDENCIES, (INSTALL, WITHOUT_MAVEN) = PAGE.blocks, PAGE.others["xml"], PAGE.others["sh"]
-HOST_OPTION = re.search(r"`(-Djdk.httpclient[^`]*)`", PAGE.text)[1]
+OPTIONS = " ".join(re.findall(r"`(-D(?:jdk.httpclient|msgpack)[^`]*)`", PAGE.text))
 POM = """<project><modelVersion>4.0.0</modelVersion>
 <groupId>outside</groupId><artifactId>program</artifactId><version>1</version>
 <properties><maven.compiler.release>25</maven.compiler.release></properties>
@@ -124,7 +124,7 @@ def main() -> None:
     for build in build_from_package, build_from_clone:
         Path(PROJECTS, build.__name__).mkdir()
         os.chdir(Path(PROJECTS, build.__name__))
-        command = build().replace("java", f"exec env -u JAVA_TOOL_OPTIONS java $JAVA_TOOL_OPTIONS {HOST_OPTION}", 1)
+        command = build().replace("java", f"exec env -u JAVA_TOOL_OPTIONS java $JAVA_TOOL_OPTIONS {OPTIONS}", 1)
         program = Program(lambda _: ["bash", "-c", command])
         program.check_uses("web/orders\n")
     with program.running("Watches") as watch:

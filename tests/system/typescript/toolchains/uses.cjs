@@ -5,7 +5,7 @@ const assert = require('node:assert');
 const { once } = require('node:events');
 const http = require('node:http');
 
-module.exports = async function useEverything({ Client, SynodError }, { Member }) {
+module.exports = async function useEverything({ Client, SynodError }, { Member }, tlsError = /SSL/) {
   const [member, server] = [await Member.start(), http.createServer((_, response) => response.end('hello'))];
   try {
     const client = await member.connect();
@@ -20,7 +20,7 @@ module.exports = async function useEverything({ Client, SynodError }, { Member }
     const web = await client.resolve('web');
     await web.wait();
     assert.equal(await (await web.fetch('http://web/', { signal: AbortSignal.timeout(60_000) })).text(), 'hello');
-    await assert.rejects(web.fetch('https://web/'), ({ cause }) => /SSL/.test(cause.code)); // TLS has been loaded
+    await assert.rejects(web.fetch('https://web/'), ({ cause }) => tlsError.test(cause.code)); // TLS has been loaded
     await client.close();
   } finally {
     server.close().closeAllConnections();

@@ -7,7 +7,7 @@ import { Member } from 'synod-client/testing';
 import useEverything from './uses.cjs';
 
 const mocks = setupServer();
-mocks.listen({ onUnhandledRequest: 'bypass' });
-await useEverything({ Client, SynodError }, { Member });
+mocks.listen({ onUnhandledFrame: 'bypass' });
+await useEverything({ Client, SynodError }, { Member }, /UND_ERR_SOCKET/); // it closes the socket after a failed handshake
 mocks.close();
 console.log('done');

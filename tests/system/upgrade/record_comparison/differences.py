@@ -82,7 +82,7 @@ def the_host_of_a_reachable_member_is_not_dead(difference: Difference) -> bool:
         text = re.sub(r" +", " ", text)
         text = re.sub(rf"(?m)^(a \S+ ){state}( \d+ ).*", r"\1\2", text)
         text = re.sub(rf'("host":"a",[^{{}}]*"state":)"{state}","dead":\w+,"reason":"[^"]*"', r"\1", text)
-        return sorted(re.split(r',?(?=\{"host":)|\]\}$', text))
+        return sorted(filter(None, re.split(r',?(?=\{"host":)|\]\}$', text)))
 
     old = rows(difference.old, "dead")
     if difference.request == "GET /v1/hosts?search=dead":
