@@ -62,7 +62,10 @@ check a
 [ "$(od -An -tu1 -j20 -N1 "$out/a/namespace.db")" -eq 8 ] || fail "the database of a has no checksums"
 
 event "a backup and restore of the upgraded ensemble"
-synod -q backup "$out/after.db"
+# Without access control, the ACLs of the state would refuse it.
+key=()
+[ "$ENSEMBLE_SECURE" != no ] || key=(-e "${MEMBER_CLIENTS[a]}" --access-key "$out/a/access.key")
+synod -q backup "${key[@]}" "$out/after.db"
 state save after
 restore "$out/after.db"
 state restored after
