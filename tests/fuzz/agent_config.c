@@ -1,10 +1,12 @@
-/* Any bytes as a file of the agent: they yield well-formed definitions, or an error with a line. */
+/* Any bytes as a file of the agent: they yield well-formed definitions, or an error with its place.
+ */
 /* test: subject=agent */
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/agent/config/config.h"
 #include "shared/base/check.h"
+#include "shared/base/text.h"
 #include "shared/base/utf8.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
@@ -48,9 +50,14 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
 	char error[AGENT_CONFIG_ERROR_SIZE];
 	struct agent_config config;
+	struct slice contents = {bytes, size};
+	const char *problem = text_check(text_without_mark(contents)); /* of the whole file */
 
-	if (!agent_config_parse("f.hcl", (struct slice){bytes, size}, &config, error)) {
-		check_message(error, size);
+	if (!agent_config_parse("f.hcl", contents, &config, error)) {
+		if (problem != NULL)
+			CHECK(strstr(error, problem) != NULL);
+		else
+			check_message(error, size);
 		CHECK(config.count == 0);
 	}
 	for (size_t i = 0; i < config.count; i++) {
