@@ -5,7 +5,8 @@
  *
  * Follower   no leader heard for a randomized timeout: ask for pre-votes (nothing
  *            changes by asking); with a quorum of them, become a candidate.
- *            If the leader's process is gone, it asks without waiting: failover.h.
+ *            If the leader's process is gone, it asks without waiting: failover.h.  It does not
+ *            ask if the leader hands over, or a majority has already agreed (EVENT_TAKE_OVER).
  * Candidate  gives up at its deadline, which moves while promises are being written.
  * Learner    follows, and waits however long it takes.
  * Leader     heartbeats; steps down when a quorum has not answered for the
@@ -70,6 +71,7 @@ void election_on_heartbeat_answer(struct paxos *paxos, const struct paxos_messag
                                   struct paxos_update *update);
 void election_on_transfer_message(struct paxos *paxos, const struct paxos_message *message,
                                   struct paxos_update *update);
+void election_on_take_over(struct paxos *paxos, struct paxos_update *update);
 void election_on_stalled(struct paxos *paxos, const struct paxos_event *event,
                          struct paxos_update *update);
 void election_on_transfer(struct paxos *paxos, member_id target, struct paxos_update *update);

@@ -117,6 +117,7 @@ enum paxos_event_type {
 	EVENT_CONNECTED,  /* a link to another member has come up */
 	EVENT_UNREACHABLE, /* .unreachable: its link was reset, and then a dial was refused */
 	EVENT_RECEIVING,   /* .receiving: values from this member arrive ahead of its messages */
+	EVENT_TAKE_OVER,   /* a majority wants another leader: stand without asking for pre-votes */
 };
 
 /*

@@ -43,7 +43,7 @@
 #define PROGRESS_US      (60 * SECOND_US)
 #define CONVERGE_US      (60 * SECOND_US)
 #define SCRUB_US         (20 * SECOND_US)
-#define SITES_US         (700 * SECOND_US)
+#define SITES_US         (900 * SECOND_US)
 
 static struct world *running;
 

@@ -6,6 +6,7 @@
  * member is only far away, nothing may change.  Afterwards every member must return to normal.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "client/synod.h"
 #include "server/member/state.h"
@@ -19,6 +20,7 @@
 #define FAULT_US   (20 * SECOND_US)
 #define STALLS_US  (5 * SECOND_US) /* after that, renewals of default sessions come too late */
 #define WRITES_MAX 8
+#define LOAD_BYTES 4000 /* of each write, in the situations with BACKLOG */
 
 enum cause {
 	SYNCS,
@@ -26,7 +28,8 @@ enum cause {
 	ONE_CHECKPOINT,
 	PAUSES,
 	CONGESTION,
-	STALLS, /* of links, as after lost packets */
+	BACKLOG, /* links deliver steadily, but ever older messages */
+	STALLS,  /* of links, as after lost packets */
 	RARE_STALLS,
 	DISTANCE,
 };
@@ -70,7 +73,10 @@ static const struct situation {
 	{STALLS, THE_LEADER, RELIEVED},
 	{STALLS, ALL, UNCHANGED},
 	{RARE_STALLS, THE_LEADER, UNCHANGED},
+	{BACKLOG, THE_LEADER, RELIEVED},
+	{BACKLOG, A_FOLLOWER, RELIEVED},
 	{READS, EACH_LEADER, ONE_HANDOVER},
+	{BACKLOG, EACH_LEADER, ONE_HANDOVER},
 };
 
 struct check_fitness {
@@ -108,7 +114,7 @@ static void
 slow_down(const struct check_fitness *check, struct host *host)
 {
 	uint64_t timeout_us = 2000 * check->world->options.election_ms;
-	uint64_t queue_us = check->step * STEP_US / 20, queue_max_us = timeout_us * 3 / 5;
+	uint64_t queue_max_us = timeout_us * 3 / 5;
 
 	switch (check->situation->cause) {
 	case SYNCS: host->fixed_sync_us = timeout_us * 3 / 5; break;
@@ -125,7 +131,10 @@ slow_down(const struct check_fitness *check, struct host *host)
 			host_pause(host, STEP_US * 3 / 2);
 		break;
 	case CONGESTION:
-		host->link_delay_us = queue_us < queue_max_us ? queue_us : queue_max_us;
+		host->link_delay_us = MIN(host->link_delay_us + STEP_US / 20, queue_max_us);
+		break;
+	case BACKLOG:
+		host->link_delay_us = MIN(host->link_delay_us + STEP_US / 2, 2 * timeout_us);
 		break;
 	case STALLS: host->link_delay_us = check->step % 11 < 6 ? timeout_us / 3 : 0; break;
 	case RARE_STALLS: host->link_delay_us = check->step % 30 < 5 ? timeout_us / 3 : 0; break;
@@ -145,11 +154,13 @@ keep_writing(struct check_fitness *check)
 {
 	const struct synod_write_options options = {.call = {.done = on_written, .context = check}};
 	struct host *client = check->world->hosts[MEMBERS_LIMIT];
+	static const char value[LOAD_BYTES];
+	size_t size = check->situation->cause == BACKLOG ? sizeof value : 0;
 
 	if (check->writes == WRITES_MAX)
 		return;
 	check->writes++;
-	CHECK(synod_delete(client->handle, "/nothing", &options, NULL) == SYNOD_OK);
+	CHECK(synod_set(client->handle, "/nothing", value, size, &options, NULL) == SYNOD_OK);
 	host_wake(client);
 }
 
@@ -182,10 +193,23 @@ expect_no_overreaction(struct check_fitness *check)
 		expect(check, is_odd || host->member->fitness.problem == NULL, host,
 		       "is reported as slow");
 		expect(check,
-		       (is_odd && situation->outcome == RETIRED) ||
+		       (is_odd && (situation->outcome == RETIRED || situation->cause == BACKLOG)) ||
 		               host->member->watchdog.state == READINESS_OK,
 		       host, "is not ready");
 	}
+}
+
+static void
+expect_timely_relief(const struct check_fitness *check)
+{
+	const struct situation *situation = check->situation;
+	const struct host *victim = member_at(check, situation->victims == A_FOLLOWER);
+
+	if ((situation->cause == STALLS || situation->cause == BACKLOG) &&
+	    situation->victims == THE_LEADER)
+		expect(check, check->handovers == 1, victim, "still leads over stalling links");
+	if (situation->cause == BACKLOG && situation->outcome == RELIEVED)
+		expect(check, fitness_has_stalled(victim->member), victim, "lets its clients wait");
 }
 
 static void
@@ -215,6 +239,8 @@ end_situation(struct check_fitness *check)
 	const struct situation *situation = check->situation;
 	struct world *world = check->world;
 
+	if (situation->outcome == ONE_HANDOVER)
+		expect(check, check->handovers == 1, check->leader, "still leads");
 	if (situation->outcome == RELIEVED || situation->outcome == RETIRED)
 		expect_relief(check, member_at(check, situation->victims == A_FOLLOWER));
 	for (unsigned i = 0; i < world->options.members; i++) {
@@ -278,11 +304,12 @@ check_fitness_advance(struct world *world, void **state)
 	for (unsigned rank = 0; rank < world->options.members; rank++)
 		if (is_victim(check, rank))
 			slow_down(check, member_at(check, rank));
+		else
+			member_at(check, rank)->link_delay_us = 0;
 	keep_writing(check);
 	expect_no_overreaction(check);
-	if (check->situation->cause == STALLS && check->step == STALLS_US / STEP_US)
-		expect(check, check->handovers == (check->situation->outcome == RELIEVED),
-		       check->leader, "still leads over stalling links");
+	if (check->step == STALLS_US / STEP_US)
+		expect_timely_relief(check);
 	if (check->step == FAULT_US / STEP_US)
 		end_situation(check);
 	return false;

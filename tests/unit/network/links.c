@@ -733,6 +733,47 @@ measures_how_long_an_answer_takes(void **state)
 	assert_int_equal(links_round_trip_us(sets[1].links, 3), 0);
 }
 
+#define VALUE_BYTES 60000 /* explain almost a second */
+
+static const uint8_t value[VALUE_BYTES] = {0xc5, (VALUE_BYTES - 3) >> 8, (VALUE_BYTES - 3) & 0xff};
+
+/* Member 1 sends a large value behind a ping, and the visitor answers nothing. */
+static void
+await_late_ping(void)
+{
+	struct hello hello = proper_hello();
+
+	visit();
+	visitor.is_mute = true;
+	visitor_say_hello(&visitor, &hello);
+	run_until(visitor.last_ping != 0);
+	assert_true(links_send(sets[1].links, 2, FRAME_PAXOS, (struct slice){value, VALUE_BYTES}));
+	run_until(links_is_late(sets[1].links, 2, 20));
+	assert_true(links_is_up(sets[1].links, 2));
+}
+
+static void
+sent_bytes_explain_a_late_ping_once_they_have_arrived(void **state)
+{
+	const uint8_t ping[] = {0x92, 7, 0xcd, VALUE_BYTES >> 8, VALUE_BYTES & 0xff};
+
+	(void)state;
+	await_late_ping();
+	visitor_say_frame(&visitor, FRAME_PING, (struct slice){ping, sizeof ping});
+	run_until(visitor.last_number == 7);
+	assert_false(links_is_late(sets[1].links, 2, 20));
+}
+
+static void
+received_bytes_explain_a_late_ping(void **state)
+{
+	(void)state;
+	await_late_ping();
+	visitor_say_frame(&visitor, FRAME_PAXOS, (struct slice){value, VALUE_BYTES});
+	run_until(sets[1].frame_count[2] == 1);
+	assert_false(links_is_late(sets[1].links, 2, 20));
+}
+
 static void
 closes_a_link_whose_frames_its_owner_refuses(void **state)
 {
@@ -891,6 +932,8 @@ main(void)
 		test(closes_a_link_that_falls_silent),
 		test(answers_pings),
 		test(measures_how_long_an_answer_takes),
+		test(sent_bytes_explain_a_late_ping_once_they_have_arrived),
+		test(received_bytes_explain_a_late_ping),
 		test(closes_a_link_whose_frames_its_owner_refuses),
 		test(the_newest_connection_of_a_pair_wins),
 		test(refuses_a_member_that_answers_at_anothers_address),

@@ -374,6 +374,23 @@ a_leader_compares_its_disk_with_the_others(void **state)
 	assert_int_equal(stall_that_deposes_ms(60000), PACE_HUNG_MS);
 }
 
+static void
+takes_over_from_a_leader_that_it_hears(void **state)
+{
+	struct world world;
+
+	(void)state;
+	alone_begin(&world, &options);
+	heartbeat(&world, (struct ballot){1, 1, 3});
+	world_step(&world, world_member(&world, 1), &(struct paxos_event){.type = EVENT_TAKE_OVER});
+	assert_int_equal(alone_view(&world).role, ROLE_CANDIDATE);
+	heartbeat(&world, (struct ballot){1, 1, 3});
+	world_step(&world, world_member(&world, 1), &(struct paxos_event){.type = EVENT_TAKE_OVER});
+	assert_int_equal(alone_view(&world).role, ROLE_CANDIDATE);
+	assert_true(ballot_equal(alone_view(&world).ballot, (struct ballot){1, 2, 1}));
+	world_fini(&world);
+}
+
 int
 main(void)
 {
@@ -394,6 +411,7 @@ main(void)
 		cmocka_unit_test(a_sole_voter_that_stops_serving_was_in_contact_until_then),
 		cmocka_unit_test(a_voter_that_writes_a_promise_says_so_and_supports_no_rival),
 		cmocka_unit_test(a_leader_compares_its_disk_with_the_others),
+		cmocka_unit_test(takes_over_from_a_leader_that_it_hears),
 	};
 
 	alarm(120);
