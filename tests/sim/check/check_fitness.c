@@ -32,6 +32,7 @@ enum cause {
 	STALLS,  /* of links, as after lost packets */
 	RARE_STALLS,
 	DISTANCE,
+	FAR_RESTART, /* a member starts at a round trip of more than the election timeout */
 };
 
 enum victims {
@@ -70,6 +71,7 @@ static const struct situation {
 	{ONE_CHECKPOINT, THE_LEADER, UNCHANGED},
 	{DISTANCE, THE_LEADER, UNCHANGED},
 	{DISTANCE, A_FOLLOWER, UNCHANGED},
+	{FAR_RESTART, A_FOLLOWER, UNCHANGED},
 	{STALLS, THE_LEADER, RELIEVED},
 	{STALLS, ALL, UNCHANGED},
 	{RARE_STALLS, THE_LEADER, UNCHANGED},
@@ -139,6 +141,13 @@ slow_down(const struct check_fitness *check, struct host *host)
 	case STALLS: host->link_delay_us = check->step % 11 < 6 ? timeout_us / 3 : 0; break;
 	case RARE_STALLS: host->link_delay_us = check->step % 30 < 5 ? timeout_us / 3 : 0; break;
 	case DISTANCE: host->link_delay_us = timeout_us / 5; break;
+	case FAR_RESTART:
+		if (check->step == 1)
+			host_crash(host, false);
+		host->link_delay_us = timeout_us * 3 / 5;
+		if (check->step == 2)
+			host_start(host);
+		break;
 	}
 }
 
@@ -192,6 +201,9 @@ expect_no_overreaction(struct check_fitness *check)
 			continue;
 		expect(check, is_odd || host->member->fitness.problem == NULL, host,
 		       "is reported as slow");
+		if (situation->cause == FAR_RESTART && is_victim(check, rank) &&
+		    check->step < FAULT_US / STEP_US / 2)
+			continue; /* it is catching up */
 		expect(check,
 		       (is_odd && (situation->outcome == RETIRED || situation->cause == BACKLOG)) ||
 		               host->member->watchdog.state == READINESS_OK,
