@@ -535,6 +535,12 @@ handle_token_expiry(struct synod *synod)
 	return synod->session->uplink.token_expires_ms;
 }
 
+void
+handle_renew_often(struct synod *synod)
+{
+	atomic_store(&synod->session->renews_often, true);
+}
+
 uint64_t
 synod_session_id(struct synod *synod)
 {

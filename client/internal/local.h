@@ -56,6 +56,9 @@ uint64_t handle_token_expiry(struct synod *synod);
 int handle_call(struct synod *synod, uint8_t op, const char *path, const void *request, size_t size,
                 const struct synod_read_options *options, struct synod_result **result);
 
+/* For the CLI: renew the session ten times per timeout instead of three. */
+void handle_renew_often(struct synod *synod);
+
 /* For the CLI: like synod_txn(), with an encoded BODY, which may contain a SET_STAT. */
 int handle_txn(struct synod *synod, const void *body, size_t size, const struct synod_call *how,
                struct synod_result **result);

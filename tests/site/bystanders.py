@@ -19,7 +19,8 @@ import kazoo.client
 import kazoo.exceptions
 
 from agent import response_of
-from machines import CHANGING_NODE, CLIENT_HOSTS, FILE_SERVICE_PORT, PATIENCE_S, SPARE_HOST, ClientHost, endpoints
+from machines import (CHANGING_NODE, CLIENT_HOSTS, FILE_SERVICE_PORT, PATIENCE_S, PROGRAMS, SPARE_HOST, ClientHost,
+                      endpoints)
 from monitor import Monitor, Unavailable
 from protocol import Adapter, Failure
 from waiting import wait_until
@@ -178,6 +179,31 @@ class ZooKeeper(Bystander):
                 if record.get("enabled", True) and record.get("state", "passing") == "passing":
                     found.append(instance_at(record["address"], record["port"]))
         self.monitor.found(self.name, found)
+
+
+class LockCommand(Bystander):
+    """`synod lock`, which stops its command well before its session could end.  It registers nothing."""
+
+    def __init__(self, host: ClientHost, monitor: Monitor) -> None:
+        super().__init__(f"shell-{host.name}", host, monitor)
+        self._start()
+        wait_until(self.held.exists, f"{self.name} has its lock")
+        self.repeat(self.lock)
+
+    def _start(self) -> None:
+        self.holder, self.held = self.host.hold(PROGRAMS / "synod", "-e", endpoints(7400), "lock", f"{self.path}/lock",
+                                                "--")
+
+    def lock(self) -> None:
+        if self.holder.poll() is not None:
+            if self.held.exists():
+                self.monitor.lost(self.name, "lock")
+            self._start()
+        if not self.held.exists():
+            raise Unavailable("the lock is not free")
+
+    def lookup(self) -> None:
+        pass
 
 
 class Consul(Bystander):

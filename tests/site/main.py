@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Callable
 
 import synod
-from bystanders import SESSION_TIMEOUT_S, Bystander, Consul, Dns, Library, ZooKeeper
+from bystanders import SESSION_TIMEOUT_S, Bystander, Consul, Dns, Library, LockCommand, ZooKeeper
 from faults import Round
 from machines import (ADMIN, CHANGING_NODE, DIRECTORY, MEMBERS, PATIENCE_S, PROGRAMS, DistantHost, Site, endpoints,
                       install)
@@ -36,7 +36,8 @@ def number_in(variable: str, default: int) -> int:
 
 def start_bystanders(site: Site, monitor: Monitor) -> list[Bystander]:
     with concurrent.futures.ThreadPoolExecutor(16) as pool:
-        started = [pool.submit(kind, host, monitor) for host in site.hosts for kind in (ZooKeeper, Consul, Dns)]
+        started = [pool.submit(kind, host, monitor) for host in site.hosts
+                   for kind in (ZooKeeper, Consul, Dns, LockCommand)]
         for number, file in enumerate(sorted(DIRECTORY.glob("adapters/*.command"))):
             host = site.hosts[number % len(site.hosts)]
             adapter = Adapter(["setsid", *file.read_text().splitlines()], host)

@@ -14,6 +14,7 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/signals.h"
+#include "client/internal/local.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
 #include "shared/protocol/protocol.h"
@@ -97,10 +98,16 @@ open_handle(struct hold *hold)
 	struct cli *cli = hold->cli;
 	struct synod_options options = cli_synod_options(cli);
 	uint64_t timeout_ms = cli->options.number[OPTION_SESSION_TIMEOUT];
+	int code;
 
 	hold->session_timeout_ms = timeout_ms ? (unsigned)timeout_ms : SESSION_TIMEOUT_DEFAULT_MS;
 	options.session_timeout_ms = hold->session_timeout_ms;
-	return cli_open_with(cli, &options);
+	code = cli_open_with(cli, &options);
+	/* Between a usual keepalive and TERM_SHARE, there would be no time to leave a faulty
+	 * member. */
+	if (code == 0)
+		handle_renew_often(cli->synod);
+	return code;
 }
 
 /* Once, when the ensemble itself is what keeps us waiting. */
