@@ -14,6 +14,7 @@ struct call_plan {
 	bool is_read;        /* it may be sent more than once */
 	bool is_head;        /* the response has no body */
 	bool monitors_lock;  /* it fails as soon as no member is ready */
+	bool is_renewal;     /* it is also repeated after 500, Consul's status for an outage */
 	unsigned timeout_ms; /* for all attempts */
 	unsigned wait_ms;    /* how long a member may hold it back, or 0 */
 	size_t wait_offset;  /* of WAIT_DIGITS in `head`, for what is left of that time; or 0 */

@@ -69,7 +69,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif action.startswith("cut"):
             self.respond(200, bytes(1 if action == "cut" else 200_000), missing=1)
         elif action != "lose":
-            self.respond(503 if action == "busy" else 200, SYNC if action == "sync" else body or b"null")
+            self.respond({"busy": 503, "fail": 500}.get(action, 200), SYNC if action == "sync" else body or b"null")
     do_PUT = do_DELETE = do_HEAD = do_GET
 
 
@@ -137,7 +137,8 @@ def only_reads_and_reports_are_repeated() -> None:
             ("PUT", "/4/busy", 503, 1), ("GET", "/5/busy", 503, 4), ("GET", "/6/cut", 500, 4),
             ("GET", "/v1/agent/%63heck/pass/lose", 500, 2), ("PUT", "/v1/agent/check/pass/busy", 503, 2),
             ("GET", "/v1/agent/service/deregister/lose", 500, 1), ("PUT", "/v1/session/renew/lose", 500, 4),
-            ("PUT", "/v1/leases/lose", 500, 4), ("PUT", "/v1/session/destroy/lose", 500, 1)):
+            ("PUT", "/v1/leases/lose", 500, 4), ("PUT", "/v1/session/destroy/lose", 500, 1),
+            ("PUT", "/v1/session/renew/fail", 500, 4), ("GET", "/7/fail", 500, 1)):
         members_in_use(AGENT)  # leaves connections to reuse
         assert (AGENT.request(method, target)[0], len(received(target))) == (status, count), target
     assert len({request.member for request in received("/v1/agent/check/pass/busy")}) == 2
