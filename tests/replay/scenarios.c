@@ -536,6 +536,23 @@ play_access_key(void)
 	delete_tree(ACCESS_CLOSED_PATH);
 }
 
+/* ACLS_COVER_METADATA */
+static void
+play_hidden_metadata(void)
+{
+	const struct acl_entry entry = {ACL_ALL, slice_of("ip"), slice_of("192.0.2.1")};
+	struct client anonymous = open_session("");
+	struct buffer acl = BUFFER_EMPTY;
+
+	pack_array(&acl, 1);
+	acl_entry_encode(&acl, &entry);
+	SEND(&admin, CREATE, "/services/hidden", .flags = OP_WITH_ACL | OP_PARENTS,
+	     .acl = buffer_slice(&acl));
+	buffer_fini(&acl);
+	send_transaction(&anonymous, OPERATION(GET, "/synod/checks/hidden", .flags = 0), 1);
+	delete_tree("/services/hidden");
+}
+
 /* SASL */
 static void
 play_sasl_login(void)
@@ -678,8 +695,10 @@ play_all(void)
 	play_acl_scheme(ACL_X509, "CN=app");
 	play_acl_scheme(ACL_SASL, "app");
 	play_access_key();
-	if (level >= LEVEL_FLOOR)
+	if (level >= LEVEL_FLOOR) {
+		play_hidden_metadata();
 		play_recipes();
+	}
 	play_raise();
 }
 

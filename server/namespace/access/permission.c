@@ -155,8 +155,8 @@ check_acls(struct namespace *namespace, const struct operation *operation, struc
 	struct slice path = operation->path;
 
 	switch (operation->op) {
+	case OP_LIST: return acl_require_own(namespace, path, ACL_READ, answer); /* see op_list() */
 	case OP_GET:
-	case OP_LIST:
 	case OP_LOG:
 	case OP_ADD:
 	case OP_TAKE:

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "server/namespace/acl/subject.h"
 #include "server/namespace/acl/table.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
@@ -89,8 +90,8 @@ require_in(struct namespace *namespace, uint64_t id, unsigned permissions, const
 }
 
 int
-acl_require(struct namespace *namespace, struct slice path, unsigned permissions,
-            struct answer *answer)
+acl_require_own(struct namespace *namespace, struct slice path, unsigned permissions,
+                struct answer *answer)
 {
 	struct node *node = NULL;
 	int error = namespace->acls->used_count > 0 ? node_find(namespace, path, &node) : SYNOD_OK;
@@ -98,6 +99,30 @@ acl_require(struct namespace *namespace, struct slice path, unsigned permissions
 	if (error == SYNOD_OK && node != NULL)
 		require_in(namespace, node->stat.acl, permissions, "of ", path, answer);
 	return error;
+}
+
+int
+acl_require_subjects(struct namespace *namespace, struct slice path, struct answer *answer)
+{
+	struct acl_subjects subjects;
+	size_t count =
+		namespace->acls->used_count > 0 ? acl_subjects_find(namespace, path, &subjects) : 0;
+	int error = SYNOD_OK;
+
+	for (size_t i = 0; i < count && error == SYNOD_OK; i++)
+		error = acl_require_own(namespace, subjects.paths[i], ACL_READ, answer);
+	return error;
+}
+
+int
+acl_require(struct namespace *namespace, struct slice path, unsigned permissions,
+            struct answer *answer)
+{
+	int error = acl_require_own(namespace, path, permissions, answer);
+
+	return error == SYNOD_OK && (permissions & ACL_READ) != 0
+	               ? acl_require_subjects(namespace, path, answer)
+	               : error;
 }
 
 bool

@@ -20,7 +20,12 @@ bool acl_permits(const struct namespace *namespace, uint64_t id, unsigned permis
 const char *acl_denial(struct namespace *namespace, unsigned permissions, const char *relation,
                        struct slice path);
 
-/* Require all of PERMISSIONS on the node at PATH. */
+/* Require all of PERMISSIONS in the ACL of the node at PATH. */
+int acl_require_own(struct namespace *namespace, struct slice path, unsigned permissions,
+                    struct answer *answer);
+/* Require READ on the subjects of PATH (subject.h). */
+int acl_require_subjects(struct namespace *namespace, struct slice path, struct answer *answer);
+/* Require the former, and the latter too if PERMISSIONS include READ. */
 int acl_require(struct namespace *namespace, struct slice path, unsigned permissions,
                 struct answer *answer);
 /* The same if that node exists; otherwise require CREATE on its nearest ancestor. */

@@ -2,6 +2,7 @@
 #include "server/namespace/acl/view.h"
 
 #include "server/namespace/acl/past.h"
+#include "server/namespace/acl/subject.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
@@ -131,7 +132,7 @@ check_database(struct acl_table *table, struct question *question)
 }
 
 static bool
-may_read(struct acl_table *table, struct slice identities, struct slice path, uint64_t since)
+may_read_node(struct acl_table *table, struct slice identities, struct slice path, uint64_t since)
 {
 	struct namespace *namespace = table->namespace;
 	const struct node *node = cache_find(&namespace->cache, path);
@@ -154,6 +155,18 @@ may_read(struct acl_table *table, struct slice identities, struct slice path, ui
 	if (error != SYNOD_OK)
 		table->fault = error;
 	return error == SYNOD_OK && question.is_permitted;
+}
+
+static bool
+may_read(struct acl_table *table, struct slice identities, struct slice path, uint64_t since)
+{
+	struct acl_subjects subjects;
+	size_t count = acl_subjects_find(table->namespace, path, &subjects);
+
+	for (size_t i = 0; i < count; i++)
+		if (!may_read_node(table, identities, subjects.paths[i], since))
+			return false;
+	return may_read_node(table, identities, path, since);
 }
 
 bool

@@ -5,6 +5,7 @@
  * a path needs READ on every node from TOP down to its parent, and the data needs READ on the node
  * itself.  A change in the history needs these permissions in every ACL that those nodes have had
  * since, so neither a deletion nor a later SET_ACL reveals anything.  Access rules are separate.
+ * READ on a node includes READ on its subjects (subject.h).
  *
  * These functions neither evict cached nodes nor share a statement with a scan, so they may be
  * called from the callbacks of namespace_each_*().  They take constant time while no ACL withholds

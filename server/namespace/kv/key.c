@@ -291,14 +291,17 @@ kv_key_index(struct namespace *namespace, const struct kv_key *key, uint64_t *in
 }
 
 bool
+kv_is_metadata_name(struct slice name)
+{
+	return slice_equal(name, slice_of(KV_LOCK_NODE)) || slice_equal(name, slice_of(KV_DELAY)) ||
+	       slice_equal(name, slice_of(KV_FLAGS));
+}
+
+bool
 kv_shadows_metadata(struct slice path)
 {
-	for (; path_depth(path) > 1; path = path_parent(path)) {
-		struct slice name = path_name(path);
-
-		if (slice_equal(name, slice_of(KV_LOCK_NODE)) ||
-		    slice_equal(name, slice_of(KV_DELAY)) || slice_equal(name, slice_of(KV_FLAGS)))
+	for (; path_depth(path) > 1; path = path_parent(path))
+		if (kv_is_metadata_name(path_name(path)))
 			return true;
-	}
 	return false;
 }

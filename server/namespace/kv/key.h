@@ -55,6 +55,8 @@ kv_raise(uint64_t *index, uint64_t revision)
 		*index = revision;
 }
 
+bool kv_is_metadata_name(struct slice name);
+
 /* Is PATH at or below a native node such as /a/!lock?  No key is stored there, and its place below
  * KV_METADATA_PATH belongs to the key "a". */
 bool kv_shadows_metadata(struct slice path);

@@ -10,15 +10,16 @@
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
 
-/* The owner of a lease may see the paths of its TTL markers, though not their data.  ACLs hide
- * nothing that the caller's own session owns. */
+/* The rules let the owner of a lease see the paths of its TTL markers, though not their data.  ACLs
+ * hide nothing that the caller's own session owns. */
 static bool
 is_listed(struct namespace *namespace, struct slice path, uint64_t owner)
 {
 	const struct requester caller = acl_caller(namespace);
 
 	if (path_is_within(path, slice_of(CHECK_NODES_PATH)))
-		return true;
+		return namespace_acl_view(namespace, &caller, slice_of(CHECK_NODES_PATH), path,
+		                          ACL_PRESENT) != ACL_VIEW_NOTHING;
 	return access_permits(namespace, ACCESS_READ, path) &&
 	       (owner == caller.session ||
 	        namespace_acl_view(namespace, &caller, slice_of("/"), path, ACL_PRESENT) !=
