@@ -46,6 +46,7 @@ check_result_has_field(const char *name)
 	                                    "silent_since_ms",
 	                                    "absent_since_ms",
 	                                    "absent_revision",
+	                                    "port_sharers",
 	                                    "dormant"};
 
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
@@ -112,8 +113,10 @@ read_result(const cJSON *object, struct synod_check_result *result)
 	};
 	check_result_set_silence(result, silence_of(object, result));
 	if (result->since_ms != 0 &&
-	    json_get_unsigned(object, "absent_since_ms") == result->since_ms)
+	    json_get_unsigned(object, "absent_since_ms") == result->since_ms) {
 		check_result_set_absence(result, json_get_unsigned(object, "absent_revision"));
+		check_result_set_sharers(result, json_get_unsigned(object, "port_sharers"));
+	}
 	if (result->ttl_ms == LEASE_TTL_MAX_MS)
 		check_result_set_extra_ttl(result, json_get_unsigned(object, "extra_ttl_ms"));
 	if (check_is_host(result->id) && result->kind == SYNOD_CHECK_TCP)
@@ -191,9 +194,10 @@ check_result_write(struct json_writer *json, const struct synod_check_result *re
 		write_number(json, "silent_since_ms", result->since_ms);
 	if (check_result_silence(result) == CHECK_DORMANT)
 		json_bool(json, "dormant", true);
-	if (check_result_absence(result) != 0) {
+	if (check_result_absence(result) != 0 || check_result_sharers(result) != 0) {
 		write_number(json, "absent_since_ms", result->since_ms);
 		write_number(json, "absent_revision", check_result_absence(result));
+		write_number(json, "port_sharers", check_result_sharers(result));
 	}
 }
 

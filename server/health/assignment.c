@@ -84,7 +84,10 @@ assignment_release(struct check_table *table, struct tracked_check *check)
 	set_role(table, check, CHECK_ROLE_NONE);
 	if (check->has_own_vote)
 		decision_abandon_vote(table, check->by_key.hash);
+	if (check->has_own_absence_vote)
+		decision_abandon_vote(table, tracked_check_absence_key(check));
 	set_own_vote(table, check, false);
+	check->has_absence_vote = check->has_own_absence_vote = false;
 	check->voter = 0;
 }
 
@@ -95,6 +98,14 @@ voter_of(const struct check_table *table, const struct tracked_check *check,
 	if (member == NULL || !roster_has_vote(&table->roster, check->by_key.hash, member->session))
 		return 0;
 	return member->session;
+}
+
+static bool
+has_voted_absent(const struct check_table *table, const struct tracked_check *check,
+                 const struct roster_member *member)
+{
+	return member != NULL &&
+	       roster_has_vote(&table->roster, tracked_check_absence_key(check), member->session);
 }
 
 static enum check_role
@@ -147,6 +158,8 @@ assignment_update(struct check_table *table, struct tracked_check *check)
 		check->voter = voter;
 		check->has_second = placement.second != NULL;
 		set_own_vote(table, check, voter_of(table, check, self) != 0);
+		check->has_absence_vote = has_voted_absent(table, check, placement.first);
+		check->has_own_absence_vote = has_voted_absent(table, check, self);
 		check->is_origin_local =
 			self != NULL && origin.member != NULL && roster_is_on_host(self, &origin);
 		set_role(table, check, role_of(check, self != NULL && placement.second == self));
@@ -176,12 +189,13 @@ assignment_on_members(struct check_table *table, uint64_t session)
 void
 assignment_on_vote(struct check_table *table, uint64_t key, uint64_t session, bool exists)
 {
-	struct tracked_check *check =
-		HASH_ITEM(hash_map_find(&table->definitions, key), struct tracked_check, by_key);
+	struct hash_entry *entry = hash_map_find(&table->definitions, key);
 
+	if (entry == NULL) /* see tracked_check_absence_key() */
+		entry = hash_map_find(&table->definitions, ~key);
 	roster_set_vote(&table->roster, key, session, exists);
-	if (check != NULL)
-		assignment_update(table, check);
+	if (entry != NULL)
+		assignment_update(table, CONTAINER_OF(entry, struct tracked_check, by_key));
 	else if (exists && session == table->session)
 		decision_abandon_vote(table, key);
 }

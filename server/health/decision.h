@@ -10,10 +10,9 @@
  * successes to reach the threshold therefore votes too, and the other one pauses until that vote is
  * withdrawn.  Only the first member's vote on a check that is not critical means a failure.
  *
- * The host of a check that is already critical can vanish too.  No vote confirms that, so each
- * member only remembers it.  If another instance then registers at the address and the probe
- * succeeds, such a member leaves the other one time to write the success.  It deletes the instance
- * only if that does not happen, which means that both have missed the host.
+ * The host of a check that is already critical can vanish too, and that also takes two members. The
+ * first one has a vote of another kind while it cannot reach the host.  If the second one cannot
+ * either, it stores the absence in the record, where it stays until the check recovers.
  */
 #ifndef SERVER_HEALTH_DECISION_H
 #define SERVER_HEALTH_DECISION_H
@@ -25,6 +24,9 @@ enum check_action {
 	CHECK_ACTION_VOTE,
 	CHECK_ACTION_WITHDRAW_VOTE,
 	CHECK_ACTION_WRITE_RESULT,
+	CHECK_ACTION_VOTE_ABSENT,
+	CHECK_ACTION_WITHDRAW_ABSENT,
+	CHECK_ACTION_WRITE_ABSENCE,
 	CHECK_ACTION_REPORT_UNDEFINED, /* the record has a check without a definition */
 	CHECK_ACTION_EXPIRE,
 	CHECK_ACTION_PROTECT,

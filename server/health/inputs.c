@@ -288,6 +288,17 @@ inputs_describe_service(struct tracked_service *tracked)
 			(struct brake_setting){service->brake_percent, service->is_brake_set};
 }
 
+uint64_t
+inputs_port_sharers(const struct tracked_instance *tracked)
+{
+	const struct checker *checker =
+		CONTAINER_OF(tracked->service->table, struct checker, table);
+
+	return checker->inputs.view != NULL
+	               ? successors_sharers(&checker->successors, checker->inputs.view, tracked)
+	               : 0;
+}
+
 bool
 inputs_is_address_taken(const struct tracked_instance *tracked, uint64_t revision)
 {

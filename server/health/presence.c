@@ -2,7 +2,8 @@
  * The checkers' ephemeral children of /synod/checkers:
  *
  *   member.NAME          the checker of that member is alive; the data is its peer host
- *   vote.KEY.SESSION     the checker with that session sees that check fail or recover
+ *   vote.KEY.SESSION     the checker with that session sees that check fail or recover, or with
+ *                        the bits of KEY inverted, cannot reach the host of the failed check
  *
  * Keepalives are not logged, so live checkers write nothing.  After any doubt about its session, a
  * checker closes its handle and joins again, which also cancels its queued writes.

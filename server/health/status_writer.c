@@ -27,7 +27,7 @@ struct status_write {
 	struct tracked_check *check; /* NULL once it is removed */
 	enum check_action action;
 	uint64_t vote_key;
-	uint64_t created, absent_revision;
+	uint64_t created, absent_revision, sharers;
 	struct synod_check_result expected;
 	enum synod_health status;
 	enum probe_failure failure;
@@ -45,9 +45,25 @@ status_write_detach(struct status_write *write)
 /* ---- results ---- */
 
 static bool
+is_withdrawal(enum check_action action)
+{
+	return action == CHECK_ACTION_WITHDRAW_VOTE || action == CHECK_ACTION_WITHDRAW_ABSENT;
+}
+
+static bool
 is_vote(enum check_action action)
 {
-	return action == CHECK_ACTION_VOTE || action == CHECK_ACTION_WITHDRAW_VOTE;
+	return action == CHECK_ACTION_VOTE || action == CHECK_ACTION_VOTE_ABSENT ||
+	       is_withdrawal(action);
+}
+
+/* Return the key of the vote that ACTION writes or withdraws. */
+static uint64_t
+vote_key_of(const struct tracked_check *check, enum check_action action)
+{
+	return action == CHECK_ACTION_VOTE_ABSENT || action == CHECK_ACTION_WITHDRAW_ABSENT
+	               ? tracked_check_absence_key(check)
+	               : check->by_key.hash;
 }
 
 static void
@@ -69,8 +85,8 @@ static void
 end_write(struct status_write *write, int error, const char *message, uint64_t revision)
 {
 	struct checker *checker = write->checker;
-	bool is_withdrawal = write->action == CHECK_ACTION_WITHDRAW_VOTE;
-	bool is_ok = error == SYNOD_OK || (is_withdrawal && error == SYNOD_NOT_FOUND);
+	bool is_ok =
+		error == SYNOD_OK || (is_withdrawal(write->action) && error == SYNOD_NOT_FOUND);
 
 	checker->writes--;
 	if (is_ok) {
@@ -85,7 +101,7 @@ end_write(struct status_write *write, int error, const char *message, uint64_t r
 			log_success(write);
 		decision_on_written(&checker->table, write->check, is_ok,
 		                    is_vote(write->action) ? 0 : revision);
-	} else if (!is_ok && is_withdrawal) {
+	} else if (!is_ok && is_withdrawal(write->action)) {
 		decision_abandon_vote(&checker->table, write->vote_key);
 		checker->cleanup_ms = checker->loop.now_ms + CHECKER_RETRY_MS;
 	}
@@ -112,7 +128,21 @@ is_unchanged(const struct status_write *write, const struct instance_record *rec
 	       check->source == expected->source && check->since_ms == expected->since_ms &&
 	       check->is_protected == expected->is_protected && check->lease == expected->lease &&
 	       check_result_silence(check) == check_result_silence(expected) &&
+	       check_result_absence(check) == check_result_absence(expected) &&
 	       check->deregister_after_ms == expected->deregister_after_ms;
+}
+
+static int
+edit_result(const struct status_write *write, struct instance_record *record, char *why)
+{
+	int error;
+
+	instance_record_keep_absence(record, write->id, write->absent_revision);
+	error = instance_record_probe(record, write->id, write->status, write->output,
+	                              write->failure, why);
+	if (write->expected.status != SYNOD_CRITICAL)
+		instance_record_set_absence(record, write->id, 0, write->sharers);
+	return error;
 }
 
 static int
@@ -123,10 +153,11 @@ edit(void *context, struct instance_record *record, char *why)
 	if (!is_unchanged(write, record))
 		return SYNOD_OK;
 	switch (write->action) {
-	case CHECK_ACTION_WRITE_RESULT:
-		instance_record_keep_absence(record, write->id, write->absent_revision);
-		return instance_record_probe(record, write->id, write->status, write->output,
-		                             write->failure, why);
+	case CHECK_ACTION_WRITE_RESULT: return edit_result(write, record, why);
+	case CHECK_ACTION_WRITE_ABSENCE:
+		instance_record_set_absence(record, write->id, write->absent_revision,
+		                            write->sharers);
+		return SYNOD_OK;
 	case CHECK_ACTION_REPORT_UNDEFINED:
 		return instance_record_probe(record, write->id, SYNOD_CRITICAL, UNDEFINED_OUTPUT,
 		                             FAILURE_DEFINITE, why);
@@ -166,6 +197,7 @@ update_record(struct status_write *write)
 	const struct check_table *table = &write->checker->table;
 	const struct tracked_check *check = write->check;
 	bool is_result = write->action == CHECK_ACTION_WRITE_RESULT;
+	bool is_absence = write->action == CHECK_ACTION_WRITE_ABSENCE;
 	char paths[3][CHECKER_PATH_SIZE];
 	struct synod_condition conditions[3] = {presence_condition(table, paths[0])};
 	struct instance_update_options options = {
@@ -176,7 +208,7 @@ update_record(struct status_write *write)
 		.condition_count = 1,
 	};
 
-	if (is_result || write->action == CHECK_ACTION_REPORT_UNDEFINED)
+	if (is_result || is_absence || write->action == CHECK_ACTION_REPORT_UNDEFINED)
 		conditions[options.condition_count++] = definition_condition(check, paths[1]);
 	if (is_result && check->is_result_failure && check->role == CHECK_ROLE_CONFIRMER) {
 		presence_vote_path(check->by_key.hash, check->voter, paths[2]);
@@ -184,7 +216,9 @@ update_record(struct status_write *write)
 			.kind = SYNOD_IF_EXISTS, .path = paths[2], .number = 1};
 	}
 	write->created = check->instance->created;
-	write->absent_revision = check->instance->absent_revision;
+	write->absent_revision = is_absence ? table->revision : check->instance->absent_revision;
+	if (is_absence || (is_result && check->result == SYNOD_CRITICAL))
+		write->sharers = inputs_port_sharers(check->instance);
 	write->expected = check->stored;
 	write->status = check->result;
 	if (!is_result || probe_outcome_is_silent(check->outcome))
@@ -215,7 +249,7 @@ update_vote(struct status_write *write)
 		.call = {.done = on_written, .context = write, .timeout_ms = WRITE_TIMEOUT_MS}};
 
 	presence_vote_path(write->vote_key, table->session, path);
-	if (write->action == CHECK_ACTION_WITHDRAW_VOTE)
+	if (is_withdrawal(write->action))
 		return synod_delete(synod, path, &options, NULL);
 	options.kind = SYNOD_EPHEMERAL;
 	options.conditions = &condition;
@@ -260,7 +294,7 @@ status_writer_turn(struct checker *checker)
 
 	while (status_writer_has_room(checker) &&
 	       (action = decision_next(table, &check)) != CHECK_ACTION_NONE)
-		start_write(checker, check, action, check->by_key.hash);
+		start_write(checker, check, action, vote_key_of(check, action));
 	while (status_writer_has_room(checker) && table->abandoned_count > 0 &&
 	       checker->loop.now_ms >= checker->cleanup_ms)
 		start_write(checker, NULL, CHECK_ACTION_WITHDRAW_VOTE,

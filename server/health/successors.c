@@ -8,9 +8,10 @@
 #include "shared/base/check.h"
 
 #define EXPIRED_MAX 100000
+#define FILTER_BITS 32
 
 struct expired_record {
-	struct hash_entry by_identity;
+	struct hash_entry by_identity, by_endpoint;
 	STAILQ_ENTRY(expired_record) link;
 	uint64_t created, expired; /* revisions, of the first time */
 };
@@ -24,6 +25,16 @@ identity_of(const struct catalog_instance *entry)
 	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
 		hash = hash_integer(hash) ^ hash_bytes(slice_of(texts[i]));
 	return hash;
+}
+
+static uint64_t
+endpoint_of(const struct catalog_instance *entry)
+{
+	struct slice address = entry->has_ip
+	                               ? (struct slice){entry->ip.bytes, sizeof entry->ip.bytes}
+	                               : slice_of(entry->instance.address);
+
+	return hash_integer(hash_bytes(address) ^ entry->instance.port);
 }
 
 static const struct expired_record *
@@ -42,6 +53,7 @@ forget_oldest(struct successors *successors)
 		successors->known_from = record->expired;
 	STAILQ_REMOVE_HEAD(&successors->oldest_first, link);
 	hash_map_remove(&successors->expired, &record->by_identity);
+	hash_map_remove(&successors->expired_by_endpoint, &record->by_endpoint);
 	free(record);
 }
 
@@ -51,6 +63,7 @@ successors_fini(struct successors *successors)
 	while (successors->expired.count > 0)
 		forget_oldest(successors);
 	hash_map_fini(&successors->expired);
+	hash_map_fini(&successors->expired_by_endpoint);
 }
 
 void
@@ -69,7 +82,92 @@ successors_on_record(struct successors *successors, const struct catalog_instanc
 	record->expired = entry->instance.modified;
 	STAILQ_INSERT_TAIL(&successors->oldest_first, record, link);
 	hash_map_insert(&successors->expired, &record->by_identity, identity_of(entry));
+	hash_map_insert(&successors->expired_by_endpoint, &record->by_endpoint, endpoint_of(entry));
 }
+
+static bool
+has_session(const struct catalog_instance *entry)
+{
+	return entry->instance.owner != 0 || entry->instance.is_suspect;
+}
+
+/* Visit at least the instances with the address and port of ENTRY. */
+static void
+each_neighbour(const struct catalog_view *view, const struct catalog_instance *entry,
+               catalog_instance_visitor *visit, void *context)
+{
+	if (entry->has_ip)
+		catalog_each_at_endpoint(view, &entry->ip, entry->instance.port, visit, context);
+	else
+		catalog_each_on_node(view, entry->node, NULL, visit, context);
+}
+
+/* ---- sharers ---- */
+
+struct sharers {
+	uint64_t endpoint, filter;
+};
+
+static uint64_t
+filter_bits(uint64_t identity)
+{
+	uint64_t hash = hash_integer(identity), bits = 0;
+
+	for (unsigned i = 0; i < 3; i++, hash /= FILTER_BITS)
+		bits |= UINT64_C(1) << hash % FILTER_BITS;
+	return bits;
+}
+
+static uint64_t
+endpoint_tag(const struct catalog_instance *entry)
+{
+	return 1 + endpoint_of(entry) % UINT16_MAX;
+}
+
+/* Return the union of the "port_sharers" of ENTRY that apply to its address and port; or 0. */
+static uint64_t
+stored_sharers(const struct catalog_instance *entry)
+{
+	uint64_t all = 0;
+
+	for (size_t i = 0; i < entry->stored_check_count; i++) {
+		uint64_t sharers = check_result_sharers(&entry->instance.checks[i]);
+
+		if (sharers >> FILTER_BITS == endpoint_tag(entry))
+			all |= sharers;
+	}
+	return all;
+}
+
+static bool
+add_sharer(void *context, const struct catalog_instance *other)
+{
+	struct sharers *sharers = context;
+
+	if (has_session(other) && endpoint_of(other) == sharers->endpoint)
+		sharers->filter |= filter_bits(identity_of(other));
+	return true;
+}
+
+uint64_t
+successors_sharers(const struct successors *successors, const struct catalog_view *view,
+                   const struct tracked_instance *instance)
+{
+	const struct catalog_instance *entry =
+		catalog_get_instance(view, instance->service->name, instance->name);
+	struct sharers sharers = {0};
+
+	if (entry == NULL || entry->instance.port == 0)
+		return 0;
+	sharers.endpoint = endpoint_of(entry);
+	each_neighbour(view, entry, add_sharer, &sharers);
+	HASH_MAP_EACH_MATCH (match, &successors->expired_by_endpoint, sharers.endpoint)
+		sharers.filter |= filter_bits(
+			CONTAINER_OF(match, struct expired_record, by_endpoint)->by_identity.hash);
+	return endpoint_tag(entry) << FILTER_BITS | sharers.filter | stored_sharers(entry);
+}
+
+/* ---- successors ---- */
 
 struct search {
 	const struct successors *successors;
@@ -78,6 +176,18 @@ struct search {
 	uint64_t silent_revision;
 	bool is_found;
 };
+
+/* Return true if OTHER may have had the port with a session that this member does not remember. */
+static bool
+may_be_forgotten(const struct search *search, const struct catalog_instance *other)
+{
+	uint64_t sharers = stored_sharers(search->silent), bits = filter_bits(identity_of(other));
+	uint64_t known_from = search->successors->known_from;
+
+	if (sharers == 0)
+		return search->silent_revision <= known_from;
+	return search->silent->instance.created <= known_from && (sharers & bits) == bits;
+}
 
 /* An instance that moves to another address keeps its record, but gets new definitions.  If it is
  * unknown whether a session has returned, assume so: a deleted instance could never come back. */
@@ -88,10 +198,10 @@ registration_revision(const struct search *search, const struct catalog_instance
 		check_table_find(search->table, entry->service, entry->instance.id);
 	uint64_t revision = entry->instance.created;
 
-	if (entry->instance.owner != 0 || entry->instance.is_suspect) {
+	if (entry != search->silent && has_session(entry)) {
 		const struct expired_record *earlier = find_expired(search->successors, entry);
 
-		if (search->silent_revision <= search->successors->known_from)
+		if (may_be_forgotten(search, entry))
 			return 0;
 		if (earlier != NULL)
 			return earlier->created;
@@ -130,10 +240,6 @@ successors_exist(const struct successors *successors, const struct catalog_view 
 	/* The instance itself may have been registered again since. */
 	search.silent_revision =
 		MAX(search.silent_revision, registration_revision(&search, silent));
-	if (silent->has_ip)
-		catalog_each_at_endpoint(view, &silent->ip, silent->instance.port, find_successor,
-		                         &search);
-	else
-		catalog_each_on_node(view, silent->node, NULL, find_successor, &search);
+	each_neighbour(view, silent, find_successor, &search);
 	return search.is_found;
 }

@@ -4,6 +4,11 @@
  * One process can register several services at one port, so only a later registration counts.  A
  * session that returns from a partition creates its record again, which is no new registration.
  * The checker therefore remembers the records of expired sessions.
+ *
+ * A member that starts later lacks that memory, so a check that fails stores what matters of it as
+ * "port_sharers".  The low 32 bits are a Bloom filter of the sessions' records that have or had the
+ * address and port.  A false match keeps the instance.  The next 16 bits are a hash of the address
+ * and port, and not 0, so that the filter does not apply after the instance has moved.
  */
 #ifndef SERVER_HEALTH_SUCCESSORS_H
 #define SERVER_HEALTH_SUCCESSORS_H
@@ -13,7 +18,7 @@
 
 /* All zero is empty. */
 struct successors {
-	struct hash_map expired;
+	struct hash_map expired, expired_by_endpoint;
 	STAILQ_HEAD(, expired_record) oldest_first;
 	uint64_t known_from; /* expiries before this revision may be missing */
 };
@@ -22,6 +27,10 @@ void successors_fini(struct successors *successors);
 
 /* ENTRY has been written, or has become suspect. */
 void successors_on_record(struct successors *successors, const struct catalog_instance *entry);
+
+/* Return the current "port_sharers" of INSTANCE, or 0 if it has no port. */
+uint64_t successors_sharers(const struct successors *successors, const struct catalog_view *view,
+                            const struct tracked_instance *instance);
 
 /* Return whether another instance has registered at the address of INSTANCE after REVISION. */
 bool successors_exist(const struct successors *successors, const struct catalog_view *view,

@@ -211,7 +211,17 @@ apply(const struct write *write)
 		                   action == CHECK_ACTION_VOTE);
 		return;
 	}
+	if (action == CHECK_ACTION_VOTE_ABSENT || action == CHECK_ACTION_WITHDRAW_ABSENT) {
+		EACH_TABLE(table)
+		assignment_on_vote(table, tracked_check_absence_key(check), write->member + 1,
+		                   action == CHECK_ACTION_VOTE_ABSENT);
+		return;
+	}
+	if (action == CHECK_ACTION_WRITE_ABSENCE)
+		check_result_set_absence(&instance->check, world.tables[write->member].revision);
 	if (action == CHECK_ACTION_WRITE_RESULT && check->output != NULL) {
+		if (instance->check.status != SYNOD_CRITICAL)
+			check_result_set_sharers(&instance->check, 1);
 		check_result_set_absence(
 			&instance->check,
 			tracked_check_is_silent(check) ? check->instance->absent_revision : 0);
@@ -933,9 +943,79 @@ an_instance_that_crashed_before_its_host_vanished_is_replaced(void **state)
 	writes = world.writes;
 	respond_for_a_while(PROBE_UNREACHABLE);
 	respond_for_a_while(PROBE_BAD_RESPONSE);
-	assert_int_equal(world.writes, writes);
+	/* A vote, the absence, and the withdrawal of the vote. */
+	assert_int_equal(world.writes, writes + 3 * world.count);
 	register_second_names();
 	expect_after_success(true);
+}
+
+static void
+the_members_may_restart_at_any_time_after_a_crash(void **state)
+{
+	const enum probe_outcome phases[] = {PROBE_BAD_RESPONSE, PROBE_UNREACHABLE,
+	                                     PROBE_BAD_RESPONSE};
+
+	for (unsigned restart_after = 0; restart_after < 3; restart_after++) {
+		tear_down(state);
+		set_up(state);
+		add_unprotected();
+		settle();
+		for (unsigned i = 0; i < 3; i++) {
+			respond_for_a_while(phases[i]);
+			if (i == restart_after)
+				restart_members();
+		}
+		register_second_names();
+		expect_after_success(true);
+	}
+}
+
+static void
+a_sole_member_stores_the_absence_of_a_host(void **state)
+{
+	(void)state;
+	set_member(1, NULL);
+	set_member(2, NULL);
+	add_unprotected();
+	settle();
+	respond_for_a_while(PROBE_BAD_RESPONSE);
+	respond_for_a_while(PROBE_UNREACHABLE);
+	restart_members();
+	register_second_names();
+	expect_after_success(true);
+}
+
+static void
+a_host_that_the_members_have_missed_in_turn_keeps_its_instances(void **state)
+{
+	(void)state;
+	add_unprotected();
+	settle();
+	respond_for_a_while(PROBE_BAD_RESPONSE);
+	for (unsigned member = 0; member < MEMBERS; member++) {
+		unsigned writes = world.writes;
+
+		world.is_cut_off[member] = true;
+		run(4 * INTERVAL_MS);
+		world.is_cut_off[member] = false;
+		run(2 * INTERVAL_MS);
+		assert_in_range(world.writes - writes, 0, 2 * world.count);
+	}
+	restart_members();
+	register_second_names();
+	expect_after_success(false);
+}
+
+static void
+a_restart_displaces_no_instance_whose_host_has_yet_to_start(void **state)
+{
+	(void)state;
+	add_unprotected();
+	respond_for_a_while(PROBE_UNREACHABLE);
+	restart_members();
+	respond_for_a_while(PROBE_UNREACHABLE);
+	register_second_names();
+	expect_after_success(false);
 }
 
 static void
@@ -1267,6 +1347,10 @@ main(void)
 		TEST(a_probe_does_not_revive_a_silent_instance_whose_address_is_taken),
 		TEST(an_absence_outlasts_refusals_and_a_restart_of_the_members),
 		TEST(an_instance_that_crashed_before_its_host_vanished_is_replaced),
+		TEST(the_members_may_restart_at_any_time_after_a_crash),
+		TEST(a_sole_member_stores_the_absence_of_a_host),
+		TEST(a_host_that_the_members_have_missed_in_turn_keeps_its_instances),
+		TEST(a_restart_displaces_no_instance_whose_host_has_yet_to_start),
 		TEST(a_host_that_only_one_member_has_missed_keeps_its_instances),
 		TEST(a_second_name_displaces_no_program_that_is_starting_down_or_slow),
 		TEST(an_explicit_brake_keeps_an_instance_whose_address_is_taken_for_its_hour),
