@@ -326,6 +326,7 @@ write_check(struct json_writer *json, const struct instance_record *record, size
 		check.source = SYNOD_SOURCE_INITIAL;
 		check.is_protected = false;
 		check_result_set_silence(&check, CHECK_NOT_SILENT);
+		check_result_set_sharers(&check, 0);
 		check.since_ms = check.lease = 0;
 	}
 	json_open(json, NULL, '{');

@@ -160,9 +160,11 @@ int instance_record_probe(struct instance_record *record, const char *id, enum s
 void instance_record_keep_absence(struct instance_record *record, const char *id,
                                   uint64_t revision);
 
-/* Set "absent_revision" and "port_sharers" of the check ID, if its probe has failed. */
-void instance_record_set_absence(struct instance_record *record, const char *id, uint64_t revision,
-                                 uint64_t sharers);
+/* Set "absent_revision" of the check ID, if its probe has failed. */
+void instance_record_set_absence(struct instance_record *record, const char *id, uint64_t revision);
+
+/* Add the filter of SHARERS to "port_sharers" of the check ID.  Any other bits replace the old. */
+void instance_record_add_sharers(struct instance_record *record, const char *id, uint64_t sharers);
 
 /* Make a TTL check critical because LEASE has ended.  Changes nothing if the check has another
  * lease by now: a report has arrived. */

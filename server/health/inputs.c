@@ -31,6 +31,15 @@ put_record(void *context, const struct catalog_instance *instance)
 	return true;
 }
 
+static bool
+note_sharer(void *context, const struct catalog_instance *instance)
+{
+	struct checker *checker = context;
+
+	successors_note_sharer(&checker->table, checker->inputs.view, instance);
+	return true;
+}
+
 static void
 on_records(void *context, const struct catalog_update *update)
 {
@@ -46,16 +55,19 @@ on_records(void *context, const struct catalog_update *update)
 		check_table_unmark(table);
 		catalog_each_instance(update->view, NULL, put_record, checker);
 		check_table_sweep(table);
+		catalog_each_instance(update->view, NULL, note_sharer, checker);
 		return;
 	}
 	for (size_t i = 0; i < update->transition_count; i++) {
 		const struct catalog_transition *transition = &update->transitions[i];
 
-		if (transition->after != NULL)
+		if (transition->after != NULL) {
 			put_record(checker, transition->after);
-		else
+			note_sharer(checker, transition->after);
+		} else {
 			check_table_remove(table, transition->before->service,
 			                   transition->before->instance.id);
+		}
 	}
 }
 

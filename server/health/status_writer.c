@@ -141,7 +141,7 @@ edit_result(const struct status_write *write, struct instance_record *record, ch
 	error = instance_record_probe(record, write->id, write->status, write->output,
 	                              write->failure, why);
 	if (write->expected.status != SYNOD_CRITICAL)
-		instance_record_set_absence(record, write->id, 0, write->sharers);
+		instance_record_add_sharers(record, write->id, write->sharers);
 	return error;
 }
 
@@ -155,8 +155,10 @@ edit(void *context, struct instance_record *record, char *why)
 	switch (write->action) {
 	case CHECK_ACTION_WRITE_RESULT: return edit_result(write, record, why);
 	case CHECK_ACTION_WRITE_ABSENCE:
-		instance_record_set_absence(record, write->id, write->absent_revision,
-		                            write->sharers);
+		instance_record_set_absence(record, write->id, write->absent_revision);
+		[[fallthrough]];
+	case CHECK_ACTION_WRITE_SHARERS:
+		instance_record_add_sharers(record, write->id, write->sharers);
 		return SYNOD_OK;
 	case CHECK_ACTION_REPORT_UNDEFINED:
 		return instance_record_probe(record, write->id, SYNOD_CRITICAL, UNDEFINED_OUTPUT,
@@ -217,8 +219,9 @@ update_record(struct status_write *write)
 	}
 	write->created = check->instance->created;
 	write->absent_revision = is_absence ? table->revision : check->instance->absent_revision;
+	write->sharers = check->instance->expired_sharers;
 	if (is_absence || (is_result && check->result == SYNOD_CRITICAL))
-		write->sharers = inputs_port_sharers(check->instance);
+		write->sharers |= inputs_port_sharers(check->instance);
 	write->expected = check->stored;
 	write->status = check->result;
 	if (!is_result || probe_outcome_is_silent(check->outcome))

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "server/health/decision.h"
 #include "shared/base/check.h"
 
 #define EXPIRED_MAX 100000
@@ -124,7 +125,7 @@ endpoint_tag(const struct catalog_instance *entry)
 	return 1 + endpoint_of(entry) % UINT16_MAX;
 }
 
-/* Return the union of the "port_sharers" of ENTRY that apply to its address and port; or 0. */
+/* Return the union of the filters of ENTRY, with its tag if one of them is complete. */
 static uint64_t
 stored_sharers(const struct catalog_instance *entry)
 {
@@ -133,10 +134,39 @@ stored_sharers(const struct catalog_instance *entry)
 	for (size_t i = 0; i < entry->stored_check_count; i++) {
 		uint64_t sharers = check_result_sharers(&entry->instance.checks[i]);
 
-		if (sharers >> FILTER_BITS == endpoint_tag(entry))
-			all |= sharers;
+		all |= sharers >> FILTER_BITS == endpoint_tag(entry)
+		               ? sharers
+		               : sharers & CHECK_SHARERS_FILTER;
 	}
 	return all;
+}
+
+struct expiry {
+	struct check_table *table;
+	const struct catalog_instance *suspect;
+};
+
+static bool
+note_expiry(void *context, const struct catalog_instance *other)
+{
+	const struct expiry *expiry = context;
+	struct tracked_instance *tracked =
+		check_table_find(expiry->table, other->service, other->instance.id);
+
+	if (tracked != NULL && other != expiry->suspect &&
+	    endpoint_of(other) == endpoint_of(expiry->suspect)) {
+		tracked->expired_sharers |= filter_bits(identity_of(expiry->suspect));
+		decision_review_instance(expiry->table, tracked);
+	}
+	return true;
+}
+
+void
+successors_note_sharer(struct check_table *table, const struct catalog_view *view,
+                       const struct catalog_instance *entry)
+{
+	if (entry->instance.is_suspect && entry->instance.port != 0)
+		each_neighbour(view, entry, note_expiry, &(struct expiry){table, entry});
 }
 
 static bool
@@ -184,8 +214,8 @@ may_be_forgotten(const struct search *search, const struct catalog_instance *oth
 	uint64_t sharers = stored_sharers(search->silent), bits = filter_bits(identity_of(other));
 	uint64_t known_from = search->successors->known_from;
 
-	if (sharers == 0)
-		return search->silent_revision <= known_from;
+	if (sharers <= CHECK_SHARERS_FILTER && search->silent_revision <= known_from)
+		return true;
 	return search->silent->instance.created <= known_from && (sharers & bits) == bits;
 }
 

@@ -5,10 +5,11 @@
  * session that returns from a partition creates its record again, which is no new registration.
  * The checker therefore remembers the records of expired sessions.
  *
- * A member that starts later lacks that memory, so a check that fails stores what matters of it as
- * "port_sharers".  The low 32 bits are a Bloom filter of the sessions' records that have or had the
- * address and port.  A false match keeps the instance.  The next 16 bits are a hash of the address
- * and port, and not 0, so that the filter does not apply after the instance has moved.
+ * A member that starts later lacks that memory, so probed checks store what matters of it as
+ * "port_sharers".  The low 32 bits are a Bloom filter of the sessions' records that have had the
+ * address and port.  A false match keeps the instance.  A session is added when it expires.  When
+ * the check fails or its host vanishes, all others are added, and the next 16 bits say that the
+ * filter is complete.  They are a hash of the address and port, because an instance can move.
  */
 #ifndef SERVER_HEALTH_SUCCESSORS_H
 #define SERVER_HEALTH_SUCCESSORS_H
@@ -27,6 +28,10 @@ void successors_fini(struct successors *successors);
 
 /* ENTRY has been written, or has become suspect. */
 void successors_on_record(struct successors *successors, const struct catalog_instance *entry);
+
+/* If ENTRY is suspect, have the instances in TABLE that share its port store that. */
+void successors_note_sharer(struct check_table *table, const struct catalog_view *view,
+                            const struct catalog_instance *entry);
 
 /* Return the current "port_sharers" of INSTANCE, or 0 if it has no port. */
 uint64_t successors_sharers(const struct successors *successors, const struct catalog_view *view,

@@ -14,6 +14,7 @@ HOST = "10.215.0.1"
 PORTS = {name: port for port, name in enumerate(
     ["silent", "crashed", "crashed-shared", "shared", "expired", "down", "moved", "rebooted"], 8001)}
 NEW_PORT = 8100
+LIVE_PORT = 8101
 
 
 def record(service: str) -> dict[str, Any]:
@@ -85,6 +86,18 @@ def programs_fail_and_hosts_vanish() -> None:
     assert "absent_revision" not in record("down")["checks"][0]
 
 
+@case("before")
+def a_session_expires_at_the_port_of_a_healthy_instance() -> None:
+    """The instance's probe goes to a member, so that it passes after this process has ended."""
+    ADMIN.ok("PUT", "/v1/services/live/one", {"address": HOST, "port": LIVE_PORT, "checks": [
+        {"kind": "tcp", "target": HTTP["c"], "interval_ms": 1000, "failures_before_critical": 1000}]})
+    await_state("live", "passing")
+    with session("live-alias", LIVE_PORT):
+        pass
+    await_state("live-alias", 404)
+    wait_until(lambda: "port_sharers" in record("live")["checks"][0], lambda: record("live"), seconds=60)
+
+
 def answer(service: str, newcomer: str, outcome: str | int, port: int = 0) -> None:
     """NEWCOMER registers the port of SERVICE with a session, and the port then accepts connections."""
     port = port or PORTS[service]
@@ -116,6 +129,14 @@ def a_session_that_expired_before_the_restart_returns_after_a_later_reboot() -> 
     set_reachable(PORTS["rebooted"], False)
     await_absence("rebooted")
     answer("rebooted", "rebooted-alias", "passing")
+
+
+@case("after")
+def a_session_that_expired_before_the_restart_returns_after_a_later_silence() -> None:
+    set_reachable(LIVE_PORT, False)
+    add("live", LIVE_PORT)
+    await_state("live", "critical")
+    answer("live", "live-alias", "passing", LIVE_PORT)
 
 
 @case("after")

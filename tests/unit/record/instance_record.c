@@ -335,20 +335,22 @@ an_absence_is_stored_from_the_end_of_the_silence_until_the_recovery(void **state
 }
 
 static void
-the_sharers_of_a_port_are_stored_until_the_recovery(void **state)
+only_the_filter_of_the_sharers_outlasts_a_recovery(void **state)
 {
 	const uint64_t sharers = (UINT64_C(1) << 48) - 1;
 
 	(void)state;
 	pass_both();
 	absence_after(SYNOD_CRITICAL, FAILURE_SILENT, 0);
-	instance_record_set_absence(record, "web", 0, sharers);
+	instance_record_add_sharers(record, "web", sharers);
 	assert_int_equal(absence_after(SYNOD_CRITICAL, FAILURE_DEFINITE, 7), 7);
 	assert_int_equal(check_result_sharers(instance_record_check(record, "web")), sharers);
 	assert_false(check_result_is_unproven(instance_record_check(record, "web")));
 	absence_after(SYNOD_PASSING, FAILURE_DEFINITE, 7);
 	absence_after(SYNOD_CRITICAL, FAILURE_DEFINITE, 0);
-	assert_null(strstr(text, "port_sharers"));
+	assert_int_equal(check_result_sharers(instance_record_check(record, "web")),
+	                 CHECK_SHARERS_FILTER);
+	assert_null(strstr(text, "absent"));
 }
 
 static void
@@ -357,8 +359,9 @@ marks_that_an_earlier_release_has_preserved_are_ignored(void **state)
 	(void)state;
 	load("{\"checks\":[{\"id\":\"a\",\"kind\":\"tcp\",\"status\":\"critical\",\"source\":"
 	     "\"probe\",\"since_ms\":9,\"deregister_after_ms\":1000,\"silent_since_ms\":5,"
-	     "\"dormant\":true,\"absent_since_ms\":5,\"absent_revision\":7,\"port_sharers\":3}]}");
-	assert_int_equal(check_result_sharers(record->checks), 0);
+	     "\"dormant\":true,\"absent_since_ms\":5,\"absent_revision\":7,\"port_sharers\":"
+	     "4294967299}]}");
+	assert_int_equal(check_result_sharers(record->checks), 3);
 	assert_int_equal(record->check_count, 1);
 	assert_int_equal(check_result_absence(record->checks), 0);
 	assert_int_equal(check_result_silence(record->checks), CHECK_NOT_SILENT);
@@ -530,7 +533,7 @@ main(void)
 		TEST(protection_never_covers_a_report),
 		TEST(a_report_or_a_registration_ends_dormancy),
 		TEST(an_absence_is_stored_from_the_end_of_the_silence_until_the_recovery),
-		TEST(the_sharers_of_a_port_are_stored_until_the_recovery),
+		TEST(only_the_filter_of_the_sharers_outlasts_a_recovery),
 		TEST(marks_that_an_earlier_release_has_preserved_are_ignored),
 		TEST(unknown_fields_survive_byte_for_byte),
 		TEST(fields_of_older_programs_with_our_names_stay_valid),
