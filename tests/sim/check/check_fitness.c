@@ -20,7 +20,7 @@
 #define FAULT_US   (20 * SECOND_US)
 #define STALLS_US  (5 * SECOND_US) /* after that, renewals of default sessions come too late */
 #define WRITES_MAX 8
-#define LOAD_BYTES 4000 /* of each write, in the situations with BACKLOG */
+#define LOAD_BYTES 4000 /* of each write, beside one member with a BACKLOG */
 
 enum cause {
 	SYNCS,
@@ -164,7 +164,9 @@ keep_writing(struct check_fitness *check)
 	const struct synod_write_options options = {.call = {.done = on_written, .context = check}};
 	struct host *client = check->world->hosts[MEMBERS_LIMIT];
 	static const char value[LOAD_BYTES];
-	size_t size = check->situation->cause == BACKLOG ? sizeof value : 0;
+	bool is_loaded =
+		check->situation->cause == BACKLOG && check->situation->outcome == RELIEVED;
+	size_t size = is_loaded ? sizeof value : 0;
 
 	if (check->writes == WRITES_MAX)
 		return;
@@ -232,6 +234,8 @@ expect_relief(const struct check_fitness *check, const struct host *victim)
 
 	expect(check, victim->member->view.role != ROLE_LEADER, victim, "still leads");
 	expect(check, victim->member->fitness.problem != NULL, victim, "is not reported as slow");
+	expect(check, !victim->member->fitness.is_on_trial, victim,
+	       "would tolerate a late successor, although that has been prompt");
 	if (check->situation->outcome != RETIRED)
 		return;
 	for (unsigned i = 0; i < world->options.members; i++)
