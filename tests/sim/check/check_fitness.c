@@ -138,7 +138,7 @@ slow_down(const struct check_fitness *check, struct host *host)
 	case BACKLOG:
 		host->link_delay_us = MIN(host->link_delay_us + STEP_US / 2, 2 * timeout_us);
 		break;
-	case STALLS: host->link_delay_us = check->step % 11 < 6 ? timeout_us / 3 : 0; break;
+	case STALLS: host->link_delay_us = check->step % 11 < 6 ? timeout_us * 2 / 5 : 0; break;
 	case RARE_STALLS: host->link_delay_us = check->step % 30 < 5 ? timeout_us / 3 : 0; break;
 	case DISTANCE: host->link_delay_us = timeout_us / 5; break;
 	case FAR_RESTART:
