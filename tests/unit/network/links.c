@@ -733,7 +733,7 @@ measures_how_long_an_answer_takes(void **state)
 	assert_int_equal(links_round_trip_us(sets[1].links, 3), 0);
 }
 
-#define VALUE_BYTES 60000 /* explain almost a second */
+#define VALUE_BYTES 60000 /* explain over a second */
 
 static const uint8_t value[VALUE_BYTES] = {0xc5, (VALUE_BYTES - 3) >> 8, (VALUE_BYTES - 3) & 0xff};
 
