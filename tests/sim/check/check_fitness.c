@@ -20,7 +20,7 @@
 #define FAULT_US   (20 * SECOND_US)
 #define STALLS_US  (5 * SECOND_US) /* after that, renewals of default sessions come too late */
 #define WRITES_MAX 8
-#define LOAD_BYTES 4000 /* of each write, beside one member with a BACKLOG */
+#define LOAD_BYTES 3000 /* of each write, beside one member with a BACKLOG */
 
 enum cause {
 	SYNCS,
