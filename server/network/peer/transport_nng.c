@@ -126,23 +126,11 @@ graveyard_main(void *argument)
 /* ---- listeners ---- */
 
 /*
- * So many connections are taken at a time.  What is asked of nng beforehand is taken
- * by its poller, without a thread in between.
- */
-#define ACCEPTS 32
-
-/*
  * So many that nobody has taken yet are queued by the system, as far as
  * net.core.somaxconn lets it.  Then it ignores who asks, until it asks again a
  * second later: a thousand clients that reconnect at once must not wait for that.
  */
 #define BACKLOG 4096
-
-struct acceptor {
-	struct tcp_listener *listener;
-	nng_aio *aio; /* accepts, or pauses */
-	bool is_pausing;
-};
 
 struct tcp_listener {
 	struct listener base;
@@ -151,8 +139,9 @@ struct tcp_listener {
 	void *context;
 	pthread_mutex_t mutex;
 	nng_stream_listener *socket;
-	struct acceptor acceptors[ACCEPTS];
-	unsigned acceptor_count; /* whose last callback has not been */
+	nng_aio *aio; /* accepts, or pauses */
+	bool is_pausing;
+	bool is_active; /* until the last callback of the aio */
 	struct grave *grave;
 	unsigned call_count; /* on_accept that have not returned */
 	bool is_closing;
@@ -164,10 +153,8 @@ listener_free(struct tcp_listener *listener)
 {
 	if (listener == NULL)
 		return;
-	for (unsigned i = 0; i < ACCEPTS; i++) {
-		if (listener->acceptors[i].aio != NULL)
-			nng_aio_reap(listener->acceptors[i].aio);
-	}
+	if (listener->aio != NULL)
+		nng_aio_reap(listener->aio);
 	if (listener->grave != NULL) {
 		listener->grave->listener = listener->socket;
 		grave_bury(listener->transport, listener->grave);
@@ -180,7 +167,7 @@ listener_free(struct tcp_listener *listener)
 static void
 listener_settle(struct tcp_listener *listener)
 {
-	bool is_end = listener->acceptor_count == 0 && listener->call_count == 0;
+	bool is_end = !listener->is_active && listener->call_count == 0;
 
 	pthread_mutex_unlock(&listener->mutex);
 	if (!is_end)
@@ -189,39 +176,40 @@ listener_settle(struct tcp_listener *listener)
 	listener_free(listener);
 }
 
-/* Locked.  The next operation of the acceptor's aio. */
+/* Locked.  nng closes descriptors late, so refusing connections would not protect the reserve.
+ * They wait in the kernel's queue instead. */
 static void
-acceptor_go_on(struct acceptor *acceptor, int result)
+listener_accept_next(struct tcp_listener *listener, int result)
 {
-	acceptor->is_pausing = result != 0 && result != NNG_ECONNABORTED;
-	if (acceptor->is_pausing)
-		nng_sleep_aio(ACCEPT_PAUSE_MS, acceptor->aio);
+	listener->is_pausing = (result != 0 && result != NNG_ECONNABORTED) ||
+	                       file_reserve_is_reached(FILE_USE_PEER);
+	if (listener->is_pausing)
+		nng_sleep_aio(ACCEPT_PAUSE_MS, listener->aio);
 	else
-		nng_stream_listener_accept(acceptor->listener->socket, acceptor->aio);
+		nng_stream_listener_accept(listener->socket, listener->aio);
 }
 
 static void
-acceptor_on_aio(void *argument)
+listener_on_aio(void *argument)
 {
-	struct acceptor *acceptor = argument;
-	struct tcp_listener *listener = acceptor->listener;
+	struct tcp_listener *listener = argument;
 	nng_stream *pipe = NULL;
 	struct stream *stream = NULL;
 	int result;
 
 	pthread_mutex_lock(&listener->mutex);
-	result = nng_aio_result(acceptor->aio);
-	if (acceptor->is_pausing)
+	result = nng_aio_result(listener->aio);
+	if (listener->is_pausing)
 		result = 0;
 	else if (result == 0)
-		pipe = nng_aio_get_output(acceptor->aio, 0);
+		pipe = nng_aio_get_output(listener->aio, 0);
 	if (listener->is_closing)
-		listener->acceptor_count--;
+		listener->is_active = false;
 	else
-		acceptor_go_on(acceptor, result);
+		listener_accept_next(listener, result);
 	if (pipe != NULL)
 		stream = stream_tcp_accepted(listener->transport, pipe);
-	if (stream != NULL && (listener->is_closing || file_reserve_is_reached(FILE_USE_PEER))) {
+	if (stream != NULL && listener->is_closing) {
 		stream_release(stream);
 		stream = NULL;
 	}
@@ -305,12 +293,8 @@ listener_open(struct tcp_listener *listener, const char *url)
 	if (result != 0)
 		return error_of_nng(result);
 	deepen_backlog(listener);
-	for (unsigned i = 0; i < ACCEPTS; i++) {
-		listener->acceptors[i].listener = listener;
-		if (nng_aio_alloc(&listener->acceptors[i].aio, acceptor_on_aio,
-		                  &listener->acceptors[i]) != 0)
-			return SYNOD_NO_MEMORY;
-	}
+	if (nng_aio_alloc(&listener->aio, listener_on_aio, listener) != 0)
+		return SYNOD_NO_MEMORY;
 	return SYNOD_OK;
 }
 
@@ -353,9 +337,8 @@ tcp_listen(struct transport *base, const char *text, const struct listener_handl
 	listener_name(listener, &address);
 	*out = &listener->base;
 	pthread_mutex_lock(&listener->mutex);
-	listener->acceptor_count = ACCEPTS;
-	for (unsigned i = 0; i < ACCEPTS; i++)
-		acceptor_go_on(&listener->acceptors[i], 0);
+	listener->is_active = true;
+	listener_accept_next(listener, 0);
 	pthread_mutex_unlock(&listener->mutex);
 	return SYNOD_OK;
 }
@@ -366,7 +349,7 @@ tcp_listener_address(struct listener *listener)
 	return ((struct tcp_listener *)listener)->address;
 }
 
-/* Ends the accepts or pauses, whichever go on; their callbacks do the rest. */
+/* Ends the accept or the pause; its callback does the rest. */
 static void
 tcp_listener_close(struct listener *base)
 {
@@ -376,8 +359,7 @@ tcp_listener_close(struct listener *base)
 	CHECK(!listener->is_closing);
 	listener->is_closing = true;
 	nng_stream_listener_close(listener->socket);
-	for (unsigned i = 0; i < ACCEPTS; i++)
-		nng_aio_abort(listener->acceptors[i].aio, NNG_ECLOSED);
+	nng_aio_abort(listener->aio, NNG_ECLOSED);
 	pthread_mutex_unlock(&listener->mutex);
 }
 
