@@ -531,7 +531,7 @@ enum synod_change_kind {
 /* Why a node was deleted or changed its owner. */
 enum synod_cause {
 	SYNOD_CAUSE_REQUEST = 0,    /* an explicit request */
-	SYNOD_CAUSE_CLOSED = 1,     /* its owner closed its session */
+	SYNOD_CAUSE_CLOSED = 1,     /* its owner closed its session, or deregistered it */
 	SYNOD_CAUSE_EXPIRED = 2,    /* the node or its owner expired */
 	SYNOD_CAUSE_REVOKED = 3,    /* its owner was revoked */
 	SYNOD_CAUSE_SUPERSEDED = 4, /* another owner took it over */

@@ -25,7 +25,7 @@ type Cause int
 // The causes of changes.
 const (
 	CauseRequest    Cause = iota // a client's write
-	CauseClosed                  // the owner's session was closed
+	CauseClosed                  // the owner closed its session, or deregistered the instance
 	CauseExpired                 // the node or its owner expired
 	CauseRevoked                 // the owner was revoked
 	CauseSuperseded              // another owner took the node over

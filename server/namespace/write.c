@@ -90,9 +90,10 @@ node_delete(struct namespace *namespace, struct node *parent, struct node *node)
 
 	if (node->stat.kind == NODE_CONTENDER)
 		error = lock_lose(namespace, node_path(node), &node->stat, namespace->cause);
+	if (error == SYNOD_OK)
+		error = discovery_before_delete(namespace, node);
 	if (error != SYNOD_OK)
 		return error;
-	discovery_before_delete(namespace, node);
 	mutation_delete(namespace, parent, node,
 	                discovery_check_bytes(node_path(node), &node->stat));
 	return SYNOD_OK;

@@ -432,7 +432,7 @@ enum change_kind {
 
 enum change_cause {
 	CAUSE_REQUEST = 0,    /* somebody asked for just this */
-	CAUSE_CLOSED = 1,     /* the owner's session was closed */
+	CAUSE_CLOSED = 1,     /* the owner closed its session, or deregistered the instance */
 	CAUSE_EXPIRED = 2,    /* the owner's session or lease, or the node's own time, ran out */
 	CAUSE_REVOKED = 3,    /* the owner was ended by somebody */
 	CAUSE_SUPERSEDED = 4, /* another owner took the node over */

@@ -422,6 +422,18 @@ play_crashed_program(void)
 	collect_after(SUSPECT_MAX_MS);
 }
 
+/* DEREGISTRATION_CAUSE */
+static void
+play_removal_during_handover(void)
+{
+	static const char path[] = "/services/handed-over/1";
+	struct client owner = open_session("");
+
+	SEND(&owner, PUT, path, VALUE("{\"port\":9,\"sharing\":{\"leaving\":true}}"),
+	     .flags = OP_PARENTS, .kind = NODE_EPHEMERAL);
+	delete_tree("/services/handed-over");
+}
+
 #define AGENT_FIELDS "\"format\":2,\"host\":\"5f0c0000-0000-0000-0000-000000000000 web1 10.0.0.1\""
 
 /* ATOMIC_HOST_DRAINS, DRAINS_PER_AGENT */
@@ -697,6 +709,7 @@ play_all(void)
 	play_access_key();
 	if (level >= LEVEL_FLOOR) {
 		play_hidden_metadata();
+		play_removal_during_handover();
 		play_recipes();
 	}
 	play_raise();

@@ -245,6 +245,10 @@ chronicled_end(const struct chronicled *change)
 {
 	if (chronicled_is_suspicion(change))
 		return change->previous_owner;
+	/* It may be a deregistration: check_sharing_deletion(). */
+	if (change->cause == SYNOD_CAUSE_CLOSED &&
+	    strncmp(change->path, CHRONICLE_SERVICES, strlen(CHRONICLE_SERVICES)) == 0)
+		return 0;
 	if (change->kind == SYNOD_DELETED &&
 	    (change->cause == SYNOD_CAUSE_CLOSED || change->cause == SYNOD_CAUSE_EXPIRED ||
 	     change->cause == SYNOD_CAUSE_REVOKED))

@@ -2,6 +2,7 @@
 #include "server/namespace/discovery/discovery.h"
 
 #include "server/namespace/discovery/check_tree.h"
+#include "server/namespace/discovery/departure.h"
 #include "server/namespace/discovery/drain.h"
 #include "server/namespace/discovery/host_drain.h"
 #include "server/namespace/discovery/outage.h"
@@ -61,11 +62,12 @@ discovery_after_write(struct namespace *namespace, const struct node *node)
 	outage_note_suspect(namespace, node);
 }
 
-void
-discovery_before_delete(struct namespace *namespace, const struct node *node)
+int
+discovery_before_delete(struct namespace *namespace, struct node *node)
 {
 	check_tree_note_deletion(namespace, node);
 	drain_note_deletion(namespace, node);
+	return departure_cancel(namespace, node);
 }
 
 void

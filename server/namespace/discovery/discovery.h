@@ -35,7 +35,7 @@ void discovery_before_write(struct namespace *namespace, struct slice path, stru
                             struct slice data);
 /* NODE has new data, and has kept its kind. */
 void discovery_after_write(struct namespace *namespace, const struct node *node);
-void discovery_before_delete(struct namespace *namespace, const struct node *node);
+int discovery_before_delete(struct namespace *namespace, struct node *node);
 
 /* ---- for commands ---- */
 

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "server/namespace/discovery/departure.h"
 #include "server/namespace/legacy.h"
 #include "server/namespace/lifetime.h"
 #include "server/namespace/lock/lock.h"
@@ -181,6 +182,7 @@ op_delete(struct namespace *namespace, const struct operation *operation, struct
 	struct slice previous;
 	struct node *node;
 	uint64_t count = 1;
+	enum change_cause cause = namespace->cause;
 	int error = operation_target(namespace, operation, answer, &node);
 
 	if (node == NULL)
@@ -188,10 +190,13 @@ op_delete(struct namespace *namespace, const struct operation *operation, struct
 	if (node->stat.children > 0 && (operation->flags & OP_RECURSIVE) == 0)
 		return answer_error(answer, SYNOD_NOT_EMPTY, NULL);
 	previous = previous_of(namespace, operation, node);
+	if (departure_is_deregistration(namespace, operation, node))
+	namespace->cause = CAUSE_CLOSED;
 	if (node->stat.children > 0)
 		error = delete_descendants(namespace, operation->path, &count);
 	if (error == SYNOD_OK)
 		error = delete_top(namespace, operation->path);
+	namespace->cause = cause;
 	answer_deleted(answer->result, count, previous);
 	return error;
 }

@@ -225,6 +225,25 @@ def test_a_standby_undoes_neither_a_drain_nor_a_removal(program: Program, ensemb
     assert not instance_owner(ensemble, program)
 
 
+def take_and_delete(ensemble: Cluster, program: Program, fields: dict[str, Any], deletion: dict[str, Any]) -> None:
+    """Own the record for too short a time for a standby to react."""
+    path, text = f"/services/{program.name}/one", json.dumps({"address": program.host.address, "port": 80, **fields})
+    ensemble.admin.transact([("put", path, text, {"kind": "ephemeral"}), ("delete", path, deletion)])
+
+
+@pytest.mark.skipif(bool(RELEASED_MEMBERS), reason="it needs feature level 8")
+def test_a_standby_tells_a_deregistration_from_a_removal(program: Program, ensemble: Cluster) -> None:
+    client = program.connect()
+    registration = register(client, program)
+    ensemble.admin.put(f"/{program.name}-session", "", kind="ephemeral")
+    take_and_delete(ensemble, program, {}, {"when": {"owner": ensemble.admin.session}})
+    await_owner(ensemble, program, session_of(client, program))
+    registration.until(active=True, ended=False)
+    take_and_delete(ensemble, program, {"sharing": {"leaving": True}}, {})
+    registration.until(active=False, ended=True)
+    assert not instance_owner(ensemble, program)
+
+
 def test_any_library_stands_by_for_any_other(program: Program, ensemble: Cluster) -> None:
     """All libraries register one instance.  It must survive each owner's exit, until the last."""
     client, path = program.connect(), "/services/common/one"

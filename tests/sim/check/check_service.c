@@ -224,6 +224,7 @@ check_service(struct living *living)
 		if (strncmp(change->path, CHRONICLE_SERVICES, strlen(CHRONICLE_SERVICES)) != 0)
 			continue;
 		check_change(living, change, i, replay_find(&state, change->path));
+		check_sharing_deletion(living, change, replay_find(&state, change->path));
 		replay_change(&state, change);
 	}
 	replay_fini(&state);

@@ -1,9 +1,10 @@
 /*
  * Shared registrations.  When all is quiet, a live worker owns the record if there is one, the
  * record has the best health that the rules allow, and a drain has reached every worker.  A standby
- * that could see an operator's removal has ended.
+ * that could see an operator's removal has ended.  Each deletion shows whether it was one.
  */
 #include "client/discovery/register/shell.h"
+#include "shared/protocol/level.h"
 #include "tests/sim/workload/living.h"
 
 static struct sharing
@@ -40,6 +41,42 @@ check_sharing_change(struct living *living, const struct chronicled *change,
 		return;
 	for (unsigned i = 0; i < living->world->options.living; i++)
 		note_removal(&living->clients[i], change);
+}
+
+static const char *
+fault_of_deletion(struct living *living, const struct chronicled *change,
+                  const struct replayed *before, const struct commanded *command)
+{
+	if (change->cause == SYNOD_CAUSE_CLOSED && command->op == OP_DELETE)
+		return command->session != change->owner ? "a removal has the cause CLOSED" : NULL;
+	if (change->cause == SYNOD_CAUSE_CLOSED)
+		return !owner_was_asked_for(living, change->owner, SYNOD_CAUSE_CLOSED)
+		               ? "nobody has closed its owner"
+		               : NULL;
+	if (change->cause != SYNOD_CAUSE_REQUEST || strcmp(change->path, SHARED_PATH) != 0 ||
+	    !level_has((unsigned)command->level, RULE_DEREGISTRATION_CAUSE))
+		return NULL;
+	if (sharing_of(before).is_leaving)
+		return "a removal looks like a deregistration";
+	return living->services.removal_count-- == 0 ? "a deregistration looks like a removal"
+	                                             : NULL;
+}
+
+void
+check_sharing_deletion(struct living *living, const struct chronicled *change,
+                       const struct replayed *before)
+{
+	const struct commanded *command =
+		chronicle_command_up_to(living->chronicle, change->revision);
+	const char *fault;
+
+	if (change->kind != SYNOD_DELETED || change->owner == 0 || before == NULL ||
+	    command == NULL || command->revision != change->revision)
+		return;
+	fault = fault_of_deletion(living, change, before, command);
+	if (fault != NULL)
+		world_fail(living->world, "service", "%s at revision %lu: %s", change->path,
+		           (unsigned long)change->revision, fault);
 }
 
 /* A drained worker ends when a new one ends the drain. */

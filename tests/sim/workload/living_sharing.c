@@ -66,11 +66,13 @@ operate(struct living_client *client)
 	const struct synod_update_options draining = {.call = removing.call};
 
 	ask->is_local = true; /* a drain that the library ends itself has no revision */
-	if (random_below(&client->random, 3) != 0)
+	if (random_below(&client->random, 3) != 0) {
+		client->living->services.removal_count++;
 		ask_made(ask, synod_delete(synod, SHARED_PATH, &removing, NULL));
-	else
+	} else {
 		ask_made(ask,
 		         synod_instance_drain(synod, SHARED_SERVICE, SHARED_ID, NULL, &draining));
+	}
 }
 
 /* A new worker repairs any record, and would hide a standby that does not.  So in half of the seeds

@@ -29,6 +29,10 @@ void sharing_act(struct living_client *client);
 void check_sharing_change(struct living *living, const struct chronicled *change,
                           const struct replayed *before);
 
+/* The same at the end of the run, for each change of any instance. */
+void check_sharing_deletion(struct living *living, const struct chronicled *change,
+                            const struct replayed *before);
+
 /* Return true if the record is as its workers want it; otherwise set *WHY. */
 bool check_sharing_is_kept(struct living *living, const char **why);
 

@@ -7,6 +7,13 @@
  *   number}} InstanceEvent
  */
 
+/** @type {Record<string, string>} */
+const REMOVAL_CAUSES = {
+  closed: "its owner has deregistered it or closed its session",
+  expired: "its owner has expired",
+  revoked: "its owner has been revoked",
+};
+
 /** @param {unknown} value */
 const stringOf = (value) => (typeof value === "string" ? value : "");
 
@@ -37,13 +44,7 @@ function statusesAfter(change) {
     ms: 0,
   });
   const record = parseRecord(change);
-  if (change.kind === "deleted")
-    return [
-      own(
-        "removed",
-        change.cause === "request" ? "" : `its owner has ${change.cause === "revoked" ? "been " : ""}${change.cause}`,
-      ),
-    ];
+  if (change.kind === "deleted") return [own("removed", REMOVAL_CAUSES[change.cause] ?? "")];
   if (change.cause === "expired") return [own("suspect", "its session or lease has expired")];
   if (!record) return [own("malformed")];
   const checks = /** @type {any[]} */ ([record.checks, record.failed_checks].find(Array.isArray) ?? []).filter(

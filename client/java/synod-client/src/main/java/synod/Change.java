@@ -26,7 +26,7 @@ public record Change(long revision, String path, Kind kind, long version, long o
     public enum Cause {
         /** A client's write. */
         REQUEST,
-        /** The owner's session was closed. */
+        /** The owner closed its session, or deregistered the instance. */
         CLOSED,
         /** The node or its owner expired. */
         EXPIRED,

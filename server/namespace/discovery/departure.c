@@ -1,0 +1,57 @@
+/* Marks who has deleted an instance's record; departure.h has the rules. */
+#include "server/namespace/discovery/departure.h"
+
+#include "server/namespace/state.h"
+#include "server/namespace/tree/mutation.h"
+#include "server/namespace/tree/node.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/json_span.h"
+#include "shared/protocol/check_nodes.h"
+
+static bool
+is_record_of_program(const struct namespace *namespace, const struct node *node)
+{
+	return level_has(namespace->level, RULE_DEREGISTRATION_CAUSE) &&
+	       node->stat.kind == NODE_EPHEMERAL && check_is_record_path(node_path(node));
+}
+
+bool
+departure_is_deregistration(const struct namespace *namespace, const struct operation *operation,
+                            const struct node *node)
+{
+	struct cursor conditions = operation->conditions;
+
+	if (!is_record_of_program(namespace, node) || node->stat.owner != namespace->session)
+		return false;
+	for (uint32_t i = 0; i < operation->condition_count; i++) {
+		struct condition condition;
+
+		condition_next(&conditions, &condition);
+		if (condition.kind == CONDITION_OWNER)
+			return true;
+	}
+	return false;
+}
+
+int
+departure_cancel(struct namespace *namespace, struct node *node)
+{
+	struct buffer sharing = BUFFER_EMPTY, record = BUFFER_EMPTY;
+	struct slice old;
+	int error;
+
+	if (namespace->cause != CAUSE_REQUEST || !is_record_of_program(namespace, node))
+		return SYNOD_OK;
+	old = json_span_member(node_data(node), "sharing");
+	if (!slice_equal(json_span_member(old, "leaving"), slice_of("true")))
+		return SYNOD_OK;
+	json_span_change(&sharing, old, &(struct json_change){.name = "leaving"}, 1);
+	json_span_change(&record, node_data(node),
+	                 &(struct json_change){"sharing", buffer_slice(&sharing)}, 1);
+	CHECK(!sharing.failed && !record.failed);
+	error = mutation_write(namespace, node, buffer_slice(&record));
+	buffer_fini(&sharing);
+	buffer_fini(&record);
+	return error;
+}
