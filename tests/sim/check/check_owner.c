@@ -83,13 +83,15 @@ check_change(struct check *check, const struct chronicled *change)
 	const struct replayed *node = replay_find(&check->nodes, change->path);
 	bool is_suspicion = chronicled_is_suspicion(change);
 	bool is_takeover = change->cause == SYNOD_CAUSE_SUPERSEDED;
+	const struct dead *dead = find_dead(check, change->owner);
 
 	if (change->kind == SYNOD_CREATED ? node != NULL : node == NULL)
 		fail(check, "created what existed, or changed what did not", change->path,
 		     change->owner, change->revision);
 	if (chronicled_end(change) != 0)
 		bury(check, change);
-	else if (change->owner != 0 && find_dead(check, change->owner))
+	else if (dead &&
+	         (change->cause != SYNOD_CAUSE_CLOSED || dead->revision != change->revision))
 		fail(check, "something of an owner that has ended", change->path, change->owner,
 		     change->revision);
 	if (node && is_takeover && node->owner != change->previous_owner)

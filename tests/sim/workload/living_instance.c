@@ -181,6 +181,7 @@ remove_instance(struct living_client *client)
 	if (random_below(&client->random, 16) == 0) {
 		*strrchr(path, '/') = '\0';
 		options.recursive = true;
+		client->living->services.removal_count++;
 	}
 	ask_made(ask, synod_delete(client->host->handle, path, &options, NULL));
 	client->living->world->statistics.instances_removed++;

@@ -85,7 +85,7 @@ struct service_world {
 	struct viewer **viewers;
 	size_t viewer_count, viewer_capacity;
 	uint64_t joined_count;   /* registrations of the shared instance */
-	uint64_t removal_count;  /* those of its removals that no change has used up */
+	uint64_t removal_count;  /* requests to remove it that no change has used up */
 	struct replay_state now; /* what is below /services */
 };
 
