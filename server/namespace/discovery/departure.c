@@ -2,8 +2,8 @@
 #include "server/namespace/discovery/departure.h"
 
 #include "server/namespace/state.h"
-#include "server/namespace/tree/mutation.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/json_span.h"
@@ -50,7 +50,7 @@ departure_cancel(struct namespace *namespace, struct node *node)
 	json_span_change(&record, node_data(node),
 	                 &(struct json_change){"sharing", buffer_slice(&sharing)}, 1);
 	CHECK(!sharing.failed && !record.failed);
-	error = mutation_write(namespace, node, buffer_slice(&record));
+	error = node_write(namespace, node, stored_verbatim(buffer_slice(&record)));
 	buffer_fini(&sharing);
 	buffer_fini(&record);
 	return error;

@@ -48,6 +48,13 @@ discovery_prepare_takeover(struct namespace *namespace, const struct node *node,
 	return discovery_prepare_registration(namespace, node_path(node), data, stored);
 }
 
+bool
+discovery_is_deregistration(const struct namespace *namespace, const struct operation *operation,
+                            const struct node *node)
+{
+	return departure_is_deregistration(namespace, operation, node);
+}
+
 void
 discovery_before_write(struct namespace *namespace, struct slice path, struct slice old,
                        struct slice data)

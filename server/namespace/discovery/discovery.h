@@ -27,6 +27,9 @@ int discovery_prepare_registration(struct namespace *namespace, struct slice pat
 /* The same for one that makes NODE ephemeral, and may inherit a drain (program_drain.h). */
 int discovery_prepare_takeover(struct namespace *namespace, const struct node *node,
                                struct slice data, struct stored_data *stored);
+/* Return true if OPERATION, a DELETE of NODE, has the cause CLOSED (departure.h). */
+bool discovery_is_deregistration(const struct namespace *namespace,
+                                 const struct operation *operation, const struct node *node);
 
 /* ---- for write.c ---- */
 

@@ -6,7 +6,7 @@
  */
 #include <string.h>
 
-#include "server/namespace/discovery/departure.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/legacy.h"
 #include "server/namespace/lifetime.h"
 #include "server/namespace/lock/lock.h"
@@ -190,7 +190,7 @@ op_delete(struct namespace *namespace, const struct operation *operation, struct
 	if (node->stat.children > 0 && (operation->flags & OP_RECURSIVE) == 0)
 		return answer_error(answer, SYNOD_NOT_EMPTY, NULL);
 	previous = previous_of(namespace, operation, node);
-	if (departure_is_deregistration(namespace, operation, node))
+	if (discovery_is_deregistration(namespace, operation, node))
 	namespace->cause = CAUSE_CLOSED;
 	if (node->stat.children > 0)
 		error = delete_descendants(namespace, operation->path, &count);
