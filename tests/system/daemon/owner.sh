@@ -25,7 +25,7 @@ stop() {
 
 ensemble_prepare
 ensemble_ports a
-chmod 711 "$ENSEMBLE_DIR"
+chmod 1733 "$ENSEMBLE_DIR" # LeakSanitizer writes its warnings there, as that user
 install -m 755 "$SYNOD_BIN/synodd" "$ENSEMBLE_DIR/synodd"
 install -d -m 700 -o 1234 -g 1234 "$ENSEMBLE_DIR/his"
 run 1234
