@@ -9,11 +9,23 @@
 
 #define WORKERS 4
 
+static int is_worker;
+
+/* A worker lacks the parent's other threads, so OpenSSL's memory for them looks leaked. */
+int __lsan_is_turned_off(void);
+
+int
+__lsan_is_turned_off(void)
+{
+	return is_worker;
+}
+
 static void
 work(struct synod *inherited)
 {
 	struct synod *synod = program_open();
 
+	is_worker = 1;
 	MUST(synod_put(inherited, "/progress/prefork", "", 0, NULL, NULL) == SYNOD_FORKED);
 	synod_close(inherited);
 	while (program_works(synod, "/progress/prefork"))
