@@ -51,6 +51,7 @@ struct tls_stream {
 	unsigned finish_ticks; /* timer ticks since an early finish, from 1; 0: none */
 	pthread_mutex_t mutex; /* for all below */
 	SSL *ssl;
+	BIO_METHOD *method;
 	struct tls_verdict verdict;
 	struct tls_client *client; /* its entry in tls_clients_of(), or NULL */
 	unsigned checked_revision; /* of the revocations that did not cover the peer */
