@@ -190,8 +190,8 @@ op_delete(struct namespace *namespace, const struct operation *operation, struct
 	if (node->stat.children > 0 && (operation->flags & OP_RECURSIVE) == 0)
 		return answer_error(answer, SYNOD_NOT_EMPTY, NULL);
 	previous = previous_of(namespace, operation, node);
-	if (discovery_is_deregistration(namespace, operation, node))
-	namespace->cause = CAUSE_CLOSED;
+	namespace->cause =
+		discovery_is_deregistration(namespace, operation, node) ? CAUSE_CLOSED : cause;
 	if (node->stat.children > 0)
 		error = delete_descendants(namespace, operation->path, &count);
 	if (error == SYNOD_OK)
