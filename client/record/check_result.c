@@ -46,7 +46,7 @@ check_result_has_field(const char *name)
 	                                    "silent_since_ms",
 	                                    "absent_since_ms",
 	                                    "absent_revision",
-	                                    "port_sharers",
+	                                    "sharers_endpoint",
 	                                    "dormant"};
 
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
@@ -90,7 +90,6 @@ read_result(const cJSON *object, struct synod_check_result *result)
 {
 	int status = record_health_of(json_get_text(object, "status"));
 	const char *source_name = json_get_text(object, "source");
-	uint64_t sharers = json_get_unsigned(object, "port_sharers");
 	size_t source = 0;
 
 	while (source < SOURCE_COUNT && strcmp(source_name, source_names[source]) != 0)
@@ -113,11 +112,11 @@ read_result(const cJSON *object, struct synod_check_result *result)
 		.lease = lease_of(object),
 	};
 	check_result_set_silence(result, silence_of(object, result));
-	check_result_set_sharers(result, sharers & CHECK_SHARERS_FILTER);
 	if (result->since_ms != 0 &&
 	    json_get_unsigned(object, "absent_since_ms") == result->since_ms) {
 		check_result_set_absence(result, json_get_unsigned(object, "absent_revision"));
-		check_result_set_sharers(result, sharers);
+		check_result_set_sharers_endpoint(result,
+		                                  json_get_unsigned(object, "sharers_endpoint"));
 	}
 	if (result->ttl_ms == LEASE_TTL_MAX_MS)
 		check_result_set_extra_ttl(result, json_get_unsigned(object, "extra_ttl_ms"));
@@ -196,12 +195,11 @@ check_result_write(struct json_writer *json, const struct synod_check_result *re
 		write_number(json, "silent_since_ms", result->since_ms);
 	if (check_result_silence(result) == CHECK_DORMANT)
 		json_bool(json, "dormant", true);
-	if (check_result_absence(result) != 0 ||
-	    check_result_sharers(result) > CHECK_SHARERS_FILTER) {
+	if (check_result_absence(result) != 0 || check_result_sharers_endpoint(result) != 0) {
 		write_number(json, "absent_since_ms", result->since_ms);
 		write_number(json, "absent_revision", check_result_absence(result));
+		write_number(json, "sharers_endpoint", check_result_sharers_endpoint(result));
 	}
-	write_number(json, "port_sharers", check_result_sharers(result));
 }
 
 /* ---- health ---- */

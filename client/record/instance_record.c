@@ -8,6 +8,7 @@
 #include "client/record/instance_error.h"
 #include "client/record/json_access.h"
 #include "client/record/json_text.h"
+#include "client/record/port_sharers.h"
 #include "client/record/record.h"
 #include "shared/base/json_writer.h"
 
@@ -320,13 +321,21 @@ write_check(struct json_writer *json, const struct instance_record *record, size
             struct encoding encoding)
 {
 	struct synod_check_result check = record->checks[index];
+	struct slice sharers = instance_record_check_field(record, index, PORT_SHARERS);
 
+	/* The list takes its room from the output, so that a full quota or record still admits it.
+	 */
+	if (sharers.size > encoding.output_max)
+		sharers = encoding.is_skeleton ? (struct slice){NULL, 0}
+		                               : slice_of("\"" PORT_SHARERS_ALL "\"");
+	else
+		encoding.output_max -= sharers.size;
 	if (encoding.is_skeleton) {
 		check.status = SYNOD_CRITICAL;
 		check.source = SYNOD_SOURCE_INITIAL;
 		check.is_protected = false;
 		check_result_set_silence(&check, CHECK_NOT_SILENT);
-		check_result_set_sharers(&check, 0);
+		check_result_set_sharers_endpoint(&check, 0);
 		check.since_ms = check.lease = 0;
 	}
 	json_open(json, NULL, '{');
@@ -335,7 +344,10 @@ write_check(struct json_writer *json, const struct instance_record *record, size
 		json_string(json, "own_state", synod_health_name(record->health));
 	for (const struct json_member *member = record->details[index].unknown_fields;
 	     member != NULL; member = member->next)
-		json_raw(json, member->name, member->value);
+		if (strcmp(member->name, PORT_SHARERS) != 0)
+			json_raw(json, member->name, member->value);
+	if (sharers.size > 0)
+		json_raw(json, PORT_SHARERS, sharers);
 	json_close(json, '}');
 }
 

@@ -163,8 +163,10 @@ void instance_record_keep_absence(struct instance_record *record, const char *id
 /* Set "absent_revision" of the check ID, if its probe has failed. */
 void instance_record_set_absence(struct instance_record *record, const char *id, uint64_t revision);
 
-/* Add the filter of SHARERS to "port_sharers" of the check ID.  Any other bits replace the old. */
-void instance_record_add_sharers(struct instance_record *record, const char *id, uint64_t sharers);
+/* Add SHARERS to "port_sharers" of the check ID.  Unless ENDPOINT is 0, they are complete for it.
+ */
+void instance_record_add_sharers(struct instance_record *record, const char *id,
+                                 struct slice sharers, uint64_t endpoint);
 
 /* Make a TTL check critical because LEASE has ended.  Changes nothing if the check has another
  * lease by now: a report has arrived. */

@@ -85,7 +85,6 @@ void inputs_stop(struct checker *checker);
 bool inputs_are_current(const struct checker *checker);
 bool inputs_are_loaded(const struct checker *checker);
 void inputs_describe_service(struct tracked_service *tracked);
-uint64_t inputs_port_sharers(const struct tracked_instance *tracked);
 bool inputs_is_address_taken(const struct tracked_instance *tracked, uint64_t revision);
 
 /* Join if IS_WANTED, and otherwise leave. */

@@ -32,11 +32,12 @@ put_record(void *context, const struct catalog_instance *instance)
 }
 
 static bool
-note_sharer(void *context, const struct catalog_instance *instance)
+review_sharers(void *context, const struct catalog_instance *instance)
 {
 	struct checker *checker = context;
 
-	successors_note_sharer(&checker->table, checker->inputs.view, instance);
+	successors_review_sharers(&checker->successors, &checker->table, checker->inputs.view,
+	                          instance);
 	return true;
 }
 
@@ -55,7 +56,7 @@ on_records(void *context, const struct catalog_update *update)
 		check_table_unmark(table);
 		catalog_each_instance(update->view, NULL, put_record, checker);
 		check_table_sweep(table);
-		catalog_each_instance(update->view, NULL, note_sharer, checker);
+		catalog_each_instance(update->view, NULL, review_sharers, checker);
 		return;
 	}
 	for (size_t i = 0; i < update->transition_count; i++) {
@@ -63,7 +64,7 @@ on_records(void *context, const struct catalog_update *update)
 
 		if (transition->after != NULL) {
 			put_record(checker, transition->after);
-			note_sharer(checker, transition->after);
+			review_sharers(checker, transition->after);
 		} else {
 			check_table_remove(table, transition->before->service,
 			                   transition->before->instance.id);
@@ -298,17 +299,6 @@ inputs_describe_service(struct tracked_service *tracked)
 	if (service->brake_percent != 0)
 		tracked->brake =
 			(struct brake_setting){service->brake_percent, service->is_brake_set};
-}
-
-uint64_t
-inputs_port_sharers(const struct tracked_instance *tracked)
-{
-	const struct checker *checker =
-		CONTAINER_OF(tracked->service->table, struct checker, table);
-
-	return checker->inputs.view != NULL
-	               ? successors_sharers(&checker->successors, checker->inputs.view, tracked)
-	               : 0;
 }
 
 bool

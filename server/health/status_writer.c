@@ -27,7 +27,8 @@ struct status_write {
 	struct tracked_check *check; /* NULL once it is removed */
 	enum check_action action;
 	uint64_t vote_key;
-	uint64_t created, absent_revision, sharers;
+	uint64_t created, absent_revision, sharers_endpoint;
+	struct buffer sharers;
 	struct synod_check_result expected;
 	enum synod_health status;
 	enum probe_failure failure;
@@ -99,12 +100,15 @@ end_write(struct status_write *write, int error, const char *message, uint64_t r
 	if (write->check != NULL) {
 		if (is_ok)
 			log_success(write);
+		else if (write->action == CHECK_ACTION_WRITE_SHARERS)
+			write->check->lacks_sharers = true;
 		decision_on_written(&checker->table, write->check, is_ok,
 		                    is_vote(write->action) ? 0 : revision);
 	} else if (!is_ok && is_withdrawal(write->action)) {
 		decision_abandon_vote(&checker->table, write->vote_key);
 		checker->cleanup_ms = checker->loop.now_ms + CHECKER_RETRY_MS;
 	}
+	buffer_fini(&write->sharers);
 	free(write->output);
 	free(write);
 }
@@ -132,6 +136,13 @@ is_unchanged(const struct status_write *write, const struct instance_record *rec
 	       check->deregister_after_ms == expected->deregister_after_ms;
 }
 
+static void
+add_sharers(const struct status_write *write, struct instance_record *record)
+{
+	instance_record_add_sharers(record, write->id, buffer_slice(&write->sharers),
+	                            write->sharers_endpoint);
+}
+
 static int
 edit_result(const struct status_write *write, struct instance_record *record, char *why)
 {
@@ -141,7 +152,7 @@ edit_result(const struct status_write *write, struct instance_record *record, ch
 	error = instance_record_probe(record, write->id, write->status, write->output,
 	                              write->failure, why);
 	if (write->expected.status != SYNOD_CRITICAL)
-		instance_record_add_sharers(record, write->id, write->sharers);
+		add_sharers(write, record);
 	return error;
 }
 
@@ -157,9 +168,7 @@ edit(void *context, struct instance_record *record, char *why)
 	case CHECK_ACTION_WRITE_ABSENCE:
 		instance_record_set_absence(record, write->id, write->absent_revision);
 		[[fallthrough]];
-	case CHECK_ACTION_WRITE_SHARERS:
-		instance_record_add_sharers(record, write->id, write->sharers);
-		return SYNOD_OK;
+	case CHECK_ACTION_WRITE_SHARERS: add_sharers(write, record); return SYNOD_OK;
 	case CHECK_ACTION_REPORT_UNDEFINED:
 		return instance_record_probe(record, write->id, SYNOD_CRITICAL, UNDEFINED_OUTPUT,
 		                             FAILURE_DEFINITE, why);
@@ -193,6 +202,29 @@ definition_condition(const struct tracked_check *check, char path[CHECKER_PATH_S
 		.kind = SYNOD_IF_MODIFIED, .path = path, .number = check->node_modified};
 }
 
+static void
+collect_sharers(struct status_write *write, bool is_failure)
+{
+	const struct checker *checker = write->checker;
+	struct tracked_check *check = write->check;
+	const struct catalog_instance *entry = NULL;
+
+	if (write->action == CHECK_ACTION_WRITE_SHARERS)
+		check->lacks_sharers = false; /* until the record changes, or this write fails */
+	else if (!is_failure)
+		return;
+	if (checker->inputs.view != NULL)
+		entry = catalog_get_instance(checker->inputs.view, check->instance->service->name,
+		                             check->instance->name);
+	if (entry == NULL || entry->instance.port == 0)
+		return;
+	successors_add_expired(&checker->successors, entry, &write->sharers);
+	if (is_failure)
+		write->sharers_endpoint =
+			successors_add_others(checker->inputs.view, entry, &write->sharers);
+	CHECK(!write->sharers.failed);
+}
+
 static int
 update_record(struct status_write *write)
 {
@@ -219,9 +251,7 @@ update_record(struct status_write *write)
 	}
 	write->created = check->instance->created;
 	write->absent_revision = is_absence ? table->revision : check->instance->absent_revision;
-	write->sharers = check->instance->expired_sharers;
-	if (is_absence || (is_result && check->result == SYNOD_CRITICAL))
-		write->sharers |= inputs_port_sharers(check->instance);
+	collect_sharers(write, is_absence || (is_result && check->result == SYNOD_CRITICAL));
 	write->expected = check->stored;
 	write->status = check->result;
 	if (!is_result || probe_outcome_is_silent(check->outcome))

@@ -5,11 +5,11 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "client/record/port_sharers.h"
 #include "server/health/decision.h"
 #include "shared/base/check.h"
 
 #define EXPIRED_MAX 100000
-#define FILTER_BITS 32
 
 struct expired_record {
 	struct hash_entry by_identity, by_endpoint;
@@ -105,96 +105,105 @@ each_neighbour(const struct catalog_view *view, const struct catalog_instance *e
 
 /* ---- sharers ---- */
 
-struct sharers {
-	uint64_t endpoint, filter;
-};
-
-static uint64_t
-filter_bits(uint64_t identity)
-{
-	uint64_t hash = hash_integer(identity), bits = 0;
-
-	for (unsigned i = 0; i < 3; i++, hash /= FILTER_BITS)
-		bits |= UINT64_C(1) << hash % FILTER_BITS;
-	return bits;
-}
-
+/* It has at most 15 digits, which every JSON library preserves. */
 static uint64_t
 endpoint_tag(const struct catalog_instance *entry)
 {
-	return 1 + endpoint_of(entry) % UINT16_MAX;
+	return 1 + (endpoint_of(entry) >> 16);
 }
 
-/* Return the union of the filters of ENTRY, with its tag if one of them is complete. */
-static uint64_t
-stored_sharers(const struct catalog_instance *entry)
+static struct slice
+stored_sharers(const struct catalog_instance *entry, size_t check)
 {
-	uint64_t all = 0;
-
-	for (size_t i = 0; i < entry->stored_check_count; i++) {
-		uint64_t sharers = check_result_sharers(&entry->instance.checks[i]);
-
-		all |= sharers >> FILTER_BITS == endpoint_tag(entry)
-		               ? sharers
-		               : sharers & CHECK_SHARERS_FILTER;
-	}
-	return all;
-}
-
-struct expiry {
-	struct check_table *table;
-	const struct catalog_instance *suspect;
-};
-
-static bool
-note_expiry(void *context, const struct catalog_instance *other)
-{
-	const struct expiry *expiry = context;
-	struct tracked_instance *tracked =
-		check_table_find(expiry->table, other->service, other->instance.id);
-
-	if (tracked != NULL && other != expiry->suspect &&
-	    endpoint_of(other) == endpoint_of(expiry->suspect)) {
-		tracked->expired_sharers |= filter_bits(identity_of(expiry->suspect));
-		decision_review_instance(expiry->table, tracked);
-	}
-	return true;
+	return port_sharers_of((struct slice){(const uint8_t *)entry->text, entry->size}, check);
 }
 
 void
-successors_note_sharer(struct check_table *table, const struct catalog_view *view,
-                       const struct catalog_instance *entry)
+successors_add_expired(const struct successors *successors, const struct catalog_instance *entry,
+                       struct buffer *sharers)
 {
-	if (entry->instance.is_suspect && entry->instance.port != 0)
-		each_neighbour(view, entry, note_expiry, &(struct expiry){table, entry});
+	HASH_MAP_EACH_MATCH (match, &successors->expired_by_endpoint, endpoint_of(entry)) {
+		if (port_sharers_is_full(buffer_slice(sharers)))
+			break;
+		port_sharers_add(
+			sharers,
+			CONTAINER_OF(match, struct expired_record, by_endpoint)->by_identity.hash);
+	}
 }
+
+struct sharers {
+	uint64_t endpoint;
+	struct buffer *list;
+};
 
 static bool
 add_sharer(void *context, const struct catalog_instance *other)
 {
-	struct sharers *sharers = context;
+	const struct sharers *sharers = context;
 
 	if (has_session(other) && endpoint_of(other) == sharers->endpoint)
-		sharers->filter |= filter_bits(identity_of(other));
+		port_sharers_add(sharers->list, identity_of(other));
 	return true;
 }
 
 uint64_t
-successors_sharers(const struct successors *successors, const struct catalog_view *view,
-                   const struct tracked_instance *instance)
+successors_add_others(const struct catalog_view *view, const struct catalog_instance *entry,
+                      struct buffer *sharers)
 {
-	const struct catalog_instance *entry =
-		catalog_get_instance(view, instance->service->name, instance->name);
-	struct sharers sharers = {0};
+	each_neighbour(view, entry, add_sharer, &(struct sharers){endpoint_of(entry), sharers});
+	for (size_t i = 0; i < entry->stored_check_count; i++)
+		port_sharers_merge(sharers, stored_sharers(entry, i));
+	return endpoint_tag(entry);
+}
 
-	if (entry == NULL || entry->instance.port == 0)
-		return 0;
-	sharers.endpoint = endpoint_of(entry);
-	each_neighbour(view, entry, add_sharer, &sharers);
-	HASH_MAP_EACH_MATCH (match, &successors->expired_by_endpoint, sharers.endpoint)
-		sharers.filter |= filter_bits(
-			CONTAINER_OF(match, struct expired_record, by_endpoint)->by_identity.hash);
-	return endpoint_tag(entry) << FILTER_BITS | sharers.filter | stored_sharers(entry);
+struct review {
+	const struct successors *successors;
+	struct check_table *table;
+};
+
+static bool
+review_instance(void *context, const struct catalog_instance *entry)
+{
+	const struct review *review = context;
+	struct tracked_instance *tracked;
+	struct buffer expired = BUFFER_EMPTY;
+
+	if (entry->stored_check_count == 0 || entry->instance.is_suspect)
+		return true;
+	successors_add_expired(review->successors, entry, &expired);
+	CHECK(!expired.failed);
+	tracked = expired.size > 0
+	                  ? check_table_find(review->table, entry->service, entry->instance.id)
+	                  : NULL;
+	for (struct tracked_check *check = tracked != NULL ? LIST_FIRST(&tracked->checks) : NULL;
+	     check != NULL; check = LIST_NEXT(check, link)) {
+		const struct synod_check_result *checks = entry->instance.checks;
+		const struct synod_check_result *stored =
+			check_results_find(checks, entry->stored_check_count, check->id);
+
+		check->lacks_sharers =
+			stored != NULL &&
+			!port_sharers_include(stored_sharers(entry, (size_t)(stored - checks)),
+		                              buffer_slice(&expired));
+		if (check->lacks_sharers)
+			decision_review(review->table, check);
+	}
+	buffer_fini(&expired);
+	return true;
+}
+
+void
+successors_review_sharers(const struct successors *successors, struct check_table *table,
+                          const struct catalog_view *view, const struct catalog_instance *entry)
+{
+	struct review review = {successors, table};
+
+	if (entry->instance.port == 0)
+		return;
+	if (entry->instance.is_suspect)
+		each_neighbour(view, entry, review_instance, &review);
+	else
+		review_instance(&review, entry);
 }
 
 /* ---- successors ---- */
@@ -211,12 +220,18 @@ struct search {
 static bool
 may_be_forgotten(const struct search *search, const struct catalog_instance *other)
 {
-	uint64_t sharers = stored_sharers(search->silent), bits = filter_bits(identity_of(other));
+	const struct catalog_instance *silent = search->silent;
 	uint64_t known_from = search->successors->known_from;
+	bool is_complete = false, is_listed = false;
 
-	if (sharers <= CHECK_SHARERS_FILTER && search->silent_revision <= known_from)
+	for (size_t i = 0; i < silent->stored_check_count; i++) {
+		is_complete |= check_result_sharers_endpoint(&silent->instance.checks[i]) ==
+		               endpoint_tag(silent);
+		is_listed |= port_sharers_has(stored_sharers(silent, i), identity_of(other));
+	}
+	if (!is_complete && search->silent_revision <= known_from)
 		return true;
-	return search->silent->instance.created <= known_from && (sharers & bits) == bits;
+	return silent->instance.created <= known_from && is_listed;
 }
 
 /* An instance that moves to another address keeps its record, but gets new definitions.  If it is

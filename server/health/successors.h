@@ -6,10 +6,10 @@
  * The checker therefore remembers the records of expired sessions.
  *
  * A member that starts later lacks that memory, so probed checks store what matters of it as
- * "port_sharers".  The low 32 bits are a Bloom filter of the sessions' records that have had the
- * address and port.  A false match keeps the instance.  A session is added when it expires.  When
- * the check fails or its host vanishes, all others are added, and the next 16 bits say that the
- * filter is complete.  They are a hash of the address and port, because an instance can move.
+ * "port_sharers": a list of the sessions' records that have had the address and port.  A session is
+ * added when it expires.  When the check fails or its host vanishes, all others are added, and
+ * "sharers_endpoint" says that the list is complete.  That is a hash of the address and port,
+ * because an instance can move.
  */
 #ifndef SERVER_HEALTH_SUCCESSORS_H
 #define SERVER_HEALTH_SUCCESSORS_H
@@ -29,13 +29,19 @@ void successors_fini(struct successors *successors);
 /* ENTRY has been written, or has become suspect. */
 void successors_on_record(struct successors *successors, const struct catalog_instance *entry);
 
-/* If ENTRY is suspect, have the instances in TABLE that share its port store that. */
-void successors_note_sharer(struct check_table *table, const struct catalog_view *view,
-                            const struct catalog_instance *entry);
+/* Have the checks in TABLE store the expired sessions that they lack: those of ENTRY, and if it is
+ * suspect, those of the instances that share its port. */
+void successors_review_sharers(const struct successors *successors, struct check_table *table,
+                               const struct catalog_view *view,
+                               const struct catalog_instance *entry);
 
-/* Return the current "port_sharers" of INSTANCE, or 0 if it has no port. */
-uint64_t successors_sharers(const struct successors *successors, const struct catalog_view *view,
-                            const struct tracked_instance *instance);
+/* Add to SHARERS the sessions that have expired at the address and port of ENTRY. */
+void successors_add_expired(const struct successors *successors,
+                            const struct catalog_instance *entry, struct buffer *sharers);
+
+/* Add the current sessions and those in the record of ENTRY, and return its "sharers_endpoint". */
+uint64_t successors_add_others(const struct catalog_view *view,
+                               const struct catalog_instance *entry, struct buffer *sharers);
 
 /* Return whether another instance has registered at the address of INSTANCE after REVISION. */
 bool successors_exist(const struct successors *successors, const struct catalog_view *view,

@@ -12,9 +12,10 @@ from waiting import wait_until
 ADMIN = web.Client(HTTP["a"], "admin")
 HOST = "10.215.0.1"
 PORTS = {name: port for port, name in enumerate(
-    ["silent", "crashed", "crashed-shared", "shared", "expired", "down", "moved", "rebooted"], 8001)}
+    ["silent", "crashed", "crashed-shared", "shared", "expired", "down", "moved", "rebooted", "crowded"], 8001)}
 NEW_PORT = 8100
 LIVE_PORT = 8101
+CROWD = [f"crowd-{number}" for number in range(40)]
 
 
 def record(service: str) -> dict[str, Any]:
@@ -67,8 +68,11 @@ def programs_fail_and_hosts_vanish() -> None:
     with session("expired-alias", PORTS["expired"]), session("crashed-shared-alias", PORTS["crashed-shared"]), \
             session("moved-alias", NEW_PORT), session("rebooted-alias", PORTS["rebooted"]):
         pass
-    for service in "expired", "crashed-shared", "moved", "rebooted":
-        await_state(f"{service}-alias", 404)
+    with contextlib.ExitStack() as crowd:
+        for service in CROWD:
+            crowd.enter_context(session(service, PORTS["crowded"]))
+    for service in ["expired-alias", "crashed-shared-alias", "moved-alias", "rebooted-alias", *CROWD]:
+        await_state(service, 404)
     for service in "crashed", "crashed-shared", "down", "rebooted":
         servers[service].close()
         await_state(service, "critical")
@@ -111,6 +115,11 @@ def answer(service: str, newcomer: str, outcome: str | int, port: int = 0) -> No
 @case("after")
 def a_session_replaces_a_silent_instance() -> None:
     answer("silent", "first", 404)
+
+
+@case("after")
+def a_new_session_is_not_mistaken_for_one_of_many_that_shared_the_port() -> None:
+    answer("crowded", "newcomer", 404)
 
 
 @case("after")

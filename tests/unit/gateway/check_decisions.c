@@ -221,7 +221,7 @@ apply(const struct write *write)
 		check_result_set_absence(&instance->check, world.tables[write->member].revision);
 	if (action == CHECK_ACTION_WRITE_RESULT && check->output != NULL) {
 		if (instance->check.status != SYNOD_CRITICAL)
-			check_result_set_sharers(&instance->check, CHECK_SHARERS_FILTER + 1);
+			check_result_set_sharers_endpoint(&instance->check, 1);
 		check_result_set_absence(
 			&instance->check,
 			tracked_check_is_silent(check) ? check->instance->absent_revision : 0);

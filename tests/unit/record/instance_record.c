@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "client/record/instance_record.h"
+#include "client/record/port_sharers.h"
 #include "client/record/record.h"
 
 #define FIELDS "{\"address\":\"h\",\"port\":1}"
@@ -335,22 +336,49 @@ an_absence_is_stored_from_the_end_of_the_silence_until_the_recovery(void **state
 }
 
 static void
-only_the_filter_of_the_sharers_outlasts_a_recovery(void **state)
+only_the_list_of_the_sharers_outlasts_a_recovery(void **state)
 {
-	const uint64_t sharers = (UINT64_C(1) << 48) - 1;
+	const uint64_t endpoint = UINT64_C(1) << 48;
 
 	(void)state;
 	pass_both();
 	absence_after(SYNOD_CRITICAL, FAILURE_SILENT, 0);
-	instance_record_add_sharers(record, "web", sharers);
+	instance_record_add_sharers(record, "web", slice_of("00000000000000ab"), endpoint);
 	assert_int_equal(absence_after(SYNOD_CRITICAL, FAILURE_DEFINITE, 7), 7);
-	assert_int_equal(check_result_sharers(instance_record_check(record, "web")), sharers);
+	instance_record_add_sharers(record, "web", slice_of("00000000000000cd 00000000000000ab"),
+	                            0);
+	store();
+	assert_int_equal(check_result_sharers_endpoint(instance_record_check(record, "web")),
+	                 endpoint);
 	assert_false(check_result_is_unproven(instance_record_check(record, "web")));
 	absence_after(SYNOD_PASSING, FAILURE_DEFINITE, 7);
 	absence_after(SYNOD_CRITICAL, FAILURE_DEFINITE, 0);
-	assert_int_equal(check_result_sharers(instance_record_check(record, "web")),
-	                 CHECK_SHARERS_FILTER);
+	assert_int_equal(check_result_sharers_endpoint(instance_record_check(record, "web")), 0);
+	assert_non_null(strstr(text, "\"port_sharers\":\"00000000000000ab 00000000000000cd\""));
 	assert_null(strstr(text, "absent"));
+}
+
+/* Otherwise a full quota would refuse the failure, and the instance would stay in lookups. */
+static void
+sharers_take_their_room_from_the_output(void **)
+{
+	static char output[CHECK_OUTPUT_MAX + 1];
+	struct buffer sharers = BUFFER_EMPTY;
+	size_t before;
+
+	pass_both();
+	store();
+	before = strlen(text);
+	memset(output, 'x', CHECK_OUTPUT_MAX);
+	for (uint64_t i = 0; i < PORT_SHARERS_MAX; i++)
+		port_sharers_add(&sharers, i);
+	assert_ok(
+		instance_record_probe(record, "web", SYNOD_CRITICAL, output, FAILURE_SILENT, why));
+	instance_record_add_sharers(record, "web", buffer_slice(&sharers), UINT64_C(1) << 48);
+	store();
+	assert_non_null(strstr(text, " 0000000000000063\""));
+	assert_in_range(strlen(text) - before, CHECK_OUTPUT_MAX, CHECK_OUTPUT_MAX + 256);
+	buffer_fini(&sharers);
 }
 
 static void
@@ -359,9 +387,9 @@ marks_that_an_earlier_release_has_preserved_are_ignored(void **state)
 	(void)state;
 	load("{\"checks\":[{\"id\":\"a\",\"kind\":\"tcp\",\"status\":\"critical\",\"source\":"
 	     "\"probe\",\"since_ms\":9,\"deregister_after_ms\":1000,\"silent_since_ms\":5,"
-	     "\"dormant\":true,\"absent_since_ms\":5,\"absent_revision\":7,\"port_sharers\":"
-	     "4294967299}]}");
-	assert_int_equal(check_result_sharers(record->checks), 3);
+	     "\"dormant\":true,\"absent_since_ms\":5,\"absent_revision\":7,\"sharers_endpoint\":"
+	     "3}]}");
+	assert_int_equal(check_result_sharers_endpoint(record->checks), 0);
 	assert_int_equal(record->check_count, 1);
 	assert_int_equal(check_result_absence(record->checks), 0);
 	assert_int_equal(check_result_silence(record->checks), CHECK_NOT_SILENT);
@@ -533,7 +561,8 @@ main(void)
 		TEST(protection_never_covers_a_report),
 		TEST(a_report_or_a_registration_ends_dormancy),
 		TEST(an_absence_is_stored_from_the_end_of_the_silence_until_the_recovery),
-		TEST(only_the_filter_of_the_sharers_outlasts_a_recovery),
+		TEST(only_the_list_of_the_sharers_outlasts_a_recovery),
+		TEST(sharers_take_their_room_from_the_output),
 		TEST(marks_that_an_earlier_release_has_preserved_are_ignored),
 		TEST(unknown_fields_survive_byte_for_byte),
 		TEST(fields_of_older_programs_with_our_names_stay_valid),
