@@ -82,10 +82,10 @@ class Member:
         # The member closes idle connections, and some rounds do not use all of them.
         while self._connections:
             self._connections.popitem()[1].close()
-        self.zookeeper.ok(wire.ping())
 
     def note(self, request: str, response: str, details: str = "") -> None:
         """Revisions, times and the ids of leases become constants.  A lease stays distinct from other leases."""
+        self.zookeeper.ok(wire.ping())  # on a slow machine, a round outlasts the session's timeout
         now_ms = time.time() * 1000
         response = OWNER.sub(r"\g<1>1", REVISION.sub(r"\g<1>0", TIME.sub("NOW", response)))
         response = UNIX_MS.sub(lambda ms: "1" if self._started_ms <= int(ms[0]) <= now_ms else ms[0], response)
