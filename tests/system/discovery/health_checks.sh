@@ -3,7 +3,7 @@
 #
 # Each member has its own network namespace.  They and the targets (health_checks/targets.py) are on one bridge, inside
 # a namespace that has no other interface.  health_checks/steps.py has the assertions.
-# test: suite=gate-asan
+# test: suite=gate-asan run=early
 # shellcheck disable=SC2317 # ensemble.sh calls the functions that replace its own
 set -eu
 # shellcheck source=tests/support/skip.sh

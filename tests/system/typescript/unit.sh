@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Runs the tests in client/typescript/test against this build's members.  TYPESCRIPT_TESTS=wire selects a file.
+# test: run=early
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # This version opens the data directories and restores the backup of every release, and then answers queries as that
 # release did.  The test needs no git history: see tests/data/README.md.
-# test: subject=storage
+# test: subject=storage run=early
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
