@@ -8,7 +8,7 @@
 #     tests/rules.mk        tests, linters and benchmarks
 
 comma     := ,
-VERSION   := 0.10.0
+VERSION   := 0.11.0
 SOVERSION := 1
 FLAVOUR   ?= release
 BUILD     ?= build

@@ -66,10 +66,10 @@ extern "C" {
 
 /* ---- versions and errors ---- */
 
-#define SYNOD_VERSION "0.10.0"
+#define SYNOD_VERSION "0.11.0"
 
 /* The version as a number: major * 1,000,000 + minor * 1,000 + patch. */
-#define SYNOD_VERSION_NUMBER 10000
+#define SYNOD_VERSION_NUMBER 11000
 
 /* Functions and structures share names, as in POSIX's stat(). */
 #if defined __cplusplus && defined __GNUC__

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>org.example.synod</groupId>
   <artifactId>synod-parent</artifactId>
-  <version>0.10.0</version>
+  <version>0.11.0</version>
   <packaging>pom</packaging>
   <description>The Java client of Synod, a coordination and discovery service</description>
 

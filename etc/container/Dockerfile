@@ -1,6 +1,6 @@
 # Build from the root of the source tree:
 #
-#     docker build -f etc/container/Dockerfile -t synod:0.10.0 .
+#     docker build -f etc/container/Dockerfile -t synod:0.11.0 .
 # With the OpenSSL of Debian 13, a TLS handshake costs a third less than with that of Debian 12.
 FROM docker.io/library/debian:13-slim AS build
 ARG DEBIAN_FRONTEND=noninteractive
@@ -13,7 +13,7 @@ RUN make image-root && mkdir /empty
 FROM scratch
 LABEL org.opencontainers.image.title="Synod" \
       org.opencontainers.image.description="Coordination and service-discovery service" \
-      org.opencontainers.image.version="0.10.0"
+      org.opencontainers.image.version="0.11.0"
 COPY --from=build /src/build/release/image-root/ /
 # A new named volume gets the owner of this directory.
 COPY --from=build --chown=65532:65532 /empty/ /data/

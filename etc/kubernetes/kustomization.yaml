@@ -6,7 +6,7 @@ namespace: synod
 images:
   - name: synod
     newName: registry.example.org/synod
-    newTag: 0.10.0
+    newTag: 0.11.0
 
 # Run `synod member add` or `synod member remove` before you change this.
 replicas:

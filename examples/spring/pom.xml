@@ -20,7 +20,7 @@
     <dependency>
       <groupId>org.example.synod</groupId>
       <artifactId>synod-spring-boot-starter</artifactId>
-      <version>0.10.0</version>
+      <version>0.11.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

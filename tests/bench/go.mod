@@ -6,7 +6,7 @@ go 1.27
 tool go.etcd.io/etcd/server/v3
 
 require (
-	example.org/synod.git/client/go v0.10.0
+	example.org/synod.git/client/go v0.11.0
 	go.etcd.io/etcd/client/v3 v3.7.5
 )
 

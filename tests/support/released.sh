@@ -37,6 +37,7 @@ declare_release 0.6.0 5 a46f710f50c6dd9aae13922104b5c5112633a68f
 declare_release 0.7.0 6 aa12425578b3bedf207335108011718fbf5fa8fa
 declare_release 0.8.0 7 d6fc9f99cae82992590a66dcff9715e0fbfa79c9
 declare_release 0.9.0 7 f3765bdaadf576e71617a0dcf1eb7d2e3bf7e936
+declare_release 0.10.0 8 1eba5162d7a450bedea23beafeabc6a3abb837e1
 
 # The last release whose command and libraries work with the members of every earlier one.
 UNIVERSAL_CLIENT=0.9.0

@@ -4,7 +4,7 @@
   <parent>
     <groupId>org.example.synod</groupId>
     <artifactId>synod-parent</artifactId>
-    <version>0.10.0</version>
+    <version>0.11.0</version>
   </parent>
   <artifactId>synod-junit</artifactId>
   <description>A JUnit extension that starts a Synod member</description>

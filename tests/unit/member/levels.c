@@ -45,7 +45,7 @@ members_that_all_know_a_level_reach_it_and_let_no_older_one_in(void **state)
 	assert_int_equal(greet(stage, LEVEL_NEWEST, why), SYNOD_OK);
 	assert_int_equal(greet(stage, 0, why), SYNOD_WRONG_PROTOCOL);
 	assert_int_equal(greet(stage, LEVEL_NEWEST - 1, why), SYNOD_WRONG_PROTOCOL);
-	assert_non_null(strstr(why, "upgrade it to synod 0.10.0 or later"));
+	assert_non_null(strstr(why, "upgrade it to synod 0.11.0 or later"));
 	stage_free(stage);
 }
 

@@ -323,6 +323,7 @@ charges_are_as_recorded_whatever_is_cached(void **state)
 		[6] = {790865, 7750, 61335, 9270, 8765, 63825, 227898, 15090},
 		[7] = {790865, 7750, 61335, 9270, 8765, 63825, 227898, 15090},
 		[8] = {790865, 7750, 61335, 9270, 8765, 63825, 227898, 15090},
+		[9] = {790865, 7750, 61335, 9270, 8765, 63825, 227898, 15090},
 	};
 	struct fixture *warm = *state, cold;
 	unsigned level = namespace_level(warm->namespace);
@@ -361,6 +362,7 @@ main(void)
 		TEST_AT_LEVEL(charges_are_as_recorded_whatever_is_cached, 5),
 		TEST_AT_LEVEL(charges_are_as_recorded_whatever_is_cached, 6),
 		TEST_AT_LEVEL(charges_are_as_recorded_whatever_is_cached, 7),
+		TEST_AT_LEVEL(charges_are_as_recorded_whatever_is_cached, 8),
 		TEST(charges_are_as_recorded_whatever_is_cached),
 	};
 
