@@ -38,6 +38,7 @@ static const char *const added[][2] = {
 	{"", ""},
 	{"", ""},
 	{"", ""},
+	{" ADD TAKE CLAIM ", ""},
 };
 
 #define RELEASED_LEVELS (sizeof added / sizeof added[0])
