@@ -1,10 +1,10 @@
 /* PUT, POST and DELETE on /v1/tree: conditional writes to nodes. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/gateway/http/percent.h"
 #include "server/gateway/rest/etags.h"
-#include "server/gateway/rest/idempotency.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 
@@ -233,22 +233,18 @@ add_location(struct exchange *exchange, const char *path)
 	buffer_fini(&text);
 }
 
-static void
-respond_created(struct exchange *exchange, const char *path, uint64_t revision)
-{
-	struct synod_result result = {.revision = revision};
-
-	add_location(exchange, path);
-	respond_with_path(exchange, 201, path, &result, false);
-}
-
+/* A repeated request has the revision of the first one only in its stat. */
 static void
 on_created(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
+	const struct synod_result created = {
+		.revision = result->node.has_stat ? result->node.stat.created : result->revision};
 
-	if (!request_has_failed(exchange, result))
-		respond_created(exchange, result->node.path, result->revision);
+	if (request_has_failed(exchange, result))
+		return;
+	add_location(exchange, result->node.path);
+	respond_with_path(exchange, 201, result->node.path, &created, false);
 }
 
 void
@@ -258,17 +254,20 @@ tree_post(struct exchange *exchange)
 	struct write_request request = {
 		.options = {.call = {.done = on_created, .context = exchange}, .sequential = true}};
 	struct slice key = exchange_header(exchange, "Idempotency-Key");
+	char *key_text = nullptr;
 	int error = SYNOD_NO_MEMORY;
 
 	if (!read_conditions(exchange, &request) || !read_lifetime(exchange, &request))
 		return;
 	if (key.size > 0) {
-		idempotent_create(exchange, key, &request.options, respond_created);
-		return;
+		key_text = memcpy(check_calloc(1, key.size + 1), key.bytes, key.size);
+		request.options.idempotency_key = key_text;
+		request.options.want_stat = true;
 	}
 	if (synod != NULL)
 		error = synod_create(synod, request_path(exchange), request_value(exchange),
 		                     exchange->body.size, &request.options, NULL);
+	free(key_text);
 	if (error != SYNOD_OK)
 		request_fail(exchange, error, NULL);
 }

@@ -7,8 +7,8 @@
  * to the created node, its conditions and the history since.  The user needs no permission on
  * /idempotency.
  *
- * Below level 2 the HTTP gateway writes the same kind of node itself, with no user in the hash and
- * no data.  For such a key the result is EXISTS, and the gateway looks in the history.
+ * Release 0.2.0 stored the same kind of node, with no user in the hash and no data.  For such a key
+ * the result is EXISTS.
  */
 #include <sodium.h>
 #include <string.h>

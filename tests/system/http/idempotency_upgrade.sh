@@ -21,9 +21,9 @@ post() {
 	member_curl "$1" "" '/v1/tree/queue/job-?parents' -f -d x -H "Idempotency-Key: $2"
 }
 
-old=$(post b old)
+post b old
 ensemble_upgrade
 new=$(post b new)
-[ "$(post c old)" = "$old" ]
+member_curl c "" '/v1/tree/queue/job-?parents' -d x -H 'Idempotency-Key: old' | grep 'the idempotency key was used'
 [ "$(post c new)" = "$new" ]
 [ "$(synod ls /queue | wc -l)" = 2 ]
