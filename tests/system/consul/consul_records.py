@@ -45,12 +45,11 @@ def passing(name):
 
 
 def resolved(name):
-    """What this release's resolver returns.  That of the latest release must agree, up to its limit on tags."""
+    """What this release's resolver returns.  That of the latest release must agree."""
     found = [sorted((row["address"], row["port"], row["tags"])
                     for row in json.loads(run("-q", "resolve", name, "--json", program=program)))
              for program in filter(None, (SYNOD, RELEASED))]
-    first = [[(address, port, tags[:62]) for address, port, tags in rows] for rows in found]
-    assert first[0] == first[-1], found
+    assert found[0] == found[-1], found
     return found[0]
 
 

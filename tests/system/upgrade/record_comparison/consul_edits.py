@@ -57,8 +57,6 @@ def register_service(member: Member, dice: Dice) -> None:
     caller, body = dice.choice(CALLERS), service(dice, "Name")
     body["Checks"] = [agent_check(dice, "CheckID", dice.pick(None, name)) for name in dice.few(records.CHECK_IDS, 3)]
     route = "agent/service/register" + dice.pick("", "", "?replace-existing-checks")
-    # Only with the proxy's header does 0.9.0 replace an instance whose address changes.
-    caller = caller if caller.key else caller._replace(headers=caller.headers | {"X-Synod-Heartbeat": "1"})
     for _ in range(dice.pick(1, 1, 2)):  # a repeated registration must not write
         caller.put(member, route, body)
 

@@ -119,8 +119,6 @@ def rest_register(member: Member, dice: Dice) -> None:
 
 def rest_edit(member: Member, dice: Dice) -> None:
     service, name, ids = target(member, dice)
-    if name in records.IDS and f"/services/{service}/{name}" not in member.stored():
-        name = "missing"  # the release's routes do not look for an ID of Consul's API
     path = f"{service}/{quote(name)}"
     report = ("PUT", f"/v1/reports/{path}" + dice.pick("", "?check=" + quote(dice.choice(ids))),
               dice.some(75, status=dice.choice(records.STATUSES), output=records.text(dice)))
@@ -156,8 +154,7 @@ def store(member: Member, path: str, data: bytes) -> None:
 def store_instance(member: Member, dice: Dice, names: int = 8) -> None:
     service = dice.choice(records.SERVICES)
     name = dice.mostly(f"i{dice.randint(1, names)}", "@odd", "a:b", "A.b_c-d", "x" * 63, "x" * 64)
-    is_valid = name not in ("@odd", "a:b", "x" * 64)  # the lookups of 0.9.0 also skip these ids of other protocols
-    data = documents.spell(dice, records.instance(dice, service, name) if is_valid else records.native(dice), 25)
+    data = documents.spell(dice, records.instance(dice, service, name), 25)
     store(member, f"/services/{service}/{name}", documents.corrupt(dice, data) if dice.chance(8) else data)
 
 

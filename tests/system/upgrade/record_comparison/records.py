@@ -53,7 +53,7 @@ def address(dice: Dice) -> str:
 
 def tags(dice: Dice) -> list[str]:
     return dice.mostly(dice.few(TAGS, 3), ["", "blue"], ["a\n"], ["blue", "blue"], ["a,b c"], ["x" * 300],
-                       [f"t{n}" for n in range(60)])  # 0.9.0 reads at most 64
+                       [f"t{n}" for n in range(70)])
 
 
 def metadata(dice: Dice) -> dict[str, str]:

@@ -80,10 +80,7 @@ def round_of_suspects(member: Member, seed: str) -> None:
         member.call("deregister", [("service", "Web"), ("id", f"i{name}")])
     for service in ("web", "db"):
         for name in records.IDS[:3]:
-            function = dice.pick("drain", "undrain")
-            # From feature level 8, ending an operator's drain deletes a suspect.
-            if function == "drain" or b"undrained_state" not in leased.get(f"/services/{service}/{name}", b""):
-                member.call(function, [("service", service), ("id", name)])
+            member.call(dice.pick("drain", "undrain"), [("service", service), ("id", name)])
         for name in range(dice.pick(1, 6, 9)):
             edits.store(member, f"/services/{service}/new{name}", documents.spell(dice, records.native(dice)))
     member.note_writes()

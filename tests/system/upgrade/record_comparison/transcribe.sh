@@ -35,7 +35,7 @@ mkdir "$HELD_THREADS"
 touch "$HELD_THREADS"/{checker,consul-nodes}
 member_start a --segment-bytes 1M --space-reserve-bytes 0
 ensemble_serves a
-# The migration of old registrations finds none, and ends.  Until then, 0.9.0 passes some requests to its older handlers.
+# The migration of old registrations finds none, and ends.
 until_true eval "! cat /proc/${MEMBER_PID[a]}/task/*/comm | grep -x consul-migrate"
 python3 -B "$here/rounds.py" "$programs/library" "$1" || {
 	tail -n 20 "$ENSEMBLE_DIR/a.log"
