@@ -1372,7 +1372,7 @@ SYNOD_API int synod_barrier_leave(struct synod *synod, const char *path, unsigne
 
 /* Atomically add DELTA to the decimal number at PATH (0 if absent), and return the sum in *VALUE.
  * Returns SYNOD_BAD_ARGUMENT if the data is not a number or the sum overflows.  Adding 0 is a read.
- * Other additions, takes and claims give SYNOD_UNSUPPORTED below feature level 8. */
+ */
 SYNOD_API int synod_counter_add(struct synod *synod, const char *path, int64_t delta,
                                 int64_t *value);
 

@@ -50,7 +50,6 @@ struct call {
 	struct actor_item item; /* first: the actor hands it back */
 	TAILQ_ENTRY(call) link; /* in its backlog, or among the unused */
 	uint8_t op;
-	uint8_t unsupported_op; /* its own, if a filler is sent in its place; else 0 */
 	uint8_t consistency;
 	bool is_abandoned; /* its caller has its outcome; only the session's number is still in use
 	                    */

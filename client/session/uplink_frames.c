@@ -43,7 +43,7 @@ uplink_read_hello(const struct frame *frame, struct hello *hello, const char **w
 	int error = handshake_read_hello(frame, hello);
 
 	*why = frame->type != FRAME_HELLO ? HANDSHAKE_MISSING : NULL;
-	if (error != SYNOD_OK || hello->level >= LEVEL_FLOOR)
+	if (error != SYNOD_OK || level_has(hello->level, RULE_TOKEN_ROTATION))
 		return error;
 	*why = "the member is older than 0.8.0: upgrade the ensemble";
 	return SYNOD_WRONG_PROTOCOL;

@@ -49,9 +49,7 @@ bool encryption_isolates_member(const struct config *config);
 /* Return true if this member's certificate has expired or is not yet valid.  Then TEXT says so. */
 bool encryption_is_out_of_date(const struct config *config, char *text, size_t size);
 
-/* Return true if a ZooKeeper client may connect with TLS, but without a certificate. */
-bool encryption_admits_nameless_zookeeper(const struct config *config);
-/* Return true if only the settings of SASL let it do so. */
+/* Return true if only the settings of SASL let a ZooKeeper client connect without a certificate. */
 bool encryption_relies_on_sasl(const struct config *config);
 
 /* Believe these certificates no more, and close their connections: those of clients at once, links

@@ -22,23 +22,14 @@ print_path(FILE *file, const char *key, const char *path, const char *suffix)
 	               suffix) > 0;
 }
 
-void
-local_credentials_endpoint(const char *address, char *endpoint)
-{
-	if (naming_host_is_any(address))
-		snprintf(endpoint, LOCAL_ENDPOINT_SIZE, "%s%s",
-		         address[0] == '[' ? "[::1]" : "127.0.0.1", strrchr(address, ':'));
-	else
-		snprintf(endpoint, LOCAL_ENDPOINT_SIZE, "%s", address);
-}
-
 static bool
 print_credentials(FILE *file, const struct config *config, const char *address)
 {
-	char endpoint[LOCAL_ENDPOINT_SIZE];
-
-	local_credentials_endpoint(address, endpoint);
-	fprintf(file, "endpoints = %s\n", endpoint);
+	if (naming_host_is_any(address))
+		fprintf(file, "endpoints = %s%s\n", address[0] == '[' ? "[::1]" : "127.0.0.1",
+		        strrchr(address, ':'));
+	else
+		fprintf(file, "endpoints = %s\n", address);
 	if (config->tls == CONFIG_TLS_OFF)
 		return print_path(file, "access_key", config->data, "/access.key");
 	return print_path(file, "authority", config->tls_members, "") &&

@@ -8,12 +8,7 @@
 
 #include "server/config/config.h"
 
-#define LOCAL_ENDPOINT_SIZE (MEMBER_ADDRESS_MAX + 1)
-
-/* ADDRESS is where the member listens for clients.  Write where its own machine connects to it. */
-void local_credentials_endpoint(const char *address, char *endpoint);
-
-/* A failure is logged. */
+/* ADDRESS is where the member listens for clients.  A failure is logged. */
 void local_credentials_write(const struct config *config, const char *address);
 
 #endif

@@ -14,11 +14,13 @@
 #include "server/daemon/encryption.h"
 #include "server/daemon/first_start.h"
 #include "server/daemon/hint.h"
+#include "server/daemon/port_owner.h"
 #include "server/daemon/rejoin.h"
 #include "server/gateway/dns/dns.h"
 #include "server/member/startup/identity.h"
 #include "server/member/startup/recovery.h"
 #include "shared/base/error.h"
+#include "shared/protocol/level.h"
 
 #define CORRECT_SETTING "correct the setting; synod.conf(5) explains each"
 #define MAKE_WRITABLE   "create its directory and make it writable by this user, or "
@@ -232,6 +234,28 @@ validate_identity(struct validation *validation)
 	return true;
 }
 
+/*
+ * Only an earlier release runs on promise files below the floor.  Its replacement would not serve
+ * beside the other members, so -n stops a rolling upgrade, which includes the Debian package's
+ * restart.  The data of a stopped member passes at every level.
+ */
+static bool
+validate_running_level(struct validation *validation)
+{
+	if (validation->warn == NULL || !validation->has_identity ||
+	    validation->identity.level >= LEVEL_FLOOR ||
+	    !port_owner_may_run(validation->config->data))
+		return true;
+	return validation_fail(
+		validation, SYNOD_NOT_READY,
+		"while all members run 0.10.0, run `synod upgrade finalize` and `synod upgrade "
+		"hold` with that release's command; or stop all members and start them with this "
+		"version, which is final",
+		"the running member is at feature level %u, but a rolling upgrade to this version "
+		"needs level %u",
+		validation->identity.level, LEVEL_FLOOR);
+}
+
 /* A start makes these checks itself, when it has the lock and has resumed unfinished work. */
 static bool
 validate_member_files(struct validation *validation)
@@ -259,7 +283,7 @@ validate_directory(struct validation *validation)
 	next_step = first_start_check(validation->config, validation->options, why);
 	if (next_step == NULL)
 		return validate_writing(validation) && validate_identity(validation) &&
-		       validate_upgrade(validation) && validate_member_files(validation);
+		       validate_running_level(validation) && validate_member_files(validation);
 	validation_fail(validation, SYNOD_BAD_CONFIG, next_step, "%s", why);
 	validation->status = STATUS_BAD_CONFIG;
 	return false;

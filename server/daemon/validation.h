@@ -48,7 +48,4 @@ void validation_warn(const struct validation *validation, const char *format, ..
 /* validation_listeners.c */
 bool validate_listeners(struct validation *validation);
 
-/* validation_upgrade.c.  The data of a stopped member always passes. */
-bool validate_upgrade(struct validation *validation);
-
 #endif

@@ -204,9 +204,9 @@ apply_client(struct namespace *namespace, const struct command *command, struct 
 	if (command->op == OP_JOIN ||
 	    (command->op == OP_REJOIN && level_has_op(namespace->level, OP_REJOIN)))
 		return configuration_run(namespace, command, answer);
-	/* The releases before such an operation do not know that it is a write. */
+	/* From ADD on, the releases before an operation do not know that it is a write. */
 	if ((op_class(command->op) != OP_CLASS_WRITE && command->op != OP_REFUSED) ||
-	    (op_row(command->op)->level > LEVEL_FLOOR &&
+	    (op_row(command->op)->level >= op_row(OP_ADD)->level &&
 	     !level_has_op(namespace->level, command->op)))
 		return answer_error(answer, SYNOD_UNSUPPORTED, "not a write");
 	return apply_write(namespace, command, answer, applied);

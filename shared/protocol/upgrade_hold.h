@@ -14,4 +14,9 @@
 #define UPGRADE_HOLD_PATH         ACCESS_PATH "/" UPGRADE_HOLD_NAME
 #define UPGRADE_HOLD_LEVEL_0_PATH "/synod-" UPGRADE_HOLD_NAME
 
+/* What an operator can do about a level below LEVEL_FLOOR. */
+#define UPGRADE_FLOOR_ADVICE                                                                       \
+	"start this version on all members or, if 0.10.0 leads, run `synod upgrade release` with " \
+	"the command of 0.10.0"
+
 #endif

@@ -707,7 +707,7 @@ play_all(void)
 	play_acl_scheme(ACL_X509, "CN=app");
 	play_acl_scheme(ACL_SASL, "app");
 	play_access_key();
-	if (level >= LEVEL_FLOOR) {
+	if (level >= 7) {
 		play_hidden_metadata();
 		play_removal_during_handover();
 		play_recipes();

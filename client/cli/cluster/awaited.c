@@ -74,7 +74,7 @@ find_unready_voter(const struct synod_status *status, const struct verdict *verd
 		if (row->problem != NULL && strstr(row->problem, ACCESS_PENDING) != NULL)
 			return name_member(text, row->name, ACCESS_PENDING);
 		if (row->level < LEVEL_FLOOR && verdict->leader != NULL)
-			return name_member(text, row->name, "it has not reached feature level 7");
+			return name_member(text, row->name, "it has not reached feature level 8");
 		if (!verdict_is_settled(verdict) && verdict->leader != NULL &&
 		    verdict->awaited != UINT64_MAX && row->applied < verdict->awaited)
 			return name_member(text, row->name, "it has not applied the latest writes");

@@ -15,6 +15,7 @@
 #include "shared/base/error.h"
 #include "shared/protocol/missing_files.h"
 #include "shared/protocol/slow_member.h"
+#include "shared/protocol/upgrade_hold.h"
 #include "shared/zookeeper/principal.h"
 
 #define DAY_S           86400
@@ -338,10 +339,8 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 	else if (member->problem && strstr(member->problem, "state hash mismatch") != NULL)
 		add(diagnosis, member->name, "health", NEXT_HASH_MISMATCH, "%s", member->problem);
 	else if (member->problem && strstr(member->problem, "serves nothing until") != NULL)
-		add(diagnosis, member->name, "health",
-		    verdict->leader ? "run `synod upgrade finalize`, or upgrade the leader too"
-		                    : "run this version on a majority of the members",
-		    "%.*s", (int)strcspn(member->problem, ":"), member->problem);
+		add(diagnosis, member->name, "health", UPGRADE_FLOOR_ADVICE, "%.*s",
+		    (int)strcspn(member->problem, ":"), member->problem);
 	else if (dns_action != NULL)
 		add(diagnosis, member->name, "roles", dns_action, "%.*s",
 		    (int)strcspn(member->problem, ";"), member->problem);

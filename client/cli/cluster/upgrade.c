@@ -25,10 +25,9 @@
 struct upgrade {
 	uint64_t level;  /* the highest that a member has applied */
 	uint64_t lowest; /* the lowest */
-	uint64_t target; /* the highest that a member supports, but LEVEL_FLOOR comes first */
+	uint64_t target; /* the highest that a member supports */
 	uint64_t revision;
 	bool is_held;
-	bool rises_to_floor; /* it is below, and is raised despite a hold or an absent member */
 	char blockers[BLOCKERS_SIZE]; /* "b is down, c is too old"; empty: none */
 };
 
@@ -40,16 +39,12 @@ is_leader(const struct synod_member_status *member)
 	return strcmp(member->role, "leader") == 0;
 }
 
-/* The newest version knows best what the others lack, and among equals the leader decides.  Below
- * the floor, the leader's version decides what happens. */
+/* The newest version knows best what the others lack, and among equals the leader decides. */
 static bool
-is_better_witness(const struct synod_member_status *member, const struct synod_member_status *than,
-                  uint64_t level)
+is_better_witness(const struct synod_member_status *member, const struct synod_member_status *than)
 {
 	if (than == NULL)
 		return true;
-	if (level < LEVEL_FLOOR && is_leader(member) != is_leader(than))
-		return is_leader(member);
 	if (member->details->level_supported != than->details->level_supported)
 		return member->details->level_supported > than->details->level_supported;
 	return !is_leader(than) && (is_leader(member) || member->applied > than->applied);
@@ -82,14 +77,11 @@ upgrade_of(const struct synod_status *status, struct upgrade *upgrade)
 	for (size_t i = 0; i < status->member_count; i++) {
 		const struct synod_member_status *member = &status->members[i];
 
-		if (!member->error && is_better_witness(member, witness, upgrade->level))
+		if (!member->error && is_better_witness(member, witness))
 			witness = member;
 	}
 	upgrade->target = witness != NULL ? witness->details->level_supported : LEVEL_FLOOR;
-	upgrade->rises_to_floor = upgrade->level < LEVEL_FLOOR && upgrade->target > LEVEL_FLOOR;
-	if (upgrade->rises_to_floor)
-		upgrade->target = LEVEL_FLOOR;
-	else if (witness != NULL)
+	if (witness != NULL && upgrade->level >= LEVEL_FLOOR)
 		snprintf(upgrade->blockers, BLOCKERS_SIZE, "%s", witness->details->level_blockers);
 }
 
@@ -105,13 +97,9 @@ describe(const struct upgrade *upgrade)
 {
 	const char *held = upgrade->is_held ? "held" : "not held";
 
-	if (upgrade->target < LEVEL_FLOOR)
-		return must_format("feature level %" PRIu64 " is too old for this version, and so "
-		                   "are the members",
-		                   upgrade->level);
-	if (upgrade->rises_to_floor)
-		return must_format("feature level %" PRIu64 " rises to %d as soon as this version "
-		                   "leads%s",
+	if (upgrade->level < LEVEL_FLOOR)
+		return must_format("feature level %" PRIu64 " is too old for this version, which "
+		                   "raises it to %d as soon as it leads%s",
 		                   upgrade->level, LEVEL_FLOOR,
 		                   upgrade->is_held ? "; the hold then applies to that level" : "");
 	if (upgrade->target <= upgrade->level)
@@ -152,14 +140,8 @@ upgrade_print_summary(const struct synod_status *status)
 static const char *
 advice_for(const struct upgrade *upgrade)
 {
-	if (upgrade->target < LEVEL_FLOOR)
-		return "stop all members, and start them with this version: see "
-		       "operating/upgrades.md in the manual";
-	if (upgrade->rises_to_floor)
-		return "run this version on a majority of the members";
 	if (upgrade->level < LEVEL_FLOOR)
-		return "this version serves nothing at that level: run `synod upgrade finalize` "
-		       "before you upgrade a member, then `synod upgrade hold` to allow a rollback";
+		return UPGRADE_FLOOR_ADVICE;
 	return "new features stay off during a hold: run `synod upgrade finalize` when every "
 	       "member "
 	       "is upgraded and you no longer need to roll back";
@@ -205,9 +187,6 @@ upgrade_hint(const struct cli *cli)
 	synod_status_free(status);
 	if (!upgrade.is_held || upgrade.target <= upgrade.level)
 		return NULL;
-	if (upgrade.level < LEVEL_FLOOR)
-		return "the feature level is held below the lowest that this version supports: run "
-		       "`synod upgrade finalize`";
 	return "the feature level is held: upgrade every member, then run `synod upgrade "
 	       "finalize`, after which no rollback is possible";
 }
@@ -273,9 +252,14 @@ look(struct cli *cli, bool needs_admin, struct upgrade *upgrade)
 	if (error != SYNOD_OK && error != SYNOD_NOT_FOUND && (error != SYNOD_DENIED || needs_admin))
 		code = cli_fail(cli, "upgrade", error, result);
 	else if (result != NULL &&
-	         (result->revision > upgrade->revision || upgrade->rises_to_floor))
+	         (result->revision > upgrade->revision || upgrade->level < LEVEL_FLOOR))
 		code = await_members(cli, result->revision, 0, upgrade);
 	synod_result_free(result);
+	/* An older leader would raise the level without protecting the keys that rules hide. */
+	if (code == 0 && needs_admin && upgrade->level < LEVEL_FLOOR)
+		code = cli_refuse("upgrade", SYNOD_CONFLICT,
+		                  "the feature level is too old for this version of the command",
+		                  UPGRADE_FLOOR_ADVICE);
 	return code;
 }
 
@@ -338,10 +322,6 @@ command_upgrade_hold(struct cli *cli)
 	if (code != 0)
 		return code;
 	level = upgrade.level;
-	if (level < LEVEL_FLOOR)
-		return cli_refuse("upgrade hold", SYNOD_CONFLICT,
-		                  "a feature level below 7 cannot be held: this version raises it",
-		                  "run `synod upgrade finalize`, and then hold level 7");
 	code = place_hold(cli, &upgrade);
 	if (code != 0)
 		return code;
@@ -353,7 +333,7 @@ command_upgrade_hold(struct cli *cli)
 	return report(cli, &upgrade);
 }
 
-/* Level 0 refuses to delete even a missing node below /synod, so look first. */
+/* Look first, so that the audit log has no failed deletion. */
 static int
 delete_if_present(struct cli *cli, const char *path)
 {

@@ -5,10 +5,8 @@ import json
 import socket
 from typing import Any
 
-import pytest
-
 import synod
-from cluster import PERMISSIONS, RELEASED_MEMBERS, Cluster
+from cluster import PERMISSIONS, Cluster
 from harness import STEADY
 from hosts import ENSEMBLE_HOST
 from program import SHORT_SESSION, Program, until
@@ -131,7 +129,6 @@ def test_a_drain_lasts_until_the_operator_ends_it(program: Program, ensemble: Cl
     assert record(ensemble, program)["state"] == "passing"
 
 
-@pytest.mark.skipif(bool(RELEASED_MEMBERS), reason="it needs feature level 8")
 def test_a_drain_outlasts_a_crash_but_not_a_deregistration(program: Program, ensemble: Cluster) -> None:
     client, process = program.connect(), program.spawn()
     register(program.connect(SHORT_SESSION, process), program)
@@ -231,7 +228,6 @@ def take_and_delete(ensemble: Cluster, program: Program, fields: dict[str, Any],
     ensemble.admin.transact([("put", path, text, {"kind": "ephemeral"}), ("delete", path, deletion)])
 
 
-@pytest.mark.skipif(bool(RELEASED_MEMBERS), reason="it needs feature level 8")
 def test_a_standby_tells_a_deregistration_from_a_removal(program: Program, ensemble: Cluster) -> None:
     client = program.connect()
     registration = register(client, program)

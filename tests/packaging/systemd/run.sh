@@ -394,7 +394,7 @@ watchdog_and_recovery() {
 }
 
 # The next steps run the three members of a stored ensemble on the administrator's machine.  Only a is the package's.
-HELD_SAMPLE=tests/data/ensembles/0.9.0-level-1-held.tar.xz
+HELD_SAMPLE=tests/data/ensembles/0.9.0-level-7-held.tar.xz
 HELD_PEERS=a=127.0.0.1:7401,b=127.0.0.1:7431,c=127.0.0.1:7441
 
 with_token() {
@@ -448,29 +448,23 @@ package_restarts() {
 upgrade_from_release() {
 	[ -x "${RELEASED_BIN[$LATEST_RELEASE]}/synodd" ] ||
 		{ skip_part "$LATEST_RELEASE is not in this repository's history" >&3; return; }
-	step "the package does not restart a member that is held below level 7, until the upgrade is finalized"
+	step "the package does not restart a member that is held below level 8, until the upgrade is finalized"
 	install -D -t "$(host_root "$ADMIN")/root/released" "${RELEASED_BIN[$LATEST_RELEASE]}"/synod{,d}
 	on "$ADMIN" sh -c "cp /etc/synod.conf default.conf && printf 'name = a\npeers = \"$HELD_PEERS\"\n' >>/etc/synod.conf"
 	start_held_ensemble
-	package_keeps_release 'is at feature level 1' 'synod upgrade finalize'
-	eventually with_token synod upgrade finalize
+	package_keeps_release 'is at feature level 7' 'synod upgrade finalize'
+	eventually with_token released/synod upgrade finalize
 	package_restarts 'dpkg --configure synod-server'
 
-	step "a hold at level 7 does not prevent the restart"
+	step "a hold at level 8 does not prevent the restart"
 	with_token synod upgrade hold
 	restart_with_release
 	package_restarts 'dpkg -i synod-server_*.deb'
-
-	step "the package does not restart a member with a network address until tls is set"
-	on "$ADMIN" sh -c "echo 'http = $ADMIN:7480' >>/etc/synod.conf"
-	restart_with_release
-	package_keeps_release 'because tls is not set' 'tls = off'
-	package_restarts 'echo "tls = off" >>/etc/synod.conf && dpkg --configure synod-server'
 	on "$ADMIN" systemctl stop synodd member-b member-c
 
 	step "a stopped ensemble is upgraded from a lower level"
 	start_held_ensemble
-	package_keeps_release 'is at feature level 1' 'synod upgrade finalize'
+	package_keeps_release 'is at feature level 7' 'synod upgrade finalize'
 	on "$ADMIN" sh -c 'systemctl stop synodd member-b member-c && dpkg --configure synod-server'
 	prints '^inactive$' property "$ADMIN" synodd ActiveState
 	start_others /usr/sbin/synodd

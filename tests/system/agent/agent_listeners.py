@@ -288,8 +288,7 @@ def credentials_browsers_and_foreign_hosts_get_no_default_token():
             assert reads_colour(agent, Host=host), host
         assert reads_colour(agent, X_Consul_Token="") and reads_colour(agent, query="&token=")
         assert reads_colour(agent, Authorization="Bearer ") and reads_colour(agent, **FETCH)
-        if "MEMBERS_BIN" not in os.environ:  # members of 0.9.0 prefer the password
-            assert reads_colour(agent, "other", Authorization="Basic cHJveHk6d3Jvbmc=", X_Consul_Token=OTHER)
+        assert reads_colour(agent, "other", Authorization="Basic cHJveHk6d3Jvbmc=", X_Consul_Token=OTHER)
         assert reads_colour(agent, User_Agent="Mozilla/5.0 (Linux) PowerShell/7.4.0")
         assert "no default token" not in agent.log.read_text()
         for own in ({"X_Consul_Token": OTHER}, {"Authorization": "Bearer " + OTHER}, {"query": "&token=" + OTHER},

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `synodd -n` fails beside a running member of a release below feature level 7, and passes once that member is stopped.
+# `synodd -n` fails beside a running member of a release below feature level 8, and passes once that member is stopped.
 # It needs no credentials.  tests/packaging/systemd/run.sh covers a hold, and the Debian package, which runs this check.
 # test: suite=nightly
 set -eu
@@ -27,7 +27,7 @@ check_release() (
 
 	exits "$2" "${command[@]}" 2>"$ENSEMBLE_DIR/said"
 	if [ "$2" != 0 ]; then
-		has "$ENSEMBLE_DIR/said" "is at feature level $level, but .* needs level 7"
+		has "$ENSEMBLE_DIR/said" "is at feature level $level, but .* needs level 8"
 		has "$ENSEMBLE_DIR/said" 'synod upgrade finalize.*or stop all members'
 	fi
 	member_stop a
@@ -41,9 +41,9 @@ check_release() (
 	"${command[@]}"
 )
 
-for version in 0.1.0 0.7.0 0.8.0; do
+for version in 0.1.0 0.9.0 0.10.0; do
 	released_build "$version" || skip "the git history does not contain $version"
 done
 check_release 0.1.0 1
-check_release 0.7.0 1
-check_release 0.8.0 0
+check_release 0.9.0 1
+check_release 0.10.0 0

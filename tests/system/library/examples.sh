@@ -155,26 +155,24 @@ for _ in {1..600}; do
 done
 [ "$count" -gt $((before + 3)) ]
 
-if [ -x "$SYNOD_BIN/examples/event_loop" ] || [ ! -L "$SYNOD_BIN/synodd" ]; then # the latest release may lack it
-	echo "event_loop: it serves and stops without an ensemble, and hands over when it stops"
-	run lonely env SYNOD_ENDPOINTS=127.0.0.1:1 "$SYNOD_BIN/examples/event_loop" lonely
-	expect lonely 'lonely is serving'
-	kill -TERM "$pid"
-	lonely=$pid
-	run loop1 "$SYNOD_BIN/examples/event_loop" loop1
-	loop1=$pid
-	expect loop1 'loop1 leads'
-	run loop2 "$SYNOD_BIN/examples/event_loop" loop2
-	loop2=$pid
-	expect loop1 'task: OK'
-	expect loop2 'task: OK'
-	kill -TERM "$loop1"
-	wait "$loop1"
-	expect loop2 'loop2 leads'
-	kill -TERM "$loop2"
-	wait "$loop2"
-	wait "$lonely"
-fi
+echo "event_loop: it serves and stops without an ensemble, and hands over when it stops"
+run lonely env SYNOD_ENDPOINTS=127.0.0.1:1 "$SYNOD_BIN/examples/event_loop" lonely
+expect lonely 'lonely is serving'
+kill -TERM "$pid"
+lonely=$pid
+run loop1 "$SYNOD_BIN/examples/event_loop" loop1
+loop1=$pid
+expect loop1 'loop1 leads'
+run loop2 "$SYNOD_BIN/examples/event_loop" loop2
+loop2=$pid
+expect loop1 'task: OK'
+expect loop2 'task: OK'
+kill -TERM "$loop1"
+wait "$loop1"
+expect loop2 'loop2 leads'
+kill -TERM "$loop2"
+wait "$loop2"
+wait "$lonely"
 
 wait "$caller" || { tail -n 3 "$out/caller"; exit 1; }
 grep -q '^1000 calls, 0 failed$' "$out/caller"

@@ -37,7 +37,8 @@ check
 event "a scheduled backup of level $CURRENT_LEVEL by the command of $OLD_VERSION, and its restore"
 synod -q lock /order -- "$CURRENT/synod" -q put /order paid
 mkdir "$out/series"
-"$OLD_BIN/synod" backup --keep 1 "$out/series"
+# It writes the backup, but fails if it cannot verify a newer level.
+exits $((OLD_LEVEL < CURRENT_LEVEL)) "$OLD_BIN/synod" backup --keep 1 "$out/series"
 state save after
 check_restore_by_release "$out"/series/*.db
 restore "$out"/series/*.db

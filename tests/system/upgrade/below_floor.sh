@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# A member of this version serves nothing beside a majority of 0.9.0 that holds level 1, and says why.  It serves once that
-# majority has finalized.
+# A member of this version serves nothing beside a majority of the latest release that holds level 7, and says why.  It
+# serves once the command of that release has ended the hold.
 # test: subject=ensemble needs=releases
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 # shellcheck source=tests/system/upgrade/data/three_members.sh
 . tests/system/upgrade/data/three_members.sh
-released_build 0.9.0 || skip "the git history does not contain 0.9.0"
+released_build "$LATEST_RELEASE" || skip "the git history does not contain $LATEST_RELEASE"
 
-old=${RELEASED_BIN[0.9.0]} sample=tests/data/ensembles/0.9.0-level-1-held out=$ENSEMBLE_DIR
-REASON='serves nothing until the ensemble reaches feature level 7.*synod upgrade finalize'
+old=${RELEASED_BIN[$LATEST_RELEASE]} sample=tests/data/ensembles/0.9.0-level-7-held out=$ENSEMBLE_DIR
+REASON='serves nothing until the ensemble reaches feature level 8.*synod upgrade release'
 
 # responds STATUS PATH [PATTERN]: at the gateway of member c.  The body goes to $out/body.
 responds() {
@@ -23,10 +23,10 @@ at_c() {
 	synod -e "${MEMBER_CLIENTS[c]}" "$@"
 }
 
-# The long election timeouts keep the leadership with 0.9.0: this version would raise the level.
+# The long election timeouts keep the leadership with the release: this version would raise the level.
 unpack_ensemble "$sample.tar.xz"
 SYNOD_BIN=$old start_members a b
-until_true "$old/synod" put /beside 'written by 0.9.0'
+until_true "$old/synod" put /beside 'written by the release'
 start_members c
 until_true responds 503 /readyz "$REASON"
 
@@ -49,14 +49,14 @@ done
 for request in "${requests[@]}"; do
 	wait "$request" || fail "the gateway serves data: $(cat "$out"/request-*/body)"
 done
-levels_are 1 a b c || fail "the level has risen under a leader of 0.9.0"
+levels_are 7 a b c || fail "the level has risen under a leader of the release"
 
-synod -q upgrade finalize
+"$old/synod" -q upgrade release
 synod status --wait 60 >/dev/null
 until_true responds 200 /readyz
 responds 200 '/readyz?read' || fail "/readyz?read: $(cat "$out/body")"
-levels_are 7 a b c || fail "the level is not 7: $(synod upgrade)"
-[ "$(at_c get /beside --consistency local)" = 'written by 0.9.0' ] || fail "the member lacks a write"
+levels_are 8 a b c || fail "the level is not 8: $(synod upgrade)"
+[ "$(at_c get /beside --consistency local)" = 'written by the release' ] || fail "the member lacks a write"
 exits 3 at_c get /refused 2>/dev/null
 answers_at c compare "$sample.answers"
 until_true eval 'synod status | grep "state hashes of 3 agree"'

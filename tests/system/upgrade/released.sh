@@ -22,18 +22,15 @@ declare -A mixtures=()
 # run_examples NAME HEADERS CLIENT SERVER: the last three are build directories.  The examples of the release are
 # compiled and linked with HEADERS, and run with the library and the command of CLIENT.
 run_examples() {
-	local bin=$work/$1 headers=$2 client=$3 server=$4 source name compiler library
+	local bin=$work/$1 headers=$2 client=$3 server=$4 source name compiler
 	mkdir -p "$bin/examples"
 	# This libsynod.so.1 is for today's Python module.
 	ln -s "$server/synodd" "$client/synod" "$SYNOD_BIN/libsynod.so.1" "$bin"
 	for source in "$RELEASES/$LATEST_RELEASE"/examples/{c/*.c,cpp/workers.cc}; do
 		name=${source##*/} compiler=("$CC" -std=c11)
 		[[ $name == *.c ]] || compiler=("$CXX" -std=c++17)
-		# As the changelog says, a program that uses a counter or a queue is not upgraded before the members.
-		library=$client
-		[ "$server" != "$latest" ] || ! grep -qE 'synod_counter_|synod_queue_|work_queue' "$source" || library=$latest
 		"${compiler[@]}" -D_GNU_SOURCE -Wall -Wextra -Werror -pthread -I"$headers/include" \
-			-o "$bin/examples/${name%.*}" "$source" "$headers/libsynod.so" -Wl,-rpath,"$library"
+			-o "$bin/examples/${name%.*}" "$source" "$headers/libsynod.so" -Wl,-rpath,"$client"
 	done
 	ldd "$bin/examples/quickstart" | grep -q "$client/libsynod.so" || fail "the examples load another library"
 	SYNOD_BIN=$bin bash tests/system/library/examples.sh

@@ -67,15 +67,15 @@ check_order() {
 	start_members "$first" c
 	members_listen 60
 	until_true setup_synod -e "${MEMBER_CLIENTS[c]}" stat /
-	until_true levels_are 7 "$first" c
-	upgrade_is 7 "$held" || fail "without $last: $(synod upgrade)"
+	until_true levels_are 8 "$first" c
+	upgrade_is 8 "$held" || fail "without $last: $(synod upgrade)"
 	has_tail c "$unchosen"
 
 	start_members "$last"
 	ensemble_serves a b c || fail "the members do not agree"
 	if [ "$held" = true ]; then
-		until_true grep "every member supports feature level $CURRENT_LEVEL, but level 7 is held" "$ENSEMBLE_DIR"/[abc].log
-		upgrade_is 7 true || fail "the hold is lost: $(synod upgrade)"
+		until_true grep "every member supports feature level $CURRENT_LEVEL, but level 8 is held" "$ENSEMBLE_DIR"/[abc].log
+		upgrade_is 8 true || fail "the hold is lost: $(synod upgrade)"
 		until_true hashes_agree 3
 		synod -q upgrade finalize
 	fi

@@ -76,7 +76,7 @@ waits_for_a_member_below_the_floor(void **state)
 {
 	(void)state;
 	rows[1].level = LEVEL_FLOOR - 1;
-	assert_awaits("member b: it has not reached feature level 7");
+	assert_awaits("member b: it has not reached feature level 8");
 }
 
 static void

@@ -402,15 +402,14 @@ assert_upgrade_note(unsigned level, unsigned leaders, unsigned others, const cha
 }
 
 static void
-the_advice_for_a_hold_depends_on_its_level_and_the_leader(void **state)
+the_advice_for_a_hold_depends_on_its_level(void **state)
 {
 	(void)state;
-	assert_upgrade_note(7, 7, 8, "level 8 needs every member: c is too old",
+	assert_upgrade_note(8, 8, 9, "level 9 needs every member: c is too old",
 	                    "when every member is upgraded");
-	assert_upgrade_note(3, 7, 7, "every member supports level 7", "before you upgrade");
-	assert_upgrade_note(3, 7, 8, "every member supports level 7", "before you upgrade");
-	assert_upgrade_note(3, 8, 7, "the hold then applies to that level", "on a majority");
-	assert_upgrade_note(6, 6, 6, "too old for this version", "stop all members");
+	assert_upgrade_note(7, 8, 9, "too old for this version", "the command of 0.10.0");
+	assert_upgrade_note(3, 9, 9, "the hold then applies to that level", "on all members");
+	assert_upgrade_note(6, 6, 6, "too old for this version", "on all members");
 }
 
 int
@@ -435,8 +434,8 @@ main(void)
 		cmocka_unit_test_setup_teardown(troubles_of_the_machine_are_found, begin, end),
 		cmocka_unit_test_setup_teardown(a_preferred_site_needs_a_voter_and_the_leader,
 	                                        begin, end),
-		cmocka_unit_test_setup_teardown(
-			the_advice_for_a_hold_depends_on_its_level_and_the_leader, begin, end),
+		cmocka_unit_test_setup_teardown(the_advice_for_a_hold_depends_on_its_level, begin,
+	                                        end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/internal/recipe_support.h"
 #include "shared/base/error.h"
 #include "tests/support/fake_client.h"
 
@@ -383,54 +382,6 @@ a_number_is_used_up_in_the_end(void **state)
 	assert_int_equal(replies[0].error, SYNOD_NO_SPACE);
 	assert_written(1, "DELETE /nothing");
 	assert_written(2, "PUT /b");
-}
-
-/* The first copy of an addition meets FIRST_COPY, and all later ones are unsupported. */
-static void
-resend_an_unsupported_addition(enum fake_action first_copy, struct fake_fault filler,
-                               struct reply *addition)
-{
-	const struct synod_call call = {reply_on_done, addition, UINT_MAX};
-	struct reply put;
-
-	open_with_session();
-	fault(0, (struct fake_fault){.op = OP_ADD, .count = 1, .action = first_copy});
-	fault(0, (struct fake_fault){.op = OP_ADD, .count = MANY, .error = SYNOD_UNSUPPORTED});
-	fault(0, filler);
-	assert_int_equal(handle_add(setting->synod, "/n", 1, &call, NULL), SYNOD_OK);
-	setting_put(setting, "/b", 0, &put);
-	assert_int_equal(setting_await(setting, &put, 10000), SYNOD_OK);
-	assert_int_equal(addition->done_count, 1);
-	assert_int_equal(fake_member_requests(setting->members[0], OP_ADD), 2);
-}
-
-static void
-a_resent_write_of_a_higher_level_fails_at_once(void **state)
-{
-	const struct fake_fault failure = {.op = OP_DELETE,
-	                                   .count = 1,
-	                                   .action = FAKE_REFUSE_IN_LOG,
-	                                   .error = SYNOD_NOT_FOUND};
-	struct reply addition = {0};
-
-	(void)state;
-	resend_an_unsupported_addition(FAKE_DROP, failure, &addition);
-	assert_int_equal(addition.error, SYNOD_UNSUPPORTED);
-	assert_non_null(strstr(addition.message, "synod upgrade finalize"));
-}
-
-static void
-an_unsupported_resend_gets_the_result_of_an_executed_copy(void **state)
-{
-	static const uint8_t sum[] = {0x91, 0xc4, 1, '7'};
-	const struct fake_fault stored = {
-		.op = OP_DELETE, .count = 1, .action = FAKE_RESULT, .result = {sum, sizeof sum}};
-	struct reply addition = {0};
-
-	(void)state;
-	resend_an_unsupported_addition(FAKE_EXECUTE_DROP, stored, &addition);
-	assert_int_equal(addition.error, SYNOD_OK);
-	assert_string_equal(addition.data, "7");
 }
 
 static int
@@ -899,8 +850,6 @@ main(void)
 		TEST(results_that_waited_are_told_when_the_handle_is_closed),
 		TEST(uses_up_the_number_of_a_write_that_was_refused_before_the_log),
 		TEST(a_number_is_used_up_in_the_end),
-		TEST(a_resent_write_of_a_higher_level_fails_at_once),
-		TEST(an_unsupported_resend_gets_the_result_of_an_executed_copy),
 		TEST(a_release_without_a_timeout_waits_for_space),
 		TEST(a_release_with_a_timeout_reports_a_full_disk),
 		TEST(does_not_repeat_a_write_whose_time_ran_out_but_keeps_the_order),

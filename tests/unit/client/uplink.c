@@ -211,18 +211,18 @@ checks_the_version_that_a_member_offers(void **state)
 }
 
 static void
-refuses_a_member_that_does_not_know_the_lowest_served_level(void **state)
+refuses_only_members_before_0_8_0(void **state)
 {
 	struct reply reply;
 
 	(void)state;
-	fake_member_set_level(setting->members[0], LEVEL_FLOOR - 1);
+	fake_member_set_level(setting->members[0], 6);
 	setting_open(setting, 1, 0);
 	assert_int_equal(get(5000, &reply), SYNOD_WRONG_PROTOCOL);
 	assert_non_null(
 		strstr(reply.message, "the member is older than 0.8.0: upgrade the ensemble"));
 	assert_int_equal(fake_member_requests(setting->members[0], OP_GET), 0);
-	fake_member_set_level(setting->members[0], LEVEL_FLOOR);
+	fake_member_set_level(setting->members[0], 7);
 	fake_world_run_for(setting->world, 5000);
 	assert_int_equal(get(5000, &reply), SYNOD_OK);
 }
@@ -1076,7 +1076,7 @@ main(void)
 		TEST(clears_the_problem_of_a_busy_connection_when_the_leader_returns),
 		TEST(says_at_once_when_no_member_speaks_its_protocol),
 		TEST(checks_the_version_that_a_member_offers),
-		TEST(refuses_a_member_that_does_not_know_the_lowest_served_level),
+		TEST(refuses_only_members_before_0_8_0),
 		TEST(uses_the_member_that_does_speak_its_protocol),
 		TEST(does_not_mix_two_clusters),
 		TEST(follows_an_address_of_the_user_to_an_ensemble_that_was_set_up_anew),

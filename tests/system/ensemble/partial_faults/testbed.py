@@ -51,9 +51,9 @@ class Machine(hosts.Host):
 
 
 class Member(Machine):
-    def __init__(self, number: int, name: str, programs: Path = BIN) -> None:
+    def __init__(self, number: int, name: str) -> None:
         super().__init__(number, name)
-        self.program = str(programs / "synodd")
+        self.program = str(BIN / "synodd")
         self.admin = web.Client(f"{self.address}:{HTTP}", "admin")
         self.launch()
 
