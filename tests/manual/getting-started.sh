@@ -22,6 +22,12 @@ exits 143 wait "$web"
 run 'Taking a lock and electing a leader'
 printed 'with token [1-9]'
 printed 'is the leader'
+take 'Using a library'
+SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=$TOP/client/python PYTHONPYCACHEPREFIX=$SYNOD_BIN/pycache \
+	"${SYNOD_PYTHON[@]}" -c "$BLOCK" >>"$OUTPUT" 2>&1
+printed '^found 127.0.0.1 9000$'
+printed '^leading with token [1-9]'
+expect '^done$' synod get /report
 run 'Stopping the member'
 
 run 'Running three members on one machine'

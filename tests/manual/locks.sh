@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/using/locks.md; see harness.sh.
+# Runs the code blocks of docs/using/locks.md and jobs.md; see harness.sh.
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # the page's blocks set variables
 
@@ -15,6 +15,7 @@ run 'Listing holders and waiters'
 printed 'nightly report'
 exits 143 wait "$holder"
 
+open_page jobs
 # Three hosts start together, and the first attempt fails.  A fourth host is late.
 run 'Running a job once per period' 's/date -u/& -r today/'
 touch today
@@ -32,7 +33,9 @@ expect '^1 ' wc -l failures
 touch -d '48 hours' today
 again 'Running a job once per period' 2
 expect '^3 ' wc -l runs
+check_all_used
 
+open_page locks
 run 'Shared locks and semaphores'
 printed readers
 printed builds

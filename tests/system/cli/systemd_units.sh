@@ -40,13 +40,13 @@ while not os.path.exists("go"):
     time.sleep(0.05)
 END
 
-# copy_unit NAME PAGE
+# copy_unit NAME PAGE [HEADING]: the first unit of the page, or the first below that heading.
 copy_unit() {
 	# shellcheck disable=SC2016 # the backquotes are Markdown
-	sed -n '/^```ini$/,/^```$/{ /^```/!p }' "docs/using/$2.md" >"$root/etc/systemd/system/$1.service"
+	sed -n -e "/^#\+ ${3:-}/,\$!d" -e '/^```ini$/,/^```$/{ /^```$/q; /^```/!p }' "docs/using/$2.md" >"$root/etc/systemd/system/$1.service"
 }
 
-# install_unit NAME PAGE: also creates its user, credentials and program, and sets `files` to the program's directory.
+# install_unit NAME PAGE [HEADING]: also creates its user, credentials and program, and sets `files` to the program's directory.
 install_unit() {
 	copy_unit "$@"
 	cp -r "$ENSEMBLE_PKI/$1" "$root/etc/"
@@ -86,7 +86,7 @@ until_true state_is web inactive
 logged start TERM
 
 ensemble_user report lock /locks/report
-install_unit report locks
+install_unit report jobs "A timer's job"
 systemctl start --no-block report
 until_true logged start
 stops_under_its_lock report /locks/report
@@ -94,7 +94,7 @@ systemctl start report
 logged TERM start
 
 ensemble_user mailer lock /leaders/mailer
-install_unit mailer leader-election
+install_unit mailer jobs 'A permanent service'
 systemctl start mailer
 until_true logged start
 synod delete -r /leaders/mailer
