@@ -13,7 +13,7 @@ SUFFIXES = (".md", ".c", ".h", ".def", ".sh", ".py", ".conf", ".json", ".yml", "
 PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(?:c|h|def|sql|sh|py|md|go|java|ts)\b")
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 MANUAL = ("docs/", "etc/man/", "etc/synod.conf")
-MAY_NAME_RELEASES = ("docs/operating/upgrades.md", "docs/internals/feature-levels.md")
+MAY_NAME_RELEASES = ("docs/operating/upgrades.md", "docs/operating/older-releases.md", "docs/internals/feature-levels.md")
 
 
 def read(path):
@@ -66,6 +66,6 @@ def named_releases(path: str) -> Iterator[str]:
 
 
 findings = sorted({f"{path}: {name} does not exist" for path in files() for name in broken(path)})
-findings += sorted({f"{path}: move the text about {name} to docs/operating/upgrades.md"
+findings += sorted({f"{path}: move the text about {name} to docs/operating/older-releases.md"
                     for path in files() for name in named_releases(path)})
 sys.exit("\n".join(findings) or None)

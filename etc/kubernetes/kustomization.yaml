@@ -15,7 +15,7 @@ replicas:
 
 # Omits the namespace and the claim for backups, so that `kubectl delete -k` keeps all data.
 # WARNING: before you add this line to an existing installation, read "Kubernetes manifests" in
-# docs/operating/upgrades.md.  A tool that prunes can otherwise delete both objects, with all data.
+# docs/operating/older-releases.md.  A tool that prunes can otherwise delete both objects, with all data.
 components: [optional/keep-data]
 
 resources:

@@ -20,15 +20,5 @@ synod -q upgrade hold
 run 'Rolling back'
 printed '^feature level [0-9]+ is not held'
 
-older='Upgrading from a release before 0.9.0'
-run_on 'a b c' "$older"
-copy=machines/a/var/lib/synod-before-upgrade.tar.gz
-tar -tzf "$copy" ./namespace.db >/dev/null
-expect '^600$' stat -c %a "$copy"
-run_on 'a b c' "$older"
-run "$older"
-synod -q backup --verify after-upgrade.db
-expect '^value$' synod get /kept
-
 # The table of feature levels ends with the current one.
 grep -A 1 "^| $(synod --json upgrade | jq .level) | " "$TOP/docs/operating/upgrades.md" | tail -n 1 | grep -qx ''

@@ -79,7 +79,7 @@ def test_upgrade_of_all_files_prunes_nothing(tmp_path: pathlib.Path, version: st
     live = render(tmp_path)
     copy_manifests(tmp_path)
     shipped = render(tmp_path)
-    if version in WITHOUT_ANNOTATIONS:  # these need the first sync of "Kubernetes manifests" in upgrades.md
+    if version in WITHOUT_ANNOTATIONS:  # these need the first sync of "Kubernetes manifests" in older-releases.md
         assert pruned(live, shipped) == {NAMESPACE, BACKUPS}
         edit_kustomization(tmp_path, "s/^components/#&/")
         released, live = live, render(tmp_path)
