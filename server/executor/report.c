@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/executor/internal.h"
+#include "server/namespace/level.h"
 #include "server/namespace/membership/member.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/session/silence.h"
@@ -82,6 +83,7 @@ report_progress(struct executor *executor)
 	item->next_due_ms =
 		executor->is_down ? UINT64_MAX : namespace_next_due_ms(executor->namespace);
 	item->level = executor->is_down ? 0 : namespace_level(executor->namespace);
+	item->safe_level = executor->is_down ? 0 : level_first_safe(executor->namespace);
 	item->is_level_held = !executor->is_down && settings_is_level_held(executor->namespace);
 	item->is_restricted = !executor->is_down && namespace_is_closed(executor->namespace);
 	item->naming = executor->is_down

@@ -57,6 +57,9 @@ struct namespace;
 /* Apply a RECORD_LEVEL.  A delayed proposal must not lower the level, so it is ignored. */
 int level_apply(struct namespace *namespace, const struct command *record);
 
+/* Return the lowest level to which this state can be raised without revealing data; 0 for any. */
+unsigned level_first_safe(const struct namespace *namespace);
+
 /* Adopt a RECORD_LEVEL or RECORD_LATER_LEVEL that was just written or loaded. */
 int level_take(struct namespace *namespace, const struct command *record);
 

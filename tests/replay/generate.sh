@@ -28,8 +28,8 @@ record() {
 mkdir "$work/out"
 record scenarios "$B/replay/scenarios" "$level"
 record random "$B/replay/commands" 1 400 "$level"
-# An ensemble rises step by step, or from any earlier level straight to 7.
-for ((from = level == 7 || level == 0 ? 0 : level - 1; from < level; from++)); do
+# An ensemble rises step by step, or from any earlier level straight to a floor, which 7 was first.
+for ((from = level >= 7 || level == 0 ? 0 : level - 1; from < level; from++)); do
 	record "raised-from-$from" "$B/replay/scenarios" "$from" "$level"
 done
 tar -c --sort=name --owner=0 --group=0 --mtime=@0 -C "$work/out" . | gzip -9n >"tests/data/journals/level-$level.tar.gz"

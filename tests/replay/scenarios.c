@@ -715,12 +715,24 @@ play_all(void)
 	play_raise();
 }
 
+/* HIDDEN_KEYS_STAY: these rules precede the first raise. */
+static void
+play_early_key_rules(void)
+{
+	propose(level_command(7));
+	admin = open_session(ACCESS_ENSEMBLE);
+	grant("/services/old/password", "bob", 0);
+	grant(KV_SERVICES_PATH "/old", "bob", ACCESS_READ);
+}
+
 int
 main(int argc, char **argv)
 {
 	propose((struct command){.type = COMMAND_START, .ballot = ballot});
 	for (int i = 1; i < argc; i++) {
 		level = (unsigned)strtoul(argv[i], NULL, 10);
+		if (i == 1 && level >= 8)
+			play_early_key_rules();
 		if (level > 0)
 			propose(level_command(level));
 		play_all();
