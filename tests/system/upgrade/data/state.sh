@@ -241,6 +241,38 @@ queries_level_7() {
 	echo 'http kv/kv/rotated'
 }
 
+# The last client leaves one item released, and one claimed by a session that outlasts it.
+write_level_8() {
+	synod -q put -p /consul/kv/services/web/password s3cret
+	synod -q put /consul/kv/services/web/port 80
+	synod -q access grant ann read /consul/kv/services/web
+	synod -q access grant ann none /consul/kv/services/web/password
+	start_client register crashed --id one --address 192.0.2.7 --port 80
+	synod resolve crashed --wait 60
+	synod -q service drain crashed one --reason 'bad host'
+	kill_own KILL "${clients[-1]}"
+	synod -q session end "$(synod --json stat /services/crashed/one | jq -r .stat.owner)"
+	SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=$SYNOD_BIN/../../client/python python3 - <<-'END'
+		import os, synod
+		client = synod.Client(session_timeout=3600)
+		client.counter("/recipes/counter").add(41)
+		queue = client.queue("/recipes/queue")
+		for name in "taken", "claimed", "released", "waiting":
+		    queue.put(name)
+		queue.take()
+		claimed = queue.claim()
+		queue.claim().release()
+		os._exit(0)
+	END
+}
+
+queries_level_8() {
+	cat <<-'END'
+		for name in password port; do synod --json access check ann /consul/kv/services/web/$name; done
+		synod --json dump /recipes | jq -c '{path, data, kind: .stat.kind}'
+	END
+}
+
 queries_agent() {
 	cat <<-'END'
 		HTTP=$AGENT http agent/services | jq -c 'map_values({Service, Port, Tags, Meta})'
@@ -293,7 +325,10 @@ write_before_kill() {
 	for first in {1..1500..125}; do put_each /doomed x "$first" $((first + 124)); done
 	if [ "$level" -ge 2 ]; then
 		for first in {1..10000..1000}; do put_each /bulk "$(printf %0100d 0)" "$first" $((first + 999)); done
-		for first in {1..20}; do put_each /bulk "$(printf %0100d 1)" "$first" 40 10000; done
+		for first in {1..20}; do
+			put_each /bulk "$(printf %0100d 1)" "$first" 40 10000
+			sleep 0.1 # in one commit, the writes of several rounds would not count as scattered
+		done
 	fi
 	synod -q txn <<<'delete -r /doomed ; create /doomed ; put /doomed/00007 new'
 }
