@@ -294,7 +294,7 @@ def credentials_browsers_and_foreign_hosts_get_no_default_token():
         for own in ({"X_Consul_Token": OTHER}, {"Authorization": "Bearer " + OTHER}, {"query": "&token=" + OTHER},
                     {"Authorization": "Basic b3RoZXI6cGFzc3BocmFzZQ=="}):
             assert reads_colour(agent, "other", **own) and not reads_colour(agent, **own), own
-        for headers in ({"X_Consul_Token": "wrong"}, {"Origin": "http://127.0.0.1:8500"}, {"Accept_Language": "*"},
+        for headers in ({"X_Consul_Token": "wrong"}, {"Origin": "http://127.0.0.1:8500"},
                         {"Referer": "http://site.example/"}, {**FETCH, "Sec_Fetch_Site": "same-origin"},
                         {"Host": "site.example"}, {"Host": agent.name + ".site.example"},
                         {"Host": "127.0.0.1.site.example"}, {"Synod_Check": "1"}, {"User_Agent": "synod-check"},
@@ -308,7 +308,28 @@ def credentials_browsers_and_foreign_hosts_get_no_default_token():
         # No request on a connection inherits the token of an earlier one.
         connection = connect(agent.host, "127.0.0.1:8500")
         assert [exchange(connection, "GET", "/v1/kv/apps/colour", None, headers)[0]
-                for headers in ({}, {"Accept-Language": "en"}, {})] == [200, 403, 200]
+                for headers in ({}, {"Referer": "http://site.example/"}, {})] == [200, 403, 200]
+
+
+@case
+def fetch_behind_a_proxy_gets_the_default_token_or_an_error():
+    """It then has only headers that a page can send too."""
+    def request(method, target, host):
+        return agent.request(method, target, headers={"Host": host, "Accept-Language": "*", "User-Agent": "node"})
+    with new_agent("--default-token-file", save("default.token", DEFAULT)) as agent:
+        agent.ok("PUT", "/v1/agent/service/register", {"Name": "fetched"})
+        for host in "10.9.0.1:8501", "localhost", agent.name, agent.name.split(".")[0]:
+            assert b"fetched" in request("GET", "/v1/catalog/services", host)[1], host
+            assert request("HEAD", "/v1/kv/apps/colour", host)[0] == 200, host
+        for host in "consul:8500", "consul.example.com":
+            code, text = request("GET", "/v1/catalog/services", host)
+            assert code == 421 and b"an IP address or a token" in text, (code, text)
+
+        # A page of any site can send this GET to an IP address.
+        assert request("GET", "/v1/agent/service/deregister/fetched", "10.9.0.1")[0] == 421
+        assert "fetched" in agent.ok("GET", "/v1/agent/services")
+        assert request("PUT", "/v1/agent/service/deregister/fetched", "10.9.0.1")[0] == 200
+        wait_until(lambda: not agent.ok("GET", "/v1/agent/services"))
 
 
 @case
@@ -316,7 +337,8 @@ def a_program_gets_the_default_token_under_any_name_over_https():
     name = {"Host": "consul.example.com:8501"}
     with new_agent(*https("named"), "--default-token-file", save("default.token", DEFAULT), tls=context()) as agent:
         assert reads_colour(agent, **name) and reads_colour(agent, **name, **FETCH)
-        for headers in {"Accept_Language": "en"}, {"Origin": "https://" + name["Host"]}, {"Synod_Check": "1"}:
+        assert reads_colour(agent, **name, Accept_Language="*")
+        for headers in {"Sec_Fetch_Site": "none"}, {"Origin": "https://" + name["Host"]}, {"Synod_Check": "1"}:
             assert not reads_colour(agent, **name, **headers), headers
         assert send(agent.host, "127.0.0.1:8500", "GET", "/v1/kv/apps/colour", headers=name)[0] == 421
 
