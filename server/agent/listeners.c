@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "server/agent/forward/channel.h"
+#include "server/agent/forward/upstreams.h"
 #include "server/base/log.h"
 #include "shared/base/error.h"
 #include "shared/net/lookup.h"
@@ -86,8 +87,10 @@ are_all_absent(const char *list)
 }
 
 static void
-describe_absent(const char *option, const char *list, struct buffer *text)
+describe_addresses(const struct listeners *listeners, const char *option, const char *list,
+                   struct buffer *text)
 {
+	const struct upstreams *members = listeners->http->agent->upstreams;
 	char address[ADDRESS_LIST_ITEM_SIZE];
 
 	while (address_list_next(&list, address))
@@ -95,6 +98,13 @@ describe_absent(const char *option, const char *list, struct buffer *text)
 			text_format(text,
 			            "%s %s is not in effect until this host has that address\n",
 			            option, address);
+		else if (members->access == UPSTREAM_ACCESS_LOOPBACK &&
+		         !naming_host_is_loopback(address))
+			text_format(
+				text,
+				"%s %s serves only loopback clients, because " LOOPBACK_ONLY_TEXT
+				"\n",
+				option, address);
 }
 
 void
@@ -110,9 +120,9 @@ listeners_describe(const struct listeners *listeners, struct buffer *text)
 	else if (listeners->tls != NULL && listeners->renewal_s <= time(NULL))
 		text_format(text,
 		            "the certificate of --cert expires soon: replace it and reload\n");
-	describe_absent("--http", settings->http.address, text);
-	describe_absent("--https", settings->options->https, text);
-	describe_absent("--dns", settings->dns.address, text);
+	describe_addresses(listeners, "--http", settings->http.address, text);
+	describe_addresses(listeners, "--https", settings->options->https, text);
+	describe_addresses(listeners, "--dns", settings->dns.address, text);
 }
 
 /* ---- opening ---- */

@@ -327,6 +327,9 @@ read_all(struct agent_settings *settings)
 	         settings->has_domain ? domain : "consul");
 	snprintf(settings->datacenter, sizeof settings->datacenter, "%s",
 	         json_as_text(value_of(&reading, "datacenter")));
+	settings->denies_by_default =
+		strcmp(json_as_text(value_of(&reading, "acl.default_policy")), "deny") == 0 ||
+		strcmp(json_as_text(value_of(&reading, "acl_default_policy")), "deny") == 0;
 	warn_about_missing_options(&reading);
 	for (size_t i = 0; i < sizeof unsupported / sizeof unsupported[0]; i++)
 		if (is_set(&reading, unsupported[i].name, unsupported[i].usual))
@@ -389,5 +392,8 @@ settings_describe(const struct agent_settings *settings, const struct upstreams 
 	if (differ(settings->datacenter, members->datacenter))
 		text_format(text, "datacenter is not in effect: the members have datacenter = %s\n",
 		            members->datacenter);
+	if (settings->denies_by_default && members->access >= UPSTREAM_ACCESS_OPEN)
+		text_format(text, "acl.default_policy is not in effect: the members have no access "
+		                  "control\n");
 	text_add(text, buffer_slice(&settings->warnings));
 }

@@ -12,6 +12,7 @@
 #define ADVERTISED_DNS_HEADER        "X-Synod-DNS"
 #define ADVERTISED_DOMAIN_HEADER     "X-Synod-DNS-Domain"
 #define ADVERTISED_DATACENTER_HEADER "X-Synod-Datacenter"
+#define ADVERTISED_ACCESS_HEADER     "X-Synod-Access"
 #define ADVERTISED_SIZE              ((size_t)MEMBER_HOSTS_MAX * (MEMBER_ADDRESS_MAX + 1))
 
 enum advertised {
@@ -19,6 +20,7 @@ enum advertised {
 	ADVERTISED_DNS,     /* likewise */
 	ADVERTISED_MEMBERS, /* the HTTP addresses of all members, separated by commas */
 	ADVERTISED_DOMAIN,  /* the setting dns_domain */
+	ADVERTISED_ACCESS,  /* without access control: "loopback" or "open" */
 	ADVERTISED_COUNT,
 };
 

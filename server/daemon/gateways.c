@@ -228,6 +228,7 @@ gateways_open(struct gateways *gateways, const struct config *config,
 	if (config->tls != CONFIG_TLS_OFF && naming_host_is_any(options->member) &&
 	    config->advertise[0] != '\0')
 		complete.member = config->advertise;
+	advertised_set(ADVERTISED_ACCESS, config->is_loopback_only ? "loopback" : "open");
 	complete.dns = config->dns;
 	complete.datacenter = config->datacenter;
 	complete.session_ttl_min_s = (unsigned)config->consul_session_ttl_min;

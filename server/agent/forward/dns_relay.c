@@ -49,6 +49,7 @@ struct relayed_query {
 	size_t size_max;      /* of the response to the client */
 	bool is_foreign;      /* it can go to recursors */
 	bool is_recursing;
+	bool is_loopback;
 	unsigned attempts;                   /* at members, or else at recursors */
 	char member[MEMBER_ADDRESS_MAX + 1]; /* its HTTP address */
 	uint64_t deadline_ms;
@@ -56,12 +57,12 @@ struct relayed_query {
 	struct channel *channel; /* for TCP */
 };
 
-/* Respond with the header and the question of MESSAGE. */
+/* Respond with CODE, and the header and the question of MESSAGE. */
 static void
-send_failure(struct dns_port *port, struct dns_peer peer, struct slice message)
+send_failure(struct dns_port *port, struct dns_peer peer, struct slice message, uint8_t code)
 {
 	uint8_t response[512] = {message.bytes[0], message.bytes[1],
-	                         FLAG_RESPONSE | (message.bytes[2] & FLAGS_ECHOED), SERVFAIL};
+	                         FLAG_RESPONSE | (message.bytes[2] & FLAGS_ECHOED), code};
 	size_t end = HEADER_SIZE, size = HEADER_SIZE;
 
 	while (end < message.size && message.bytes[end] > 0 && message.bytes[end] <= LABEL_MAX)
@@ -82,6 +83,13 @@ disconnect(struct relayed_query *query)
 	query->channel = NULL;
 }
 
+static bool
+is_refused(const struct relayed_query *query)
+{
+	return !query->is_loopback &&
+	       query->relay->agent->upstreams->access == UPSTREAM_ACCESS_LOOPBACK;
+}
+
 /* Without a RESPONSE the query fails, unless it has that of a member. */
 static void
 finish(struct relayed_query *query, struct slice response)
@@ -97,7 +105,8 @@ finish(struct relayed_query *query, struct slice response)
 	if (out->size > 0)
 		dns_port_send(query->port, &query->peer, buffer_slice(out));
 	else
-		send_failure(query->port, query->peer, buffer_slice(&query->message));
+		send_failure(query->port, query->peer, buffer_slice(&query->message),
+		             is_refused(query) ? REFUSED : SERVFAIL);
 	disconnect(query);
 	wakeup_cancel(&query->wakeup);
 	LIST_REMOVE(query, link);
@@ -179,8 +188,11 @@ attempt(struct relayed_query *query)
 				    : upstreams_choose(agent, UPSTREAM_FOR_DNS, query->member);
 
 	disconnect(query);
-	if (query->is_foreign && (member == NULL || member->state > UPSTREAM_SUSPECT ||
-	                          query->attempts == ATTEMPTS_MAX)) {
+	if (is_refused(query) && !upstreams_await_access(agent)) {
+		finish(query, (struct slice){nullptr, 0});
+	} else if (!is_refused(query) && query->is_foreign &&
+	           (member == NULL || member->state > UPSTREAM_SUSPECT ||
+	            query->attempts == ATTEMPTS_MAX)) {
 		recurse(query);
 	} else if (member == NULL && upstreams_best_state(agent) == UPSTREAM_NEW) {
 		query->deadline_ms = agent->loop.now_ms + START_POLL_MS;
@@ -318,7 +330,7 @@ on_query(void *context, struct slice message, const struct dns_peer *peer)
 		return;
 	if (relay->query_count == relay->queries_max) {
 		log_warning("refusing DNS queries: %u are in flight", relay->query_count);
-		send_failure(&listener->port, *peer, message);
+		send_failure(&listener->port, *peer, message, SERVFAIL);
 		return;
 	}
 	struct relayed_query *query = check_calloc(1, sizeof *query);
@@ -326,6 +338,7 @@ on_query(void *context, struct slice message, const struct dns_peer *peer)
 	query->wakeup = (struct wakeup){.agent = relay->agent, .run = step, .context = query};
 	query->port = &listener->port;
 	query->peer = *peer;
+	query->is_loopback = dns_peer_is_loopback(peer);
 	query->socket = (struct watched){DESCRIPTOR_NONE, on_events};
 	text_add(&query->message, message);
 	plan(query);

@@ -25,6 +25,17 @@ enum upstream_state {
 	UPSTREAM_UNUSABLE, /* it has never responded, or does not support agents */
 };
 
+/* Whom a member serves.  If members differ, the last of these counts. */
+enum upstream_access {
+	UPSTREAM_ACCESS_UNKNOWN,
+	UPSTREAM_ACCESS_CONTROLLED,
+	UPSTREAM_ACCESS_OPEN,     /* it has no access control */
+	UPSTREAM_ACCESS_LOOPBACK, /* nor the setting tls, so it serves only its own host */
+};
+
+#define LOOPBACK_ONLY_TEXT                                                                         \
+	"the members serve only their own host: enable access control, or set tls = off on them"
+
 /* Connections to one member, which belong to call.c. */
 struct connection_pool {
 	TAILQ_HEAD(channel_list, channel) idle; /* the last one used is first */
@@ -39,6 +50,7 @@ struct upstream {
 	char dns[MEMBER_ADDRESS_MAX + 1];  /* numeric; "": it has none that the agent can reach */
 	char peer[MEMBER_ADDRESS_MAX + 1]; /* the numeric form of `http` */
 	enum upstream_state state;
+	enum upstream_access access;
 	char problem[400]; /* of the last heartbeat that failed */
 	bool is_given;     /* in --join */
 	bool is_advertised;
@@ -67,6 +79,7 @@ struct upstreams {
 	uint64_t choices;
 	uint64_t heard_ms; /* when a ready member last answered a heartbeat */
 	bool announces_stop;
+	enum upstream_access access;       /* it lasts through outages and restarts */
 	char domain[256], datacenter[256]; /* of the members, or "" while unknown */
 };
 
@@ -86,6 +99,9 @@ void upstreams_announce_stop(struct agent *agent);
 bool upstreams_are_announcing(const struct agent *agent);
 
 enum upstream_state upstreams_best_state(const struct agent *agent);
+
+/* Return true until the first heartbeats have told whether other hosts may be served. */
+bool upstreams_await_access(const struct agent *agent);
 
 /* Return the member for the next request, or NULL.  The best ones take turns.  Of the ready ones,
  * those in AVOIDED come last, which has HTTP addresses between commas. */

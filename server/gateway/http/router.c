@@ -106,11 +106,11 @@ is_allowed(struct exchange *exchange, bool is_trusted_host)
 	if (!is_probe(exchange) && !check_certificate(exchange))
 		return false;
 	if (!is_trusted_host && !(needs_user(exchange) && authentication_has_token(exchange))) {
-		exchange_refuse(
-			exchange, 421, "the Host header is not a name of this member or agent",
-			"use its IP address, its host name or localhost; to allow another "
-			"name, such as a proxy's, set http_name in the member's "
-			"configuration. " HOST_BROWSER_ADVICE);
+		exchange_refuse(exchange, 421,
+		                "the Host header is not a name of this member or agent",
+		                "use its IP address, its host name or localhost; to allow another "
+		                "name, such as a proxy's, set http_name in the member's "
+		                "configuration. " HOST_BROWSER_ADVICE);
 		return false;
 	}
 	if (!is_same_origin(head_field(&exchange->head, "origin"), host)) {

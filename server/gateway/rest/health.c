@@ -152,6 +152,10 @@ advertise(struct exchange *exchange)
 	exchange_field(exchange, ADVERTISED_DOMAIN_HEADER, text);
 	exchange_field(exchange, ADVERTISED_DATACENTER_HEADER,
 	               datacenter != NULL ? datacenter : "");
+	advertised_get(ADVERTISED_ACCESS, text, sizeof text);
+	exchange_field(exchange, ADVERTISED_ACCESS_HEADER,
+	               atomic_load(exchange->user->client.options.has_access_control) ? "controlled"
+	                                                                              : text);
 }
 
 /* The proxy of every client host sends this probe, so it must not cost the ensemble a write. */
