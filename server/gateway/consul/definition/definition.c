@@ -139,7 +139,7 @@ static void
 refuse_unsupported(const cJSON *json, struct definition_error *error)
 {
 	static const char *const mesh[] = {"Kind", "Proxy", "ProxyDestination", "Connect"};
-	static const char *const others[] = {"SocketPath", "Ports", "PeerName"};
+	static const char *const others[] = {"SocketPath", "Ports", "PeerName", "AI"};
 	bool has_sidecar =
 		definition_field(definition_field(json, "Connect"), "SidecarService") != NULL;
 

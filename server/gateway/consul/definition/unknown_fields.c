@@ -21,7 +21,7 @@ static const char *const check_fields[] = {
 static const char *const service_fields[] = {
 	"ID", "Name", "Service", "Address", "Port", "Ports", "SocketPath", "TaggedAddresses",
 	"Tags", "EnableTagOverride", "Meta", "Weights", "Check", "Checks", "Token", "Locality",
-	"Kind", "Proxy", "ProxyDestination", "Connect", "LocallyRegisteredAsSidecar", "ContentHash",
+	"Kind", "Proxy", "ProxyDestination", "Connect", "LocallyRegisteredAsSidecar", "ContentHash", "AI",
 	"Datacenter", "Namespace", "Partition", "PeerName", "CreateIndex", "ModifyIndex", NULL,
 };
 static const char *const catalog_fields[] = {
