@@ -85,6 +85,7 @@ install: all install-library ## install under PREFIX (and DESTDIR)
 	[ -e $(DESTDIR)$(SYSCONFDIR)/synod-agent.d ] || install -d $(DESTDIR)$(SYSCONFDIR)/synod-agent.d
 	install -m 755 $(B)/synodd $(B)/synod-agent $(DESTDIR)$(SBINDIR)
 	install -m 755 $(B)/synod $(DESTDIR)$(BINDIR)/synod
+	install -m 755 examples/nginx/synod-nginx $(DESTDIR)$(BINDIR)/synod-nginx
 	$(REMOVE_PYTHON)
 	for file in $(PYTHON_FILES); do install -D -m 644 client/python/$$file $(DESTDIR)$(PYTHONDIR)/$$file || exit 1; done
 	install -d $(DESTDIR)$(PYTHONDIR)/synod/_native
@@ -125,7 +126,7 @@ uninstall: $(B)/man/libsynod.3 ## remove the installed files, except configurati
 		$(DESTDIR)$(LIBDIR)/libsynod.so $(DESTDIR)$(LIBDIR)/libsynod.so.$(SOVERSION) \
 		$(DESTDIR)$(LIBDIR)/libsynod.so.$(VERSION) $(DESTDIR)$(LIBDIR)/pkgconfig/synod.pc \
 		$(PUBLIC_HEADERS:client/%=$(DESTDIR)$(INCLUDEDIR)/synod/%) $(UNITS:%=$(DESTDIR)$(UNITDIR)/%) \
-		$(DESTDIR)$(SBINDIR)/synodd-setup $(DESTDIR)$(USERSDIR)/synod.conf \
+		$(DESTDIR)$(BINDIR)/synod-nginx $(DESTDIR)$(SBINDIR)/synodd-setup $(DESTDIR)$(USERSDIR)/synod.conf \
 		$(DESTDIR)$(SBINDIR)/synod-agent $(DESTDIR)$(USERSDIR)/synod-agent.conf \
 		$(DESTDIR)$(DATADIR)/bash-completion/completions/synod \
 		$(DESTDIR)$(DATADIR)/zsh/site-functions/_synod \

@@ -153,8 +153,8 @@ done
 rest=()
 while IFS= read -r path; do rest+=("$path"); done < <(cd "$root" && find . \( -type f -o -type l \) -printf '%P\n')
 package synod net "$curl" "coordination and service discovery - command-line client
-This package contains the synod command, its shell completions and the manual." "${rest[@]}"
+This package contains the synod command, its shell completions, the handler synod-nginx and the manual." "${rest[@]}"
 field synod "$sasl"
-field synod "Suggests: synod-server, sqlite3"
+field synod "Suggests: synod-server, sqlite3, nginx, jq, curl"
 
 for name in libsynod-dev "$library" python3-synod synod-agent synod-server synod; do finish "$name"; done

@@ -16,7 +16,7 @@ printf '#!/bin/sh\nexec %s -p "%s" -c nginx.conf -e nginx.log "$@"\n' "$(command
 # Stands between `synod follow` and the handler, to keep each input.
 printf '#!/bin/sh\ntee -a "%s/inputs" | "$@"\n' "$PWD" >bin/record
 chmod +x server bin/*
-PATH=$PWD/bin:$PATH
+PATH=$PWD/bin:$TOP/examples/nginx:$PATH
 cat >nginx.conf <<END
 user root;
 pid nginx.pid;
@@ -66,7 +66,7 @@ run '3. Deploy from Git'
 run '3. Deploy from Git'
 expect :8081 synod resolve web --wait 60
 
-run '4. Follow it on the nginx hosts' "s,/usr/share/doc/synod,$TOP,; s,/usr/local/bin,bin,"
+run '4. Follow it on the nginx hosts'
 take '4. Follow it on the nginx hosts' "s,/etc/nginx,$PWD,; s/-- timeout/-- record timeout/"
 unit=$BLOCK
 systemctl_of_members=$(declare -f systemctl)

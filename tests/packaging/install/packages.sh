@@ -31,6 +31,8 @@ use_packages() {
 	cd /root
 	man -w 1 synod && man -w 8 synodd && man -w 5 synod.conf && man -w 3 synod_put
 	man -w 8 synodd-setup synod-agent
+	[ "$(dpkg -L synod | grep -cE '/(bin/synod-nginx|man1/synod-nginx.1.gz)$')" = 2 ]
+	synod-nginx 2>&1 | grep usage
 	test -s /usr/share/doc/synod/operating/deployment.md
 	test -s /usr/share/doc/synod/haproxy/consul.cfg
 	systemd-analyze verify --man=no /lib/systemd/system/synod{d.service,-agent.service,-backup.*} 2>/root/findings
