@@ -17,7 +17,9 @@ ENSEMBLE_STEADY=no
 . tests/system/upgrade/data/three_members.sh
 # shellcheck source=tests/system/upgrade/data/state.sh
 . tests/system/upgrade/data/state.sh
-for release in "$version" "$first" "$UNIVERSAL_CLIENT"; do
+client=$UNIVERSAL_CLIENT
+[ "${RELEASED_LEVEL[$first]}" -lt 8 ] || client=$version
+for release in "$version" "$first" "$client"; do
 	released_build "$release" || fail "the git history does not contain $release"
 done
 
@@ -39,7 +41,7 @@ start_ensemble() {
 
 # Releases before 0.3.0 store a hold, but their command cannot place it.
 place_hold() {
-	"${RELEASED_BIN[$UNIVERSAL_CLIENT]}/synod" -q upgrade hold
+	"${RELEASED_BIN[$client]}/synod" -q upgrade hold
 }
 
 # applied NAME: the last slot in the member's database.  SQLite would checkpoint the original.
@@ -62,7 +64,7 @@ is_only_in() {
 
 # One session writes /acknowledged/1 to 50, kills member b, and writes /unchosen, which only the leader can accept.
 write_tail() {
-	SYNOD_LIBRARY=${RELEASED_BIN[$UNIVERSAL_CLIENT]}/libsynod.so.1 PYTHONPATH=$RELEASES/$UNIVERSAL_CLIENT/client/python \
+	SYNOD_LIBRARY=${RELEASED_BIN[$client]}/libsynod.so.1 PYTHONPATH=$RELEASES/$client/client/python \
 		python3 - "${MEMBER_CLIENTS[a]}" "${MEMBER_PID[b]}" <<-'END' &
 		import os, signal, sys, synod
 		client = synod.Client(sys.argv[1], session_timeout=3600, timeout=60)
@@ -96,7 +98,7 @@ write_tail() {
 		queries_directory
 	} | grep -v 'member list' | # the roles will differ
 		answers record "$out/$sample.answers" "${omitted[@]}"
-	"${RELEASED_BIN[$UNIVERSAL_CLIENT]}/synod" --json upgrade |
+	"${RELEASED_BIN[$client]}/synod" --json upgrade |
 		jq -e --arg hold "$hold" ".level == $level and .held == (\$hold == \"held\")" || fail "the level or the hold is wrong"
 	write_tail
 } >/dev/null </dev/null
