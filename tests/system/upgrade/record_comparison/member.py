@@ -18,7 +18,7 @@ from records import MEMBER
 Arguments = Iterable[tuple[str, Any]]
 
 # What differs between two runs of one build.
-REVISION = re.compile(r'("(?:revision|created|modified|CreateIndex|ModifyIndex|ContentHash|Generation)": ?)'
+REVISION = re.compile(r'("(?:revision|created|modified|CreateIndex|ModifyIndex|ContentHash|Generation|Ensemble)": ?)'
                       r'("[\w-]*"|\d+)')
 OWNER = re.compile(r'("owner": ?)[1-9]\d*')
 OWNER_AND_REVISION = re.compile(r"(?<=[a-z])  +(-|\d+)  +\d+  ")  # columns of `synod service show`
