@@ -119,7 +119,8 @@ def host_names_rule_out_rebinding():
         assert status(host, **{"accept-language": "*", "connection": "close"}) == 421, "a page behind a proxy"
         language, close = {"accept-language": "*"}, {"connection": "close"}
         for headers, is_refused in ({**close, **language}, False), ({**language, **close}, True):  # Node, and a page
-            assert (ADMIN.status("HEAD", "/v1/catalog/datacenters", None, {"Host": host, **headers}) == 421) == is_refused
+            headers = {"Host": host, **headers, "accept-encoding": "identity"}  # Python would send the last one first
+            assert (ADMIN.status("HEAD", "/v1/catalog/datacenters", None, headers) == 421) == is_refused, headers
     for host in ("evil.example", "consul.evil.example:8500", "evil.xconsul", "a" * 300 + ".evil.example"):
         assert status(host) == 421, host
     assert status("consul.example.com", **TOKEN) == 200
