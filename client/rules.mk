@@ -1,7 +1,7 @@
 # libsynod and its public headers.
 
 PUBLIC_HEADERS := client/synod.h client/discovery.h client/synod.hpp $(wildcard client/cpp/*.hpp)
-SRC_library    := $(foreach layer,$(LIBRARY_LAYERS) shared,$(SRC_$(layer)))
+SRC_library    := $(filter-out shared/protocol/mistakes.c,$(foreach layer,$(LIBRARY_LAYERS) shared,$(SRC_$(layer))))
 
 .PHONY: libraries shared-library
 libraries: $(B)/libsynod.a $(B)/libsynod.so $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) ## only the library

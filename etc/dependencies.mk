@@ -2,7 +2,7 @@
 
 # tests/lint.sh lists the files that may use each library.
 LIBRARIES_shared := msgpack-c xxhash libssl libcrypto
-LIBRARIES_server := nng sqlite libsodium libconfuse ldns libsasl2 gssapi krb5
+LIBRARIES_server := nng sqlite libsodium libconfuse ldns libsasl2 gssapi krb5 unistring
 LIBRARIES_client := cjson
 
 # Flags are looked up once, when a recipe first uses them: by then missing packages have been installed.
@@ -15,7 +15,7 @@ CFLAGS_libraries = $(call flags,cflags,cflags $(LIBRARIES_shared) $(LIBRARIES_cl
 LIBS_shared  = $(call flags,shared,libs $(LIBRARIES_shared))
 LIBS_server  = $(call flags,server,libs $(LIBRARIES_server)) -lm
 LIBS_client  = $(call flags,client,libs $(LIBRARIES_client))
-LIBS_cli     = $(call flags,cli,libs sqlite libsodium libsasl2) -lm
+LIBS_cli     = $(call flags,cli,libs sqlite libsodium libsasl2 unistring) -lm
 LIBS_private = $(call flags,private,static-libs $(LIBRARIES_client) $(LIBRARIES_shared)) -pthread
 
 # The target deps-NAME provides NEEDS_NAME: libraries and DEBIAN_PACKAGE=PROGRAM, as etc/dependencies.sh describes.

@@ -31,6 +31,7 @@ ldns       ldns,libldns       ldns                -    ldns/ldns.h    libldns-de
 libsasl2   libsasl2           sasl2               -    sasl/sasl.h    libsasl2-dev
 krb5       -                  krb5                -    krb5.h         libkrb5-dev
 gssapi     -                  gssapi_krb5         -    gssapi/gssapi_krb5.h libkrb5-dev
+unistring  -                  unistring           -    unictype.h     libunistring-dev
 cmocka     cmocka             cmocka              -    cmocka.h       libcmocka-dev
 libuv      libuv              uv                  -    uv.h           libuv1-dev
 '
@@ -57,6 +58,7 @@ libsasl2-dev          cyrus-sasl-devel  libsasl
 libsodium-dev         libsodium-devel   libsodium
 libsqlite3-dev        sqlite-devel      sqlite
 libssl-dev            openssl-devel     openssl
+libunistring-dev      libunistring-devel libunistring
 libxxhash-dev         xxhash-devel      xxhash
 openssl               openssl           openssl
 python3               python3           python

@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 #include <search.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,7 @@
 #include "server/namespace/session/session.h"
 #include "shared/base/check.h"
 #include "shared/protocol/access.h"
+#include "shared/protocol/access_sum.h"
 
 #define RULE_PATH_SIZE (sizeof LEASES_PATH + 1 + ACCESS_NAME_MAX)
 
@@ -21,17 +23,18 @@ struct owned_lease {
 	char owner[]; /* empty: anonymous */
 };
 
-/* What all rules at PATH give SUBJECT, directly or through a role. */
+/* The rules at PATH for SUBJECT and for its roles. */
 struct lease_rule {
 	char path[RULE_PATH_SIZE];
 	char subject[ACCESS_NAME_MAX + 1];
-	unsigned rights;
+	struct access_sum sum;
 };
 
 struct lease_guard {
 	pthread_mutex_t mutex; /* held to change the trees, and by other threads to read them */
 	void *leases;          /* empty while access control is disabled */
 	void *rules;
+	atomic_uint level; /* the feature level */
 	/* Used by the executor only. */
 	bool is_valid, is_enabled;
 	uint64_t ruled;
@@ -139,7 +142,7 @@ load_lease(void *context, uint64_t id, uint64_t generation, uint64_t timeout_ms)
 }
 
 static void
-load_rule(void *context, struct slice path, struct slice subject, unsigned rights)
+load_rule(void *context, struct slice path, struct slice subject, unsigned rights, bool is_by_role)
 {
 	struct lease_rule *rule = check_calloc(1, sizeof *rule), **found;
 
@@ -150,7 +153,7 @@ load_rule(void *context, struct slice path, struct slice subject, unsigned right
 	}
 	found = (struct lease_rule **)tsearch(rule, (void **)context, compare_rules);
 	CHECK(found != NULL);
-	(*found)->rights |= rights;
+	access_sum_add(&(*found)->sum, is_by_role ? ACCESS_RANK_ROLE : ACCESS_RANK_USER, rights);
 	if (*found != rule)
 		free(rule);
 }
@@ -186,6 +189,7 @@ lease_guard_update(struct lease_guard *guard, struct namespace *namespace, uint6
 		namespace_each_lease_rule(namespace, load_rule, (void *)&rules);
 		replace_tree(guard, &guard->rules, rules);
 		guard->ruled = namespace_ruled(namespace);
+		atomic_store(&guard->level, namespace_level(namespace));
 	}
 	if (must_load) {
 		struct loading loading = {.namespace = namespace};
@@ -207,30 +211,27 @@ lease_guard_update(struct lease_guard *guard, struct namespace *namespace, uint6
 
 /* ---- deciding ---- */
 
-/* Add what the rule for SUBJECT at PATH gives to *RIGHTS; false if there is no such rule. */
-static bool
-add_rights(const struct lease_guard *guard, const char *path, const char *subject, unsigned *rights)
+static struct access_sum
+find_sum(const struct lease_guard *guard, const char *path, const char *subject)
 {
 	struct lease_rule key = {0}, **found;
 
 	snprintf(key.path, sizeof key.path, "%s", path);
 	snprintf(key.subject, sizeof key.subject, "%s", subject);
 	found = (struct lease_rule **)tfind(&key, &guard->rules, compare_rules);
-	if (found != NULL)
-		*rights |= (*found)->rights;
-	return found != NULL;
+	return found != NULL ? (*found)->sum : (struct access_sum){};
 }
 
-/* The rights of USER at PATH, where USER has ABOVE at the parent; as in shared/protocol/access.h.
- */
+/* Return the permissions of USER at PATH, if it has ABOVE at the parent. */
 static unsigned
 rights_at(const struct lease_guard *guard, const char *user, const char *path, unsigned above)
 {
-	unsigned rights = 0;
-	bool is_named = add_rights(guard, path, ACCESS_EVERYONE, &rights);
+	struct access_sum sum = find_sum(guard, path, user);
+	struct access_sum everyone = find_sum(guard, path, ACCESS_EVERYONE);
 
-	is_named |= add_rights(guard, path, user, &rights);
-	return is_named && (above & ACCESS_ADMIN) == 0 ? rights : above;
+	if (everyone.has_rule) /* load_rule() has stored it like a user's */
+		access_sum_add(&sum, ACCESS_RANK_EVERYONE, everyone.rights[ACCESS_RANK_USER]);
+	return access_sum_rights(&sum, above, atomic_load(&guard->level));
 }
 
 static bool

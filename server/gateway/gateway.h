@@ -67,12 +67,11 @@ struct gateway_options {
 	struct catalog_index *catalog;            /* see catalog/index.h */
 };
 
-/* A member serves only from LEVEL_FLOOR on, so only the rules of later levels need this test. */
-static inline bool
-gateway_has_rule(const struct gateway_options *options, enum level_rule rule)
+/* Return the feature level that the member has applied.  It serves only from LEVEL_FLOOR on. */
+static inline unsigned
+gateway_level(const struct gateway_options *options)
 {
-	return options->feature_level == NULL ||
-	       level_has(atomic_load(options->feature_level), rule);
+	return options->feature_level != NULL ? atomic_load(options->feature_level) : LEVEL_NEWEST;
 }
 
 /* Return true if network clients without a certificate must be refused at present: see

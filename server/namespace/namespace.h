@@ -205,10 +205,10 @@ uint64_t namespace_visibility(const struct namespace *namespace, struct slice us
 void namespace_explain_denial(const struct namespace *namespace, struct slice user, unsigned rights,
                               struct slice path, struct buffer *out);
 /* Call EACH for every rule at the root, at LEASES_PATH and at its children.  A rule for a role is
- * also reported for each user who has the role. */
-void namespace_each_lease_rule(const struct namespace *namespace,
-                               void (*each)(void *context, struct slice path, struct slice subject,
-                                            unsigned rights),
+ * also reported for each user who has the role, with IS_BY_ROLE. */
+typedef void lease_rule_visitor(void *context, struct slice path, struct slice subject,
+                                unsigned rights, bool is_by_role);
+void namespace_each_lease_rule(const struct namespace *namespace, lease_rule_visitor *each,
                                void *context);
 
 /* Write back, with the applied slot and the hash, into the open transaction.  The caller then

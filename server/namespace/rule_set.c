@@ -13,9 +13,12 @@ struct rule_set {
 };
 
 struct rule_set *
-rule_set_new(void)
+rule_set_new(unsigned level)
 {
-	return check_calloc(1, sizeof(struct rule_set));
+	struct rule_set *rules = check_calloc(1, sizeof *rules);
+
+	rules->namespace.access.level = level;
+	return rules;
 }
 
 void

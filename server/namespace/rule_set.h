@@ -12,7 +12,8 @@
 
 struct rule_set;
 
-struct rule_set *rule_set_new(void);
+/* LEVEL is the feature level by which the rules are combined. */
+struct rule_set *rule_set_new(unsigned level);
 void rule_set_free(struct rule_set *rules); /* accepts NULL */
 
 /* Add the node at PATH.  Parents must be added before their children. */

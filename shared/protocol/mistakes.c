@@ -2,39 +2,52 @@
 #include "shared/protocol/mistakes.h"
 
 #include <string.h>
+#include <unictype.h>
 
+#include "shared/base/utf8.h"
 #include "shared/protocol/access.h"
+#include "shared/protocol/kv_key.h"
 #include "shared/protocol/path.h"
 
+/* A variation selector is part of the character BEFORE it, as in many emoji. */
 static bool
-has_outer_space(const char *name, size_t size)
+is_invisible(uint32_t code, uint32_t before)
 {
-	/* Text copied from a web page may have a no-break or a zero-width space. */
-	static const char *const spaces[] = {" ", "\xc2\xa0", "\xe2\x80\x8b", "\xef\xbb\xbf"};
+	if (before >= 0x80 && uc_is_property_variation_selector(code) &&
+	    !uc_is_property_white_space(before) &&
+	    !uc_is_property_default_ignorable_code_point(before))
+		return false;
+	return uc_is_property_white_space(code) ||
+	       uc_is_property_default_ignorable_code_point(code);
+}
 
-	for (size_t i = 0; i < sizeof spaces / sizeof spaces[0]; i++) {
-		size_t width = strlen(spaces[i]);
+const char *
+mistake_at_ends(const char *text)
+{
+	struct slice rest = slice_of(text);
+	uint32_t before = '/', code = 0;
 
-		if (size >= width && (memcmp(name, spaces[i], width) == 0 ||
-		                      memcmp(name + size - width, spaces[i], width) == 0))
-			return true;
+	for (size_t size; (size = utf8_character(rest, &code)) > 0; before = code) {
+		rest = (struct slice){rest.bytes + size, rest.size - size};
+		if ((before == '/' || rest.size == 0 || rest.bytes[0] == '/') &&
+		    is_invisible(code, before))
+			return "a name begins or ends with a space or another invisible character";
 	}
-	return false;
+	return nullptr;
 }
 
 const char *
 mistake_in_name(const char *text)
 {
-	if (strchr(text, '*') != NULL)
-		return "'*' is not a wildcard";
-	while (*text != '\0') {
-		size_t size = strcspn(text, "/");
+	return strchr(text, '*') != NULL ? "'*' is not a wildcard" : mistake_at_ends(text);
+}
 
-		if (has_outer_space(text, size))
-			return "a name begins or ends with a space";
-		text += size + (text[size] == '/');
-	}
-	return NULL;
+const char *
+mistake_in_check(const char *user, const char *path)
+{
+	const char *mistake = user != nullptr ? mistake_at_ends(user) : nullptr;
+
+	return mistake != nullptr ? mistake : mistake_at_ends(path);
 }
 
 const char *
@@ -45,5 +58,9 @@ mistake_in_rule(const char *subject, const char *path)
 	if (mistake == NULL && path_is_reserved(slice_of(path)) &&
 	    !path_is_within(slice_of(path), slice_of(LEASES_PATH)))
 		return "rules have no effect in /synod, except in " LEASES_PATH;
+	if (mistake == NULL && kv_path_is_internal(slice_of(path)) &&
+	    !path_is_within(slice_of(path), slice_of(KV_SERVICES_PATH)))
+		return "rules have no effect here: the Consul key NAME has the permissions of "
+		       "/NAME";
 	return mistake != NULL ? mistake : mistake_in_name(path);
 }

@@ -77,7 +77,7 @@ act_rule(struct driver *driver)
 	if (!driver->profile.has_rules)
 		return;
 	if (one_in(choice, 4))
-		withheld = choose(choice, ACCESS_ALL + 1);
+		withheld = one_in(choice, 2) ? ACCESS_ALL : choose(choice, ACCESS_ALL + 1);
 	if (one_in(choice, 8))
 		administer(driver, slice_of(ACCESS_ROLES_PATH "/staff/bob"),
 		           one_in(choice, 2) ? slice_of("") : (struct slice){NULL, 0});

@@ -565,6 +565,32 @@ play_hidden_metadata(void)
 	delete_tree("/services/hidden");
 }
 
+/* ACLS_COVER_KEY_WRITES */
+static void
+play_protected_flags(void)
+{
+	const struct acl_entry entry = {ACL_ALL, slice_of("ip"), slice_of("192.0.2.1")};
+	struct client anonymous = open_session("");
+	struct buffer acl = BUFFER_EMPTY;
+
+	pack_array(&acl, 1);
+	acl_entry_encode(&acl, &entry);
+	SEND(&admin, CREATE, "/protected-key", .flags = OP_WITH_ACL, .acl = buffer_slice(&acl));
+	buffer_fini(&acl);
+	SEND(&anonymous, PUT, KV_METADATA_PATH "/protected-key/" KV_FLAGS, VALUE("7"),
+	     .flags = OP_PARENTS);
+	delete_tree("/protected-key");
+}
+
+/* NONE_CANCELS_WIDER */
+static void
+play_none(struct client *alice)
+{
+	grant("/shared", ACCESS_EVERYONE, ACCESS_WRITE | ACCESS_CREATE);
+	grant("/shared", "alice", 0);
+	SEND(alice, PUT, "/shared", VALUE(""));
+}
+
 /* SASL */
 static void
 play_sasl_login(void)
@@ -620,6 +646,8 @@ play_access_control(void)
 	play_permissions(&alice);
 	if (level_has_op(level, OP_KV_WRITE))
 		play_key_permissions(&alice);
+	if (level_has(level, RULE_NONE_CANCELS_WIDER - 1))
+		play_none(&alice);
 	play_sasl_login();
 	play_tokens();
 	delete_tree(ACCESS_CLOSED_PATH);
@@ -709,6 +737,7 @@ play_all(void)
 	play_access_key();
 	if (level >= 7) {
 		play_hidden_metadata();
+		play_protected_flags();
 		play_removal_during_handover();
 		play_recipes();
 	}

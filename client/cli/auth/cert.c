@@ -16,6 +16,7 @@
 #include "client/cli/util/memory.h"
 #include "shared/base/error.h"
 #include "shared/protocol/access.h"
+#include "shared/protocol/mistakes.h"
 
 #define ASK_MS       1000 /* unless --timeout says otherwise: an ensemble may not have begun yet */
 #define RENEW_ASK_MS 3000 /* longer, because keys are replaced if there is no response */
@@ -137,9 +138,8 @@ check_client(const char *name)
 {
 	const char *wrong;
 
-	if (access_name_is_good(slice_of(name), &wrong) &&
-	    (strchr(". ", name[0]) != NULL || name[strlen(name) - 1] == ' '))
-		wrong = "a name must not start with '.', or start or end with a space";
+	if (access_name_is_good(slice_of(name), &wrong))
+		wrong = name[0] == '.' ? "a name must not start with '.'" : mistake_at_ends(name);
 	return wrong;
 }
 

@@ -56,10 +56,13 @@ delegated_grant(struct cli *cli, const char *subject, unsigned rights, const cha
 int
 delegated_revoke(struct cli *cli, const char *subject, const char *path)
 {
-	char *rule = rights_rule_path(path, subject);
+	char *place = rights_rule_path(path, NULL), *rule = rights_rule_path(path, subject);
 	struct synod_result *result = NULL;
 	int error = synod_delete(cli->synod, rule, NULL, &result);
 
+	if (error == SYNOD_OK) /* this fails while the path has another rule */
+		(void)synod_delete(cli->synod, place, NULL, NULL);
+	free(place);
 	free(rule);
 	if (error != SYNOD_NOT_FOUND)
 		return finish(cli, path, error, result);

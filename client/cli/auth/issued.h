@@ -7,6 +7,7 @@
 #ifndef CLIENT_CLI_ISSUED_H
 #define CLIENT_CLI_ISSUED_H
 
+#include "client/cli/cli.h"
 #include "shared/tls/tls_issue.h"
 
 #define ISSUED_ID_DIGITS 16
@@ -47,5 +48,12 @@ char *issued_find_fingerprint(const char *directory, const char *text);
  * frees it.
  */
 char *issued_find_name(const char *directory, const char *name);
+
+/* Return the directory of `synod init` if the caller's certificate is in it, or else NULL.  The
+ * caller frees it. */
+char *issued_own_directory(const struct cli *cli);
+
+/* Return true if that directory has a certificate for NAME. */
+bool issued_has_user(const struct cli *cli, const char *name);
 
 #endif

@@ -15,6 +15,7 @@
 #include "client/cli/util/table.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
+#include "shared/protocol/mistakes.h"
 
 #define TOKEN_ID_SHOWN 12
 
@@ -446,6 +447,7 @@ plan_removal(struct cli *cli, struct rights *rights, void *context)
 	}
 	if (person)
 		take_out(&person->name);
+	rights_delete_unused(cli, rights, NULL);
 	return rights_check(cli, rights, before);
 }
 
@@ -517,6 +519,10 @@ command_role_add(struct cli *cli)
 	if (code == 0)
 		code = people_check_name(change.user);
 	if (code == 0)
+		code = cli_refuse_mistake(cli, mistake_at_ends(change.role));
+	if (code == 0)
+		code = cli_refuse_mistake(cli, mistake_at_ends(change.user));
+	if (code == 0)
 		code = rights_change(cli, plan_role_add, &change);
 	return confirm_done(cli, code, "%s has the role %s", change.user, change.role);
 }
@@ -557,6 +563,7 @@ plan_role_remove(struct cli *cli, struct rights *rights, void *context)
 	}
 	if (!change->user)
 		rights_delete(rights, must_format("%s/%s", ACCESS_ROLES_PATH, change->role));
+	rights_delete_unused(cli, rights, change->user ? NULL : change->role);
 	return rights_check(cli, rights, before);
 }
 
@@ -584,8 +591,10 @@ command_role_list(struct cli *cli)
 	for (size_t i = 0; i < rights.membership_count; i++) {
 		const struct membership *membership = &rights.memberships[i];
 
+		if (membership->user == NULL)
+			continue;
 		table_add(&table, "%s", membership->role);
-		table_add(&table, "%s", membership->user ? membership->user : "-");
+		table_add(&table, "%s", membership->user);
 		json_open(&json, NULL, '{');
 		json_string(&json, "role", membership->role);
 		json_string(&json, "user", membership->user);

@@ -10,7 +10,9 @@
 #include "client/cli/util/memory.h"
 #include "shared/base/error.h"
 #include "shared/net/naming.h"
+#include "shared/protocol/level.h"
 #include "shared/protocol/login.h"
+#include "shared/protocol/mistakes.h"
 #include "shared/protocol/path.h"
 
 struct preset {
@@ -170,7 +172,6 @@ plan_rule(struct cli *cli, struct rights *rights, const struct preset *preset, c
           unsigned given)
 {
 	struct rule *rule = rights_find_rule(rights, path, preset->role);
-	char text[ACCESS_TEXT_SIZE];
 	int code = 0;
 
 	if (rule != NULL && (given & ~rule->rights) == 0)
@@ -180,7 +181,6 @@ plan_rule(struct cli *cli, struct rights *rights, const struct preset *preset, c
 		given = rule->rights;
 	} else {
 		code = check_loss(cli, rights, preset->user, path, given);
-		rights_put(rights, rights_rule_path(path, NULL), path, 0);
 	}
 	for (size_t i = 0; i < rights->membership_count && rule == NULL && code == 0; i++) {
 		const struct membership *holder = &rights->memberships[i];
@@ -188,7 +188,27 @@ plan_rule(struct cli *cli, struct rights *rights, const struct preset *preset, c
 		if (holder->user != NULL && strcmp(holder->role, preset->role) == 0)
 			code = check_loss(cli, rights, holder->user, path, given);
 	}
-	rights_put(rights, rights_rule_path(path, preset->role), access_format(given, text), 0);
+	rights_put_rule(rights, path, preset->role, given);
+	return code;
+}
+
+/* A user's own `none` cancels the rule of its role at the same PATH. */
+static int
+check_cancelled(const struct cli *cli, const struct rights *rights, const char *user,
+                const char *path)
+{
+	const struct rule *own = rights_find_rule(rights, path, user);
+	char *what, *hint;
+	int code;
+
+	if (own == NULL || own->rights != 0 || cli->options.given[OPTION_FORCE] ||
+	    rights_given(rights, user, path, LEVEL_NEWEST) != 0)
+		return 0;
+	what = must_format("the role's rule on %s conflicts with this user's `none` there", path);
+	hint = must_format("first run `synod access revoke %s %s`, or use --force", user, path);
+	code = cli_refuse(user, SYNOD_CONFLICT, what, hint);
+	free(what);
+	free(hint);
 	return code;
 }
 
@@ -200,6 +220,8 @@ plan_preset(struct cli *cli, struct rights *rights, void *context)
 	int code = is_new ? people_plan_role(cli, rights, preset->role, preset->user) : 0;
 
 	preset->is_enforced = rights->is_closed;
+	for (size_t i = 0; i < preset->rule_count && code == 0; i++)
+		code = check_cancelled(cli, rights, preset->user, preset->rules[i].path);
 	for (size_t i = 0; i < preset->rule_count && code == 0; i++)
 		code = plan_rule(cli, rights, preset, preset->rules[i].path,
 		                 preset->rules[i].rights);
@@ -249,6 +271,8 @@ command_role_preset(struct cli *cli)
 
 	if (code == 0)
 		code = people_check_name(preset.user);
+	if (code == 0)
+		code = cli_refuse_mistake(cli, mistake_at_ends(preset.user));
 	if (code == 0)
 		code = rights_change(cli, plan_preset, &preset);
 	if (code == 0)

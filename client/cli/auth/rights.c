@@ -10,6 +10,9 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access_sum.h"
+#include "shared/protocol/level.h"
+#include "shared/protocol/path.h"
 #include "shared/protocol/protocol.h"
 #include "shared/tls/tls_issue.h"
 
@@ -50,6 +53,9 @@ add_rules(struct rights *rights, const struct snapshot_node *place, size_t count
 	bool is_in_effect = access_is_rules_path(slice_of(place->path),
 	                                         (struct slice){place->data, place->size});
 
+	rights->folders = grow(rights->folders, &rights->folder_count, sizeof *rights->folders);
+	rights->folders[rights->folder_count - 1] =
+		(struct rule_folder){must_copy(place->path), rights->rule_count, count};
 	for (const struct snapshot_node *node = place + 1; node <= place + count; node++) {
 		struct rule *rule;
 
@@ -252,6 +258,9 @@ rights_free(struct rights *rights)
 		free((char *)rights->operations[i].data);
 		free((struct synod_write_options *)rights->operations[i].write);
 	}
+	for (size_t i = 0; i < rights->folder_count; i++)
+		free(rights->folders[i].node);
+	free(rights->folders);
 	free(rights->rules);
 	free(rights->people);
 	free(rights->memberships);
@@ -351,24 +360,41 @@ rights_has_role(const struct rights *rights, const char *user, const char *role)
 	return false;
 }
 
-bool
-rights_rule_applies(const struct rights *rights, const struct rule *rule, const char *user)
+static unsigned
+given_at(const struct rights *rights, const char *user, struct slice path, uint64_t level)
 {
-	return strcmp(rule->subject, user) == 0 || strcmp(rule->subject, ACCESS_EVERYONE) == 0 ||
-	       rights_has_role(rights, user, rule->subject);
+	struct access_sum sum = {};
+
+	for (size_t i = 0; i < rights->rule_count; i++) {
+		const struct rule *rule = &rights->rules[i];
+
+		if (rule->path == nullptr || !slice_equal(slice_of(rule->path), path))
+			continue;
+		if (strcmp(rule->subject, ACCESS_EVERYONE) == 0)
+			access_sum_add(&sum, ACCESS_RANK_EVERYONE, rule->rights);
+		else if (strcmp(rule->subject, user) == 0)
+			access_sum_add(&sum, ACCESS_RANK_USER, rule->rights);
+		else if (rights_has_role(rights, user, rule->subject))
+			access_sum_add(&sum, ACCESS_RANK_ROLE, rule->rights);
+	}
+	return access_sum_rights(
+		&sum, path_is_root(path) ? 0 : given_at(rights, user, path_parent(path), level),
+		level);
+}
+
+unsigned
+rights_given(const struct rights *rights, const char *user, const char *path, uint64_t level)
+{
+	/* A rule that was written by hand may have an invalid path, and then has no effect. */
+	return path_check_short(slice_of(path), nullptr) == SYNOD_OK
+	               ? given_at(rights, user, slice_of(path), level)
+	               : 0;
 }
 
 bool
 rights_administers(const struct rights *rights, const char *user)
 {
-	for (size_t i = 0; i < rights->rule_count; i++) {
-		const struct rule *rule = &rights->rules[i];
-
-		if (rule->path && strcmp(rule->path, "/") == 0 && (rule->rights & ACCESS_ADMIN) &&
-		    rights_rule_applies(rights, rule, user))
-			return true;
-	}
-	return false;
+	return (rights_given(rights, user, "/", LEVEL_NEWEST) & ACCESS_ADMIN) != 0;
 }
 
 struct administration
@@ -471,16 +497,88 @@ rights_put(struct rights *rights, char *path, const char *data, uint64_t ttl_ms)
 	operation->write = write;
 }
 
-void
-rights_delete(struct rights *rights, char *path)
+static void
+add_deletion(struct rights *rights, char *path, bool is_recursive)
 {
 	struct synod_operation *operation = add_operation(rights);
 	struct synod_write_options *write = must_calloc(1, sizeof *write);
 
-	write->recursive = true;
+	write->recursive = is_recursive;
 	operation->op = SYNOD_OP_DELETE;
 	operation->path = path;
 	operation->write = write;
+}
+
+void
+rights_delete(struct rights *rights, char *path)
+{
+	add_deletion(rights, path, true);
+}
+
+static bool
+is_empty_folder(const struct rights *rights, const struct rule_folder *folder)
+{
+	for (size_t i = folder->first; i < folder->first + folder->count; i++)
+		if (rights->rules[i].path != nullptr)
+			return false;
+	return true;
+}
+
+/* A role that a rule names is kept, so that no new user can take its name and get the rule. */
+static bool
+is_unused_role(const struct rights *rights, const char *role)
+{
+	for (size_t i = 0; i < rights->membership_count; i++)
+		if (rights->memberships[i].user != nullptr &&
+		    strcmp(rights->memberships[i].role, role) == 0)
+			return false;
+	for (size_t i = 0; i < rights->rule_count; i++)
+		if (rights->rules[i].path != nullptr && strcmp(rights->rules[i].subject, role) == 0)
+			return false;
+	return true;
+}
+
+/* A change that takes admin from the caller makes any later operation of its transaction fail. */
+static bool
+is_still_permitted(const struct cli *cli, const struct rights *rights)
+{
+	char *self = rights_self(cli, rights);
+	bool is_permitted = !rights->is_closed ||
+	                    rights_administers(rights, self != nullptr ? self : ACCESS_ANONYMOUS);
+
+	free(self);
+	return is_permitted;
+}
+
+/* The deletions are not recursive: the REST API adds rules without a new version of ACCESS_PATH. */
+void
+rights_delete_unused(const struct cli *cli, struct rights *rights, const char *deleted_role)
+{
+	if (!is_still_permitted(cli, rights))
+		return;
+	for (size_t i = 0; i < rights->membership_count && rights->operation_count < CHANGES_MAX;
+	     i++) {
+		const char *role = rights->memberships[i].role;
+		bool is_done = (i > 0 && strcmp(rights->memberships[i - 1].role, role) == 0) ||
+		               (deleted_role != nullptr && strcmp(deleted_role, role) == 0);
+
+		if (!is_done && rights->memberships[i].user == nullptr &&
+		    is_unused_role(rights, role))
+			add_deletion(rights, must_format("%s/%s", ACCESS_ROLES_PATH, role), false);
+	}
+	for (size_t i = 0; i < rights->folder_count && rights->operation_count < CHANGES_MAX; i++)
+		if (is_empty_folder(rights, &rights->folders[i]))
+			add_deletion(rights, must_copy(rights->folders[i].node), false);
+}
+
+/* The folder is always written, because another client may have deleted it with its last rule. */
+void
+rights_put_rule(struct rights *rights, const char *path, const char *subject, unsigned given)
+{
+	char text[ACCESS_TEXT_SIZE];
+
+	rights_put(rights, rights_rule_path(path, nullptr), path, 0);
+	rights_put(rights, rights_rule_path(path, subject), access_format(given, text), 0);
 }
 
 char *
@@ -528,6 +626,17 @@ write_until_revoked(struct cli *cli, const struct synod_transaction *transaction
 	return error;
 }
 
+/* Return true if a node of rights_delete_unused() has gained a child, or is already deleted. */
+static bool
+has_failed_at_unused(const struct synod_operation *operations, const struct synod_result *result)
+{
+	if (result == NULL || result->failed_index < 0 ||
+	    (result->error != SYNOD_NOT_EMPTY && result->error != SYNOD_NOT_FOUND))
+		return false;
+	return operations[result->failed_index].op == SYNOD_OP_DELETE &&
+	       !operations[result->failed_index].write->recursive;
+}
+
 /* 0 and *IS_LATE: somebody else was first. */
 static int
 write_changes(struct cli *cli, struct rights *rights, bool *is_late)
@@ -555,7 +664,7 @@ write_changes(struct cli *cli, struct rights *rights, bool *is_late)
 	error = rights->revokes_own_certificate
 	                ? write_until_revoked(cli, &transaction)
 	                : synod_txn(cli->synod, &transaction, NULL, &result);
-	*is_late = error == SYNOD_CONFLICT ||
+	*is_late = error == SYNOD_CONFLICT || has_failed_at_unused(operations, result) ||
 	           (error == SYNOD_OK && result != NULL && !result->then_taken);
 	if (error && !*is_late)
 		code = cli_fail(cli, ACCESS_PATH, error, result);

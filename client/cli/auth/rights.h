@@ -16,6 +16,12 @@ struct rule {
 	unsigned rights;
 };
 
+/* The node that holds the rules for one path. */
+struct rule_folder {
+	char *node;
+	size_t first, count; /* among the rules */
+};
+
 struct person {
 	char *name;
 	bool has_password;
@@ -41,6 +47,8 @@ struct rights {
 	bool is_closed;
 	struct rule *rules;
 	size_t rule_count;
+	struct rule_folder *folders;
+	size_t folder_count;
 	struct person
 		*people; /* those with a password or a node of their own, and owners of tokens */
 	size_t person_count;
@@ -85,8 +93,9 @@ int rights_check(const struct cli *cli, const struct rights *rights, struct admi
 
 bool rights_is_role(const struct rights *rights, const char *name);
 bool rights_has_role(const struct rights *rights, const char *user, const char *role);
-/* Return true if RULE is for USER, for one of its roles or for everyone. */
-bool rights_rule_applies(const struct rights *rights, const struct rule *rule, const char *user);
+/* Return the permissions that the rules give USER at PATH, at the feature level LEVEL. */
+unsigned rights_given(const struct rights *rights, const char *user, const char *path,
+                      uint64_t level);
 struct rule *rights_find_rule(const struct rights *rights, const char *path, const char *subject);
 struct person *rights_find_person(const struct rights *rights, const char *name);
 
@@ -100,6 +109,12 @@ int rights_ask(struct cli *cli, const char *path, const char *user, struct synod
  * goes with all below it.  PATH is taken over. */
 void rights_put(struct rights *rights, char *path, const char *data, uint64_t ttl_ms);
 void rights_delete(struct rights *rights, char *path);
+/* Delete the folders without rules, and the roles that have neither a user nor a rule, as far as
+ * the transaction has room.  Call it last in a plan that removes rules or users.  DELETED_ROLE, if
+ * not null, is already deleted. */
+void rights_delete_unused(const struct cli *cli, struct rights *rights, const char *deleted_role);
+/* Put the rule that gives SUBJECT the permissions GIVEN at PATH. */
+void rights_put_rule(struct rights *rights, const char *path, const char *subject, unsigned given);
 char *rights_rule_path(const char *path, const char *subject);
 
 /*

@@ -13,15 +13,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "client/base/credentials.h"
 #include "client/cli/auth/authority.h"
+#include "client/cli/auth/issued.h"
 #include "client/cli/auth/presets.h"
 #include "client/cli/auth/revoke.h"
 #include "client/cli/auth/rights.h"
 #include "client/cli/util/memory.h"
 #include "shared/base/error.h"
+#include "shared/protocol/level.h"
 #include "shared/protocol/login.h"
 #include "shared/protocol/path.h"
 
@@ -51,29 +52,12 @@ add_user(struct role_check *check, const char *name)
 	check->users[check->user_count++] = must_copy(name);
 }
 
-/* Return the directory of `synod init` if the caller's certificate is in it, or else NULL. */
-static char *
-find_init_directory(const struct cli *cli)
-{
-	char *path = realpath(cli_credentials(cli)->certificate, NULL), *authority;
-
-	for (int i = 0; i < 2 && path != NULL && strrchr(path, '/') != NULL; i++)
-		*strrchr(path, '/') = '\0';
-	authority = path != NULL ? must_format("%s/authority", path) : NULL;
-	if (authority != NULL && access(authority, F_OK) != 0) {
-		free(path);
-		path = NULL;
-	}
-	free(authority);
-	return path;
-}
-
 /* The ensemble has no record of users with a certificate, but the directory of `synod init` does.
  */
 static void
 add_certified_users(struct role_check *check)
 {
-	char *directory = find_init_directory(check->cli), why[TLS_WHY_SIZE];
+	char *directory = issued_own_directory(check->cli), why[TLS_WHY_SIZE];
 	struct revoke_list revoked = {0};
 	struct dirent **entries = NULL;
 	struct tls_facts own, facts;
@@ -221,7 +205,8 @@ require_prometheus(struct role_check *check, const char *user, unsigned wanted)
 	               "alerts cannot name services, and /v1/sd is refused");
 }
 
-/* Rules at one path add up, so an intact rule of the role needs no request, which is slow. */
+/* Only a user's own `none` cancels an intact rule of its role, and that is a decision.  So such a
+ * rule needs no request, which is slow. */
 static bool
 is_intact(const struct rights *rights, const char *role, unsigned wanted, const char *path)
 {
@@ -308,22 +293,6 @@ check_user(struct role_check *check, const char *user)
 		note_unused(check, user);
 }
 
-/* Return true if a rule for / lets the user of DNS resolve services. */
-static bool
-root_admits_dns(const struct rights *rights)
-{
-	for (size_t i = 0; i < rights->rule_count; i++) {
-		const struct rule *rule = &rights->rules[i];
-
-		if (strcmp(rule->path, "/") == 0 &&
-		    ((rule->rights & ACCESS_ADMIN) != 0 ||
-		     (PRESET_RESOLVING & ~rule->rights) == 0) &&
-		    rights_rule_applies(rights, rule, LOGIN_USER_DNS))
-			return true;
-	}
-	return false;
-}
-
 /* A member's status does not say whether it serves DNS. */
 static void
 check_dns(struct role_check *check)
@@ -336,7 +305,7 @@ check_dns(struct role_check *check)
 			return; /* a member has reported it */
 	if (!has_rule_within(rights, LOGIN_USER_DNS, SERVICES_PATH) &&
 	    !names_within(rights, ACCESS_EVERYONE, SERVICES_PATH, PRESET_RESOLVING) &&
-	    !root_admits_dns(rights))
+	    (PRESET_RESOLVING & ~rights_given(rights, LOGIN_USER_DNS, "/", LEVEL_NEWEST)) != 0)
 		diagnosis_advise(check->diagnosis, "user " LOGIN_USER_DNS, CHECK_NAME,
 		                 "if you use DNS, run `synod role preset dns`",
 		                 "may not read any service: DNS lookups would fail");

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "client/cli/cluster/key_access.h"
+#include "client/cli/cluster/access_losses.h"
 #include "client/cli/cluster/status.h"
 #include "client/cli/util/confirm.h"
 #include "client/cli/util/memory.h"
@@ -169,9 +169,9 @@ upgrade_diagnose_access(struct cli *cli, struct diagnosis *diagnosis,
 	char *text;
 
 	read_progress(status, &upgrade);
-	text = key_access_losses(cli, upgrade.level);
+	text = access_losses_describe(cli, upgrade.level);
 	if (text != NULL)
-		diagnosis_advise(diagnosis, "ensemble", "upgrade", KEY_ACCESS_ADVICE, text);
+		diagnosis_advise(diagnosis, "ensemble", "upgrade", ACCESS_LOSSES_ADVICE, text);
 	free(text);
 }
 
@@ -266,7 +266,7 @@ look(struct cli *cli, bool needs_admin, struct upgrade *upgrade)
 static int
 report(struct cli *cli, const struct upgrade *upgrade)
 {
-	char *losses = key_access_losses(cli, upgrade->level);
+	char *losses = access_losses_describe(cli, upgrade->level);
 	struct json_writer json = json_begin('{');
 
 	json_number(&json, "level", upgrade->level);
@@ -279,7 +279,7 @@ report(struct cli *cli, const struct upgrade *upgrade)
 		print_sentence(upgrade);
 		if (losses != NULL) {
 			cli_print_name(losses);
-			puts("\n" KEY_ACCESS_ADVICE);
+			puts("\n" ACCESS_LOSSES_ADVICE);
 		}
 	}
 	free(losses);
@@ -352,13 +352,10 @@ delete_if_present(struct cli *cli, const char *path)
 }
 
 static int
-remove_hold(struct cli *cli, const struct upgrade *upgrade)
+remove_hold(struct cli *cli)
 {
-	char *gains = key_access_gains(cli, upgrade->level);
-	int code = gains != NULL ? cli_refuse("upgrade", SYNOD_NOT_READY, gains, KEY_GAINS_ADVICE)
-	                         : delete_if_present(cli, UPGRADE_HOLD_PATH);
+	int code = delete_if_present(cli, UPGRADE_HOLD_PATH);
 
-	free(gains);
 	return code != 0 ? code : delete_if_present(cli, UPGRADE_HOLD_LEVEL_0_PATH);
 }
 
@@ -369,7 +366,7 @@ command_upgrade_release(struct cli *cli)
 	int code = look(cli, true, &upgrade);
 
 	if (code == 0)
-		code = remove_hold(cli, &upgrade);
+		code = remove_hold(cli);
 	return code != 0 ? code : command_upgrade_status(cli);
 }
 
@@ -399,7 +396,7 @@ command_upgrade_finalize(struct cli *cli)
 		return report(cli, &upgrade);
 	if (upgrade.blockers[0] != '\0')
 		return refuse_to_finalize(&upgrade);
-	code = remove_hold(cli, &upgrade);
+	code = remove_hold(cli);
 	if (code == 0)
 		code = await_members(cli, 0, upgrade.target, &upgrade);
 	upgrade.is_held = false;

@@ -5,6 +5,7 @@
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 #include "shared/protocol/access.h"
+#include "shared/protocol/mistakes.h"
 
 #define ACCESS_TIMEOUT_MS 5000
 
@@ -62,6 +63,8 @@ access_get(struct exchange *exchange)
 {
 	if (exchange_has(exchange, "login") && user_context_is_anonymous(exchange->user))
 		exchange_fail(exchange, SYNOD_WRONG_LOGIN, "the request has no credentials");
-	else
+	else if (!request_refuse_mistake(exchange,
+	                                 mistake_in_check(exchange_parameter(exchange, "user"),
+	                                                  request_path(exchange))))
 		worker_run_blocking(exchange, WORKER_BLOCKING, access_get, NULL, write_access);
 }

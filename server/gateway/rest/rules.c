@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "client/record/json_access.h"
+#include "client/record/none_rule.h"
+#include "server/gateway/http/worker_pool.h"
 #include "server/gateway/rest/access_reader.h"
 #include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"
@@ -12,6 +14,8 @@
 #include "shared/protocol/login.h"
 #include "shared/protocol/mistakes.h"
 #include "shared/protocol/path.h"
+
+constexpr unsigned ACCESS_TIMEOUT_MS = 5000;
 
 /* ---- listing ---- */
 
@@ -69,90 +73,65 @@ rules_get(struct exchange *exchange)
 
 /* ---- changes ---- */
 
-/* A member's refusal names the node of the rule, which would not help the user. */
+/* Respond to a change that has returned ERROR and RESULT, and free that.  WARNING may be NULL. */
 static void
-on_changed(void *context, const struct synod_result *result)
-{
-	struct exchange *exchange = context;
-	char why[FAILURE_SIZE];
-
-	if (result->error == SYNOD_DENIED) {
-		snprintf(why, sizeof why, "changing this rule requires the admin permission on %s",
-		         request_path(exchange));
-		exchange_fail(exchange, result->error, why);
-	} else if (result->error == SYNOD_NOT_FOUND) {
-		exchange_fail(exchange, result->error, "this subject has no rule at this path");
-	} else {
-		request_on_updated(exchange, result);
-	}
-}
-
-/* The search for the subject of a rule that has been set. */
-struct subject_search {
-	struct exchange *exchange;
-	uint64_t revision;
-	size_t searched; /* of the folders that could have it */
-};
-
-static void on_subject(void *context, const struct synod_result *result);
-
-static void
-end_search(struct subject_search *search, bool is_unknown)
+respond(struct exchange *exchange, int error, struct synod_result *result, const char *warning)
 {
 	struct json_writer json = {0};
+	char why[FAILURE_SIZE];
 
-	json_open(&json, NULL, '{');
-	json_number(&json, "revision", search->revision);
-	if (is_unknown)
-		json_string(&json, "warning", UNKNOWN_SUBJECT_WARNING);
-	json_close(&json, '}');
-	exchange_answer_json(search->exchange, 200, &json);
-	free(search);
-}
-
-static void
-continue_search(struct subject_search *search)
-{
-	static const char *const folders[] = {ACCESS_USERS_PATH, ACCESS_ROLES_PATH};
-	const struct synod_read_options options = {.call = {.done = on_subject, .context = search}};
-	const char *subject = exchange_parameter(search->exchange, "subject");
-	struct synod *synod = exchange_synod(search->exchange);
-	char path[sizeof ACCESS_USERS_PATH + ACCESS_NAME_MAX + 1];
-
-	if (search->searched == sizeof folders / sizeof folders[0]) {
-		end_search(search, true);
-		return;
+	if (error == SYNOD_DENIED) { /* the member's text names the node of the rule */
+		snprintf(why, sizeof why, "changing this rule requires the admin permission on %s",
+		         request_path(exchange));
+		exchange_fail(exchange, error, why);
+	} else if (error == SYNOD_NOT_FOUND) {
+		exchange_fail(exchange, error, "this subject has no rule at this path");
+	} else if (error != SYNOD_OK) {
+		exchange_fail(exchange, error, result != NULL ? result->message : NULL);
+	} else {
+		json_open(&json, NULL, '{');
+		json_number(&json, "revision", result->revision);
+		if (warning != NULL)
+			json_string(&json, "warning", warning);
+		json_close(&json, '}');
+		exchange_answer_json(exchange, 200, &json);
 	}
-	snprintf(path, sizeof path, "%s/%.*s", folders[search->searched++], ACCESS_NAME_MAX,
-	         subject);
-	if (synod == NULL || synod_stat(synod, path, &options, NULL) != SYNOD_OK)
-		end_search(search, false);
+	synod_result_free(result);
 }
 
 /* The administrator of a subtree may not see the users, and gets no warning. */
-static void
-on_subject(void *context, const struct synod_result *result)
+static bool
+is_unknown(struct synod *synod, const char *subject)
 {
-	if (result->error == SYNOD_NOT_FOUND)
-		continue_search(context);
-	else
-		end_search(context, false);
+	static const char *const folders[] = {ACCESS_USERS_PATH, ACCESS_ROLES_PATH};
+	char path[sizeof ACCESS_USERS_PATH + ACCESS_NAME_MAX + 1];
+
+	if (!access_name_is_good(slice_of(subject), NULL) || strcmp(subject, LOGIN_USER_DNS) == 0)
+		return false;
+	for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
+		snprintf(path, sizeof path, "%s/%.*s", folders[i], ACCESS_NAME_MAX, subject);
+		if (synod_stat(synod, path, NULL, NULL) != SYNOD_NOT_FOUND)
+			return false;
+	}
+	return true;
 }
 
-static void
-on_put(void *context, const struct synod_result *result)
+/* Return false after responding with an error, if `none` for SUBJECT would hide nothing. */
+static bool
+check_none(struct exchange *exchange, struct synod *synod, const char *subject)
 {
-	const char *subject = exchange_parameter(context, "subject");
-	struct subject_search *search;
+	const char *path = request_path(exchange), *mistake;
+	struct synod_access *access = NULL;
+	int error = synod_access(synod, path, subject, ACCESS_TIMEOUT_MS, &access);
 
-	if (result->error != SYNOD_OK || !access_name_is_good(slice_of(subject), NULL) ||
-	    strcmp(subject, LOGIN_USER_DNS) == 0) {
-		on_changed(context, result);
-		return;
+	if (error != SYNOD_OK) {
+		respond(exchange, error, NULL, NULL);
+		return false;
 	}
-	search = check_malloc(sizeof *search);
-	*search = (struct subject_search){.exchange = context, .revision = result->revision};
-	continue_search(search);
+	mistake = none_rule_mistake(access, subject, path,
+	                            gateway_level(&exchange->user->client.options));
+	synod_access_free(access);
+	return !request_refuse_mistake(exchange, mistake);
 }
 
 /* Return the rule's subject, or NULL after responding with an error.  Only a rule for the root can
@@ -224,11 +203,10 @@ node_of(struct buffer *node, const char *path, const char *subject)
 	return (const char *)node->bytes;
 }
 
-static int
-put_rule(struct exchange *exchange, const char *subject, const char *rights)
+static void
+put_rule(struct exchange *exchange, struct synod *synod, const char *subject, const char *rights)
 {
 	static const struct synod_write_options with_parents = {.make_parents = true};
-	const struct synod_write_options options = {.call = {.done = on_put, .context = exchange}};
 	const char *path = request_path(exchange);
 	struct buffer place = BUFFER_EMPTY, rule = BUFFER_EMPTY;
 	const struct synod_operation operations[] = {
@@ -244,13 +222,13 @@ put_rule(struct exchange *exchange, const char *subject, const char *rights)
 	};
 	const struct synod_transaction transaction = {.then_operations = operations,
 	                                              .then_count = 2};
-	struct synod *synod = exchange_synod(exchange);
-	int error =
-		synod != NULL ? synod_txn(synod, &transaction, &options, NULL) : SYNOD_NO_MEMORY;
+	struct synod_result *result = NULL;
+	int error = synod_txn(synod, &transaction, NULL, &result);
 
 	buffer_fini(&place);
 	buffer_fini(&rule);
-	return error;
+	respond(exchange, error, result,
+	        error == SYNOD_OK && is_unknown(synod, subject) ? UNKNOWN_SUBJECT_WARNING : NULL);
 }
 
 void
@@ -258,33 +236,34 @@ rule_put(struct exchange *exchange)
 {
 	const char *subject = read_subject(exchange);
 	char text[ACCESS_TEXT_SIZE];
+	struct synod *synod;
 	unsigned rights;
-	int error;
 
 	if (subject == NULL || !read_rights(exchange, &rights) ||
 	    request_refuse_mistake(exchange, mistake_in_rule(subject, request_path(exchange))))
 		return;
-	error = put_rule(exchange, subject, access_format(rights, text));
-	if (error != SYNOD_OK)
-		exchange_fail(exchange, error, NULL);
+	synod = worker_blocking_synod(exchange, WORKER_BLOCKING, rule_put);
+	if (synod != NULL && (rights != 0 || check_none(exchange, synod, subject)))
+		put_rule(exchange, synod, subject, access_format(rights, text));
 }
 
 void
 rule_delete(struct exchange *exchange)
 {
-	const struct synod_write_options options = {
-		.call = {.done = on_changed, .context = exchange}};
-	const char *subject = read_subject(exchange);
-	struct synod *synod = exchange_synod(exchange);
-	struct buffer rule = BUFFER_EMPTY;
-	int error = SYNOD_NO_MEMORY;
+	const char *subject = read_subject(exchange), *path = request_path(exchange);
+	struct synod *synod =
+		subject != NULL ? worker_blocking_synod(exchange, WORKER_BLOCKING, rule_delete)
+				: NULL;
+	struct buffer place = BUFFER_EMPTY, rule = BUFFER_EMPTY;
+	struct synod_result *result = NULL;
+	int error;
 
-	if (subject == NULL)
+	if (synod == NULL)
 		return;
-	if (synod != NULL)
-		error = synod_delete(synod, node_of(&rule, request_path(exchange), subject),
-		                     &options, NULL);
+	error = synod_delete(synod, node_of(&rule, path, subject), NULL, &result);
+	if (error == SYNOD_OK) /* this fails while the path has another rule */
+		(void)synod_delete(synod, node_of(&place, path, NULL), NULL, NULL);
+	buffer_fini(&place);
 	buffer_fini(&rule);
-	if (error != SYNOD_OK)
-		exchange_fail(exchange, error, NULL);
+	respond(exchange, error, result, NULL);
 }

@@ -10,6 +10,7 @@ struct answer;
 struct access {
 	bool is_closed;          /* access control is enabled */
 	bool is_whole;           /* the tables are current, except for `changed` */
+	unsigned level;          /* the feature level by which rules are combined */
 	uint64_t since;          /* no permission changed after this revision */
 	uint64_t notes;          /* the number of changes below ACCESS_PATH */
 	uint64_t logins_changed; /* no credential changed after this slot */
@@ -33,6 +34,8 @@ void access_note(struct namespace *namespace, struct slice path);
 void access_note_below(struct namespace *namespace, struct slice path);
 /* Reload the nodes that were noted as changed.  Returns SYNOD_OK, or a fault. */
 int access_refresh(struct namespace *namespace);
+/* Call this before the feature level rises to LEVEL.  Returns SYNOD_OK, or a fault. */
+[[nodiscard]] int access_before_raise(struct namespace *namespace, unsigned level);
 
 /*
  * Return true if namespace->user has all of RIGHTS (enum access_right) at PATH; for the second,

@@ -199,6 +199,11 @@ permission_check(struct namespace *namespace, const struct operation *operation,
 		return SYNOD_OK;
 	if (has_acls)
 		error = check_acls(namespace, operation, answer);
+	if (error == SYNOD_OK && has_acls && op_class(operation->op) == OP_CLASS_WRITE)
+		error = acl_require_described_keys(namespace, operation->path,
+		                                   operation->op == OP_DELETE &&
+		                                           (operation->flags & OP_RECURSIVE) != 0,
+		                                   answer);
 	if (error == SYNOD_OK && (operation->flags & OP_PREVIOUS) != 0 &&
 	    operation->op != OP_CREATE)
 		error = acl_require(namespace, operation->path, ACL_READ, answer);

@@ -14,6 +14,7 @@
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/write.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -386,6 +387,18 @@ note_revisions(struct loading *loading, struct slice path, const struct node_sta
 	loading->has_roles |= slice_equal(path, slice_of(ACCESS_ROLES_PATH));
 }
 
+/* Return what the rules at PLACE grant and a `none` beside them can take away. */
+static unsigned
+rights_beside(const struct access_place *place)
+{
+	unsigned rights = 0;
+
+	for (uint32_t i = 0; i < place->count; i++)
+		if ((place->rules[i].rights & ACCESS_ADMIN) == 0)
+			rights |= place->rules[i].rights;
+	return rights;
+}
+
 /* Return what the rules above PLACE grant and a rule at PLACE can take away. */
 static unsigned
 rights_above(const struct access_place *place)
@@ -393,9 +406,7 @@ rights_above(const struct access_place *place)
 	unsigned rights = 0;
 
 	while ((place = place->parent) != NULL)
-		for (uint32_t i = 0; i < place->count; i++)
-			if ((place->rules[i].rights & ACCESS_ADMIN) == 0)
-				rights |= place->rules[i].rights;
+		rights |= rights_beside(place);
 	return rights;
 }
 
@@ -406,9 +417,11 @@ has_hiding_rule(const struct access *access)
 	HASH_MAP_EACH (entry, &access->places) {
 		const struct access_place *place = HASH_ITEM(entry, struct access_place, by_path);
 		unsigned sees = rights_above(place) & (ACCESS_READ | ACCESS_WATCH);
+		bool shows = (rights_beside(place) & (ACCESS_READ | ACCESS_WATCH)) != 0;
 
 		for (uint32_t i = 0; i < place->count; i++)
-			if ((place->rules[i].rights & sees) != sees)
+			if ((place->rules[i].rights & sees) != sees ||
+			    (place->rules[i].rights == 0 && shows))
 				return true;
 	}
 	return false;
@@ -514,11 +527,28 @@ access_refresh(struct namespace *namespace)
 	struct access *access = &namespace->access;
 	int error = SYNOD_OK;
 
+	if (access->level != namespace->level) {
+		access->level = namespace->level;
+		forget_decisions(access);
+	}
 	if (access->is_whole && access->changed_count > 0)
 		error = read_changed(namespace);
 	if (!access->is_whole && error == SYNOD_OK)
 		error = read_all(namespace);
 	return error;
+}
+
+/* Watches, caches and the catalog index learn of other permissions only from changed nodes, also
+ * across a restart.  So a raise that changes a permission writes the node that enables them all. */
+int
+access_before_raise(struct namespace *namespace, unsigned level)
+{
+	struct node *node = nullptr;
+	int error = SYNOD_OK;
+
+	if (rules_change_at_level(&namespace->access, level))
+		error = node_find(namespace, slice_of(ACCESS_CLOSED_PATH), &node);
+	return node != nullptr ? node_write(namespace, node, NO_DATA) : error;
 }
 
 void

@@ -72,6 +72,9 @@ typedef void rights_visitor(void *context, struct slice path, unsigned rights);
 void rules_each_difference(const struct access *access, struct slice user, struct slice path,
                            rights_visitor *visit, void *context);
 
+/* Return true if the rules at some path give other permissions at the feature level LEVEL. */
+bool rules_change_at_level(const struct access *access, unsigned level);
+
 /* rule_changes.c */
 
 /* The permissions of SUBJECT at and below PATH changed in REVISION. */

@@ -5,6 +5,7 @@
 
 #include "server/namespace/acl/subject.h"
 #include "server/namespace/acl/table.h"
+#include "server/namespace/kv/key.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
@@ -157,10 +158,10 @@ acl_require_or_create(struct namespace *namespace, struct slice path, unsigned p
 /* ---- many nodes ---- */
 
 /* Check the nodes with ACLs whose parents are from PATH and FIRST up to PATH and LAST, exclusive.
- */
+ * Those with children need OF_PARENTS besides PERMISSIONS. */
 static int
 require_in_range(struct namespace *namespace, struct slice path, const char *first,
-                 const char *last, struct answer *answer)
+                 const char *last, unsigned permissions, unsigned of_parents, struct answer *answer)
 {
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_ACL_BELOW);
 	size_t size = path_is_root(path) && first[0] != '\0' ? 0 : path.size;
@@ -183,7 +184,7 @@ require_in_range(struct namespace *namespace, struct slice path, const char *fir
 		if (has_row &&
 		    !cuts_hide(namespace, column_text(statement, 1), column_u64(statement, 2)))
 			require_in(namespace, column_u64(statement, 0),
-			           column_u64(statement, 3) > 0 ? ACL_READ | ACL_DELETE : ACL_READ,
+			           permissions | (column_u64(statement, 3) > 0 ? of_parents : 0),
 			           "of a node below ", path, answer);
 	}
 	statement_reset(namespace, STATEMENT_ACL_BELOW);
@@ -193,6 +194,20 @@ require_in_range(struct namespace *namespace, struct slice path, const char *fir
 }
 
 /* An index has only the nodes with ACLs, so a subtree without any costs two lookups. */
+static int
+require_below(struct namespace *namespace, struct slice path, unsigned permissions,
+              unsigned of_parents, struct answer *answer)
+{
+	int error = nodes_write_back(namespace);
+
+	if (error == SYNOD_OK)
+		error = require_in_range(namespace, path, "", "\1", permissions, of_parents,
+		                         answer);
+	return error == SYNOD_OK ? require_in_range(namespace, path, "/", "0", permissions,
+	                                            of_parents, answer)
+	                         : error;
+}
+
 int
 acl_require_clearing(struct namespace *namespace, struct slice path, struct answer *answer)
 {
@@ -201,11 +216,28 @@ acl_require_clearing(struct namespace *namespace, struct slice path, struct answ
 	if (answer->error != SYNOD_OK || !acl_binds_caller(namespace))
 		return SYNOD_OK;
 	error = acl_require(namespace, path, ACL_READ | ACL_DELETE, answer);
-	if (error == SYNOD_OK)
-		error = nodes_write_back(namespace);
-	if (error == SYNOD_OK)
-		error = require_in_range(namespace, path, "", "\1", answer);
-	return error == SYNOD_OK ? require_in_range(namespace, path, "/", "0", answer) : error;
+	return error == SYNOD_OK ? require_below(namespace, path, ACL_READ, ACL_DELETE, answer)
+	                         : error;
+}
+
+int
+acl_require_described_keys(struct namespace *namespace, struct slice path, bool is_recursive,
+                           struct answer *answer)
+{
+	const struct slice metadata = slice_of(KV_METADATA_PATH);
+	struct acl_subjects subjects;
+	int error;
+
+	if (is_recursive && slice_equal(path, path_parent(metadata)))
+		path = metadata;
+	if (!level_has(namespace->level, RULE_ACLS_COVER_KEY_WRITES) ||
+	    !path_is_within(path, metadata) || !acl_binds_caller(namespace) ||
+	    acl_subjects_find(namespace, path, &subjects) == 0)
+		return SYNOD_OK;
+	error = acl_require_own(namespace, subjects.paths[0], ACL_WRITE, answer);
+	if (error != SYNOD_OK || !is_recursive || kv_is_metadata_name(path_name(path)))
+		return error;
+	return require_below(namespace, subjects.paths[0], ACL_WRITE, 0, answer);
 }
 
 struct revocation_check {

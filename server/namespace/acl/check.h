@@ -35,6 +35,10 @@ int acl_require_or_create(struct namespace *namespace, struct slice path, unsign
 bool acl_require_key(const struct namespace *namespace, struct answer *answer);
 /* Require what listing and deleting all nodes below PATH, one by one, would need. */
 int acl_require_clearing(struct namespace *namespace, struct slice path, struct answer *answer);
+/* If PATH describes a Consul key, require WRITE on that key; with IS_RECURSIVE, on every key that a
+ * node below PATH can describe. */
+int acl_require_described_keys(struct namespace *namespace, struct slice path, bool is_recursive,
+                               struct answer *answer);
 /* Require what taking all its nodes from OWNER needs. */
 int acl_require_revoking(struct namespace *namespace, uint64_t owner, struct answer *answer);
 

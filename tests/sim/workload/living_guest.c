@@ -66,6 +66,16 @@ path_of_key(const char *key)
 	return result;
 }
 
+/* Without a path, it only marks the revision as one in which permissions may have changed. */
+static struct ruling *
+add_ruling(struct living *living, const struct chronicled *change)
+{
+	LIVING_GROW(living->rulings, living->ruling_count, living->ruling_capacity);
+	living->rulings[living->ruling_count] = (struct ruling){
+		.revision = change->revision, .exists = change->kind != SYNOD_DELETED};
+	return &living->rulings[living->ruling_count++];
+}
+
 static void
 take_ruling(struct living *living, const struct chronicled *change)
 {
@@ -80,10 +90,7 @@ take_ruling(struct living *living, const struct chronicled *change)
 	path = path_of_key(key);
 	if (!path)
 		return;
-	LIVING_GROW(living->rulings, living->ruling_count, living->ruling_capacity);
-	ruling = &living->rulings[living->ruling_count++];
-	*ruling = (struct ruling){.revision = change->revision,
-	                          .exists = change->kind != SYNOD_DELETED};
+	ruling = add_ruling(living, change);
 	snprintf(ruling->path, sizeof ruling->path, "%s", path);
 	snprintf(ruling->subject, sizeof ruling->subject, "%s", subject);
 	CHECK(access_parse(slice_of(change->text), &ruling->rights, NULL));
@@ -100,6 +107,8 @@ guest_on_changes(struct living *living, size_t first)
 		login_on_change(living, change);
 		if (strcmp(change->path, ACCESS_CLOSED_PATH) == 0 && change->kind == SYNOD_CREATED)
 			living->closed_revision = change->revision;
+		else if (strcmp(change->path, ACCESS_CLOSED_PATH) == 0)
+			add_ruling(living, change); /* a raise of the level may be the writer */
 		else if (strncmp(change->path, ACCESS_RULES_PATH "/", sizeof ACCESS_RULES_PATH) ==
 		         0)
 			take_ruling(living, change);
@@ -119,6 +128,15 @@ ruling_at(const struct living *living, const char *path, size_t size, const char
 			return ruling->exists ? ruling : NULL;
 	}
 	return NULL;
+}
+
+static uint64_t
+level_at(const struct chronicle *chronicle, uint64_t revision)
+{
+	for (size_t i = chronicle->command_count; i > 0; i--)
+		if (chronicle->commands[i - 1].revision <= revision)
+			return chronicle->commands[i - 1].level;
+	return 0;
 }
 
 bool
@@ -142,6 +160,9 @@ guest_permits(const struct living *living, const struct host *host, unsigned rig
 		const struct ruling *own = ruling_at(living, path, size, user, revision);
 		const struct ruling *all = ruling_at(living, path, size, ACCESS_EVERYONE, revision);
 
+		/* A guest's own `none` cancels the rule for everyone. */
+		if (own && all && own->rights == 0 && level_at(living->chronicle, revision) >= 9)
+			all = NULL;
 		if (own || all)
 			return (rights & ~((own ? own->rights : 0) | (all ? all->rights : 0))) == 0;
 		if (size == 1)

@@ -72,10 +72,46 @@ prints "no such user or role" synod access grant wbe read /app
 refuses "is not a wildcard" synod access grant ann none '/app/secret-*'
 refuses "is not a wildcard" synod access grant 'web-*' none /app
 refuses "ends with a space" synod access grant ann none '/app/secret '
+refuses "invisible character" synod access grant ann read $'/app/secret\xe3\x80\x80'
+refuses "invisible character" synod access check $'ann\xe2\x80\x8e' /app
+refuses "invisible character" synod role add readers 'ann '
+refuses "invisible character" synod quota set $'/app\xe2\x80\xaf' --nodes 10
+[ "$(status '/v1/access/app%E3%80%80?user=ann')" = 400 ]
+[ "$(status '/v1/access/app%E3%80%80?user=ann&force')" = 200 ]
+refuses "nothing cancels admin" synod access grant ann none /app/secret
+[ "$(status '/v1/rules/app/secret?subject=ann' -X PUT -d '{"rights": []}')" = 400 ]
+refuses "permissions of /NAME" synod access grant wbe none /consul/keys/app
 refuses "no effect in /synod" synod access grant ann read /synod/access
 synod access grant --force ann none '/app/secret-*'
 synod access revoke ann '/app/secret-*'
 synod access revoke wbe /app
+
+# A role and the folder of a path's rules go with their last use, and so do those that an earlier release has left.
+leftovers() { echo $(($(synod ls /synod/access/roles | wc -l) + $(synod ls /synod/access/rules | wc -l) - 1)); }
+synod create -p /synod/access/roles/abandoned
+synod role add guests вера
+synod access grant guests read /lobby
+synod role remove guests вера
+[ "$(synod --json role ls)" = '[]' ]
+[ "$(leftovers)" = 2 ] # the rule keeps the role's name taken
+refuses "a role with this name" synod user token guests
+synod access revoke guests /lobby
+[ "$(leftovers)" = 0 ]
+for subject in wbe everyone; do
+	[ "$(status "/v1/rules/lobby?subject=$subject" -X PUT -d '{"rights": ["read"]}')" = 200 ]
+done
+[ "$(status '/v1/rules/lobby?subject=wbe' -X DELETE)" = 200 ]
+[ "$(leftovers)" = 1 ]
+[ "$(status '/v1/rules/lobby?subject=everyone' -X DELETE)" = 200 ]
+[ "$(leftovers)" = 0 ]
+
+synod access grant web none /services/db
+refuses "access revoke web /services/db" synod role preset service web --resolve db
+synod role preset service web
+synod role remove service:web
+synod user remove web
+[ "$(leftovers)" = 0 ]
+
 synod role add readers вера
 refuses "a user with this name already exists" synod role add ann вера
 synod access grant readers read,watch /app
@@ -95,6 +131,9 @@ prints "вера: read,watch" "${vera[@]}" access check /app/config
 prints "readers" "${as_ann[@]}" access check вера /app/config
 "${as_ann[@]}" access grant вера none /app/hidden
 prints "none, according to" "${as_ann[@]}" access check вера /app/hidden/deep
+"${as_ann[@]}" access grant вера none /app
+refuses "DENIED" "${vera[@]}" get /app/config
+"${as_ann[@]}" access revoke вера /app
 refuses "DENIED" "${vera[@]}" access check ann /
 refuses "DENIED" "${vera[@]}" member transfer
 refuses "DENIED" "${vera[@]}" backup "$out/backup"

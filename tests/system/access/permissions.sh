@@ -50,14 +50,19 @@ as_user web refuses 1 "user 'web' lacks the admin permission on /app" access che
 as_user web refuses 1 "user 'web' lacks the delete permission on /services/db/one" service remove db one
 as_user nobody refuses 1 "user 'nobody' lacks .* which a lease needs" lease grant 60
 
-synod access grant bob read /elsewhere
+synod access grant bob read /elsewhere 2>&1 | exits 1 has - 'no such user' # bob has only a certificate
+synod access grant bbo read /elsewhere 2>&1 | has - 'no such user'
 as_user web synod log /app/colour >"$out/log" 2>&1
 has "$out/log" blue
 exits 1 has "$out/log" withheld
 synod access grant web read,watch /app/colour
+as_user web refuses 1 "withheld from user 'web'" log /app/colour
+synod -q put /app/colour green
 as_user web synod log /app/colour >"$out/log" 2>&1
 has "$out/log" "withheld from user 'web'"
+has "$out/log" green
 exits 1 has "$out/log" blue
+synod -q put /app/colour blue
 
 as_user web spawn watch watch --initial -r /app
 until_true has "$out/watch" blue

@@ -21,7 +21,7 @@ done
 synod access grant ann admin /
 synod access grant web all /web
 synod access grant mail all /mail
-synod access grant everyone all /consul/keys
+synod access grant --force everyone all /consul/keys
 for user in web mail; do # many at once: each gets his turn
 	{
 		seq 16 | xargs -P 16 -I{} synod user token "$user"

@@ -90,7 +90,7 @@ says "DENIED" "${nobody[@]}" "https://$http/v1/tree/large"
 
 # Keys are found below a node that cannot be seen.
 synod set -p /veil/hidden/seen blue
-synod access grant web read,watch /consul/keys
+synod access grant --force web read,watch /consul/keys
 synod access grant web read,watch /veil
 synod access grant web none /veil/hidden
 synod access grant web read,watch /veil/hidden/seen

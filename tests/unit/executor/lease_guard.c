@@ -115,6 +115,24 @@ roles_count_until_they_are_taken_away(void **state)
 }
 
 static void
+none_cancels_only_wider_subjects(void **state)
+{
+	struct guarded *guarded = *state;
+	struct fixture *fixture = &guarded->fixture;
+
+	put(fixture, ACCESS_ROLES_PATH "/renewers/bob", "");
+	grant(fixture, LEASES_PATH, ACCESS_EVERYONE, "write");
+	grant(fixture, LEASES_PATH, "renewers", "none");
+	assert_false(permits(guarded, "bob", guarded->lease));
+	assert_true(permits(guarded, "carol", guarded->lease));
+	grant(fixture, LEASES_PATH, ACCESS_EVERYONE, "none");
+	grant(fixture, LEASES_PATH, "renewers", "write");
+	assert_true(permits(guarded, "bob", guarded->lease));
+	grant(fixture, LEASES_PATH, "bob", "none");
+	assert_false(permits(guarded, "bob", guarded->lease));
+}
+
+static void
 a_replaced_namespace_is_read_again(void **state)
 {
 	struct guarded *guarded = *state;
@@ -134,6 +152,8 @@ main(void)
 		cmocka_unit_test_setup_teardown(the_nearest_rule_below_synod_leases_decides, set_up,
 	                                        tear_down),
 		cmocka_unit_test_setup_teardown(roles_count_until_they_are_taken_away, set_up,
+	                                        tear_down),
+		cmocka_unit_test_setup_teardown(none_cancels_only_wider_subjects, set_up,
 	                                        tear_down),
 		cmocka_unit_test_setup_teardown(a_replaced_namespace_is_read_again, set_up,
 	                                        tear_down),

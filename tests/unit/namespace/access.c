@@ -119,6 +119,66 @@ adds_up_roles_at_one_place(void **state)
 	fixture_close(&fixture);
 }
 
+static void
+lets_none_cancel_only_wider_subjects(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	open_closed(&fixture);
+	put(&fixture, ACCESS_ROLES_PATH "/dev/alice", "");
+	put(&fixture, ACCESS_ROLES_PATH "/dev/bob", "");
+	grant(&fixture, "/app", ACCESS_EVERYONE, "read");
+	grant(&fixture, "/app", ACCESS_ANONYMOUS, "none");
+	assert_false(permits(&fixture, "", ACCESS_READ, "/app/a"));
+	grant(&fixture, "/app", "dev", "none");
+	grant(&fixture, "/app", "bob", "write");
+	assert_false(permits(&fixture, "bob", ACCESS_READ, "/app/a"));
+	assert_true(permits(&fixture, "bob", ACCESS_WRITE, "/app/a"));
+	assert_true(permits(&fixture, "carol", ACCESS_READ, "/app/a"));
+	grant(&fixture, "/app", ACCESS_EVERYONE, "none");
+	grant(&fixture, "/app", "dev", "read");
+	grant(&fixture, "/app", "alice", "none");
+	assert_true(permits(&fixture, "bob", ACCESS_READ, "/app/a"));
+	assert_false(permits(&fixture, "alice", ACCESS_READ, "/app/a"));
+	grant(&fixture, "/app", "dev", "admin");
+	assert_true(permits(&fixture, "alice", ACCESS_ALL, "/app/a"));
+	fixture_close(&fixture);
+}
+
+/* Return true if the raise to level 9 reports a change, with RULED's `none` beside a role's rule.
+ */
+static bool
+raise_beside_none(const char *ruled)
+{
+	struct fixture fixture;
+	uint64_t version;
+	bool is_reported;
+
+	fixture_open_at_level(&fixture, 8, NULL);
+	close_ensemble(&fixture, &root);
+	put(&fixture, ACCESS_ROLES_PATH "/dev/alice", "");
+	grant(&fixture, "/app", "dev", "read");
+	grant(&fixture, "/app", ruled, "none");
+	assert_true(permits(&fixture, "alice", ACCESS_READ, "/app/a"));
+	version = stat_of(&fixture, ACCESS_CLOSED_PATH).version;
+	raise_level_to(&fixture, 9);
+	is_reported = last_change_count(&fixture) > 0;
+	assert_int_equal(permits(&fixture, "alice", ACCESS_READ, "/app/a"), !is_reported);
+	assert_int_equal(stat_of(&fixture, ACCESS_CLOSED_PATH).version, version + is_reported);
+	assert_hash_is_true(&fixture);
+	fixture_close(&fixture);
+	return is_reported;
+}
+
+static void
+reports_a_raise_only_if_it_changes_a_permission(void **state)
+{
+	(void)state;
+	assert_true(raise_beside_none("alice"));
+	assert_false(raise_beside_none("bob"));
+}
+
 /* What was decided for one node is remembered for those beside it. */
 static void
 decides_anew_when_a_rule_or_a_role_changes(void **state)
@@ -230,6 +290,20 @@ model_means(const struct model *model, size_t user, size_t subject)
 	                           model->has_role[user][subject];
 }
 
+/* Return true if USER has `none` at the path number PATH through a subject narrower than SUBJECT.
+ */
+static bool
+model_cancels(const struct model *model, size_t user, size_t path, size_t subject)
+{
+	static const int widths[] = {2, 1, 0, 0, 1, 1};
+
+	for (size_t i = 0; i < COUNT(subjects); i++)
+		if (model->rights[path][i] == 0 && model_means(model, user, i) &&
+		    widths[i] < widths[subject])
+			return true;
+	return false;
+}
+
 static unsigned
 model_rights(const struct model *model, size_t user, struct slice path)
 {
@@ -246,7 +320,7 @@ model_rights(const struct model *model, size_t user, struct slice path)
 					continue;
 				if ((model->rights[i][j] & ACCESS_ADMIN) != 0)
 					return ACCESS_ALL;
-				if (!is_decided)
+				if (!is_decided && !model_cancels(model, user, i, j))
 					result |= (unsigned)model->rights[i][j];
 				is_named = true;
 			}
@@ -624,6 +698,8 @@ main(void)
 		cmocka_unit_test(takes_nothing_from_one_by_giving_to_another),
 		cmocka_unit_test(keeps_administrators_in_power),
 		cmocka_unit_test(adds_up_roles_at_one_place),
+		cmocka_unit_test(lets_none_cancel_only_wider_subjects),
+		cmocka_unit_test(reports_a_raise_only_if_it_changes_a_permission),
 		cmocka_unit_test(decides_anew_when_a_rule_or_a_role_changes),
 		cmocka_unit_test(gives_nothing_for_what_makes_no_sense),
 		cmocka_unit_test(follows_the_nodes),

@@ -257,6 +257,24 @@ an_acl_that_hides_a_key_hides_its_flags_and_lock(void **state)
 	assert_true(log_has(fixture, "/consul", "424242"));
 }
 
+static void
+only_a_writer_of_the_key_changes_its_flags(void **state)
+{
+	static const char *const folders[] = {"/consul", KV_METADATA_PATH "/app", FLAGS};
+	struct fixture *fixture = *state;
+
+	hold_key(fixture, "app/leader");
+	hold_key(fixture, "app/other");
+	protect(fixture, "/app/leader", ONLY_ALICE);
+	assert_int_equal(put(fixture, FLAGS, "1"), SYNOD_DENIED);
+	for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
+		assert_int_equal(write_node(fixture, OP_DELETE, OP_RECURSIVE, folders[i], NULL),
+		                 SYNOD_DENIED);
+	assert_int_equal(put(fixture, KV_METADATA_PATH "/app/other/" KV_FLAGS, "1"), SYNOD_OK);
+	identify(fixture, ALICE);
+	assert_int_equal(delete_node(fixture, FLAGS), SYNOD_OK);
+}
+
 /* As in the ordinary tree, a client that knows the name can still read the key. */
 static void
 the_acl_of_a_parent_hides_the_names_of_keys(void **state)
@@ -307,6 +325,7 @@ main(void)
 		TEST(only_a_writer_of_the_instance_changes_its_checks),
 		TEST_AT_LEVEL(checks_are_hidden_from_level_8, 7),
 		TEST(an_acl_that_hides_a_key_hides_its_flags_and_lock),
+		TEST(only_a_writer_of_the_key_changes_its_flags),
 		TEST(the_acl_of_a_parent_hides_the_names_of_keys),
 		TEST(keys_at_unusual_places_are_protected),
 	};

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "shared/protocol/access.h"
+#include "shared/protocol/mistakes.h"
 
 static unsigned
 rights_of(const char *text)
@@ -114,10 +115,32 @@ hides_what_was_made_of_passwords(void **state)
 	assert_false(access_hides_data(slice_of("/users/alice/password")));
 }
 
+static void
+finds_invisible_characters_only_at_the_ends_of_names(void **state)
+{
+	static const char *const wrong[] = {"/a ",      "/a\u3000",       "/a\u202f/b", "/\u200ea",
+	                                    "a\u00a0",  "\ufeffa",        "/a\u2060",   "/a\u3164",
+	                                    "/a\ufe0f", "/a\u3000\ufe0f", "/ "};
+	static const char *const right[] = {"/",
+	                                    "/a b",
+	                                    "/a\u3000b/c",
+	                                    "/\u2764\ufe0f",
+	                                    "/\u0939\u0942\u0901",
+	                                    "/\u06cc\u200c\u06cc",
+	                                    "/e\u0301"};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+		assert_non_null(mistake_at_ends(wrong[i]));
+	for (size_t i = 0; i < sizeof right / sizeof right[0]; i++)
+		assert_null(mistake_at_ends(right[i]));
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(finds_invisible_characters_only_at_the_ends_of_names),
 		cmocka_unit_test(reads_rights_as_people_write_them),
 		cmocka_unit_test(names_the_word_that_is_no_right),
 		cmocka_unit_test(writes_what_it_reads),
