@@ -66,7 +66,10 @@ log_page(struct cli *cli, struct synod_read_options *options, uint64_t *left)
 		synod_result_free(page);
 		return code;
 	}
-	if (page->message)
+	if (page->message && page->change_count == 0)
+		code = cli_refuse(path, SYNOD_COMPACTED, page->message,
+		                  "`synod stat` shows a node's last change");
+	else if (page->message)
 		cli_warn(path, "%s", page->message);
 	else if (options->from == 0 && page->oldest_revision > 1)
 		code = report_trimmed(cli, page);
