@@ -273,14 +273,23 @@ host_is_dead(const struct host *host)
 	       host->heard == 0;
 }
 
+/* Such a record stays after a drain has ended, even if the machine is gone. */
+static bool
+has_only_a_record(const struct host *host)
+{
+	return host->node != NULL && host->node->instance.check_count == 0 &&
+	       host->instance_count == 0;
+}
+
 /* An agent's instances fall silent about 20 s before its node does. */
 static bool
 is_unknown(const struct host *host)
 {
 	return health_of(host) == SYNOD_PASSING && !host_is_dead(host) &&
 	       !host->has_reachable_member && host->heard == host->failing &&
-	       (host_has_agent(host) ? host->lacks_heartbeats
-	                             : host->failing > 0 || host->identity.is_member);
+	       (host_has_agent(host)
+	                ? host->lacks_heartbeats
+	                : host->failing > 0 || host->identity.is_member || has_only_a_record(host));
 }
 
 const char *
@@ -301,6 +310,8 @@ host_reason(const struct host *host)
 		return node->maintenance != NULL ? node->maintenance : "";
 	if (host_has_silent_agent(host))
 		return "its agent is silent";
+	if (is_unknown(host) && !host->identity.is_member && has_only_a_record(host))
+		return "it has no agent and no instances";
 	if (is_unknown(host) && !host_has_agent(host))
 		return host->identity.is_member ? "its member is unreachable"
 		                                : "its instances fail their checks";

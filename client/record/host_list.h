@@ -91,7 +91,8 @@ bool host_has_silent_agent(const struct host *host);
 bool host_is_dead(const struct host *host);
 
 /* Return "draining", "dead", or else the state of the node's checks.  Instead of "passing", it is
- * "unknown" if the host has a member or instances with checks, and none proves that it is up. */
+ * "unknown" if the host has a member or instances with checks, and none proves that it is up, or if
+ * it has nothing but a record. */
 const char *host_state_name(const struct host *host);
 
 /* Return the reason for that state, or "". */

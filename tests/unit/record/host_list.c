@@ -138,6 +138,23 @@ a_host_is_unknown_if_nothing_proves_that_it_is_up(void **state)
 }
 
 static void
+a_record_alone_does_not_prove_that_a_host_is_up(void **state)
+{
+	(void)state;
+	host_list_add_member(&list, "member", "10.0.0.1", true);
+	add_node("member", "{}");
+	add_node("undrained", "{}");
+	add_node("probed", PROBED("passing"));
+	assert_string_equal(state_of("member"), "passing");
+	assert_string_equal(state_of("probed"), "passing");
+	assert_string_equal(state_of("undrained"), "unknown");
+	assert_string_equal(host_reason(host_list_find(&list, "undrained")),
+	                    "it has no agent and no instances");
+	add_instance(NULL, "undrained", HEARD("ttl"));
+	assert_string_equal(state_of("undrained"), "passing");
+}
+
+static void
 the_host_of_an_agent_does_not_pass_once_its_heartbeats_stop(void **state)
 {
 	static const char *const names[] = {"crashed", "alive", "returned", "other-silent"};
@@ -162,6 +179,8 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_teardown(a_record_alone_does_not_prove_that_a_host_is_up,
+	                                  tear_down),
 		cmocka_unit_test_teardown(only_a_drain_reaches_a_registration_from_another_node,
 	                                  tear_down),
 		cmocka_unit_test_teardown(a_host_is_dead_if_nothing_on_it_is_heard, tear_down),
