@@ -99,6 +99,7 @@ struct round {
 	char texts[ENDPOINTS_MAX][128];
 	unsigned dials[ENDPOINTS_MAX]; /* each round begins at the next address of a name */
 	unsigned asked;
+	bool is_ensemble_busy; /* according to one of those */
 };
 
 static void
@@ -140,6 +141,21 @@ is_passing(int error)
 	}
 }
 
+/* These end without a change of this member's command: the ensemble is slow or has no quorum. */
+static bool
+is_delay(int error)
+{
+	switch (error) {
+	case SYNOD_RETRY:
+	case SYNOD_BUSY:
+	case SYNOD_TIMEOUT:
+	case SYNOD_UNKNOWN:
+	case SYNOD_NO_QUORUM:
+	case SYNOD_NOT_READY: return true;
+	default: return false;
+	}
+}
+
 static bool
 is_admitted(struct configuration *configuration, const char *name)
 {
@@ -175,6 +191,7 @@ ask_one(struct round *round, unsigned index)
 		         "the join is registered and is waiting for a majority of the voters");
 	}
 	round->asked = index + 1;
+	round->is_ensemble_busy |= is_delay(error);
 	round->problems[index] = (struct endpoint_problem){question.address, round->texts[index]};
 	question_fini(&question);
 	return error;
@@ -187,6 +204,7 @@ ask_all(struct round *round)
 	int error = SYNOD_RETRY;
 
 	round->asked = 0;
+	round->is_ensemble_busy = false;
 	for (unsigned i = 0; i < endpoints_count(&round->endpoints) && is_passing(error) &&
 	                     error != SYNOD_OK && !round->joining->is_given_up();
 	     i++)
@@ -214,11 +232,17 @@ ask_until_admitted(struct round *round, char *why)
 	uint64_t begun_ms = clock_now_ms(clock), news_ms = begun_ms + NEWS_MS;
 	int error;
 
+	snprintf(why, MEMBER_WHY_SIZE,
+	         "cannot join the ensemble as \"%s\": the process was stopped before it had asked "
+	         "a member",
+	         round->joining->name);
 	while ((error = ask_all(round)) != SYNOD_OK && is_passing(error)) {
 		uint64_t now_ms = clock_now_ms(clock);
 
 		if (round->asked > 0)
 			explain(round, error, why);
+		if (round->is_ensemble_busy)
+			begun_ms = now_ms;
 		if (now_ms - begun_ms >= JOINING_PATIENCE_MS || round->joining->is_given_up())
 			return error;
 		if (now_ms >= news_ms)
@@ -229,6 +253,8 @@ ask_until_admitted(struct round *round, char *why)
 	}
 	if (error != SYNOD_OK)
 		explain(round, error, why);
+	else
+		why[0] = '\0';
 	return error;
 }
 

@@ -18,7 +18,8 @@
 #include "shared/base/clock.h"
 #include "shared/net/transport.h"
 
-/* For this long, until it is a learner. */
+/* A join fails when all members have refused its connections for this long.  It waits without a
+ * limit for an ensemble that is slow or has no quorum. */
 #define JOINING_PATIENCE_MS 60000
 
 struct joining {

@@ -147,6 +147,19 @@ open_pledges(struct member *member, const struct opened *opened, char *why)
 	return pledges_open(member, &found, why);
 }
 
+static int
+forget_joining(const struct member_options *options, char *why)
+{
+	int error = joining_forget(options->disk, options->data);
+
+	if (!error)
+		error = rejoining_forget(options);
+	if (error)
+		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot write to the directory (%s)",
+		         options->data, options->disk->ops->why(options->disk));
+	return error;
+}
+
 int
 startup_open(struct member *member, struct opened *opened, char *why)
 {
@@ -171,9 +184,7 @@ startup_open(struct member *member, struct opened *opened, char *why)
 		member->options.journal_keep =
 			space_limit_extras(disk, options->data, JOURNAL_KEEP_BYTES);
 	if (!error)
-		error = joining_forget(disk, options->data);
-	if (!error)
-		error = rejoining_forget(options);
+		error = forget_joining(options, why);
 	if (!error)
 		error = restoring_resume(member, why);
 	if (!error)

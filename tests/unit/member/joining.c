@@ -24,6 +24,7 @@ static struct buffer answers[2];
 static unsigned patience; /* questions whether it is given up, until it is */
 static char why[MEMBER_WHY_SIZE];
 static struct configuration found;
+static struct clock *join_clock;
 
 static int
 set_up(void **state)
@@ -33,6 +34,7 @@ set_up(void **state)
 	ensemble = fake_ensemble_new();
 	member = fake_member_new(ensemble, transport, clock_real(), ACTOR_STRAND);
 	patience = 1000;
+	join_clock = clock_real();
 	why[0] = '\0';
 	return 0;
 }
@@ -88,12 +90,21 @@ is_given_up(void)
 	return patience == 0 || --patience == 0;
 }
 
+/* Each round of questions takes a third of the time after which a join may fail. */
+static uint64_t
+hurried_now_us(struct clock *clock)
+{
+	(void)clock;
+	return clock_now_us(clock_real()) +
+	       (uint64_t)(1000 - patience) * JOINING_PATIENCE_MS * 1000 / 6;
+}
+
 static int
 join(const char *members)
 {
 	const struct joining joining = {
 		.transport = transport,
-		.clock = clock_real(),
+		.clock = join_clock,
 		.members = members,
 		.name = "d",
 		.token = "a token of 24 characters",
@@ -158,6 +169,34 @@ says_whom_it_could_not_reach_when_it_is_given_up(void **state)
 	assert_int_equal(join("no address at all"), SYNOD_BAD_ARGUMENT);
 }
 
+static void
+waits_for_a_busy_ensemble_but_not_for_refused_connections(void **state)
+{
+	struct clock_ops ops = *clock_real()->ops;
+	struct clock hurried = {.ops = &ops};
+
+	(void)state;
+	ops.now_us = hurried_now_us;
+	join_clock = &hurried;
+	fake_member_fault(member, (struct fake_fault){.op = OP_JOIN,
+	                                              .count = 6,
+	                                              .action = FAKE_ANSWER,
+	                                              .error = SYNOD_RETRY});
+	answer(0, STANDING_LEARNER);
+	assert_int_equal(join(fake_member_address(member)), SYNOD_OK);
+	assert_int_not_equal(join("127.0.0.1:1"), SYNOD_OK);
+	assert_true(patience > 950);
+}
+
+static void
+gives_a_reason_when_it_is_stopped_before_the_first_question(void **state)
+{
+	(void)state;
+	patience = 0;
+	assert_int_not_equal(join(fake_member_address(member)), SYNOD_OK);
+	assert_non_null(strstr(why, "stopped before it had asked a member"));
+}
+
 /* ---- the disk's id ---- */
 
 static void
@@ -191,6 +230,8 @@ main(void)
 		TEST(retries_when_a_member_has_not_applied_the_level),
 		TEST(a_wrong_token_is_no_reason_to_ask_again),
 		TEST(says_whom_it_could_not_reach_when_it_is_given_up),
+		TEST(waits_for_a_busy_ensemble_but_not_for_refused_connections),
+		TEST(gives_a_reason_when_it_is_stopped_before_the_first_question),
 		cmocka_unit_test(the_disk_keeps_its_id_until_it_is_forgotten),
 	};
 
