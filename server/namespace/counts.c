@@ -88,6 +88,14 @@ counts_add(struct namespace *namespace, struct slice path, const struct node_sta
 		counts->lock_waiters += (uint64_t)step;
 }
 
+uint64_t
+counts_suspects(const struct namespace *namespace, struct slice path)
+{
+	const struct suspected *service = find_service(&namespace->counts, path);
+
+	return service != NULL ? service->count : 0;
+}
+
 int
 counts_load_suspects(struct namespace *namespace)
 {

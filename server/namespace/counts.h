@@ -21,6 +21,8 @@ void counts_fini(struct counts *counts);
 /* Count the row of a node as added (STEP 1) or removed (-1). */
 void counts_add(struct namespace *namespace, struct slice path, const struct node_stat *stat,
                 int step);
+/* Return the number of counted suspects of the service at PATH. */
+uint64_t counts_suspects(const struct namespace *namespace, struct slice path);
 /* Recount from the rows.  The cache must have been written back. */
 int counts_load_suspects(struct namespace *namespace);
 

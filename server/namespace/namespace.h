@@ -136,11 +136,17 @@ int namespace_skip(struct namespace *namespace, uint64_t slot);
 int namespace_read(struct namespace *namespace, struct slice user, uint8_t op, struct slice body,
                    int *error, uint64_t *revision, struct buffer *result);
 
+/* Appends one field to RESULT, that of a GET of the suspect at PATH.  Returns a fault. */
+typedef int suspect_function(void *context, struct namespace *namespace, struct slice path,
+                             struct buffer *result);
+
 /* The client on whose behalf the namespace is read. */
 struct requester {
-	struct slice user;       /* for access rules: shared/protocol/access.h */
-	struct slice identities; /* for node ACLs: shared/protocol/acl.h */
-	uint64_t session;        /* of its connection, or 0 */
+	struct slice user;                  /* for access rules: shared/protocol/access.h */
+	struct slice identities;            /* for node ACLs: shared/protocol/acl.h */
+	uint64_t session;                   /* of its connection, or 0 */
+	suspect_function *describe_suspect; /* or NULL */
+	void *context;                      /* for that */
 };
 
 /* Like namespace_read(), which reads with no identities and no session. */
@@ -254,6 +260,15 @@ uint64_t namespace_nodes(const struct namespace *namespace);
 uint64_t namespace_sessions(const struct namespace *namespace);
 /* Who holds a lock, each holder of a shared one too, and who waits for one. */
 void namespace_locks(const struct namespace *namespace, uint64_t *holders, uint64_t *waiters);
+enum suspect_use {
+	SUSPECTS_NONE,
+	SUSPECTS_OMITTED,
+	SUSPECTS_RETURNED,
+};
+
+/* Find out what lookups do with the suspects of the service at PATH.  Returns a fault. */
+int namespace_suspect_use(struct namespace *namespace, struct slice path, enum suspect_use *use);
+
 /* How many instances of each service are suspect, in no order; services without any are left out.
  */
 void namespace_each_suspected(const struct namespace *namespace,

@@ -41,11 +41,13 @@ read_metered(struct namespace *namespace, const struct requester *caller, uint8_
 	namespace->user = caller->user;
 	namespace->identities = caller->identities;
 	namespace->session = caller->session;
+	namespace->reader = caller;
 	fault = meter_begin(namespace, true);
 	meter_allow_refusal(namespace);
 	if (fault == SYNOD_OK)
 		fault = run_read(namespace, op, body, &answer);
 	fault = meter_end(namespace, meter_conclude(namespace, fault, &answer, start));
+	namespace->reader = NULL;
 	if (fault != SYNOD_OK)
 		return fault;
 	answer_finish(namespace, &answer, start);

@@ -77,7 +77,8 @@ struct namespace
 	uint64_t previous_owner; /* of the node that is being taken over, or becomes suspect */
 	struct safety safety;
 	struct meter meter;
-	bool is_standalone_read; /* a GET, STAT or LIST outside a transaction is running */
+	const struct requester *reader; /* while a read is running; otherwise NULL */
+	bool is_standalone_read;        /* a GET, STAT or LIST outside a transaction is running */
 
 	MEMBER_LOCAL struct node_cache cache;
 	MEMBER_LOCAL struct deferred deferred;

@@ -28,6 +28,7 @@ path_watches_close_all(struct path_watches *watches, const char *why)
 	     watcher = LIST_NEXT(watcher, link))
 		if (watcher->count > 0 || watcher->has_output)
 			path_output_close(watcher, why);
+	path_suspects_forget_all(watches);
 }
 
 static void

@@ -143,6 +143,7 @@ static void
 publish_change(struct delivery *delivery, const struct change *change)
 {
 	delivery->change = change;
+	path_suspects_note_change(delivery->watches, change->path);
 	if (change->kind == CHANGE_MODIFIED || change->kind == CHANGE_GRANTED)
 		deliver(delivery, NOTIFY_DATA_CHANGED, change->path);
 	if (change->kind != CHANGE_CREATED && change->kind != CHANGE_DELETED)
@@ -279,6 +280,20 @@ publish_large(struct path_watches *watches, struct namespace *namespace, uint64_
 	return failure;
 }
 
+/* The changes of a revision that IS_WHOLE have all been noted. */
+static int
+publish_suspects(struct path_watches *watches, struct namespace *namespace, uint64_t revision,
+                 bool is_whole)
+{
+	struct buffer changes = BUFFER_EMPTY;
+	int failure = path_suspects_review(watches, namespace, revision, !is_whole, &changes);
+
+	if (failure == SYNOD_OK)
+		publish_packed(watches, namespace, buffer_slice(&changes));
+	buffer_fini(&changes);
+	return failure;
+}
+
 int
 path_watches_publish(struct path_watches *watches, struct namespace *namespace, uint64_t revision)
 {
@@ -286,13 +301,15 @@ path_watches_publish(struct path_watches *watches, struct namespace *namespace, 
 	bool is_whole;
 	int failure = SYNOD_OK;
 
-	if (watches->count == 0)
+	if (watches->count == 0 && watches->services.count == 0)
 		return SYNOD_OK;
 	packed = namespace_last_changes(namespace, &is_whole);
 	if (is_whole)
 		publish_packed(watches, namespace, packed);
 	else
 		failure = publish_large(watches, namespace, revision);
+	if (failure == SYNOD_OK)
+		failure = publish_suspects(watches, namespace, revision, is_whole);
 	if (failure == SYNOD_OK)
 		failure = namespace_acl_fault(namespace);
 	if (failure != SYNOD_OK)

@@ -136,6 +136,8 @@ missed_type(uint8_t kind, const struct node_stat *stat, uint64_t since)
 		return stat != NULL ? NOTIFY_CREATED : 0;
 	if (stat == NULL)
 		return NOTIFY_DELETED;
+	if (kind == PATH_WATCH_DATA && stat->kind == NODE_SUSPECT)
+		return NOTIFY_DATA_CHANGED; /* its use may have changed: see path_suspects.c */
 	if (kind == PATH_WATCH_DATA)
 		return stat->modified > since ? NOTIFY_DATA_CHANGED : 0;
 	return stat->children_modified > since ? NOTIFY_CHILDREN_CHANGED : 0;

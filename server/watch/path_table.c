@@ -258,6 +258,7 @@ path_watches_drop_all(struct path_watches *watches)
 	while (!LIST_EMPTY(&watches->connected))
 		drop_watcher(watches, LIST_FIRST(&watches->connected));
 	free_dropped(watches, SIZE_MAX);
+	path_suspects_forget_all(watches);
 }
 
 void

@@ -73,6 +73,7 @@ struct path_watches {
 	uint64_t bytes;
 	struct path_watcher *output; /* the watchers with has_output */
 	struct buffer frame;
+	struct hash_map services; /* see path_suspects.c */
 };
 
 static inline struct slice
@@ -96,6 +97,15 @@ bool path_table_set(struct path_watches *watches, struct path_watcher *watcher, 
                     uint8_t kind);
 /* Free WATCH, and its path if no other watch is left there. */
 void path_table_remove(struct path_watches *watches, struct path_watch *watch);
+
+/* path_suspects.c */
+
+void path_suspects_note_change(struct path_watches *watches, struct slice path);
+/* Review the services in which a change was noted, or all of them.  Append a packed change to
+ * CHANGES for each suspect whose use has changed.  Returns a failure of the namespace. */
+int path_suspects_review(struct path_watches *watches, struct namespace *namespace,
+                         uint64_t revision, bool reviews_all, struct buffer *changes);
+void path_suspects_forget_all(struct path_watches *watches);
 
 /* path_output.c */
 

@@ -18,7 +18,8 @@
  *
  * A persistent watch fires like both a data watch and a child watch.
  *
- * A grant of a lock and a node that becomes a suspect count as modified.  Permissions are checked
+ * A grant of a lock and a node that becomes a suspect count as modified, and so does a suspect that
+ * lookups begin or cease to return (path_suspects.c).  Permissions are checked
  * for each notification.  A one-shot watch that fails the check ends with DENIED, and the other
  * kinds skip the change.
  *
@@ -64,6 +65,10 @@ int path_watches_request(struct path_watches *watches, struct namespace *namespa
  */
 void path_watches_after_read(struct path_watches *watches, const struct namespace *namespace,
                              struct pending *pending, int *error, struct buffer *result);
+
+/* For the reads of ZooKeeper's clients: append true if lookups omit the suspect.  The context is
+ * the struct path_watches. */
+suspect_function path_watches_describe_suspect;
 
 /* Notify the changes of REVISION, which was applied last.  Returns a failure of the namespace. */
 int path_watches_publish(struct path_watches *watches, struct namespace *namespace,

@@ -90,7 +90,7 @@ write_stored(struct zk_stream *stream, struct zk_call *call, const struct read *
 	cursor_array(&entry);
 	zk_multi_write_header(out, read->opcode);
 	if (read->opcode == ZK_OP_GET_DATA) {
-		zk_write_data(stream, out, &entry, path_is_root(read->path),
+		zk_write_data(stream, out, &entry, call->as_of, path_is_root(read->path),
 		              check_is_record_path(read->path));
 		return true;
 	}

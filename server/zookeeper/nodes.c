@@ -11,6 +11,8 @@
 #include "shared/protocol/path.h"
 #include "shared/protocol/path_watch.h"
 
+#define SUSPECT_OWNER INT64_MAX
+
 /* The first is the parent of the others. */
 static const struct {
 	const char *path;
@@ -207,23 +209,42 @@ zk_stat_read(const struct zk_stream *stream, struct cursor *cursor, bool is_root
 		.version = (int32_t)stat.version,
 		.cversion = shown_cversion(&stat, children, is_root),
 		.aversion = (int32_t)stat.access_version,
-		.ephemeral_owner = stat.kind == NODE_SUSPECT ? INT64_MAX : (int64_t)stat.owner,
+		.ephemeral_owner = stat.kind == NODE_SUSPECT ? SUSPECT_OWNER : (int64_t)stat.owner,
 		.data_length = (int32_t)stat.data_size,
 		.num_children = (int32_t)children,
 		.pzxid = (int64_t)shown_zxid(stat.imported.pzxid, stat.children_modified),
 	};
 }
 
+/*
+ * What a suspect's record shows depends on the other instances, but clients' caches accept new data
+ * only with another version or a higher mzxid.  So the record counts as modified in the current
+ * REVISION, and its version shows whether it is omitted.  Returns true if it is.
+ */
+static bool
+read_suspect_use(struct cursor *cursor, uint64_t revision, struct zk_stat *stat)
+{
+	bool is_omitted = cursor->at < cursor->end && cursor_bool(cursor);
+
+	stat->mzxid = (int64_t)revision;
+	if (is_omitted)
+		stat->version |= ZK_VERSION_OMITTED;
+	return is_omitted;
+}
+
 /* ZooKeeper's root starts with empty data, and Synod's without any. */
 void
 zk_write_data(const struct zk_stream *stream, struct buffer *out, struct cursor *cursor,
-              bool is_root, bool is_record)
+              uint64_t revision, bool is_root, bool is_record)
 {
 	struct zk_stat stat = zk_stat_read(stream, cursor, is_root);
 	struct slice data = cursor_binary(cursor);
 	struct buffer drained = BUFFER_EMPTY;
+	bool is_omitted = is_record && stat.ephemeral_owner == SUSPECT_OWNER &&
+	                  read_suspect_use(cursor, revision, &stat);
 
-	if (is_record && drained_record_for_curator(&drained, data, stream->is_spring)) {
+	if (is_record &&
+	    drained_record_for_curator(&drained, data, is_omitted, stream->is_spring)) {
 		CHECK(!drained.failed);
 		data = buffer_slice(&drained);
 		stat.data_length = (int32_t)data.size;

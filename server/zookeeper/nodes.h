@@ -13,6 +13,9 @@
 #define ZK_VIRTUAL_NAME "zookeeper"
 #define ZK_HIDDEN_PATH  "/synod"
 
+/* This bit is set in the version of a suspect's record while lookups omit it. */
+#define ZK_VERSION_OMITTED (1 << 30)
+
 enum zk_place {
 	ZK_PLACE_STORED,  /* the member knows whether there is a node */
 	ZK_PLACE_VIRTUAL, /* one of the filter's own nodes */
@@ -57,9 +60,10 @@ void zk_root_on_census(struct zk_stream *stream, const struct response *response
 /* Read a native stat. */
 struct zk_stat zk_stat_read(const struct zk_stream *stream, struct cursor *cursor, bool is_root);
 
-/* Read the fields [stat, data] of a GET result, and append the record of getData.  If the node
- * IS_RECORD of a drained instance, its data gets the fields by which Curator and Spring omit it. */
+/* Read the fields [stat, data] of a GET result at REVISION, and append the record of getData.  If
+ * the node IS_RECORD of an instance that lookups omit, its data gets the fields by which Curator
+ * and Spring omit it. */
 void zk_write_data(const struct zk_stream *stream, struct buffer *out, struct cursor *cursor,
-                   bool is_root, bool is_record);
+                   uint64_t revision, bool is_root, bool is_record);
 
 #endif

@@ -36,7 +36,8 @@ on_node(struct zk_stream *stream, struct zk_call *call, const struct response *r
 	}
 	out = zk_response_begin(stream, call);
 	if (call->opcode == ZK_OP_GET_DATA) {
-		zk_write_data(stream, out, &result, call->is_root, call->is_record);
+		zk_write_data(stream, out, &result, response->revision, call->is_root,
+		              call->is_record);
 	} else if (result.at == result.end) { /* see server/namespace/access/ancestors.h */
 		jute_write_stat(out, &(struct zk_stat){0});
 	} else {

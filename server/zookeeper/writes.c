@@ -331,6 +331,9 @@ translate(const struct zk_write *write, struct translation *native)
 	                      .relation = RELATION_EQUAL,
 	                      .number = (uint32_t)write->version},
 	};
+	if (write->version >= ZK_VERSION_OMITTED && write->opcode != ZK_OP_SET_ACL &&
+	    check_is_record_path(write->path))
+		native->condition.number -= ZK_VERSION_OMITTED;
 	switch (write->opcode) {
 	case ZK_OP_DELETE: operation->op = OP_DELETE; break;
 	case ZK_OP_SET_DATA:

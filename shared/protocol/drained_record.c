@@ -223,14 +223,15 @@ withdraw_payload(struct buffer *out, struct slice text, bool is_for_spring)
 }
 
 bool
-drained_record_for_curator(struct buffer *out, struct slice text, bool is_for_spring)
+drained_record_for_curator(struct buffer *out, struct slice text, bool is_omitted,
+                           bool is_for_spring)
 {
 	static const char *const unusable[] = {"starting", "critical", "draining", NULL};
 	struct buffer payload = BUFFER_EMPTY;
 	struct json_change changes[] = {{"enabled", slice_of("false")}, {"payload", absent}};
 
 	if (text.size > RECORD_SIZE_MAX ||
-	    !(has_any(text, "state", unusable) || withdraws(checks_of(text).host)) ||
+	    !(is_omitted || has_any(text, "state", unusable) || withdraws(checks_of(text).host)) ||
 	    json_span_string(text, "address").bytes == NULL || !json_span_is_object(text))
 		return false;
 	changes[1].value = withdraw_payload(&payload, text, is_for_spring);

@@ -22,14 +22,15 @@ bool drained_record_add_host(struct buffer *out, struct slice text, const char *
                              uint64_t now_ms);
 
 /*
- * If the instance is starting, critical or drained, or its host is drained, say so in the only
- * fields that ZooKeeper's callers read: Curator's "enabled", and Spring Cloud's "instance_status"
- * if the record has Spring's payload.  With IS_FOR_SPRING, a record without a payload gets one.
- * Other callers fail on its class.
+ * If the instance is starting, critical or drained, if its host is drained, or if it IS_OMITTED by
+ * lookups because it is a suspect, say so in the only fields that ZooKeeper's callers read:
+ * Curator's "enabled", and Spring Cloud's "instance_status" if the record has Spring's payload.
+ * With IS_FOR_SPRING, a record without a payload gets one. Other callers fail on its class.
  *
  * These fields are never stored, so no program has to restore them, and they need no feature level.
  */
-bool drained_record_for_curator(struct buffer *out, struct slice text, bool is_for_spring);
+bool drained_record_for_curator(struct buffer *out, struct slice text, bool is_omitted,
+                                bool is_for_spring);
 
 /* Return true if the record has Spring Cloud's payload. */
 bool drained_record_is_of_spring(struct slice text);

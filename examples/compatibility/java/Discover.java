@@ -61,7 +61,7 @@ public class Discover {
         cache.start();
         loaded.await();
 
-        // Read it for each request.  A listener would miss new suspects, because their version does not change.
+        // Read it for each request.
         for (List<String> printed = null; ; Thread.sleep(200)) {
             List<String> endpoints = cache.stream().filter(CuratorCacheAccessor.parentPathFilter(path))
                 .map(Discover::endpointOf).filter(Objects::nonNull).sorted().collect(Collectors.toList());

@@ -163,7 +163,9 @@ pending_login(const struct pending *pending)
 static inline struct requester
 pending_caller(const struct pending *pending)
 {
-	return (struct requester){pending_user(pending), pending->identities, pending->session};
+	return (struct requester){.user = pending_user(pending),
+	                          .identities = pending->identities,
+	                          .session = pending->session};
 }
 
 static inline bool

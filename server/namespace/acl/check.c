@@ -19,7 +19,9 @@
 struct requester
 acl_caller(const struct namespace *namespace)
 {
-	return (struct requester){namespace->user, namespace->identities, namespace->session};
+	return (struct requester){.user = namespace->user,
+	                          .identities = namespace->identities,
+	                          .session = namespace->session};
 }
 
 static bool

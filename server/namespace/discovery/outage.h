@@ -32,6 +32,9 @@ struct outage_verdict {
  * the kind of its parent, which a ZooKeeper client may have created. */
 bool outage_is_instance(const struct namespace *namespace, const struct node *node);
 
+/* Return whether the child of a service at PATH is usable, and not silent. */
+bool outage_is_healthy(struct slice path, const struct node_stat *stat, struct slice data);
+
 /* Return whether this module decides on the suspects of SERVICE. */
 bool outage_applies(const struct namespace *namespace, const struct node *service);
 

@@ -42,16 +42,22 @@ op_get(struct namespace *namespace, const struct operation *operation, struct an
 {
 	struct node *node;
 	int error = operation_target(namespace, operation, answer, &node);
-	bool has_owner;
+	const struct requester *reader = namespace->reader;
+	bool has_owner, is_described;
 
 	if (node == NULL)
 		return error;
 	has_owner = owner_view_is_wanted(namespace, operation, &node->stat);
-	pack_array(answer->result, has_owner ? 3 : 2);
+	is_described = node->stat.kind == NODE_SUSPECT && reader != NULL &&
+	               reader->describe_suspect != NULL;
+	pack_array(answer->result, has_owner || is_described ? 3 : 2);
 	error = operation_show_stat(namespace, answer->result, node);
 	pack_binary(answer->result, access_show_data(node_path(node), node_data(node)));
 	if (has_owner)
 		owner_view_show(namespace, answer->result, node_path(node), &node->stat);
+	else if (is_described && error == SYNOD_OK)
+		error = reader->describe_suspect(reader->context, namespace, operation->path,
+		                                 answer->result);
 	return error;
 }
 

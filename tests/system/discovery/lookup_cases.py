@@ -12,7 +12,8 @@ from typing import Any, Callable, Dict, Iterator, NamedTuple, Optional
 
 import driver
 import web
-from driver import DIRECTORY, DNS, HTTP
+import wire
+from driver import DIRECTORY, DNS, HTTP, ZOOKEEPER
 from record_cases import UNUSABLE, USABLE
 from waiting import wait_until
 
@@ -122,6 +123,17 @@ def check_interfaces() -> None:
     for lookup in all_lookups:
         for interface, ask in interfaces.items():
             lookup.check(interface, ask(lookup))
+
+
+@driver.case
+def check_suspects_at_the_zookeeper_port() -> None:
+    with wire.Client(ZOOKEEPER["a"], tls=web.tls_context("admin")) as client:
+        for case in CASES:
+            returned = ids_in(ADMIN.ok("GET", f"/v1/services/{case['name']}"))
+            for number, instance in enumerate(case["instances"], 1):
+                if instance.startswith("suspect "):
+                    data, _ = client.ok(wire.get_data(f"/services/{case['name']}/{case.get('id_prefix', '')}{number}"))
+                    assert json.loads(data).get("enabled", True) == (str(number) in returned), (case, number)
 
 
 @driver.case

@@ -3,6 +3,7 @@
 # tests/conformance checks the other libraries.
 set -eu
 ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_ZOOKEEPER=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/dns.sh

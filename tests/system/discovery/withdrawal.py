@@ -157,6 +157,63 @@ def curator_keeps_a_drain() -> None:
         assert status == 400 and b"restart the program" in body, (status, body)
 
 
+class CachedRecord:
+    """Follows a record with one-shot watches, and ignores new data as the caches of Curator and kazoo do."""
+
+    def __init__(self, client: wire.Client, path: str) -> None:
+        self.client, self.path = client, path
+        self.data, self.stat = client.ok(wire.get_data(path, watch=True))
+
+    def is_enabled(self) -> bool:
+        if self.client.call(wire.sync(self.path)).events:
+            data, stat = self.client.ok(wire.get_data(self.path, watch=True))
+            if stat.version != self.stat.version and stat.mzxid > self.stat.mzxid:
+                self.data, self.stat = data, stat
+        return bool(json.loads(self.data).get("enabled", True))
+
+
+@case
+def curator_gets_a_suspect_exactly_while_lookups_return_it() -> None:
+    path = "/services/crash/1"
+
+    def add_healthy(port: int) -> None:
+        synod("-q", "service", "add", "crash", "--id", str(port), "--address", "127.0.0.9", "--port", str(port))
+
+    def register(port: int, lease: str) -> None:
+        record = json.dumps({"address": "127.0.0.9", "port": port})
+        synod("-q", "put", "--lease", lease, f"/services/crash/{port}", record)
+
+    def assert_enabled(expected: bool) -> None:
+        assert ("127.0.0.9:1" in synod("resolve", "crash")) == expected
+        assert cache.is_enabled() == expected
+        data, _ = client.ok(wire.multi_read(wire.get_data(path)))[0][2]
+        assert json.loads(data).get("enabled", True) == expected
+
+    # The brake keeps the suspects for an hour, so that the steps need not hurry.
+    synod("-q", "service", "brake", "crash", "60")
+    add_healthy(4)
+    lease = synod("lease", "grant", "3").strip()
+    with subprocess.Popen(["synod", "lease", "keep", lease]) as keeper:
+        try:
+            for port in 1, 2, 3:
+                register(port, lease)
+        finally:
+            keeper.kill()
+    wait_until(lambda: ADMIN.ok("GET", f"/v1/tree{path}?stat")["stat"].get("ttl_ms") == 3600000, "it is kept")
+    with connect() as client:
+        cache = CachedRecord(client, path)
+        assert_enabled(True)
+        add_healthy(5)
+        assert_enabled(False)
+        client.ok(wire.multi(wire.check(path, cache.stat.version)))
+        synod("-q", "service", "remove", "crash", "5")
+        assert_enabled(True)
+        add_healthy(5)
+        assert_enabled(False)
+        register(1, synod("lease", "grant", "600").strip())
+        assert_enabled(True)
+
+
 @case
 def only_spring_gets_its_payload() -> None:
     path = "/services/foreign/one"

@@ -342,8 +342,10 @@ static inline int
 read_operation(struct fixture *fixture, const struct operation *operation,
                const struct condition *conditions)
 {
-	const struct requester caller = {slice_of(fixture->user != NULL ? fixture->user : ""),
-	                                 fixture->identities, fixture->session};
+	const struct requester caller = {
+		.user = slice_of(fixture->user != NULL ? fixture->user : ""),
+		.identities = fixture->identities,
+		.session = fixture->session};
 	struct buffer body = BUFFER_EMPTY;
 	uint64_t revision;
 	int error;

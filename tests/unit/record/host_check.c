@@ -190,7 +190,8 @@ assert_shown(const char *stored, const char *shown)
 {
 	struct buffer out = BUFFER_EMPTY;
 
-	assert_int_equal(drained_record_for_curator(&out, slice_of(stored), false), shown != NULL);
+	assert_int_equal(drained_record_for_curator(&out, slice_of(stored), false, false),
+	                 shown != NULL);
 	if (shown != NULL) {
 		snprintf(text, sizeof text, "%.*s", (int)out.size, (const char *)out.bytes);
 		assert_same_json(shown);

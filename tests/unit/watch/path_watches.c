@@ -251,6 +251,58 @@ expiry_locks_and_suspects_are_notified(void **state)
 	assert_heard(bench, 2, "-/ttl");
 }
 
+static bool
+is_omitted(struct bench *bench, const char *path)
+{
+	struct cursor cursor;
+
+	buffer_clear(&bench->result);
+	assert_int_equal(path_watches_describe_suspect(paths_of(bench), bench->fixture.namespace,
+	                                               slice_of(path), &bench->result),
+	                 SYNOD_OK);
+	cursor_init(&cursor, buffer_slice(&bench->result));
+	return cursor_bool(&cursor);
+}
+
+static void
+a_suspect_is_notified_when_lookups_begin_or_cease_to_return_it(void **state)
+{
+	static const char healthy[] = "{\"address\":\"h\",\"port\":2}";
+	static const char suspect[] = "/services/web/a";
+	struct bench *bench = *state;
+	struct fixture *fixture = &bench->fixture;
+	const struct operation instance = {.op = OP_CREATE,
+	                                   .kind = NODE_EPHEMERAL,
+	                                   .path = slice_of(suspect),
+	                                   .data = slice_of("{\"address\":\"h\",\"port\":1}")};
+	struct command expire = {
+		.type = COMMAND_EXPIRE, .session = fixture->session, .generation = 1};
+
+	put_node(bench, "/services/web/b", healthy);
+	publish(bench, write_operation(fixture, &instance, NULL));
+	ADD(0, PERSISTENT, suspect);
+	publish(bench, apply(fixture, &expire));
+	publish(bench, open_session_as(fixture, 10000, 2));
+	fixture->session = fixture->applied.session_opened;
+	fixture->seq = fixture->acknowledged = 0;
+	assert_heard(bench, 0, "~/services/web/a");
+	assert_true(is_omitted(bench, suspect));
+
+	put_node(bench, "/services/web/c", healthy);
+	delete_tree(bench, "/services/web/b");
+	assert_heard(bench, 0, "");
+	put_node(bench, "/services/web/c", "{\"address\":\"h\",\"port\":2,\"state\":\"critical\"}");
+	assert_heard(bench, 0, "~/services/web/a");
+	assert_false(is_omitted(bench, suspect));
+	put_node(bench, "/services/web/b", healthy);
+	assert_heard(bench, 0, "~/services/web/a");
+	assert_true(is_omitted(bench, suspect));
+
+	/* A client that reconnects may have missed such a change. */
+	assert_int_equal(RESTORE(fixture->slot, DATA, suspect), 0);
+	assert_heard(bench, 0, "~/services/web/a");
+}
+
 static void
 a_subtree_behind_a_tombstone_is_notified_in_its_revision(void **state)
 {
@@ -448,6 +500,7 @@ main(void)
 		BENCH_TEST(watches_are_found_and_removed_by_their_own_connection),
 		BENCH_TEST(restore_reports_what_was_missed_and_sets_the_rest),
 		BENCH_TEST(expiry_locks_and_suspects_are_notified),
+		BENCH_TEST(a_suspect_is_notified_when_lookups_begin_or_cease_to_return_it),
 		BENCH_TEST(a_subtree_behind_a_tombstone_is_notified_in_its_revision),
 		BENCH_TEST(a_huge_deletion_closes_only_the_connections_that_watch_inside),
 		BENCH_TEST(a_snapshot_closes_connections_that_have_watches),

@@ -2,6 +2,7 @@
 
 A rule returns true only if it explains the whole difference between two responses.
 """
+import re
 from typing import Callable, NamedTuple
 
 
@@ -12,4 +13,24 @@ class Difference(NamedTuple):
     earlier: dict[str, str]  # the release's latest response to each request
 
 
-RULES: list[Callable[[Difference], bool]] = []
+def hosts_with_only_a_record_are_unknown(difference: Difference) -> bool:
+    """Such a host also moves up in the list of the REST API."""
+    reason = "it has no agent and no instances"
+
+    def rows(text: str) -> list[str]:
+        text = re.sub(rf"unknown( +0  ){reason}", r"passing\1-", text)
+        text = re.sub(rf'"unknown"(,"dead":false,"reason":)"{reason}"', r'"passing"\1""', text)
+        return sorted(re.split(r',?(?=\{"host":)|\]\}$', text))
+
+    return reason in difference.new and rows(difference.new) == rows(difference.old)
+
+
+def curator_omits_suspects(difference: Difference) -> bool:
+    """Only the names of suspects are known here.  A changed record loses its white space."""
+    olds, news = (re.split(r"(?m)^(?=/services/)", text) for text in (difference.old, difference.new))
+    return difference.request == "zookeeper" and len(olds) == len(news) and all(
+        old == new or '"enabled":false' in new and re.match(r"/services/\w+/(i|plain)\d ", new) is not None
+        for old, new in zip(olds, news))
+
+
+RULES: list[Callable[[Difference], bool]] = [hosts_with_only_a_record_are_unknown, curator_omits_suspects]
