@@ -1580,6 +1580,10 @@ struct synod_member_details {
 	/* The connected clients whose certificates expire within 30 days, for people; empty: none.
 	 */
 	const char *expiring_clients;
+	/* A line "KEY = VALUE\n" for `audit`, and for each other setting that all members must
+	 * share and that does not have its default.  Files and secrets are placeholders.  Empty:
+	 * unknown. */
+	const char *shared_settings;
 };
 
 struct synod_member_status {

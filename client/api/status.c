@@ -117,8 +117,11 @@ add_status(struct status_block *block, const struct answer *answer)
 
 	if (details == NULL)
 		return;
-	*details = (struct synod_member_details){
-		.site = "", .leader_site = "", .level_blockers = "", .expiring_clients = ""};
+	*details = (struct synod_member_details){.site = "",
+	                                         .leader_site = "",
+	                                         .level_blockers = "",
+	                                         .expiring_clients = "",
+	                                         .shared_settings = ""};
 	if (error == SYNOD_OK)
 		error = member_status_decode(answer->result, &from);
 	if (error == SYNOD_OK && is_told(&block->status, &from))

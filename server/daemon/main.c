@@ -19,6 +19,7 @@
 #include "server/base/member_hosts.h"
 #include "server/base/memory_limit.h"
 #include "server/config/config.h"
+#include "server/config/shared_settings.h"
 #include "server/daemon/changed_settings.h"
 #include "server/daemon/encryption.h"
 #include "server/daemon/first_start.h"
@@ -275,11 +276,13 @@ fail_to_start(int error, const char *why, const char *hint)
 {
 	char text[1024];
 
+	if (why[0] == '\0')
+		why = error_text(error);
 	log_error("cannot start: %s (%s)", why, error_name(error));
-	notify_failure(why[0] ? why : error_text(error));
+	notify_failure(why);
 	log_flush(FLUSH_MS);
-	snprintf(text, sizeof text, "%ssynodd: %s\n%s  %s\n", priority(LOG_LEVEL_ERROR),
-	         why[0] ? why : error_text(error), priority(LOG_LEVEL_ERROR), hint);
+	snprintf(text, sizeof text, "%ssynodd: %s\n%s  %s\n", priority(LOG_LEVEL_ERROR), why,
+	         priority(LOG_LEVEL_ERROR), hint);
 	process_say(text);
 	return 1;
 }
@@ -604,6 +607,7 @@ serve(const struct config *config, const struct member_options *options,
 static int
 run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 {
+	static struct buffer shared_settings;
 	struct member_options options;
 	struct network network;
 	struct invitation invitation = {
@@ -623,6 +627,9 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 	options.audit = trail != NULL ? trail_put : NULL;
 	options.audit_context = trail;
 	options.audits_writes = config->audit_writes;
+	buffer_clear(&shared_settings);
+	shared_settings_format(config, &shared_settings);
+	options.shared_settings = (const char *)shared_settings.bytes;
 	options.tallies = &tallies;
 	options.is_closed = &has_access_control;
 	options.feature_level = &feature_level;

@@ -144,6 +144,8 @@ status_encode(struct buffer *out, const struct status_half *half, struct namespa
 		.level_held = settings_is_level_held(namespace),
 		.level_blockers = slice_of(half->level_blockers),
 		.expiring_clients = slice_of(half->expiring_clients),
+		.shared_settings =
+			slice_of(half->shared_settings != NULL ? half->shared_settings : ""),
 	};
 
 	namespace_cache_use(namespace, &status.cache_lookups, &status.cache_hits);

@@ -22,6 +22,7 @@ struct status_half {
 	char problem[256];
 	char level_blockers[MEMBERS_MAX * (MEMBER_NAME_MAX + sizeof ", is too old ")];
 	char expiring_clients[512];
+	const char *shared_settings; /* lives as long as the member; may be NULL */
 	char software[64];
 	char outside[MEMBER_ADDRESS_MAX + 1]; /* empty: reached from its own machine only */
 	bool is_replaying;                    /* so its permissions may be obsolete */

@@ -92,6 +92,8 @@ struct member_options {
 	void *audit_context;
 	bool audits_writes; /* audit every write */
 
+	const char *shared_settings; /* for the status: see config/shared_settings.h; may be NULL */
+
 	/*
 	 * A client that presents this key with LOGIN may act as any user, or with full access.  May
 	 * be NULL.

@@ -124,6 +124,7 @@ void recorder_resume_trimming(struct recorder *recorder, uint64_t generation);
 uint64_t recorder_journal_bytes(const struct recorder *recorder);
 /* Any thread: the journal has everything from the first slot on, as far as is known. */
 bool recorder_is_whole(const struct recorder *recorder);
-uint64_t recorder_sync_p99_us(const struct recorder *recorder);
+/* Any thread: see recent_latency.h. */
+uint64_t recorder_sync_p99_us(const struct recorder *recorder, uint64_t now_ms);
 
 #endif

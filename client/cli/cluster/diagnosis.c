@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "client/cli/cluster/place.h"
 #include "client/cli/cluster/roll_call.h"
@@ -23,6 +24,7 @@
 #define CA_SOON_S       (180 * DAY_S) /* as the alert SynodCAExpires has it */
 #define SYNC_SLOW_US    50000
 #define STALL_LONG_US   1000000
+#define STALL_SEVERE_US 5000000 /* a failure even if it happens once */
 #define CLOCK_APART_MS  1000
 #define ROOM_FOR_FILES  256
 #define SPACE_LOW_BYTES ((uint64_t)256 << 20) /* four times what members keep in reserve */
@@ -395,19 +397,62 @@ next_of_stall(const char *cause)
 }
 
 static void
-judge_speed(struct diagnosis *diagnosis, const struct synod_member_status *member)
+judge_disk(struct diagnosis *diagnosis, const struct synod_member_status *member)
 {
 	char text[UNIT_TEXT_SIZE];
 	bool is_slow = member->sync_p99_us > SYNC_SLOW_US;
 
-	add(diagnosis, member->name, "disk", is_slow ? NEXT_FASTER_DISK : NULL,
-	    "p99 fsync latency is %s", format_us(text, member->sync_p99_us));
-	if (member->stall_count == 0 || member->stalls[0].duration_us < STALL_LONG_US)
-		add(diagnosis, member->name, "stalls", NULL, "no stalls of a second or more");
+	if (member->sync_p99_us == 0)
+		add(diagnosis, member->name, "disk", NULL,
+		    "too few recent writes to measure the fsync latency");
 	else
-		add(diagnosis, member->name, "stalls", next_of_stall(member->stalls[0].cause),
-		    "longest stall: %s for %s", format_stall_cause(member->stalls[0].cause),
-		    format_us(text, member->stalls[0].duration_us));
+		add(diagnosis, member->name, "disk", is_slow ? NEXT_FASTER_DISK : NULL,
+		    "p99 fsync latency is %s", format_us(text, member->sync_p99_us));
+}
+
+/* A pause stalls several parts of a member, so only stalls that do not overlap are repetitions. */
+static bool
+has_repeated_stalls(const struct synod_member_status *member)
+{
+	uint64_t earliest_end_ms = 0, latest_begin_ms = UINT64_MAX; /* before now */
+
+	for (size_t i = 0; i < member->stall_count; i++) {
+		const struct synod_stall *stall = &member->stalls[i];
+
+		if (stall->duration_us < STALL_LONG_US)
+			continue;
+		earliest_end_ms = MAX(earliest_end_ms, stall->ago_ms);
+		latest_begin_ms = MIN(latest_begin_ms, stall->ago_ms + stall->duration_us / 1000);
+	}
+	return latest_begin_ms <= earliest_end_ms;
+}
+
+static void
+judge_stalls(struct diagnosis *diagnosis, const struct synod_member_status *member)
+{
+	const struct synod_stall *longest = member->stalls;
+	bool is_repeated = has_repeated_stalls(member);
+	char duration[UNIT_TEXT_SIZE], ago[UNIT_TEXT_SIZE], *found;
+
+	if (member->stall_count == 0 || longest->duration_us < STALL_LONG_US) {
+		add(diagnosis, member->name, "stalls", NULL, "no stalls of a second or more");
+		return;
+	}
+	found = must_format(
+		"%s: %s for %s, %s ago", is_repeated ? "repeated stalls; the longest" : "one stall",
+		format_stall_cause(longest->cause), format_us(duration, longest->duration_us),
+		format_uptime(ago, longest->ago_ms));
+	if (is_repeated || longest->duration_us >= STALL_SEVERE_US) {
+		diagnosis_add(diagnosis, member->name, "stalls", next_of_stall(longest->cause),
+		              found);
+	} else {
+		char *advice =
+			must_format("if it happens again, %s", next_of_stall(longest->cause));
+
+		diagnosis_advise(diagnosis, member->name, "stalls", advice, found);
+		free(advice);
+	}
+	free(found);
 }
 
 /* It looked at its clock while it was asked: what is beyond that is certainly a difference. */
@@ -487,7 +532,8 @@ judge_member(struct diagnosis *diagnosis, const struct synod_member_status *memb
              const struct verdict *verdict, const struct moment *asked)
 {
 	judge_health(diagnosis, member, verdict);
-	judge_speed(diagnosis, member);
+	judge_disk(diagnosis, member);
+	judge_stalls(diagnosis, member);
 	judge_clock(diagnosis, member, asked);
 	if (place_open_at(member))
 		add(diagnosis, member->name, "access",

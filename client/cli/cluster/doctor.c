@@ -9,6 +9,7 @@
 #include "client/cli/cluster/role_check.h"
 #include "client/cli/cluster/roll_call.h"
 #include "client/cli/cluster/service_check.h"
+#include "client/cli/cluster/setting_check.h"
 #include "client/cli/cluster/status.h"
 #include "client/cli/cluster/upgrade.h"
 #include "client/cli/util/json.h"
@@ -170,6 +171,7 @@ command_doctor(struct cli *cli)
 	if (code == 0) {
 		here_look(here);
 		diagnose_ensemble(&diagnosis, status, &verdict);
+		setting_check_run(&diagnosis, status, &verdict);
 		roll_call_take(cli, status, &verdict, &roll_call);
 		look_at_lookups(&roll_call.status, &diagnosis);
 		upgrade_diagnose(&diagnosis, status);

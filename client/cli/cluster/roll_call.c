@@ -107,8 +107,11 @@ has_row(const struct synod_status *status, const struct synod_member *member)
 static void
 add_row(struct synod_status *status, const struct synod_member *member)
 {
-	static const struct synod_member_details none = {
-		.site = "", .leader_site = "", .level_blockers = "", .expiring_clients = ""};
+	static const struct synod_member_details none = {.site = "",
+	                                                 .leader_site = "",
+	                                                 .level_blockers = "",
+	                                                 .expiring_clients = "",
+	                                                 .shared_settings = ""};
 
 	status->members[status->member_count++] = (struct synod_member_status){
 		.error = SYNOD_IO,

@@ -69,7 +69,8 @@ add_load(struct table *table, const struct synod_member_status *member)
 
 	table_add(table, "%s", format_size(text, member->database_bytes));
 	table_add(table, "%s", format_size(text, member->journal_bytes));
-	table_add(table, "%s", format_us(text, member->sync_p99_us));
+	table_add(table, "%s",
+	          member->sync_p99_us > 0 ? format_us(text, member->sync_p99_us) : "-");
 	table_add(table, "%" PRIu64, member->clients);
 	table_add(table, "%" PRIu64, member->sessions);
 	table_add(table, "%s", format_uptime(text, member->uptime_ms));

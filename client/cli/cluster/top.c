@@ -138,7 +138,8 @@ add_member(struct table *table, const struct sample *before, const struct sample
 		table_add(table, "-");
 	else
 		table_add(table, "%.0f", writes);
-	table_add(table, "%s", format_us(text, member->sync_p99_us));
+	table_add(table, "%s",
+	          member->sync_p99_us > 0 ? format_us(text, member->sync_p99_us) : "-");
 	table_add(table, "%" PRIu64, member->clients);
 	table_add(table, "%" PRIu64, member->pending);
 	if (member->stall_count > 0)

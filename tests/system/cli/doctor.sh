@@ -44,6 +44,22 @@ python3 - "$out/json" "${MEMBER_PID[b]}" <<-'END'
 	assert all(one["fine"] == (one["next"] is None) for one in findings)
 END
 
+# An audit log that is enabled one member at a time; a new member is told to enable it too.
+member_stop a
+member_start a --audit "$out/a.audit"
+synod status --wait 60 >/dev/null
+finds 1 'ensemble: settings: audit differs between the members: a=FILE b=off c=off'
+for name in b c; do
+	member_stop "$name"
+	member_start "$name" --audit "$out/$name.audit"
+	synod status --wait 60 >/dev/null
+done
+(until_true is_fine) || fail "$(cat "$out/found")"
+synod member add new "127.0.0.1:$(free_port)" --learner --json 2>"$out/advice" |
+	jq -e '.shared_settings == "audit = FILE\n"'
+has "$out/advice" '^  audit = FILE$' || fail "$(cat "$out/advice")"
+synod member remove new
+
 # A member that may open few files; then none that answers.
 prlimit --pid "${MEMBER_PID[b]}" --nofile=200:200
 finds 1 "synodd ${MEMBER_PID[b]} here: descriptors: [0-9]* of 200 are in use"

@@ -5,9 +5,11 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/cluster/diagnosis.h"
+#include "client/cli/cluster/setting_check.h"
 #include "client/cli/cluster/upgrade.h"
 #include "shared/base/error.h"
 #include "shared/protocol/slow_member.h"
@@ -15,9 +17,9 @@
 #define NOW_S 1800000000
 #define DAY_S 86400
 
-static const struct synod_stall long_stall = {.cause = "sync", .duration_us = 1500000};
-static const struct synod_stall long_wait = {.cause = "leader", .duration_us = 1500000};
-static const struct synod_stall long_cpu_wait = {.cause = "processor", .duration_us = 1500000};
+static const struct synod_stall long_stall = {.cause = "sync", .duration_us = 5500000};
+static const struct synod_stall long_wait = {.cause = "leader", .duration_us = 5500000};
+static const struct synod_stall long_cpu_wait = {.cause = "processor", .duration_us = 5500000};
 static const struct synod_stall short_stall = {.cause = "sync", .duration_us = 20000};
 
 /* c, a, b: they are to be reported by name. */
@@ -127,20 +129,20 @@ each_trouble_of_a_member_is_found(void **state)
 	begin(NULL);
 	members[2].stalls = &long_stall;
 	diagnose();
-	only("b", "stalls", "longest stall: sync for");
+	only("b", "stalls", "one stall: sync for");
 	assert_string_equal(next_for("b", "stalls"),
 	                    "move the data directory to a faster or dedicated disk");
 	end(NULL);
 	begin(NULL);
 	members[2].stalls = &long_wait;
 	diagnose();
-	only("b", "stalls", "longest stall: leader for");
+	only("b", "stalls", "one stall: leader for");
 	assert_non_null(strstr(next_for("b", "stalls"), "network"));
 	end(NULL);
 	begin(NULL);
 	members[2].stalls = &long_cpu_wait;
 	diagnose();
-	only("b", "stalls", "longest stall: CPU for");
+	only("b", "stalls", "one stall: CPU for");
 	end(NULL);
 	begin(NULL);
 	members[2].problem = "disk nearly full: refusing growth";
@@ -333,6 +335,81 @@ diagnose_anew(void)
 }
 
 static void
+one_short_pause_is_a_note_and_a_second_one_a_failure(void **state)
+{
+	struct synod_stall stalls[] = {
+		{.cause = "processor", .duration_us = 1400000, .ago_ms = 60000},
+		{.cause = "leader", .duration_us = 1300000, .ago_ms = 59900}, /* the same pause */
+		{.cause = "sync", .duration_us = 900000, .ago_ms = 1000},
+	};
+	size_t notes = 0;
+
+	(void)state;
+	members[2].stalls = stalls;
+	members[2].stall_count = 3;
+	diagnose();
+	assert_int_equal(diagnosis.wrong_count, 0);
+	for (size_t i = 0; i < diagnosis.count; i++)
+		notes += diagnosis.findings[i].advice != NULL &&
+		         strstr(diagnosis.findings[i].found, "one stall: CPU for") != NULL;
+	assert_int_equal(notes, 1);
+	stalls[2].duration_us = 1000000;
+	diagnose_anew();
+	only("b", "stalls", "repeated stalls; the longest: CPU for");
+}
+
+/* The members in ZOOKEEPER_MASK have that port. */
+static void
+compare_settings(const char *c, const char *a, const char *b, unsigned zookeeper_mask)
+{
+	static struct synod_member_details details[3];
+	const char *const lines[] = {c, a, b};
+	struct verdict verdict;
+
+	for (unsigned i = 0; i < 3; i++) {
+		details[i] = (struct synod_member_details){
+			.shared_settings = lines[i], .zookeeper_port = zookeeper_mask & (1U << i)};
+		members[i].details = &details[i];
+	}
+	diagnosis_fini(&diagnosis);
+	verdict_of(&status, &verdict);
+	setting_check_run(&diagnosis, &status, &verdict);
+}
+
+#define AUDIT    "audit = FILE\n"
+#define NO_AUDIT "audit = off\n"
+#define SASL     "zookeeper_sasl_required = on\n"
+
+static void
+members_must_agree_in_the_shared_settings_that_they_report(void **state)
+{
+	char *lines;
+
+	(void)state;
+	compare_settings(AUDIT, AUDIT, NO_AUDIT, 0);
+	only("ensemble", "settings", "audit differs between the members: c=FILE a=FILE b=off");
+	compare_settings(AUDIT, AUDIT "history_bytes = 1G\n", AUDIT "history_bytes = 1G\n", 0);
+	only("ensemble", "settings",
+	     "history_bytes differs between the members: c=default a=1G b=1G");
+	compare_settings(AUDIT SASL, AUDIT, AUDIT, 3);
+	only("ensemble", "settings", "members: c=on a=default");
+	compare_settings(AUDIT SASL, AUDIT SASL, AUDIT, 3);
+	assert_int_equal(diagnosis.wrong_count, 0);
+
+	compare_settings("", AUDIT, AUDIT, 0);
+	assert_int_equal(diagnosis.wrong_count, 0);
+	assert_string_equal(diagnosis.findings[0].found, "2 members have the same shared settings");
+	compare_settings("", "", "", 0);
+	assert_int_equal(diagnosis.count, 0);
+	assert_null(setting_check_lines(&status));
+
+	compare_settings(NO_AUDIT SASL, AUDIT, "", 0);
+	lines = setting_check_lines(&status);
+	assert_string_equal(lines, SASL);
+	free(lines);
+}
+
+static void
 a_preferred_site_needs_a_voter_and_the_leader(void **state)
 {
 	static const struct synod_member_details east = {
@@ -416,6 +493,10 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(
+			one_short_pause_is_a_note_and_a_second_one_a_failure, begin, end),
+		cmocka_unit_test_setup_teardown(
+			members_must_agree_in_the_shared_settings_that_they_report, begin, end),
 		cmocka_unit_test_setup_teardown(a_healthy_ensemble_is_fine_in_a_stable_order, begin,
 	                                        end),
 		cmocka_unit_test_setup_teardown(each_trouble_of_a_member_is_found, begin, end),

@@ -659,22 +659,37 @@ an_idle_journal_is_marked_once(void **state)
 	fixture_free(fixture);
 }
 
+static uint64_t
+p99_after(struct fixture *fixture, unsigned syncs, uint64_t latency_us)
+{
+	fixture->step_us = latency_us;
+	for (unsigned i = 0; i < syncs; i++) {
+		fixture->durable_count = 0;
+		post_append(fixture);
+		run(fixture);
+	}
+	return recorder_sync_p99_us(fixture->recorder, fixture->now_us / 1000);
+}
+
 static void
-tells_how_long_its_slowest_syncs_take(void **state)
+the_sync_percentile_covers_five_minutes_and_ignores_one_pause(void **state)
 {
 	struct fixture *fixture = fixture_new();
-	uint64_t p99_us;
 
 	(void)state;
 	fixture->step_us = 1;
 	begin(fixture);
-	assert_true(recorder_sync_p99_us(fixture->recorder) < 10);
-	fixture->step_us = 10000;
-	post_append(fixture);
-	run(fixture);
-	p99_us = recorder_sync_p99_us(fixture->recorder);
-	assert_true(p99_us >= 10000);
-	assert_true(p99_us <= 13000);
+	assert_in_range(p99_after(fixture, 10, 1), 1, 10);
+	assert_in_range(p99_after(fixture, 1, 10000), 1, 10);
+	assert_in_range(p99_after(fixture, 1, 10000), 10000, 13000);
+	fixture->now_us += UINT64_C(240) * 1000000;
+	assert_in_range(p99_after(fixture, 0, 1), 10000, 13000);
+	fixture->now_us += UINT64_C(60) * 1000000;
+	assert_int_equal(p99_after(fixture, 0, 1), 0);
+	assert_in_range(p99_after(fixture, 400, 1), 1, 10);
+	assert_in_range(p99_after(fixture, 3, 10000), 1, 10);
+	fixture->now_us += UINT64_C(300) * 1000000;
+	assert_in_range(p99_after(fixture, 2, 10000), 10000, 13000);
 	fixture_free(fixture);
 }
 
@@ -870,7 +885,7 @@ main(void)
 		cmocka_unit_test(a_load_of_what_is_not_there_returns_nothing),
 		cmocka_unit_test(binding_a_disk_saves_it_with_the_promise_that_is_current),
 		cmocka_unit_test(an_idle_journal_is_marked_once),
-		cmocka_unit_test(tells_how_long_its_slowest_syncs_take),
+		cmocka_unit_test(the_sync_percentile_covers_five_minutes_and_ignores_one_pause),
 		cmocka_unit_test(the_journal_is_trimmed_at_the_next_tick),
 		cmocka_unit_test(the_journal_begins_behind_damage_that_the_database_has),
 		cmocka_unit_test(a_missing_segment_pauses_the_journal_until_it_is_back),

@@ -29,7 +29,7 @@ async function load() {
       ["State hash", ifUp((member) => code(member.state_hash.slice(0, 8))), "fixed"],
       ["Database", ifUp((member) => size(member.database_bytes)), "number"],
       ["Journal", ifUp((member) => size(member.journal_bytes)), "number"],
-      ["Sync p99", ifUp((member) => latency(member.sync_p99_us / 1e6)), "number"],
+      ["Sync p99", ifUp((member) => (member.sync_p99_us > 0 ? latency(member.sync_p99_us / 1e6) : "–")), "number"],
       ["Clients", ifUp((member) => number(member.clients)), "number"],
       ["Uptime", ifUp((member) => duration(member.uptime_ms)), "number"],
       ["Version", ifUp((member) => member.software.replace(/^synod /, "")), "fixed"],
