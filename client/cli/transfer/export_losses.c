@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/transfer/snapshot_listing.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "client/record/instance_record.h"
@@ -89,53 +88,4 @@ export_each_flags_outside(const char *directory, export_on_flags *visit, void *c
 		free(metadata);
 	}
 	free(whole);
-}
-
-static bool
-skip_listing(void *context, const struct snapshot_node *parent, uint64_t depth,
-             const struct synod_result *result)
-{
-	(void)context;
-	(void)parent;
-	(void)depth;
-	return result->error == SYNOD_NOT_FOUND || result->error == SYNOD_DENIED;
-}
-
-/* Flags are stored below KV_METADATA_PATH, so only an export of the root has them. */
-int
-export_check_flags(struct cli *cli, const char *path, const struct synod_read_options *read)
-{
-	struct snapshot_listing listing = {
-		.read = *read, .depth_max = UINT64_MAX, .on_error = skip_listing};
-	struct snapshot metadata = {0};
-	struct kv_text top;
-	size_t count = 0;
-	int error;
-
-	kv_metadata_of(slice_of(path), &top);
-	if (strcmp(path, "/") == 0 || path_is_within(kv_slice(&top), slice_of(path)) ||
-	    path_check(kv_slice(&top), NULL) != SYNOD_OK)
-		return 0;
-	listing.read.with_data = true;
-	snapshot_add(&metadata, must_copy(top.bytes), &(struct synod_node){0});
-	error = snapshot_list(cli, &listing, &metadata);
-	for (size_t i = 0; i < metadata.count; i++) {
-		const struct snapshot_node *node = &metadata.nodes[i];
-
-		count += strcmp(snapshot_name(node), KV_FLAGS) == 0 && node->data != NULL &&
-		         strtoull(node->data, NULL, 10) != 0;
-	}
-	snapshot_fini(&metadata);
-	if (error != SYNOD_OK)
-		return cli_refuse(
-			path, error,
-			"cannot tell whether keys have Consul flags, which are not exported",
-			"try again");
-	if (count == 0)
-		return 0;
-	cli_warn(path,
-	         "the Consul flags of %zu key%s are not exported; to keep them, use "
-	         "`consul kv export`, or `synod backup` and `synod restore`",
-	         count, count == 1 ? "" : "s");
-	return EXIT_ERROR;
 }

@@ -1,8 +1,8 @@
-/* What an export cannot hold: Consul's flags, and the definitions of health checks. */
+/* What an import cannot get from an export: the definitions of health checks, and the Consul flags
+ * that 0.10.0 and earlier wrote as separate files, unless the import is at the root. */
 #ifndef CLIENT_CLI_EXPORT_LOSSES_H
 #define CLIENT_CLI_EXPORT_LOSSES_H
 
-#include "client/cli/cli.h"
 #include "shared/base/buffer.h"
 
 /* Return the number of checks that need a definition, if DATA at PATH is an instance's record. */
@@ -16,8 +16,5 @@ typedef void export_on_flags(void *context, const char *file);
 /* If DIRECTORY is part of an export of the root, visit the files elsewhere in that export that hold
  * the flags of its keys. */
 void export_each_flags_outside(const char *directory, export_on_flags *visit, void *context);
-
-/* Return 0, or an exit code after a message if keys at or below PATH have Consul flags. */
-int export_check_flags(struct cli *cli, const char *path, const struct synod_read_options *read);
 
 #endif

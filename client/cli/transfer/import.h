@@ -26,7 +26,7 @@ struct import {
 	struct synod_read_options read;
 	const char *top;
 	bool compares;
-	bool syncs;
+	struct sync_source *source; /* collects the entries of a sync; or NULL */
 	bool follows;
 	struct pipeline pipeline;
 	struct progress progress;
@@ -51,13 +51,11 @@ struct import {
 	uint64_t bad_names;
 	uint64_t unreadable;
 	uint64_t lost_flags; /* of Consul's keys */
-	uint64_t named;      /* problems printed */
+	uint64_t named;      /* problems */
 	struct import_counter *counters;
 	size_t counter_count;
 	struct import_entry *deferred; /* a stack of the open directories that have an ACL */
 	size_t deferred_count;
-	struct import_entry *collected; /* for a sync */
-	size_t collected_count, collected_capacity;
 	struct import_write *batch;
 	size_t batch_count;
 	size_t batch_bytes;
@@ -70,6 +68,7 @@ struct import_entry {
 	size_t size;
 	struct synod_stat about; /* of a directory: its kind, and what belongs to that */
 	struct synod_acl acl;    /* of a directory; without entries: it has none */
+	uint64_t flags;          /* of a directory that is a Consul key; 0: none */
 	char **names; /* of a directory: the nodes for everything in it, sorted; to compare */
 	size_t name_count;
 	bool is_directory;
@@ -77,6 +76,9 @@ struct import_entry {
 	bool is_top;         /* its parents may be missing */
 	bool is_placeholder; /* only create the node if it is missing; its data and ACL follow */
 };
+
+/* Take every entry of DIRECTORY.  Returns 0, or an exit code after a message. */
+int import_walk(struct import *import, char *directory);
 
 /* The order of `names`. */
 int import_compare_names(const void *a, const void *b);

@@ -2,12 +2,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/transfer/consul_flags.h"
 #include "client/cli/transfer/import.h"
 #include "client/cli/transfer/node_file.h"
 #include "client/cli/util/acl_list.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "shared/base/error.h"
+#include "shared/protocol/kv_key.h"
 
 struct import_call {
 	struct import *import;
@@ -103,24 +105,32 @@ import_compare_names(const void *a, const void *b)
 	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* The system's own node, the list of a sync, and what lives with its owner, are in no export. */
+/* The system's own node, the list of a sync, and what lives with its owner, are in no export.
+ * The metadata of Consul's keys is compared with the keys. */
 static bool
 needs_a_file(const struct import_entry *directory, const struct synod_node *child)
 {
 	if (strcmp(directory->path, "/") == 0 && strcmp(child->path, "synod") == 0)
 		return false;
+	if (path_is_within(slice_of(directory->path), slice_of(KV_METADATA_PATH)) ||
+	    (strcmp(directory->path, "/consul") == 0 && strcmp(child->path, "keys") == 0))
+		return false;
 	return strcmp(child->path, FILES_SYNC_NAME) != 0 && !node_file_is_living(&child->stat);
 }
 
-/* For a long name, the names of DIRECTORY have its hash. */
+static bool
+has_name(const struct import_entry *directory, const char *name)
+{
+	return directory->name_count > 0 && bsearch(&name, directory->names, directory->name_count,
+	                                            sizeof *directory->names, import_compare_names);
+}
+
+/* For a long name, the names of DIRECTORY may have its hash. */
 static bool
 has_a_file(const struct import_entry *directory, const char *name)
 {
 	char *file = files_name_of_node(name);
-	const char *wanted = files_name_of_file(file);
-	bool has = directory->name_count > 0 &&
-	           bsearch(&wanted, directory->names, directory->name_count,
-	                   sizeof *directory->names, import_compare_names);
+	bool has = has_name(directory, name) || has_name(directory, files_name_of_file(file));
 
 	free(file);
 	return has;
@@ -205,6 +215,35 @@ compare_acl(struct import *import, const struct import_entry *entry)
 }
 
 static void
+flags_done(void *context, const struct synod_result *result)
+{
+	struct import_call *call = context;
+
+	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
+		import_note_error(call->import, &call->entry, result);
+	else if (flags_parse(result->node.data) != call->entry.flags)
+		note_difference(call->import, call->entry.path,
+		                "the node and the file differ in their Consul flags");
+	call_end(call);
+}
+
+static void
+compare_flags(struct import *import, const struct import_entry *entry)
+{
+	const struct import_entry saved = {.path = must_copy(entry->path), .flags = entry->flags};
+	struct import_call *call = call_start(import, &saved);
+	struct synod_read_options options = import->read;
+	char *path = flags_path_of(entry->path);
+	int error;
+
+	options.call = (struct synod_call){.done = flags_done, .context = call};
+	error = synod_get(import->cli->synod, path, &options, NULL);
+	if (error)
+		flags_done(call, &(struct synod_result){.error = error});
+	free(path);
+}
+
+static void
 compare_data(struct import *import, const struct import_entry *entry, const struct synod_node *node)
 {
 	if (!node->data && entry->bytes)
@@ -251,6 +290,8 @@ import_compare(struct import *import, struct import_entry *entry)
 		entry->names = NULL;
 		entry->name_count = 0;
 	}
+	if (entry->flags != 0)
+		compare_flags(import, entry);
 	if (entry->acl.count > 0) {
 		compare_acl(import, entry);
 		entry->acl = (struct synod_acl){0};

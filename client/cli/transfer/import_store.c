@@ -1,9 +1,11 @@
 /* Stores the entries of a directory tree in batches: reads their nodes, and writes what differs. */
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/node/expiry.h"
 #include "client/cli/node/node_state.h"
+#include "client/cli/transfer/consul_flags.h"
 #include "client/cli/transfer/export_losses.h"
 #include "client/cli/transfer/import.h"
 #include "client/cli/util/acl_list.h"
@@ -15,7 +17,8 @@ struct import_write {
 	struct import_entry entry;
 	bool is_known;          /* the node exists and could be read */
 	struct synod_stat stat; /* of the node, if it is known or was written */
-	bool has_same_node, has_same_acl;
+	bool has_same_node, has_same_acl, has_same_flags;
+	char *flags_path;       /* NULL unless the entry has flags */
 	struct node_state kept; /* the node's data, if it must be written back */
 	bool is_unreadable;
 	bool has_failed;
@@ -73,23 +76,32 @@ on_acl(void *context, const struct synod_result *result)
 }
 
 static void
-start_read(struct import_write *write, bool of_acl)
+on_flags(void *context, const struct synod_result *result)
 {
-	const struct synod_read_options options = {
-		.call = {.done = of_acl ? on_acl : on_node, .context = write}};
+	struct import_write *write = context;
+
+	write->has_same_flags = flags_parse(result->node.data) == write->entry.flags;
+	pipeline_leave(&write->import->pipeline, 0);
+}
+
+static void
+start_read(struct import_write *write, typeof(synod_get) *read, const char *path,
+           typeof(on_node) *done)
+{
+	const struct synod_read_options options = {.call = {.done = done, .context = write}};
 	int error;
 
 	pipeline_enter(&write->import->pipeline, 0);
-	error = (of_acl ? synod_get_acl : synod_get)(write->import->cli->synod, write->entry.path,
-	                                             &options, NULL);
+	error = read(write->import->cli->synod, path, &options, NULL);
 	if (error != SYNOD_OK)
-		options.call.done(write, &(struct synod_result){.error = error});
+		done(write, &(struct synod_result){.error = error});
 }
 
 static bool
 is_unchanged(const struct import_write *write)
 {
-	return write->has_same_node && (write->entry.acl.count == 0 || write->has_same_acl);
+	return write->has_same_node && (write->entry.acl.count == 0 || write->has_same_acl) &&
+	       (write->entry.flags == 0 || write->has_same_flags);
 }
 
 /* ---- writing ---- */
@@ -117,25 +129,37 @@ on_written(void *context, const struct synod_result *result)
 	pipeline_leave(&write->import->pipeline, 0);
 }
 
-/* The entry's placeholder has created the node. */
+/* If the entry has an ACL, its placeholder has created the node.  Flags come only with data. */
 static int
-put_with_acl(struct synod *synod, const struct import_entry *entry,
-             const struct synod_write_options *put)
+put_with_metadata(struct synod *synod, const struct import_write *write,
+                  const struct synod_write_options *put)
 {
+	const struct import_entry *entry = &write->entry;
 	const struct synod_write_options set_acl = {.acl = &entry->acl};
-	const struct synod_operation operations[] = {
-		{.op = SYNOD_OP_PUT,
-	         .path = entry->path,
-	         .data = entry->bytes,
-	         .size = entry->size,
-	         .write = put},
-		{.op = SYNOD_OP_SET_ACL, .path = entry->path, .write = &set_acl},
-	};
-	size_t first = entry->bytes == NULL ? 1 : 0;
-	const struct synod_transaction both = {.then_operations = operations + first,
-	                                       .then_count = 2 - first};
+	const struct synod_write_options with_parents = {.make_parents = true};
+	char *flags = must_format("%" PRIu64, entry->flags);
+	struct synod_operation operations[3];
+	struct synod_transaction all = {.then_operations = operations};
+	int error;
 
-	return synod_txn(synod, &both, put, NULL);
+	if (entry->bytes != NULL)
+		operations[all.then_count++] = (struct synod_operation){.op = SYNOD_OP_PUT,
+		                                                        .path = entry->path,
+		                                                        .data = entry->bytes,
+		                                                        .size = entry->size,
+		                                                        .write = put};
+	if (entry->flags != 0 && !write->has_same_flags)
+		operations[all.then_count++] = (struct synod_operation){.op = SYNOD_OP_PUT,
+		                                                        .path = write->flags_path,
+		                                                        .data = flags,
+		                                                        .size = strlen(flags),
+		                                                        .write = &with_parents};
+	if (entry->acl.count > 0)
+		operations[all.then_count++] = (struct synod_operation){
+			.op = SYNOD_OP_SET_ACL, .path = entry->path, .write = &set_acl};
+	error = synod_txn(synod, &all, put, NULL);
+	free(flags);
+	return error;
 }
 
 static int
@@ -155,8 +179,8 @@ send_write(struct import_write *write)
 		.sequence_min = entry->about.sequence,
 	};
 
-	if (entry->acl.count > 0)
-		return put_with_acl(synod, entry, &options);
+	if (entry->acl.count > 0 || entry->flags != 0)
+		return put_with_metadata(synod, write, &options);
 	if (entry->bytes != NULL)
 		return synod_put(synod, entry->path, entry->bytes, entry->size, &options, NULL);
 	/* A directory without a data file leaves the value of its node alone. */
@@ -238,6 +262,7 @@ finish(struct import *import, struct import_write *write)
 		import->unchanged += is_unchanged(write);
 		check_definitions(import, &write->entry);
 	}
+	free(write->flags_path);
 	node_state_fini(&write->kept);
 	import_entry_fini(&write->entry);
 }
@@ -266,9 +291,13 @@ import_store(struct import *import, struct import_entry *entry)
 		import->batch = must_calloc(IMPORT_CALLS_MAX, sizeof *import->batch);
 	write = &import->batch[import->batch_count++];
 	*write = (struct import_write){.import = import, .entry = *entry};
-	start_read(write, false);
+	start_read(write, synod_get, entry->path, on_node);
 	if (entry->acl.count > 0)
-		start_read(write, true);
+		start_read(write, synod_get_acl, entry->path, on_acl);
+	if (entry->flags != 0) {
+		write->flags_path = flags_path_of(entry->path);
+		start_read(write, synod_get, write->flags_path, on_flags);
+	}
 	import->batch_bytes += entry->size;
 	if (import->batch_count == IMPORT_CALLS_MAX || import->batch_bytes >= IMPORT_BYTES_MAX)
 		import_flush(import);

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/util/acl_list.h"
@@ -12,8 +13,8 @@
 #include "shared/base/number.h"
 #include "shared/base/text.h"
 
-#define LINE_SIZE_MAX 80
-#define FORMAT_LINE   "format 2"
+#define FORMAT_WITH_ACL   "format 2"
+#define FORMAT_WITH_FLAGS "format 3"
 
 static const enum synod_node_kind kinds[] = {
 	SYNOD_PERSISTENT,
@@ -59,14 +60,16 @@ node_file_counter_is_unused(const struct synod_stat *stat)
 }
 
 char *
-node_file_format(const struct synod_stat *stat, uint64_t children, const char *acl)
+node_file_format(const struct synod_stat *stat, uint64_t children, const char *acl, uint64_t flags)
 {
 	enum synod_node_kind kind = stat->kind == SYNOD_LOCK ? SYNOD_PERSISTENT : stat->kind;
 	char *text = NULL;
 	size_t size = 0;
 	FILE *out;
 
-	if (kind == SYNOD_PERSISTENT && acl == NULL &&
+	/* A node without data and children needs a file, because Git drops empty directories. */
+	if (kind == SYNOD_PERSISTENT && acl == NULL && flags == 0 &&
+	    (stat->has_data || children > 0) &&
 	    (stat->sequence <= children ||
 	     (stat->data_size > 0 && node_file_counter_is_unused(stat))))
 		return NULL;
@@ -78,8 +81,12 @@ node_file_format(const struct synod_stat *stat, uint64_t children, const char *a
 		fprintf(out, "brake_percent: %" PRIu64 "\n", stat->mode);
 	if (stat->sequence > children)
 		fprintf(out, "sequence: %" PRIu64 "\n", stat->sequence);
+	if (flags != 0)
+		fprintf(out, FORMAT_WITH_FLAGS "\nflags: %" PRIu64 "\n", flags);
+	else if (acl != NULL)
+		fputs(FORMAT_WITH_ACL "\n", out);
 	if (acl != NULL)
-		fprintf(out, FORMAT_LINE "\n" NODE_FILE_ACL_KEY "%s\n", acl);
+		fprintf(out, NODE_FILE_ACL_KEY "%s\n", acl);
 	fclose(out);
 	return must(text);
 }
@@ -97,17 +104,25 @@ take_kind(const char *value, struct synod_stat *stat)
 }
 
 static const char *
-take_line(char *line, struct synod_stat *stat)
+take_line(char *line, struct synod_stat *stat, struct synod_acl *acl, uint64_t *flags)
 {
+	const char *start = line + strspn(line, " \t");
 	char *value = strchr(line, ':');
-	uint64_t *number = NULL;
+	uint64_t *number;
 
+	if (*start == '\0' || *start == '#' || strcmp(line, FORMAT_WITH_ACL) == 0 ||
+	    strcmp(line, FORMAT_WITH_FLAGS) == 0)
+		return NULL;
+	if (start != line)
+		return "the line is indented";
+	if (strncmp(line, "format ", strlen("format ")) == 0)
+		return "unknown format: a newer release may have written the file";
 	if (!value)
-		return line[0] && strcmp(line, FORMAT_LINE) != 0
-		               ? "a line is not of the form 'key: value'"
-		               : NULL;
+		return "the line is not of the form 'key: value'";
 	*value++ = '\0';
-	value += strspn(value, " ");
+	value += strspn(value, " \t");
+	if (strcmp(line, "acl") == 0)
+		return acl_list_add(acl, slice_of(value));
 	if (strcmp(line, "kind") == 0)
 		return take_kind(value, stat);
 	if (strcmp(line, "ttl_ms") == 0)
@@ -116,51 +131,31 @@ take_line(char *line, struct synod_stat *stat)
 		number = &stat->sequence;
 	else if (strcmp(line, "brake_percent") == 0)
 		number = &stat->mode;
-	return number && !number_parse(value, number) ? "invalid number" : NULL;
+	else if (strcmp(line, "flags") == 0)
+		number = flags;
+	else
+		return "the key must be kind, ttl_ms, brake_percent, sequence, flags or acl, "
+		       "followed by ':'; a comment starts with '#'";
+	return number_parse(value, number) ? NULL : "invalid number";
 }
 
-static const char *
-take_text(const char *text, size_t size, struct synod_stat *stat, struct synod_acl *acl)
+char *
+node_file_parse(struct slice text, struct synod_stat *stat, struct synod_acl *acl, uint64_t *flags)
 {
-	char line[LINE_SIZE_MAX];
-	size_t start = sizeof "acl:" - 1;
-	const char *problem = text_check((struct slice){(const uint8_t *)text, size});
+	const char *problem = text_check(text);
+	char *copy, *rest, *line;
+	size_t number = 0;
 
-	if (size >= start && memcmp(text, "acl:", start) == 0) {
-		while (start < size && text[start] == ' ')
-			start++;
-		return acl_list_add(acl,
-		                    (struct slice){(const uint8_t *)text + start, size - start});
-	}
 	if (problem != NULL)
-		return problem;
-	if (size >= sizeof line)
-		return "a line is too long";
-	memcpy(line, text, size);
-	line[size] = '\0';
-	return take_line(line, stat);
-}
-
-const char *
-node_file_parse(const char *text, size_t size, struct synod_stat *stat, struct synod_acl *acl)
-{
-	struct slice rest = text_without_mark((struct slice){(const uint8_t *)text, size});
-	const char *problem = NULL;
-
-	text = (const char *)rest.bytes;
-	size = rest.size;
-	*stat = (struct synod_stat){0};
-	while (size > 0 && !problem) {
-		const char *end = memchr(text, '\n', size);
-		size_t length = end ? (size_t)(end - text) : size;
-		size_t kept = length;
-
-		while (kept > 0 && (text[kept - 1] == '\r' || text[kept - 1] == ' '))
-			kept--;
-		problem = take_text(text, kept, stat, acl);
-		length += end != NULL;
-		text += length;
-		size -= length;
+		return must_copy(problem);
+	text = text_without_mark(text);
+	rest = copy = must_format("%.*s", (int)text.size, (const char *)text.bytes);
+	while (problem == NULL && (line = strsep(&rest, "\n")) != NULL) {
+		for (size_t end = strlen(line); end > 0 && strchr("\r \t", line[end - 1]); end--)
+			line[end - 1] = '\0';
+		number++;
+		problem = take_line(line, stat, acl, flags);
 	}
-	return problem;
+	free(copy);
+	return problem != NULL ? must_format("line %zu: %s", number, problem) : NULL;
 }

@@ -7,11 +7,13 @@
  *     ttl_ms: 60000
  *     sequence: 17
  *     brake_percent: 30
- *     format 2
+ *     format 3
+ *     flags: 42                         of a Consul key
  *     acl: digest:ann:HASH:cdrwa        one line for each entry
  *
- * Lines that are missing mean an ordinary node; those that are not known are passed over.  An
- * unknown "format" is an error, so that no reader drops an ACL silently.
+ * Missing lines mean an ordinary node.  Empty lines and comments, which start with '#', are
+ * skipped, and any other line is an error.  Releases up to 0.10.0 skip unknown keys, but refuse an
+ * unknown format.  So a file with flags says "format 3", and one with only an ACL "format 2".
  */
 #ifndef CLIENT_CLI_NODE_FILE_H
 #define CLIENT_CLI_NODE_FILE_H
@@ -21,6 +23,7 @@
 #include <stdint.h>
 
 #include "client/synod.h"
+#include "shared/base/buffer.h"
 
 #define NODE_FILE_ACL_KEY "acl: "
 
@@ -39,10 +42,11 @@ bool node_file_goes_when_empty(const struct synod_stat *stat);
 
 /* The text for a node of which CHILDREN children are kept, to be freed; NULL when its files show
  * all that there is.  ACL is NULL, or the lines of its ACL without the first key. */
-char *node_file_format(const struct synod_stat *stat, uint64_t children, const char *acl);
+char *node_file_format(const struct synod_stat *stat, uint64_t children, const char *acl,
+                       uint64_t flags);
 
-/* Read TEXT into STAT and ACL (acl_list.h).  Returns NULL, or what is wrong: a static text. */
-const char *node_file_parse(const char *text, size_t size, struct synod_stat *stat,
-                            struct synod_acl *acl);
+/* Read TEXT into STAT, ACL (acl_list.h) and FLAGS.  Returns NULL, or what is wrong, to be freed. */
+char *node_file_parse(struct slice text, struct synod_stat *stat, struct synod_acl *acl,
+                      uint64_t *flags);
 
 #endif

@@ -5,6 +5,7 @@
 #include "client/cli/transfer/node_file.h"
 #include "client/cli/transfer/restore.h"
 #include "client/cli/util/acl_list.h"
+#include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "client/internal/register_call.h"
 #include "shared/protocol/path.h"
@@ -120,6 +121,13 @@ decide(struct restore_entry *entry)
 	entry->differences = find_differences(entry);
 	if (entry->differences == 0)
 		return entry->raises_counter ? RESTORE_UPDATE : RESTORE_UNCHANGED;
+	/* An older list would make the next sync forget the nodes that were added since. */
+	if (slice_equal(path_name(slice_of(entry->path)), slice_of(FILES_SYNC_NAME))) {
+		entry->differences = 0;
+		entry->raises_counter = false;
+		entry->reason = "the list of the last sync stays";
+		return RESTORE_SKIP;
+	}
 	entry->reason = protected_because(entry);
 	if (entry->reason != NULL)
 		return RESTORE_KEEP;
@@ -181,6 +189,46 @@ start_read(struct restore_entry *entry)
 
 	if (error != SYNOD_OK)
 		on_read(entry, &(struct synod_result){.error = error});
+}
+
+static void
+on_claimed_item(void *context, const struct synod_result *result)
+{
+	struct restore_entry *entry = context;
+
+	if (result->error == SYNOD_OK) {
+		entry->action = RESTORE_SKIP;
+		entry->reason = "the item is still in its queue, and has been claimed";
+		entry->raises_counter = false;
+	} else if (result->error != SYNOD_NOT_FOUND) {
+		note_failure(entry, result);
+	}
+	entry->is_done = result->error != SYNOD_NOT_FOUND || entry->restore->is_dry_run;
+	pipeline_leave(&entry->restore->pipeline, 0);
+}
+
+/* The first claim renames an item, so one that seems to be missing may still be in its queue. */
+static void
+find_claimed_item(struct restore_entry *entry)
+{
+	const struct synod_read_options options = {
+		.call = {.done = on_claimed_item, .context = entry}};
+	struct slice path = slice_of(entry->path), number;
+	struct buffer claimed = BUFFER_EMPTY;
+	enum item_node node;
+	int error;
+
+	if (entry->action != RESTORE_CREATE || !item_parse_name(path_name(path), &node, &number) ||
+	    node != ITEM_NEW)
+		return;
+	item_path(&claimed, path_parent(path), ITEM_DATA, number);
+	must(claimed.failed ? NULL : &claimed);
+	pipeline_enter(&entry->restore->pipeline, 0);
+	error = synod_stat(entry->restore->cli->synod, (const char *)buffer_slice(&claimed).bytes,
+	                   &options, NULL);
+	if (error != SYNOD_OK)
+		on_claimed_item(entry, &(struct synod_result){.error = error});
+	buffer_fini(&claimed);
 }
 
 /* ---- writing ---- */
@@ -275,6 +323,14 @@ run_step(struct restore *restore, void (*start)(struct restore_entry *))
 }
 
 static void
+find_claimed_items(struct restore *restore)
+{
+	for (size_t i = 0; i < restore->batch_count; i++)
+		find_claimed_item(&restore->batch[i]);
+	pipeline_drain(&restore->pipeline);
+}
+
+static void
 entry_fini(struct restore_entry *entry)
 {
 	for (size_t i = 0; i < entry->check_count; i++) {
@@ -294,6 +350,8 @@ restore_flush(struct restore *restore)
 {
 	for (int i = 0; i < ATTEMPTS_MAX; i++) {
 		run_step(restore, start_read);
+		if (i == 0)
+			find_claimed_items(restore);
 		run_step(restore, start_write);
 	}
 	for (size_t i = 0; i < restore->batch_count; i++) {

@@ -9,8 +9,10 @@ struct snapshot_node {
 	void *data; /* NULL: absent */
 	size_t size;
 	struct synod_stat stat;
-	char *acl;      /* for node_file_format(), after snapshot_read_acls(); or NULL */
-	bool is_listed; /* snapshot_list() has read its children */
+	char *acl;        /* for node_file_format(), after snapshot_read_acls(); or NULL */
+	bool is_listed;   /* snapshot_list() has read its children */
+	uint64_t flags;   /* Consul's, if they were read: see consul_flags.h */
+	bool holds_flags; /* of another node of the snapshot */
 };
 
 struct snapshot {

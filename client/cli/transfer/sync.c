@@ -1,9 +1,11 @@
 /* Reads the subtree of a sync, and applies the plan as one transaction.  See sync.h. */
 #include "client/cli/transfer/sync.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/transfer/consul_flags.h"
 #include "client/cli/transfer/snapshot_acl.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
@@ -13,10 +15,10 @@
 #include "shared/protocol/kv_key.h"
 #include "shared/protocol/protocol.h"
 
-#define STATS_MAX 256 /* so many of the longest paths fit one request */
+#define READS_MAX 256 /* so many of the longest paths fit one request */
 #define AGAIN     (-1)
 
-_Static_assert(STATS_MAX >= PATH_DEPTH_MAX, "one request covers all ancestors");
+_Static_assert(READS_MAX >= PATH_DEPTH_MAX, "one request covers all ancestors");
 
 int
 sync_check_top(const struct cli *cli, const char *top)
@@ -36,17 +38,18 @@ sync_check_top(const struct cli *cli, const char *top)
 
 /* ---- reading ---- */
 
-/* Get the stats of COUNT PATHS in one request, and free the paths. */
+/* Apply the read OP to COUNT PATHS in one request, and free the paths. */
 static int
-read_stats(const struct sync *sync, char **paths, size_t count, struct synod_result **result)
+read_paths(const struct sync *sync, enum synod_op op, char **paths, size_t count,
+           struct synod_result **result)
 {
-	struct synod_operation reads[STATS_MAX];
+	struct synod_operation reads[READS_MAX];
 	const struct synod_transaction transaction = {.then_operations = reads,
 	                                              .then_count = count};
 	int error;
 
 	for (size_t i = 0; i < count; i++)
-		reads[i] = (struct synod_operation){.op = SYNOD_OP_STAT, .path = paths[i]};
+		reads[i] = (struct synod_operation){.op = op, .path = paths[i]};
 	error = synod_read_txn(sync->cli->synod, &transaction, NULL, result);
 	for (size_t i = 0; i < count; i++)
 		free(paths[i]);
@@ -60,7 +63,7 @@ static int
 read_subtree(struct sync *sync)
 {
 	const struct synod_read_options linearizable = {0};
-	char *paths[STATS_MAX] = {must_copy(sync->top)};
+	char *paths[READS_MAX] = {must_copy(sync->top)};
 	struct synod_result *result = NULL;
 	size_t count = 1;
 	int code;
@@ -68,7 +71,7 @@ read_subtree(struct sync *sync)
 	for (struct slice above = path_parent(slice_of(sync->top)); !path_is_root(above);
 	     above = path_parent(above))
 		paths[count++] = must_format("%.*s/" FILES_SYNC_NAME, (int)above.size, sync->top);
-	code = read_stats(sync, paths, count, &result);
+	code = read_paths(sync, SYNOD_OP_STAT, paths, count, &result);
 	for (size_t i = 1; code == 0 && i < count; i++)
 		if (result->results[i].error == SYNOD_OK)
 			code = cli_refuse(sync->top, SYNOD_CONFLICT,
@@ -115,81 +118,87 @@ read_acls(struct sync *sync)
 	return code;
 }
 
-static bool
-may_be_hidden(const struct sync_item *item)
+/* Apply the read OP to the path that CHOOSE allocates for each item, unless that is NULL, and pass
+ * the result to TAKE.  Stops at the first exit code. */
+static int
+read_for_items(struct sync *sync, enum synod_op op, char *(*choose)(const struct sync_item *),
+               int (*take)(const struct sync *, struct sync_item *, const struct synod_result *))
 {
-	const struct snapshot_node *parent = item->parent != NULL ? item->parent->node : NULL;
+	struct sync_item *item = sync->items, *asked[READS_MAX];
+	int code = 0;
 
-	return item->node == NULL &&
-	       (item->line != NULL || (parent != NULL && parent->stat.acl_summary != 0));
+	while (code == 0 && item < sync->items + sync->count) {
+		struct synod_result *result = NULL;
+		char *paths[READS_MAX];
+		size_t count = 0;
+
+		for (; item < sync->items + sync->count && count < READS_MAX; item++)
+			if ((paths[count] = choose(item)) != NULL)
+				asked[count++] = item;
+		if (count > 0)
+			code = read_paths(sync, op, paths, count, &result);
+		for (size_t i = 0; code == 0 && i < count; i++)
+			code = take(sync, asked[i], &result->results[i]);
+		synod_result_free(result);
+	}
+	return code;
 }
 
 /* A node that is hidden from this user must not count as deleted, or as free to be created. */
-static int
-refuse_hidden(const struct sync *sync)
+static char *
+path_if_missing(const struct sync_item *item)
 {
-	const struct sync_item *item = sync->items, *asked[STATS_MAX];
-	int code = 0;
+	const struct snapshot_node *parent = item->parent != NULL ? item->parent->node : NULL;
+	bool may_be_hidden =
+		item->line != NULL || (parent != NULL && parent->stat.acl_summary != 0);
 
-	while (code == 0 && item < sync->items + sync->count) {
-		struct synod_result *result = NULL;
-		char *paths[STATS_MAX];
-		size_t count = 0;
-
-		for (; item < sync->items + sync->count && count < STATS_MAX; item++) {
-			if (!may_be_hidden(item))
-				continue;
-			asked[count] = item;
-			paths[count++] = must_copy(item->path);
-		}
-		if (count > 0)
-			code = read_stats(sync, paths, count, &result);
-		for (size_t i = 0; code == 0 && i < count; i++) {
-			const struct synod_result *stat = &result->results[i];
-
-			if (stat->error == SYNOD_DENIED ||
-			    (stat->error == SYNOD_OK &&
-			     stat->node.stat.created <= sync->snapshot.revision))
-				code = cli_fail(sync->cli, asked[i]->path, SYNOD_DENIED,
-				                &(struct synod_result){
-							.message = "a rule or ACL hides the node"});
-		}
-		synod_result_free(result);
-	}
-	return code;
+	return item->node == NULL && may_be_hidden ? must_copy(item->path) : NULL;
 }
 
-/* Mark the nodes of the plan that Consul sessions hold, which their stats do not show. */
 static int
-find_held_keys(struct sync *sync)
+refuse_hidden(const struct sync *sync, struct sync_item *item, const struct synod_result *stat)
 {
-	struct sync_item *item = sync->items, *asked[STATS_MAX];
-	int code = 0;
+	if (stat->error == SYNOD_DENIED ||
+	    (stat->error == SYNOD_OK && stat->node.stat.created <= sync->snapshot.revision))
+		return cli_fail(sync->cli, item->path, SYNOD_DENIED,
+		                &(struct synod_result){.message = "a rule or ACL hides the node"});
+	return 0;
+}
 
-	while (code == 0 && item < sync->items + sync->count) {
-		struct synod_result *result = NULL;
-		char *paths[STATS_MAX];
-		size_t count = 0;
+/* A client that has changed the flags since the snapshot has also written the key. */
+static char *
+path_of_flags(const struct sync_item *item)
+{
+	return item->node != NULL && sync_manages_flags(item) ? flags_path_of(item->path) : NULL;
+}
 
-		for (; item < sync->items + sync->count && count < STATS_MAX; item++) {
-			struct kv_text lock;
+static int
+take_flags(const struct sync *sync, struct sync_item *item, const struct synod_result *flags)
+{
+	if (flags->error != SYNOD_OK && flags->error != SYNOD_NOT_FOUND)
+		return cli_fail(sync->cli, item->path, flags->error, flags);
+	item->node->flags = flags_parse(flags->node.data);
+	return 0;
+}
 
-			if (item->node == NULL || !sync_writes(item))
-				continue;
-			kv_metadata_of(slice_of(item->path), &lock);
-			kv_text_join(&lock, slice_of(KV_LOCK_NODE));
-			if (path_check(kv_slice(&lock), NULL) != SYNOD_OK)
-				continue;
-			asked[count] = item;
-			paths[count++] = must_copy(lock.bytes);
-		}
-		if (count > 0)
-			code = read_stats(sync, paths, count, &result);
-		for (size_t i = 0; code == 0 && i < count; i++)
-			asked[i]->is_held = result->results[i].node.stat.children > 0;
-		synod_result_free(result);
-	}
-	return code;
+/* The stat of a key does not show that a Consul session holds it. */
+static char *
+path_of_lock(const struct sync_item *item)
+{
+	struct kv_text lock;
+
+	if (item->node == NULL || !sync_writes(item))
+		return NULL;
+	kv_metadata_of(slice_of(item->path), &lock);
+	kv_text_join(&lock, slice_of(KV_LOCK_NODE));
+	return path_check(kv_slice(&lock), NULL) == SYNOD_OK ? must_copy(lock.bytes) : NULL;
+}
+
+static int
+take_holder(const struct sync *, struct sync_item *item, const struct synod_result *lock)
+{
+	item->is_held = lock->node.stat.children > 0;
+	return 0;
 }
 
 /* ---- the transaction ---- */
@@ -199,8 +208,10 @@ struct writes {
 	struct write {
 		struct synod_write_options options;
 		struct synod_condition condition;
+		char *flags_path, *flags; /* of a write of Consul flags */
 	} * details;
 	size_t count;
+	size_t deletions; /* including the checks that nodes are gone */
 	char *list;
 };
 
@@ -233,6 +244,17 @@ add_data(struct writes *writes, const struct sync_item *item)
 	write->options.make_parents = item->parent == NULL;
 }
 
+/* The condition of the key's own write covers its flags. */
+static void
+add_flags(struct writes *writes, const struct sync_item *item)
+{
+	char *path = must(flags_path_of(item->path));
+	char *flags = must_format("%" PRIu64, item->file->flags);
+
+	*add(writes, SYNOD_OP_PUT, path, NULL, flags, strlen(flags)) =
+		(struct write){.options.make_parents = true, .flags_path = path, .flags = flags};
+}
+
 static void
 add_acl(struct writes *writes, const struct sync_item *item)
 {
@@ -259,8 +281,8 @@ build(const struct sync *sync, struct writes *writes)
 {
 	const struct sync_item *items = sync->items;
 
-	writes->operations = must_calloc(2 * sync->count + 1, sizeof *writes->operations);
-	writes->details = must_calloc(2 * sync->count + 1, sizeof *writes->details);
+	writes->operations = must_calloc(3 * sync->count + 1, sizeof *writes->operations);
+	writes->details = must_calloc(3 * sync->count + 1, sizeof *writes->details);
 	writes->list = sync_format_list(sync);
 	for (size_t i = sync->count; i-- > 0;) {
 		if (items[i].action == SYNC_DELETE)
@@ -268,9 +290,13 @@ build(const struct sync *sync, struct writes *writes)
 		else if (items[i].file == NULL && items[i].node == NULL)
 			add(writes, SYNOD_OP_CHECK, items[i].path, NULL, NULL, 0);
 	}
-	for (size_t i = 0; i < sync->count; i++)
+	writes->deletions = writes->count;
+	for (size_t i = 0; i < sync->count; i++) {
 		if (items[i].sets_data)
 			add_data(writes, &items[i]);
+		if (items[i].sets_flags)
+			add_flags(writes, &items[i]);
+	}
 	add(writes, SYNOD_OP_PUT, sync->list_path, sync->list, writes->list, strlen(writes->list));
 	for (size_t i = sync->count; i-- > 0;)
 		if (items[i].sets_acl)
@@ -286,15 +312,9 @@ check_limits(const struct sync *sync, const struct writes *writes,
 	int error = txn_check(transaction, &why);
 
 	if (strlen(writes->list) > FILES_DATA_SIZE_MAX)
-		return cli_refuse(sync->top, SYNOD_TOO_LARGE,
-		                  "the list of its paths exceeds 1 MiB; nothing was changed",
-		                  "synchronize subdirectories separately");
+		return sync_refuse_long_list(sync->top);
 	if (error == SYNOD_TOO_LARGE || writes->count > TXN_OPERATIONS_MAX)
-		return cli_refuse(sync->top, SYNOD_TOO_LARGE,
-		                  "the changes exceed one transaction of 2 MiB and 10,000 "
-		                  "operations; nothing was changed",
-		                  "synchronize subdirectories separately; or run `synod import` "
-		                  "without --sync first, which is not atomic");
+		return sync_refuse_changes(sync->top, writes->deletions >= TXN_OPERATIONS_MAX);
 	return error != SYNOD_OK ? cli_fail(sync->cli, sync->top, error,
 	                                    &(struct synod_result){.message = why})
 	                         : 0;
@@ -330,7 +350,7 @@ commit(const struct sync *sync, const struct synod_transaction *transaction, uin
 }
 
 static int
-apply(const struct sync *sync, uint64_t deadline_ns, uint64_t dot_names)
+apply(const struct sync *sync, uint64_t deadline_ns)
 {
 	bool is_dry_run = sync->cli->options.given[OPTION_DRY_RUN];
 	uint64_t revision = sync->snapshot.revision;
@@ -339,7 +359,7 @@ apply(const struct sync *sync, uint64_t deadline_ns, uint64_t dot_names)
 	int code;
 
 	if (is_dry_run)
-		sync_report(sync, revision, dot_names);
+		sync_report(sync, revision);
 	code = sync_report_obstacles(sync);
 	if (code == 0 && sync->is_list_outdated) {
 		build(sync, &writes);
@@ -350,9 +370,13 @@ apply(const struct sync *sync, uint64_t deadline_ns, uint64_t dot_names)
 			code = commit(sync, &transaction, deadline_ns, &revision);
 	}
 	if (code == 0 && !is_dry_run)
-		sync_report(sync, revision, dot_names);
+		sync_report(sync, revision);
 	else if (code == 0 && sync->counts[SYNC_NONE] + sync->counts[SYNC_KEEP] < sync->count)
 		code = EXIT_ERROR;
+	for (size_t i = 0; i < writes.count; i++) {
+		free(writes.details[i].flags_path);
+		free(writes.details[i].flags);
+	}
 	free(writes.operations);
 	free(writes.details);
 	free(writes.list);
@@ -360,30 +384,32 @@ apply(const struct sync *sync, uint64_t deadline_ns, uint64_t dot_names)
 }
 
 int
-sync_run(struct cli *cli, const char *top, const struct import_entry *files, size_t count,
-         uint64_t dot_names)
+sync_run(struct cli *cli, const char *top, const struct sync_source *source)
 {
 	char *list_path = files_join(top, FILES_SYNC_NAME);
 	uint64_t deadline_ns = cli_deadline_ns(cli);
 	int code;
 
 	do {
-		struct sync sync = {.cli = cli, .top = top, .list_path = list_path};
+		struct sync sync = {
+			.cli = cli, .top = top, .list_path = list_path, .source = source};
 
 		code = read_subtree(&sync);
 		if (code == 0)
-			code = sync_match(&sync, files, count);
+			code = sync_match(&sync);
 		if (code == 0)
 			code = read_acls(&sync);
 		if (code == 0)
-			code = refuse_hidden(&sync);
+			code = read_for_items(&sync, SYNOD_OP_STAT, path_if_missing, refuse_hidden);
+		if (code == 0)
+			code = read_for_items(&sync, SYNOD_OP_GET, path_of_flags, take_flags);
 		if (code == 0) {
 			sync_decide(&sync);
-			code = find_held_keys(&sync);
+			code = read_for_items(&sync, SYNOD_OP_STAT, path_of_lock, take_holder);
 		}
 		if (code == 0) {
 			sync_decide(&sync); /* again, without the held keys */
-			code = apply(&sync, deadline_ns, dot_names);
+			code = apply(&sync, deadline_ns);
 		}
 		sync_fini(&sync);
 	} while (code == AGAIN);

@@ -2,25 +2,18 @@
  * `synod import --sync` makes a subtree equal to a directory, in one transaction.
  *
  * Nodes do not record which program wrote them.  So the transaction also writes the list of the
- * paths that the sync manages, to the node FILES_SYNC_NAME below the top:
- *
- *     synod import --sync, format 1, read at revision 1042
- *     db
- *     db/host
- *     db/password<TAB>1
- *
- * A number means that the node's ACL is from its file, and is its access_version.  The top is
- * always listed, and has a line, with an empty path, only for that number.
+ * paths that the sync manages: see sync_list.h.
  *
  * Only listed nodes are deleted.  A node was edited if it was modified after the revision in the
- * first line, other than together with the list.  That revision precedes the list's own, because
+ * list's head, other than together with the list.  That revision precedes the list's own, because
  * the transaction has no conditions on the nodes that it leaves alone.
  */
 #ifndef CLIENT_CLI_SYNC_H
 #define CLIENT_CLI_SYNC_H
 
-#include "client/cli/transfer/import.h"
 #include "client/cli/transfer/snapshot.h"
+#include "client/cli/transfer/sync_list.h"
+#include "client/cli/transfer/sync_source.h"
 
 enum sync_action {
 	SYNC_NONE,
@@ -31,12 +24,6 @@ enum sync_action {
 	SYNC_ACTIONS,
 };
 
-struct sync_line {
-	char *path; /* the whole one */
-	bool has_acl;
-	uint64_t access_version;
-};
-
 /* A path that has a file, a node or a line in the list. */
 struct sync_item {
 	const char *path;
@@ -45,10 +32,11 @@ struct sync_item {
 	struct sync_item *parent;        /* NULL for the top, or if the parent is no item */
 	const struct sync_line *line;    /* or NULL */
 	bool is_held;                    /* by a Consul session */
+	const char *doubt; /* why a missing file does not mean that the node should go; or NULL */
 
 	/* Set by sync_decide(). */
 	enum sync_action action;
-	bool sets_data, sets_acl;
+	bool sets_data, sets_acl, sets_flags, removes_acl;
 	uint64_t deleted_children;
 	const char *reason; /* why the node is kept, or what is in the action's way; or NULL */
 	bool is_edited;     /* the action needs --overwrite */
@@ -60,12 +48,11 @@ struct sync {
 	struct cli *cli;
 	const char *top;
 	const char *list_path;
+	const struct sync_source *source;
 	struct snapshot snapshot; /* empty if the top is missing */
 
 	const struct snapshot_node *list; /* or NULL */
-	uint64_t list_read_at;
-	struct sync_line *listed; /* the first is the top's */
-	size_t listed_count;
+	struct sync_list listed;
 
 	struct sync_item *items; /* each before what is below it */
 	size_t count;
@@ -81,17 +68,17 @@ struct sync {
 
 /* Return 0, or an exit code after a message if no directory can be synchronized to TOP. */
 int sync_check_top(const struct cli *cli, const char *top);
-/* Make the subtree at TOP equal to the COUNT FILES, and return the exit code.  DOT_NAMES were
- * skipped. */
-int sync_run(struct cli *cli, const char *top, const struct import_entry *files, size_t count,
-             uint64_t dot_names);
+/* Make the subtree at TOP equal to SOURCE, and return the exit code. */
+int sync_run(struct cli *cli, const char *top, const struct sync_source *source);
 
 /* ---- sync_plan.c ---- */
 
 /* Parse the list in the snapshot, and build the items.  Returns 0, or an exit code after a
  * message. */
-int sync_match(struct sync *sync, const struct import_entry *files, size_t count);
+int sync_match(struct sync *sync);
 void sync_decide(struct sync *sync);
+/* Return true if the item's file or line has flags, so that those of its node must be read. */
+bool sync_manages_flags(const struct sync_item *item);
 bool sync_writes(const struct sync_item *item);
 /* Return the data of the new list, to be freed. */
 char *sync_format_list(const struct sync *sync);
@@ -101,7 +88,10 @@ void sync_fini(struct sync *sync);
 
 /* Return 0, or an exit code after a message if the plan must not be applied. */
 int sync_report_obstacles(const struct sync *sync);
+/* Say that the list, or the transaction, would be too large, and return the exit code. */
+int sync_refuse_long_list(const char *top);
+int sync_refuse_changes(const char *top, bool has_too_many_deletions);
 /* Print the plan.  REVISION is the one that the ensemble has reached. */
-void sync_report(const struct sync *sync, uint64_t revision, uint64_t dot_names);
+void sync_report(const struct sync *sync, uint64_t revision);
 
 #endif

@@ -1,5 +1,4 @@
 /* Matches the files, the nodes and the list of a sync, and decides what to do with each path. */
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,11 +8,9 @@
 #include "client/cli/util/acl_list.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
-#include "shared/base/number.h"
 #include "shared/protocol/path.h"
 
-#define LIST_HEAD "synod import --sync, format 1, read at revision "
-#define OPEN_ACL  "world:anyone:cdrwa"
+#define OPEN_ACL "world:anyone:cdrwa"
 
 /* ---- the list ---- */
 
@@ -23,45 +20,17 @@ is_special(const struct synod_stat *stat)
 	return stat->kind != SYNOD_PERSISTENT || stat->owner != 0;
 }
 
-static struct sync_line *
-add_listed(struct sync *sync, size_t *capacity, char *path)
-{
-	MUST_RESERVE(sync->listed, *capacity, sync->listed_count + 1);
-	sync->listed[sync->listed_count] = (struct sync_line){.path = path};
-	return &sync->listed[sync->listed_count++];
-}
-
-static bool
-parse_line(struct sync *sync, size_t *capacity, char *text)
-{
-	const char *relative = strsep(&text, "\t");
-	struct sync_line *line =
-		relative[0] == '\0' ? sync->listed
-				    : add_listed(sync, capacity, files_join(sync->top, relative));
-
-	line->has_acl |= text != NULL;
-	return path_check(slice_of(line->path), NULL) == SYNOD_OK &&
-	       (text == NULL || number_parse(text, &line->access_version));
-}
-
 static bool
 parse_list(struct sync *sync)
 {
-	char *text = must_copy(sync->list->data != NULL ? sync->list->data : "");
-	char *rest = text, *line = strsep(&rest, "\n");
-	size_t capacity = 0;
-	bool is_valid = !is_special(&sync->list->stat) &&
-	                strncmp(line, LIST_HEAD, strlen(LIST_HEAD)) == 0 &&
-	                number_parse(line + strlen(LIST_HEAD), &sync->list_read_at);
+	const struct snapshot_node *node = sync->list;
+	bool is_valid =
+		sync_list_parse(&sync->listed, sync->top, (struct slice){node->data, node->size});
 
-	add_listed(sync, &capacity, must_copy(sync->top));
-	while (is_valid && (line = strsep(&rest, "\n")) != NULL)
-		is_valid = parse_line(sync, &capacity, line);
 	/* A list that was copied from another ensemble can name any revision. */
-	if (sync->list_read_at > sync->list->stat.modified)
-		sync->list_read_at = 0;
-	free(text);
-	return is_valid;
+	if (sync->listed.read_at > node->stat.modified)
+		sync->listed.read_at = 0;
+	return is_valid && !is_special(&node->stat);
 }
 
 static bool
@@ -74,6 +43,26 @@ static bool
 list_has_acl(const struct sync_item *item)
 {
 	return item->line != NULL && item->line->has_acl;
+}
+
+static bool
+file_has_flags(const struct sync_item *item)
+{
+	return item->file != NULL && item->file->flags != 0;
+}
+
+static bool
+list_has_flags(const struct sync_item *item)
+{
+	return item->line != NULL && item->line->has_flags;
+}
+
+/* A file without flags removes only those that a sync has set.  A node without data has none. */
+bool
+sync_manages_flags(const struct sync_item *item)
+{
+	return item->file != NULL && item->file->bytes != NULL &&
+	       (file_has_flags(item) || list_has_flags(item));
 }
 
 /* A node that cannot be deleted yet stays listed, so that a later sync deletes it. */
@@ -91,16 +80,16 @@ sync_format_list(const struct sync *sync)
 	size_t size = 0;
 	FILE *out = must(open_memstream(&text, &size));
 
-	fprintf(out, LIST_HEAD "%" PRIu64 "\n", sync->snapshot.revision);
+	sync_list_print_head(out, sync->snapshot.revision);
 	for (const struct sync_item *item = sync->items; item < sync->items + sync->count; item++) {
 		const char *relative = item->path + strlen(sync->top) + (item != sync->items);
+		uint64_t version = item->node != NULL ? item->node->stat.access_version : 0;
+		const struct sync_line line = {.has_acl = file_has_acl(item),
+		                               .has_flags = file_has_flags(item),
+		                               .access_version = version + item->sets_acl};
 
-		if (file_has_acl(item))
-			fprintf(out, "%s\t%" PRIu64 "\n", relative,
-			        (item->node != NULL ? item->node->stat.access_version : 0) +
-			                item->sets_acl);
-		else if (item != sync->items && belongs_in_list(item))
-			fprintf(out, "%s\n", relative);
+		if (belongs_in_list(item))
+			sync_list_print_line(out, relative, &line);
 	}
 	fclose(out);
 	return must(text);
@@ -141,15 +130,32 @@ merge_items(struct sync *sync)
 	return 0;
 }
 
-static void
-find_parents(struct sync *sync)
+static struct sync_item *
+find_item(const struct sync *sync, const char *path)
 {
-	for (size_t i = 1; i < sync->count; i++) {
-		const char *path = sync->items[i].path;
-		char *parent = must_format("%.*s", (int)path_parent(slice_of(path)).size, path);
+	return bsearch(&(struct sync_item){.path = path}, sync->items, sync->count,
+	               sizeof *sync->items, compare_items);
+}
 
-		sync->items[i].parent = bsearch(&(struct sync_item){.path = parent}, sync->items, i,
-		                                sizeof *sync->items, compare_items);
+/* Find the parent of each item, whose doubt it inherits. */
+static void
+link_items(struct sync *sync)
+{
+	const struct sync_notes *doubts = &sync->source->doubts;
+
+	for (size_t i = 0; i < doubts->count; i++) {
+		struct sync_item *item = find_item(sync, doubts->each[i].path);
+
+		if (item != NULL)
+			item->doubt = doubts->each[i].text;
+	}
+	for (struct sync_item *item = sync->items + 1; item < sync->items + sync->count; item++) {
+		char *parent = must_format("%.*s", (int)path_parent(slice_of(item->path)).size,
+		                           item->path);
+
+		item->parent = find_item(sync, parent);
+		if (item->doubt == NULL && item->parent != NULL)
+			item->doubt = item->parent->doubt;
 		free(parent);
 	}
 }
@@ -175,8 +181,10 @@ add_nodes(struct sync *sync)
 }
 
 int
-sync_match(struct sync *sync, const struct import_entry *files, size_t count)
+sync_match(struct sync *sync)
 {
+	const struct import_entry *files = sync->source->files;
+	size_t count = sync->source->count;
 	int code;
 
 	sync->items = must_calloc(sync->snapshot.count + 1, sizeof *sync->items);
@@ -188,26 +196,24 @@ sync_match(struct sync *sync, const struct import_entry *files, size_t count)
 		                  "the node does not hold the list of an earlier sync",
 		                  "delete it; the next sync then adopts the nodes that equal their "
 		                  "files, and deletes none");
-	sync->items = must_resize(sync->items, sync->count + count + sync->listed_count,
+	sync->items = must_resize(sync->items, sync->count + count + sync->listed.count,
 	                          sizeof *sync->items);
 	for (size_t i = 0; i < count; i++)
 		sync->items[sync->count++] =
 			(struct sync_item){.path = files[i].path, .file = &files[i]};
-	for (size_t i = 0; i < sync->listed_count; i++)
-		sync->items[sync->count++] =
-			(struct sync_item){.path = sync->listed[i].path, .line = &sync->listed[i]};
+	for (size_t i = 0; i < sync->listed.count; i++)
+		sync->items[sync->count++] = (struct sync_item){.path = sync->listed.lines[i].path,
+		                                                .line = &sync->listed.lines[i]};
 	code = merge_items(sync);
 	if (code == 0)
-		find_parents(sync);
+		link_items(sync);
 	return code;
 }
 
 void
 sync_fini(struct sync *sync)
 {
-	for (size_t i = 0; i < sync->listed_count; i++)
-		free(sync->listed[i].path);
-	free(sync->listed);
+	sync_list_fini(&sync->listed);
 	free(sync->items);
 	snapshot_fini(&sync->snapshot);
 }
@@ -224,7 +230,7 @@ static bool
 is_newer_than_list(const struct sync *sync, const struct sync_item *item)
 {
 	return item->line != NULL && item->node != NULL &&
-	       item->node->stat.modified > sync->list_read_at &&
+	       item->node->stat.modified > sync->listed.read_at &&
 	       item->node->stat.modified != sync->list->stat.modified;
 }
 
@@ -247,18 +253,21 @@ has_same_data(const struct snapshot_node *node, const struct import_entry *file)
 }
 
 /* A file without an ACL removes only one that a sync has set. */
-static bool
-has_same_acl(const struct sync_item *item)
+static void
+decide_acl(struct sync_item *item)
 {
+	const char *stored = item->node->acl != NULL ? item->node->acl : OPEN_ACL;
 	char *wanted;
-	bool is_same;
 
-	if (!file_has_acl(item))
-		return !list_has_acl(item) || item->node->stat.acl_summary == 0;
+	if (!file_has_acl(item)) {
+		item->sets_acl = list_has_acl(item) && item->node->stat.acl_summary != 0;
+		item->removes_acl = item->sets_acl;
+		return;
+	}
 	wanted = acl_list_format(&item->file->acl, "\n" NODE_FILE_ACL_KEY);
-	is_same = strcmp(wanted, item->node->acl != NULL ? item->node->acl : OPEN_ACL) == 0;
+	item->sets_acl = strcmp(wanted, stored) != 0;
+	item->removes_acl = item->sets_acl && strcmp(wanted, OPEN_ACL) == 0;
 	free(wanted);
-	return is_same;
 }
 
 /* Return true if the node's ACL is not what the last sync has left. */
@@ -276,11 +285,13 @@ decide_with_file(struct sync_item *item)
 		item->action = SYNC_CREATE;
 		item->sets_data = true;
 		item->sets_acl = file_has_acl(item);
+		item->sets_flags = file_has_flags(item);
 		return;
 	}
-	item->sets_data = !has_same_data(item->node, item->file) ||
+	item->sets_flags = sync_manages_flags(item) && item->node->flags != item->file->flags;
+	item->sets_data = item->sets_flags || !has_same_data(item->node, item->file) ||
 	                  item->node->stat.sequence < item->file->about.sequence;
-	item->sets_acl = !has_same_acl(item);
+	decide_acl(item);
 	item->action = item->sets_data || item->sets_acl ? SYNC_UPDATE : SYNC_NONE;
 }
 
@@ -328,6 +339,7 @@ outdates_list(const struct sync *sync, const struct sync_item *item)
 		return true;
 	return item->file != NULL &&
 	       (is_newer_than_list(sync, item) || file_has_acl(item) != list_has_acl(item) ||
+	        file_has_flags(item) != list_has_flags(item) ||
 	        (file_has_acl(item) && has_edited_acl(item)));
 }
 
@@ -343,7 +355,8 @@ sync_decide(struct sync *sync)
 		                           .node = item->node,
 		                           .parent = item->parent,
 		                           .line = item->line,
-		                           .is_held = item->is_held};
+		                           .is_held = item->is_held,
+		                           .doubt = item->doubt};
 	for (size_t i = sync->count; i-- > 0;) {
 		struct sync_item *item = &sync->items[i];
 

@@ -30,17 +30,59 @@ refuse(const struct sync *sync, char *what, const char *hint)
 }
 
 int
+sync_refuse_long_list(const char *top)
+{
+	return cli_refuse(top, SYNOD_TOO_LARGE,
+	                  "the list of its paths exceeds 1 MiB; nothing was changed",
+	                  "synchronize subdirectories separately");
+}
+
+int
+sync_refuse_changes(const char *top, bool has_too_many_deletions)
+{
+	return cli_refuse(top, SYNOD_TOO_LARGE,
+	                  "the changes exceed one transaction of 2 MiB and 10,000 operations; "
+	                  "nothing was changed",
+	                  has_too_many_deletions
+	                          ? "remove the files in several steps, with a sync after each"
+	                          : "synchronize subdirectories separately; or run `synod import` "
+	                            "without --sync first, which is not atomic");
+}
+
+/* No option overrides a doubt, because jobs that always give --force need this check most. */
+static int
+report_doubts(const struct sync *sync)
+{
+	size_t count = 0;
+
+	for (const struct sync_item *item = sync->items; item < sync->items + sync->count; item++)
+		if (item->doubt != NULL && item->file == NULL && sync_writes(item) &&
+		    ++count <= IMPORT_PROBLEMS_NAMED)
+			cli_warn(item->path, "%s", item->doubt);
+	if (count == 0)
+		return 0;
+	cli_warn(sync->top,
+	         "the sync would delete %zu node%s that the directory may still have; "
+	         "nothing was changed",
+	         count, plural(count));
+	return EXIT_ERROR;
+}
+
+int
 sync_report_obstacles(const struct sync *sync)
 {
 	const bool *given = sync->cli->options.given;
 	size_t named = 0;
+	int code = report_doubts(sync);
 
-	/* This comes first: with the wrong directory, --overwrite would be bad advice. */
-	if (sync->list != NULL && sync->removed > (sync->listed_count - 1) / 2 &&
+	if (code != 0)
+		return code;
+	/* This comes next: with the wrong directory, --overwrite would be bad advice. */
+	if (sync->list != NULL && sync->removed > (sync->listed.count - 1) / 2 &&
 	    !given[OPTION_FORCE])
 		return refuse(sync,
 		              must_format("the directory lacks %zu of the last sync's %zu paths",
-		                          sync->removed, sync->listed_count - 1),
+		                          sync->removed, sync->listed.count - 1),
 		              "check that it is the right directory; --force deletes them");
 	for (const struct sync_item *item = sync->items; item < sync->items + sync->count; item++)
 		if ((item->is_protected || (item->is_edited && !given[OPTION_OVERWRITE])) &&
@@ -143,7 +185,11 @@ print_item(const struct sync_item *item, bool with_values)
 			fputs(" -> ", stdout);
 		if (item->action != SYNC_DELETE)
 			fputs(new.bytes != NULL ? format_size(size, new.size) : "no data", stdout);
-		fputs(item->sets_acl ? ", ACL)" : ")", stdout);
+		if (item->sets_flags)
+			printf(", flags %" PRIu64, item->file->flags);
+		if (item->sets_acl)
+			fputs(item->removes_acl ? ", ACL removed" : ", ACL", stdout);
+		putchar(')');
 	}
 	if (item->reason != NULL)
 		printf(": %s", item->reason);
@@ -165,6 +211,8 @@ add_item(struct json_writer *json, const struct sync_item *item, bool with_value
 		json_number(json, "previous_size", old.size);
 		json_number(json, "size", new.size);
 		json_bool(json, "acl", item->sets_acl);
+		json_bool(json, "acl_removed", item->removes_acl);
+		json_bool(json, "flags", item->sets_flags);
 	}
 	if (sync_writes(item) && with_values) {
 		json_data(json, "previous_data", old.bytes, old.size);
@@ -174,8 +222,9 @@ add_item(struct json_writer *json, const struct sync_item *item, bool with_value
 }
 
 void
-sync_report(const struct sync *sync, uint64_t revision, uint64_t dot_names)
+sync_report(const struct sync *sync, uint64_t revision)
 {
+	uint64_t dot_names = sync->source->dot_names;
 	const struct cli *cli = sync->cli;
 	bool is_dry_run = cli->options.given[OPTION_DRY_RUN];
 	bool with_values = cli->options.given[OPTION_DIFF];

@@ -58,9 +58,7 @@ files_is_version_control(const char *file)
 char *
 files_name_of_node(const char *name)
 {
-	bool is_taken = strcmp(name, FILES_DATA_NAME) == 0 || strcmp(name, FILES_NODE_NAME) == 0 ||
-	                files_is_version_control(name) ||
-	                strncmp(name, FILES_ESCAPE, strlen(FILES_ESCAPE)) == 0;
+	bool is_taken = name[0] == '.';
 
 	if (strlen(name) + (is_taken ? strlen(FILES_ESCAPE) : 0) > NAME_SIZE_MAX)
 		return hashed_name(name);
@@ -116,7 +114,7 @@ files_join(const char *parent, const char *name)
 static enum files_read
 read_all(int fd, size_t guess, uint8_t **bytes, size_t *size)
 {
-	size_t capacity = guess < 4096 ? 4096 : guess + 1;
+	size_t capacity = guess + 1;
 
 	*bytes = must_resize(NULL, capacity, 1);
 	for (;;) {

@@ -15,7 +15,7 @@
 /* The node in which `import --sync` lists the paths that it manages: see transfer/sync.h. */
 #define FILES_SYNC_NAME ".synod-sync"
 
-/* In front of the names of nodes that are called like one of these. */
+/* In front of the names of nodes that start with a dot, which a sync would skip. */
 #define FILES_ESCAPE ".synod-="
 
 /* A node whose name is too long for a file becomes a directory with this prefix and a hash.  Its
@@ -37,7 +37,7 @@ bool files_has_long_name(const char *file);
 char *files_read_long_name(const char *directory, int follow);
 /* Return true if FILE describes the node of its directory, and is no child of it. */
 bool files_is_metadata(const char *file);
-/* Return true for .git and the like, which import skips.  Export escapes such names. */
+/* Return true for .git and the like, which import skips. */
 bool files_is_version_control(const char *file);
 
 /* PARENT/NAME, to be freed. */

@@ -86,6 +86,16 @@ counters_jump_only_where_they_name_children() {
 	synod -q delete -r /counted
 }
 
+claimed_items_are_not_duplicated() {
+	synod -q txn <<<'put -p /live/item-0000000000 claimed ; put /live/item-0000000001 lost'
+	take_backup
+	synod -q txn <<<'delete /live/item-0000000000 ; put /live/item+data-0000000000 claimed ; delete /live/item-0000000001'
+	restore 0 /live
+	reported '^skip  */live/item-0000000000: .*claimed'
+	same "$(synod ls /live | xargs)" 'item+data-0000000000 item-0000000001'
+	synod -q delete -r /live
+}
+
 only_overwrite_replaces_nodes() {
 	synod -q put --ttl 600 /top/app/plain new
 	synod -q acl set /top/app/secret ip:192.0.2.2:r
@@ -286,6 +296,7 @@ bad_input_changes_nothing
 parents_of_locks_return_only_for_other_nodes
 checks_run_again
 counters_jump_only_where_they_name_children
+claimed_items_are_not_duplicated
 old_folder_key_returns
 backups_of_every_release
 large_restore_resumes

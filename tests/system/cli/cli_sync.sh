@@ -222,6 +222,8 @@ files() {
 	rm "$dir/db/.synod-node"
 	printf 'acl: world:anyone:cdrw\n' >"$dir/.synod-node"
 	syncs 0
+	said '^update /files/db (.*, ACL removed)$'
+	said '^update /files (.*, ACL)$'
 	[ "$(synod acl get "$top/db")" = world:anyone:cdrwa ]
 	synod -q acl set "$top/db" world:anyone:rwa
 	stops 0 '^0 created, 0 updated'
@@ -230,6 +232,137 @@ files() {
 	touch "$dir"/{1..20}
 	printf other >"$dir/a"
 	stops 1 QUOTA
+}
+
+mistyped_metadata() {
+	local line
+	start mistyped
+	printf '# owner: ann\n\n  # %0100d\nformat 2\nacl:\tworld:anyone:ra \n' 0 >"$dir/db/.synod-node"
+	syncs 0
+	for line in '  acl: ' 'ACL: ' 'acl = ' 'acls: ' 'acl '; do
+		printf 'format 2\n%sworld:anyone:ra\n' "$line" >"$dir/db/.synod-node"
+		stops 1 'db/.synod-node: not imported: line 2: '
+	done
+	[ "$(synod acl get "$top/db")" = world:anyone:ra ]
+	echo 'ACL: world:anyone:a' >"$dir/db/.synod-node"
+	exits 1 synod -q import "$dir" /plain 2>"$out/said"
+	exits 3 synod stat /plain/db 2>/dev/null # it would be open
+	echo 'format 4' >"$dir/db/.synod-node"
+	stops 1 'unknown format'
+	echo 'ttl_ms: 5000' >"$dir/db/.synod-node"
+	stops 1 'only persistent nodes'
+	echo 'flags: 1' >"$dir/db/.synod-node"
+	stops 1 'need a file .synod-data'
+}
+
+incomplete_directories() {
+	mkdir -p "$out/clone"
+	start clone/site
+	mkdir "$dir/.synod-=.config"
+	printf x | tee "$dir/.synod-=.env" >"$dir/.synod-=.config/x"
+	syncs 0
+	mv "$dir/.synod-=.env" "$dir/.env" # as 0.10.0 exported them
+	mv "$dir/.synod-=.config" "$dir/.config"
+	stops 1 'would delete 3 nodes' --force --overwrite
+	said '/.config/x: .*starts with a dot'
+	rm -r "$dir"/{.env,.config}
+	syncs 0
+	gone .env
+
+	printf 'version https://git-lfs.github.com/spec/v1\noid sha256:0\nsize 3\n' >"$dir/a"
+	stops 1 '/a: .*Git LFS'
+	printf 'version https://git-lfs.github.com/spec/v1 is a first line\n' >"$dir/a"
+
+	touch "$out/clone/.gitmodules"
+	mkdir "$dir/new"
+	syncs 0
+	rm "$dir"/db/*
+	stops 1 '/db/host: .*submodule' --force
+	touch "$dir/db/.gitkeep"
+	stops 1 '^delete /clone/site/db/host' --dry-run
+	exits 1 has "$out/said" submodule
+	rm "$out/clone/.gitmodules" "$dir/db/.gitkeep"
+	syncs 0
+	gone db/host
+}
+
+# The files are as in a ConfigMap's volume.  A sync measures the subtree when it has read 2 MiB, which is between a and z.
+changing_directories() {
+	dir=$out/volume top=/volume
+	mkdir -p "$dir"/..{old,new}
+	for version in old new; do
+		printf %s $version | tee "$dir/..$version/a" >"$dir/..$version/z"
+		truncate -s 1000000 "$dir/..$version"/m{1,2,3}
+	done
+	ln -s ..old "$dir/..data"
+	ln -s ..data/{a,m1,m2,m3,z} "$dir"
+	synod -q import --follow "$dir" $top
+	[ "$(synod ls $top | xargs)" = 'a m1 m2 m3 z' ]
+	syncs 0 --follow
+	RACE_AT=$top races 0 "ln -sfn ..new $dir/..data" --follow
+	is a new
+	is z new
+	rm "$dir"/m?
+	syncs 0 --follow --force
+	ln -s /proc/sys/kernel/random/uuid "$dir/restless"
+	stops 1 'kept changing' --follow
+}
+
+# Only the refusal is reported, because the walk ends before the last file.
+oversized_directories() {
+	start oversized
+	truncate -s 1000000 "$dir"/large{1..4}
+	mkfifo "$dir/z"
+	stops 2 '2 MiB'
+	rm "$dir"/large?
+	(cd "$dir" && seq 10020 | xargs touch)
+	stops 2 '10,000 operations'
+	said 'synod import'
+	rm -r "$dir"
+	mkdir "$dir"
+	{ echo 'synod import --sync, format 1, read at revision 1' && seq 10000; } | synod -q put "$top/.synod-sync" -
+	stops 2 'remove the files in several steps' --force
+}
+
+flags() {
+	member_curl one admin "/v1/kv$top/$1" -f | jq '.[0].Flags'
+}
+
+consul_flags() {
+	start flagged
+	for key in a b; do member_curl one admin "/v1/kv$top/$key?flags=7" -f -o /dev/null -X PUT -d db1; done
+	syncs 0
+	[ "$(flags a)" = 7 ] # no sync has set them
+	rm "$dir/b"
+	mkdir "$dir/b"
+	printf db1 >"$dir/b/.synod-data"
+	printf 'format 3\nflags: 8\n' >"$dir/b/.synod-node"
+	syncs 0
+	said '^update /flagged/b (3 B -> 3 B, flags 8)$'
+	member_curl one admin "/v1/kv$top/b?flags=9" -f -o /dev/null -X PUT -d db1
+	stops 4 '/flagged/b: changed since the last sync'
+	exits 1 synod -q import --compare "$dir" "$top" 2>"$out/said"
+	said '/flagged/b: .*differ in their Consul flags'
+	rm "$dir/b/.synod-node"
+	syncs 0 --overwrite
+	[ "$(flags a) $(flags b)" = '7 0' ]
+}
+
+restores() {
+	start restored
+	synod -q backup "$out/backup"
+	touch "$dir/added"
+	syncs 0
+	synod restore --overwrite "$out/backup" "$top" >"$out/said"
+	said '^skip  */restored/.synod-sync'
+	rm "$dir/added"
+	syncs 0
+	gone added
+	synod -q delete -r "$top"
+	synod -q restore "$out/backup" "$top"
+	rm "$dir/a"
+	syncs 0 --overwrite
+	gone a
 }
 
 concurrent_writes() {
@@ -260,4 +393,10 @@ manual_edits
 other_nodes
 wrong_places
 files
+mistyped_metadata
+incomplete_directories
+changing_directories
+oversized_directories
+consul_flags
+restores
 concurrent_writes

@@ -1,8 +1,10 @@
 """Run `synod import --sync ARGUMENT...`, and a shell COMMAND between its reads and its first transaction.
 
 Usage: sync_conflict.py SYNOD MEMBER COMMAND ARGUMENT...
+With RACE_AT, the command runs before the first request that contains that text.
 """
 
+import os
 import subprocess
 import sys
 
@@ -13,7 +15,7 @@ commands = [COMMAND]
 
 
 def interfere(request: bytes) -> bytes:
-    if b"synod import --sync, format" in request and commands:
+    if os.environ.get("RACE_AT", "synod import --sync, format").encode() in request and commands:
         subprocess.run(["bash", "-ec", commands.pop()], check=True)
     return request
 

@@ -151,7 +151,7 @@ definitions_stay_private() {
 	shows private '[.checks[] | .id, .kind] == ["service:a/b", "http", "tcp", "tcp"]'
 	as_user eve synod get /services/private/a >"$out/record"
 	exits 1 grep secret "$out/record"
-	exits 1 synod export /services/private "$out/exported" 2>"$out/said"
+	synod export /services/private "$out/exported" 2>"$out/said"
 	has "$out/said" 'private/a: .*checks are not exported'
 	for _ in 1 2; do
 		exits 1 synod import "$out/exported" /services/imported 2>"$out/said"
