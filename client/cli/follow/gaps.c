@@ -4,9 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/service/withheld.h"
+#include "client/cli/transfer/sync_list.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "client/recipes/cache_tree.h"
+#include "client/record/record.h"
 #include "shared/protocol/path.h"
 
 #define READS_MAX 256 /* so many of the longest paths fit one request */
@@ -14,6 +17,8 @@
 struct search {
 	struct synod *synod;
 	const struct synod_snapshot *snapshot;
+	uint64_t revision;      /* of the snapshot; 0: only a denial shows a gap */
+	uint64_t read_revision; /* which the member must have reached */
 	int error;
 	char *gap;
 	size_t count;
@@ -35,7 +40,6 @@ shows_gap(const struct synod_result *read, enum synod_op op, uint64_t revision)
 static void
 ask(struct search *search)
 {
-	uint64_t revision = synod_snapshot_revision(search->snapshot);
 	/* Without a quorum, the library holds back all other kinds of reads. */
 	const struct synod_read_options options = {.consistency = SYNOD_LOCAL};
 	const struct synod_transaction transaction = {.then_operations = search->reads,
@@ -46,11 +50,11 @@ ask(struct search *search)
 		return;
 	if (search->error == SYNOD_OK)
 		search->error = synod_read_txn(search->synod, &transaction, &options, &result);
-	if (search->error == SYNOD_OK && result->revision < search->snapshot->read_revision)
+	if (search->error == SYNOD_OK && result->revision < search->read_revision)
 		search->error = SYNOD_RETRY; /* from another member, which lags */
 	for (size_t i = 0; i < search->count; i++) {
 		if (search->error == SYNOD_OK && i < result->result_count &&
-		    shows_gap(&result->results[i], search->reads[i].op, revision)) {
+		    shows_gap(&result->results[i], search->reads[i].op, search->revision)) {
 			search->error = SYNOD_DENIED;
 			search->gap = must_copy(search->paths[i]);
 		}
@@ -79,21 +83,17 @@ expect(struct search *search, const char *path)
 		add(search, SYNOD_OP_STAT, path);
 }
 
-/* transfer/sync.h has the format of the list. */
 static void
-expect_listed(struct search *search, const struct synod_cache_node *list)
+expect_listed(struct search *search, const struct synod_cache_node *node)
 {
-	struct slice top = path_parent(slice_of(list->path));
-	char *text = must_format("%.*s", (int)list->size, (const char *)list->data), *rest = text;
+	char *top = must_format("%.*s", (int)path_parent(slice_of(node->path)).size, node->path);
+	struct sync_list list;
 
-	strsep(&rest, "\n");
-	for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
-		char *path = must_format("%.*s/%s", (int)top.size, list->path, strsep(&line, "\t"));
-
-		expect(search, path);
-		free(path);
-	}
-	free(text);
+	if (sync_list_parse(&list, top, (struct slice){node->data, node->size}))
+		for (size_t i = 1; i < list.count; i++)
+			expect(search, list.lines[i].path);
+	sync_list_fini(&list);
+	free(top);
 }
 
 static bool
@@ -109,7 +109,10 @@ int
 gaps_find(struct synod *synod, const struct synod_snapshot *snapshot,
           const struct synod_snapshot *previous, bool is_reloaded, char **path)
 {
-	struct search search = {.synod = synod, .snapshot = snapshot};
+	struct search search = {.synod = synod,
+	                        .snapshot = snapshot,
+	                        .revision = synod_snapshot_revision(snapshot),
+	                        .read_revision = snapshot->read_revision};
 	const struct synod_cache_node *node = NULL;
 
 	while ((node = synod_snapshot_next(snapshot, node)) != NULL) {
@@ -123,6 +126,36 @@ gaps_find(struct synod *synod, const struct synod_snapshot *snapshot,
 	while (previous != NULL && is_reloaded &&
 	       (node = synod_snapshot_next(previous, node)) != NULL)
 		expect(&search, node->path);
+	ask(&search);
+	*path = search.gap;
+	return search.error;
+}
+
+int
+gaps_find_instances(struct synod *synod, const char *service,
+                    const struct synod_instances *instances, const struct synod_instances *previous,
+                    bool has_malformed, char **path)
+{
+	struct search search = {.synod = synod};
+	size_t withheld = 0, next = 0;
+
+	if (has_malformed)
+		search.error = withheld_find(synod, service, &withheld, &search.gap);
+	if (withheld > 0)
+		search.error = SYNOD_DENIED;
+	/* Both lists are in the order of the ids. */
+	for (size_t i = 0; previous != NULL && i < previous->count; i++) {
+		const char *id = previous->instances[i]->id;
+		char *record;
+
+		while (next < instances->count && strcmp(instances->instances[next]->id, id) < 0)
+			next++;
+		if (next < instances->count && strcmp(instances->instances[next]->id, id) == 0)
+			continue;
+		record = must_format(SERVICES_PATH "/%s/%s", service, id);
+		add(&search, SYNOD_OP_STAT, record);
+		free(record);
+	}
 	ask(&search);
 	*path = search.gap;
 	return search.error;

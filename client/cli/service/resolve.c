@@ -8,6 +8,7 @@
 #include "client/cli/service/instances.h"
 #include "client/cli/service/offer.h"
 #include "client/cli/service/services.h"
+#include "client/cli/service/withheld.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
@@ -142,6 +143,20 @@ listing_fini(struct listing *listing)
 
 /* ---- nothing can be used ---- */
 
+/* Return how many of the MALFORMED records are only hidden by their ACLs. */
+static size_t
+count_withheld(const struct lookup *lookup, size_t malformed)
+{
+	char *first = NULL;
+	size_t count = 0;
+
+	if (malformed > 0 &&
+	    withheld_find(lookup->cli->synod, lookup->service, &count, &first) != SYNOD_OK)
+		count = 0;
+	free(first);
+	return MIN(count, malformed);
+}
+
 /* How those are that there are: "2 critical, 1 starting". */
 static char *
 census(const struct lookup *lookup, const struct synod_resolver_status *status)
@@ -151,6 +166,7 @@ census(const struct lookup *lookup, const struct synod_resolver_status *status)
 		SILENT = SYNOD_DRAINING + 1
 	};
 	size_t health[SILENT + 1] = {0};
+	size_t withheld = count_withheld(lookup, status->malformed);
 	char *text = NULL;
 	const char *comma = "";
 	size_t size;
@@ -172,8 +188,12 @@ census(const struct lookup *lookup, const struct synod_resolver_status *status)
 		        i == SILENT ? "silent" : synod_health_name((enum synod_health)i));
 		comma = ", ";
 	}
-	if (status->malformed > 0)
-		fprintf(out, "%s%zu malformed", comma, status->malformed);
+	if (withheld > 0) {
+		fprintf(out, "%s%zu hidden by an ACL", comma, withheld);
+		comma = ", ";
+	}
+	if (status->malformed > withheld)
+		fprintf(out, "%s%zu malformed", comma, status->malformed - withheld);
 	else if (comma[0] == '\0')
 		fputs("only instances that native lookups skip", out);
 	fclose(out);

@@ -258,6 +258,41 @@ def a_denial_below_a_path_is_no_partial_result():
 
 
 @case("healthy")
+def a_hidden_instance_is_a_denial_but_a_removed_or_malformed_one_is_not():
+    def has(*ids):
+        follower.until(lambda: [[each["id"] for each in state["services"]["veiled"]]
+                                for state in follower.inputs()[-1:]] == [list(ids)])
+
+    path = "/services/veiled/one"
+    add_instance("veiled", "one")
+    synod("access", "grant", "reader", "read,watch", "/services/veiled")
+    hide, show = ("acl", "set", path, "ip:192.0.2.1:r"), ("acl", "set", path, "world:anyone:cdrwa")
+    rule, revoke = ("access", "grant", "reader", "none", path), ("access", "revoke", "reader", path)
+    synod(*hide)
+    assert "hides " + path in once(READER, "--service", "veiled", code=1)
+    assert "there is 1 hidden by an ACL (" in synod(READER, "resolve", "veiled", code=3)
+    synod(*show)
+    synod("put", "/services/veiled/malformed", "{")
+    with Follower(READER, "--service", "veiled") as follower:
+        has("one")
+        for number, (deny, allow) in enumerate(((hide, show), (rule, revoke)), 1):
+            synod(*deny)
+            follower.until(lambda: follower.log().count("hides " + path) == number)
+            synod(*allow)
+            follower.until(lambda: follower.log().count("readable again") == number)
+        assert len(follower.inputs()) == 1, follower.inputs()
+        synod(*rule)
+        follower.until(lambda: follower.log().count("hides " + path) == 3)
+        synod("delete", path)
+        synod(*revoke)
+        has()
+        add_instance("veiled", "two")
+        has("two")
+        synod("delete", "/services/veiled/two")
+        has()
+
+
+@case("healthy")
 def a_hidden_node_of_a_sync_stops_follow_and_sync_but_a_deleted_one_is_no_denial():
     files = pathlib.Path(tempfile.mkdtemp(dir=DIRECTORY))
     (files / "dir").mkdir()
