@@ -64,11 +64,11 @@ synod_result_free(struct synod_result *result)
 static const char *
 endpoints_of(const struct synod_options *options, const struct credentials *credentials)
 {
-	const char *text = getenv("SYNOD_ENDPOINTS");
+	const char *text = credentials_endpoints_variable(credentials);
 
 	if (options->endpoints != NULL)
 		return options->endpoints;
-	if (text != NULL && text[0] != '\0')
+	if (text != NULL)
 		return text;
 	return credentials->endpoints[0] != '\0' ? credentials->endpoints : ENDPOINTS_DEFAULT;
 }

@@ -69,7 +69,6 @@ handle_identity_find(struct handle_identity *identity, const struct synod_option
                      struct credentials *credentials, char *why)
 {
 	const struct credentials_source source = source_of(options);
-	const char *endpoints = getenv("SYNOD_ENDPOINTS");
 	int error = credentials_source_copy(&source, &identity->source);
 
 	identity->has_tls_option = options->tls != NULL;
@@ -81,7 +80,7 @@ handle_identity_find(struct handle_identity *identity, const struct synod_option
 	if (error == SYNOD_OK)
 		error = credentials_source_read(&identity->source, credentials, why);
 	if (error == SYNOD_OK && credentials->is_file_empty && options->endpoints == NULL &&
-	    (endpoints == NULL || endpoints[0] == '\0')) {
+	    credentials_endpoints_variable(credentials) == NULL) {
 		snprintf(why, CREDENTIALS_WHY_SIZE, "%s", CREDENTIALS_ARE_EMPTY);
 		return SYNOD_BAD_CONFIG;
 	}

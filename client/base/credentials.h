@@ -37,7 +37,8 @@ struct credentials {
 #define CREDENTIAL(key, is_path) char key[CREDENTIALS_VALUE_MAX + 1];
 #include "client/base/credentials.def"
 #undef CREDENTIAL
-	bool is_file_empty; /* a regular file was read, and it has no setting */
+	bool is_file_empty;              /* a regular file was read, and it has no setting */
+	bool ignores_endpoints_variable; /* see credentials_endpoints_variable() */
 };
 
 /* TEXT is the content of the file DIRECTORY/NAME; "": the present directory.  SYNOD_OK, or
@@ -51,7 +52,9 @@ int credentials_read(const char *file, struct credentials *credentials, char *wh
 /* Where credentials come from: a file, and values that override those in it.  NULL means none. */
 struct credentials_source {
 	const char *file;
-	bool replaces_login; /* the file's user, password, token and access_key are ignored */
+	bool replaces_login;   /* the file's user, password, token and access_key are ignored */
+	bool outranks_wrapper; /* a wrapper has set $SYNOD_ENDPOINTS, and passed on another file or
+	                          none */
 #define CREDENTIAL(key, is_path) const char *key;
 #include "client/base/credentials.def"
 #undef CREDENTIAL
@@ -76,6 +79,19 @@ void credentials_source_fini(struct credentials_source *copy);
  * $SYNOD_TOKEN, $SYNOD_ACCESS_KEY and $SYNOD_DIGEST.  GIVEN may be "": none at all.
  */
 int credentials_find(const char *given, struct credentials *credentials, char *why);
+
+/*
+ * A wrapper such as `synod lock` that sets $SYNOD_ENDPOINTS for its command also sets this variable
+ * to "ENDPOINTS FILE", where FILE is the credentials file that it passes on, if any.
+ */
+#define CREDENTIALS_INHERITED "SYNOD_INHERITED"
+
+/* Return that FILE, which may be "", or NULL unless a wrapper has set $SYNOD_ENDPOINTS. */
+const char *credentials_of_wrapper(void);
+
+/* Return $SYNOD_ENDPOINTS, or NULL if it is empty or does not apply: a wrapper's endpoints override
+ * only the file that the wrapper has passed on. */
+const char *credentials_endpoints_variable(const struct credentials *credentials);
 
 /* Is it clear who somebody is?  SYNOD_OK, and the key that the file access_key has, or ""; else
  * BAD_CONFIG or IO with the reason in WHY. */

@@ -36,7 +36,7 @@ cli_endpoints(const struct cli *cli)
 	const char *endpoints = cli->options.text[OPTION_ENDPOINTS];
 
 	if (!endpoints)
-		endpoints = getenv("SYNOD_ENDPOINTS");
+		endpoints = credentials_endpoints_variable(cli_credentials(cli));
 	if (!endpoints || !endpoints[0])
 		endpoints = cli_credentials(cli)->endpoints;
 	return endpoints[0] ? endpoints : local_member_address();
@@ -196,11 +196,11 @@ fail_credentials(const struct cli *cli, int error)
 static const char *
 endpoints_source(const struct cli *cli)
 {
-	const char *variable = getenv("SYNOD_ENDPOINTS");
+	const char *variable = credentials_endpoints_variable(cli_credentials(cli));
 
 	if (cli->options.text[OPTION_ENDPOINTS])
 		return "--endpoints";
-	return variable && variable[0] ? "SYNOD_ENDPOINTS" : "endpoints in the credentials file";
+	return variable ? "SYNOD_ENDPOINTS" : "endpoints in the credentials file";
 }
 
 /* An empty file must not silently stand for the default address.  Returns 0 or an exit code. */
@@ -208,13 +208,13 @@ static int
 check_empty_credentials(const struct cli *cli)
 {
 	const char *file = cli->options.text[OPTION_CREDENTIALS];
-	const char *variable = getenv("SYNOD_ENDPOINTS");
+	const char *variable = credentials_endpoints_variable(cli_credentials(cli));
 
 	if (!cli_credentials(cli)->is_file_empty)
 		return 0;
 	if (file == NULL)
 		file = getenv("SYNOD_CREDENTIALS");
-	if (cli->options.text[OPTION_ENDPOINTS] == NULL && (variable == NULL || !variable[0]))
+	if (cli->options.text[OPTION_ENDPOINTS] == NULL && variable == NULL)
 		return cli_refuse(
 			file, SYNOD_BAD_CONFIG, CREDENTIALS_ARE_EMPTY ": the file is empty",
 			"use the credentials file that `synod init` or `synod cert issue` printed");

@@ -82,7 +82,8 @@ func newIdentitySource(config Config) (s *identitySource, err error) {
 		file = os.Getenv("SYNOD_CREDENTIALS")
 		s.overrides = append(s.overrides, fromEnvironment("authority", "certificate", "key", "user", "password", "token", "access_key", "digest"))
 	}
-	s.overrides = append(s.overrides, fromEnvironment("endpoints", "site", "moves", "client_name"), credentials{
+	variables := fromEnvironment("endpoints", "site", "moves", "client_name")
+	s.overrides = append(s.overrides, variables, credentials{
 		"endpoints": strings.Join(config.Endpoints, ","), "site": config.Site, "moves": config.Moves,
 		"client_name": config.Name, "user": config.User, "password": config.Password, "token": config.Token,
 	})
@@ -90,6 +91,9 @@ func newIdentitySource(config Config) (s *identitySource, err error) {
 		if err := s.fromFile.read(file); err != nil {
 			return nil, err
 		}
+	}
+	if s.fromFile["endpoints"] != "" && outranksWrapper(file) {
+		delete(variables, "endpoints")
 	}
 	if isFile(file) {
 		s.file = file
@@ -99,6 +103,18 @@ func newIdentitySource(config Config) (s *identitySource, err error) {
 	}
 	s.latest, err = s.read(s.values())
 	return s, err
+}
+
+// outranksWrapper reports whether a wrapper such as "synod lock" has set SYNOD_ENDPOINTS, and has not
+// passed on this file. It then sets SYNOD_INHERITED to "ENDPOINTS FILE".
+func outranksWrapper(file string) bool {
+	passedOn, isInherited := strings.CutPrefix(os.Getenv("SYNOD_INHERITED"), os.Getenv("SYNOD_ENDPOINTS")+" ")
+	if !isInherited || passedOn == file {
+		return false
+	}
+	own, ownErr := os.Stat(file)
+	other, otherErr := os.Stat(passedOn)
+	return ownErr != nil || otherErr != nil || !os.SameFile(own, other)
 }
 
 func errNoSettings(file string) error {

@@ -5,6 +5,8 @@ import concurrent.futures
 import hashlib
 import os
 import pathlib
+import subprocess
+import sys
 from typing import Callable
 
 import pytest
@@ -45,6 +47,20 @@ def test_a_relative_file_is_followed_and_the_environment_is_not(ensemble: Ensemb
         monkeypatch.setenv("SYNOD_TOKEN", new_token(ensemble, "eve"))
         reconnect(ensemble, client)
         assert client.access("/").user == "bob"
+
+
+@pytest.mark.parametrize("wrapper", ["lock /job", "run --service job --port 1"])
+def test_a_wrappers_endpoints_override_no_other_file(ensemble: Ensemble, tmp_path: pathlib.Path, wrapper: str) -> None:
+    def run_with(file: pathlib.Path, timeout: float) -> subprocess.CompletedProcess[str]:
+        program = f"import synod; synod.Client(credentials={str(file)!r}, timeout={timeout}).get('/')"
+        command = [ensemble.synod, "-e", ensemble.endpoints, "--credentials", ensemble.credentials, *wrapper.split()]
+        return subprocess.run([*command, "--", sys.executable, "-c", program], capture_output=True, text=True)
+
+    token = new_token(ensemble, "ann")
+    write(tmp_path / "elsewhere", ensemble, token=token, endpoints="127.0.0.1:1")
+    write(tmp_path / "no-endpoints", ensemble, token=token)
+    assert "127.0.0.1:1" in run_with(tmp_path / "elsewhere", 0.3).stderr
+    assert run_with(tmp_path / "no-endpoints", 60).returncode == 0
 
 
 def test_a_login_from_the_options_keeps_overriding_the_file(ensemble: Ensemble, tmp_path: pathlib.Path) -> None:

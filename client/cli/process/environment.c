@@ -9,9 +9,6 @@
 #include "client/cli/local_member.h"
 #include "client/cli/util/memory.h"
 
-/* "ENDPOINTS CREDENTIALS": the two variables as a command got them, if synod chose the first. */
-#define INHERITED "SYNOD_INHERITED"
-
 struct environment {
 	char **entries;
 	size_t count;
@@ -65,14 +62,6 @@ set_file(struct environment *environment, const char *name, const char *file)
 }
 
 static const char *
-own_value(const char *name)
-{
-	const char *value = getenv(name);
-
-	return value != NULL ? value : "";
-}
-
-static const char *
 value_in(const struct environment *environment, const char *name)
 {
 	size_t size = strlen(name);
@@ -84,73 +73,46 @@ value_in(const struct environment *environment, const char *name)
 	return "";
 }
 
-/* Return the credentials with which another synod has set SYNOD_ENDPOINTS, or NULL if none has. */
-static const char *
-inherited_credentials(void)
-{
-	const char *endpoints = own_value("SYNOD_ENDPOINTS"), *inherited = own_value(INHERITED);
-	size_t size = strlen(endpoints);
-
-	return strncmp(inherited, endpoints, size) == 0 && inherited[size] == ' '
-	               ? inherited + size + 1
-	               : NULL;
-}
-
-void
-environment_drop_inherited(const struct cli *cli)
-{
-	const char *inherited = inherited_credentials(), *own = own_value("SYNOD_CREDENTIALS");
-
-	if (inherited != NULL &&
-	    (cli->options.given[OPTION_CREDENTIALS] ||
-	     (own[0] != '\0' && strcmp(own, inherited) != 0)) &&
-	    cli_credentials(cli)->endpoints[0] != '\0')
-		unsetenv("SYNOD_ENDPOINTS");
-}
-
 static void
 mark_inherited(struct environment *environment, const struct cli *cli)
 {
+	const char *endpoints = value_in(environment, "SYNOD_ENDPOINTS");
 	bool is_set_by_user = !cli->options.given[OPTION_ENDPOINTS] &&
-	                      own_value("SYNOD_ENDPOINTS")[0] != '\0' &&
-	                      inherited_credentials() == NULL;
-	char *mark = must_format("%s %s", cli_endpoints(cli),
-	                         value_in(environment, "SYNOD_CREDENTIALS"));
+	                      credentials_endpoints_variable(cli_credentials(cli)) != NULL &&
+	                      credentials_of_wrapper() == NULL;
+	char *mark = must_format("%s %s", endpoints, value_in(environment, "SYNOD_CREDENTIALS"));
 
-	set(environment, INHERITED, is_set_by_user ? NULL : mark);
+	set(environment, CREDENTIALS_INHERITED,
+	    is_set_by_user || endpoints[0] == '\0' ? NULL : mark);
 	free(mark);
 }
 
-/* In a library, SYNOD_ENDPOINTS also overrides the credentials file that a program names, so it is
- * set only if the command could not find the ensemble otherwise. */
+/* A command that can find the ensemble in its file or at the default address gets no endpoints, so
+ * that it also notices later changes of the file. */
 static bool
 needs_endpoints(const struct cli *cli)
 {
-	const char *found = cli_credentials(cli)->endpoints;
+	const struct credentials *credentials = cli_credentials(cli);
+	const char *found = credentials->endpoints;
 
 	return cli->options.given[OPTION_ENDPOINTS] ||
+	       credentials_endpoints_variable(credentials) != NULL ||
 	       strcmp(cli_endpoints(cli), found[0] != '\0' ? found : LOCAL_MEMBER_ADDRESS) != 0;
 }
 
+/* The login stays here, because its variables would override the command's own credentials. */
 static void
 set_connection(struct environment *environment, const struct cli *cli)
 {
-	const struct synod_options options = cli_synod_options(cli);
+	const char *file = cli->options.text[OPTION_CREDENTIALS];
 
-	if (needs_endpoints(cli))
-		set(environment, "SYNOD_ENDPOINTS", options.endpoints);
-	if (options.credentials != NULL) {
+	set(environment, "SYNOD_ENDPOINTS", needs_endpoints(cli) ? cli_endpoints(cli) : NULL);
+	if (file != NULL) {
 		/* This process ignores these variables, but they would override the command's file.
 		 */
 		for (const char *const *name = identity_variables; *name != NULL; name++)
 			unset(environment, *name);
-		set_file(environment, "SYNOD_CREDENTIALS", options.credentials);
-	}
-	if (options.login != NULL) {
-		unset(environment, "SYNOD_TOKEN");
-		set(environment, "SYNOD_USER", options.login->user);
-		set(environment, "SYNOD_PASSWORD", options.login->password);
-		set_file(environment, "SYNOD_ACCESS_KEY", options.login->access_key);
+		set_file(environment, "SYNOD_CREDENTIALS", file);
 	}
 }
 
@@ -162,11 +124,11 @@ environment_for_command(const struct cli *cli, char *const *variables)
 	for (char **own = environ; *own != NULL; own++)
 		append(&environment, must_copy(*own));
 	set_connection(&environment, cli);
-	mark_inherited(&environment, cli);
 	for (; *variables != NULL; variables++) {
 		unset(&environment, *variables);
 		append(&environment, must_copy(*variables));
 	}
+	mark_inherited(&environment, cli);
 	append(&environment, NULL);
 	return environment.entries;
 }

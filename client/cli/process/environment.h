@@ -6,13 +6,10 @@
 
 /*
  * Return this process's environment with VARIABLES ("NAME=value", ended by NULL), and with those
- * that give the command the ensemble and the credentials of CLI.  Free it with environment_free().
+ * that give the command the endpoints and the credentials file of CLI, but not its login.  Free it
+ * with environment_free().
  */
 char **environment_for_command(const struct cli *cli, char *const *variables);
 void environment_free(char **environment);
-
-/* If another synod has set SYNOD_ENDPOINTS, and this command has a credentials file of its own with
- * endpoints, unset the variable.  Call it before there are threads. */
-void environment_drop_inherited(const struct cli *cli);
 
 #endif

@@ -4,7 +4,15 @@ import { X509Certificate } from 'node:crypto';
 import path from 'node:path';
 import * as tls from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
-import { type Credentials, isFile, merge, readCredentials, readText } from './credentials';
+import {
+  type Credentials,
+  fromEnvironment,
+  isFile,
+  merge,
+  outranksWrapper,
+  readCredentials,
+  readText,
+} from './credentials';
 import { is, type SynodError, toError } from './errors';
 import type { Value } from './pack';
 import { Rotation } from './rotation';
@@ -102,10 +110,11 @@ export class IdentitySource {
   #latest: Identity;
 
   constructor(file: string | undefined, overrides: Credentials[], given?: tls.ConnectionOptions) {
-    this.#overrides = overrides;
     this.#tls = given && { secureContext: tls.createSecureContext(given), ...given };
     if (file && !path.isAbsolute(file)) file = process.cwd() + path.sep + file; // it must survive a chdir
     if (file) this.#fromFile = readCredentials(file);
+    const ignoresVariable = file && this.#fromFile.endpoints && outranksWrapper(file);
+    this.#overrides = ignoresVariable ? overrides : [fromEnvironment('endpoints'), ...overrides];
     if (file && isFile(file)) this.#file = file;
     if (this.#file && Object.keys(this.#fromFile).length === 0 && !this.values().endpoints) {
       throw new Error(`the credentials file ${file} has no settings`);

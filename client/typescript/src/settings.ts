@@ -47,7 +47,7 @@ const KEYS =
 function openSource(options: ClientOptions): IdentitySource {
   const { credentialsFile, tls, endpoints = [], site, moves, name, user, password, token } = options;
   const layers = [
-    fromEnvironment('endpoints', 'site', 'moves', 'client_name'),
+    fromEnvironment('site', 'moves', 'client_name'),
     { endpoints: [endpoints].flat().join(), site, moves, client_name: name, user, password, token },
   ];
   if ([user, password, token].some((value) => value !== undefined && typeof value !== 'string')) {

@@ -81,9 +81,10 @@ interrupts() {
 prompts_for_a_password() {
 	synod user add ann --file <(echo 'correct horse')
 	synod access grant ann all /locks
-	types "synod --user ann lock /locks/c -- echo lo''cked in"
+	types "synod --user ann lock /locks/c -- sh -c 'echo lo\"\"cked in \${SYNOD_PASSWORD-without a password}'"
 	until_true has "$shown" 'password for ann'
 	asks 'correct horse' 'locked in'
+	until_true has "$shown" 'locked in without a password'
 }
 
 ensemble_start a

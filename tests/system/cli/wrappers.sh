@@ -192,7 +192,12 @@ commands_inherit_the_connection() {
 		echo "endpoints = $members" >file
 		[ -z "${SYNOD_CREDENTIALS:-}" ] || sed -n "s,^\(authority\|certificate\|key\) = ,&${SYNOD_CREDENTIALS%/*}/,p" "$SYNOD_CREDENTIALS" >>file
 		[ "$(SYNOD_ENDPOINTS='' SYNOD_TOKEN=other "${wrapper[0]}" --credentials file "${wrapper[@]:1}" sh -c "$whoami")" = "$(sh -c "$whoami")" ]
-		[ "$(SYNOD_TOKEN=other SYNOD_PASSWORD='correct horse' "${wrapper[0]}" --user ann "${wrapper[@]:1}" sh -c "$whoami")" = ann ]
+		# Only an exported login reaches the command.
+		[ "$(SYNOD_USER=ann SYNOD_PASSWORD='correct horse' "${wrapper[@]}" sh -c "$whoami")" = ann ]
+		SYNOD_PASSWORD='correct horse' "${wrapper[0]}" --user ann "${wrapper[@]:1}" env >variables
+		exits 1 grep ^SYNOD_USER= variables
+		"${wrapper[0]}" --access-key "$base/a/access.key" "${wrapper[@]:1}" env >variables
+		exits 1 grep ^SYNOD_ACCESS_KEY= variables
 	done
 	# A command that has its own credentials file keeps the endpoints in it.
 	use lock
@@ -217,6 +222,11 @@ own_credentials_beat_inherited_endpoints() {
 	synod lock /outer -- "${stat[@]}" --credentials other
 	SYNOD_CREDENTIALS=other "${wrapper[@]}" "$SYNOD_BIN/synod" lock /inner -- "${stat[@]}"
 	"${wrapper[@]}" "${stat[@]}" --credentials no-endpoints
+	# A wrapper's endpoints override its own file under any name, and an inner wrapper passes on its own ensemble.
+	SYNOD_CREDENTIALS=other "${wrapper[@]}" "${stat[@]}" --credentials "$PWD/other"
+	sed "s/^endpoints = .*/endpoints = $members,$members/" other >inner
+	"${wrapper[@]}" "$SYNOD_BIN/synod" --credentials inner lock /inner -- env >variables
+	exits 1 grep ^SYNOD_ENDPOINTS= variables
 }
 
 # timeout(1) moves to a process group of its own.

@@ -20,7 +20,8 @@ synod put -p /config/shop 'spring.application.name: imported'
 ensemble_agrees 60
 member_kill b
 until_true lacks_quorum
-member_spawn shop env -C "$ENSEMBLE_DIR" -u SYNOD_CREDENTIALS "${JAVA[@]}" -Djava.io.tmpdir=. -cp "$SPRING_CLASSES" \
+# As under `synod -e 127.0.0.1:1 lock`, whose endpoints must not override the application's own credentials file.
+member_spawn shop env -C "$ENSEMBLE_DIR" -u SYNOD_CREDENTIALS SYNOD_ENDPOINTS=127.0.0.1:1 SYNOD_INHERITED='127.0.0.1:1 ' "${JAVA[@]}" -Djava.io.tmpdir=. -cp "$SPRING_CLASSES" \
 	synod.spring.RestartedApplication --spring.profiles.active=front --server.port=0 --synod.registration.enabled=false \
 	--synod.credentials="$ENSEMBLE_PKI/shop/credentials" --synod.session-timeout=1m --spring.config.import=synod:/config/shop
 spring_await_start shop

@@ -3,6 +3,7 @@ package synod;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.File;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -103,17 +104,34 @@ record Identity(
                         "access_key",
                         "digest"));
             }
-            overrides.add(variables(environment, "endpoints", "site", "moves", "client_name"));
-            overrides.add(config.values);
             if (named != null) {
                 fromFile = Credentials.read(named);
             }
+            if (!fromFile.hasAny("endpoints") || !outranksWrapper(named, environment)) {
+                overrides.add(variables(environment, "endpoints"));
+            }
+            overrides.add(variables(environment, "site", "moves", "client_name"));
+            overrides.add(config.values);
             file = named != null && Files.isRegularFile(named) ? named : null;
             ErrorCode.BAD_CONFIG.require(
                     file == null || !fromFile.values.isEmpty() || values().hasAny("endpoints"),
                     "the credentials file " + file + " has no settings");
             tls = config.tls;
             latest = read(values(), tls);
+        }
+
+        /**
+         * Reports whether a wrapper such as "synod lock" has set SYNOD_ENDPOINTS, and has not passed on this file. It then
+         * sets SYNOD_INHERITED to "ENDPOINTS FILE".
+         */
+        private static boolean outranksWrapper(Path file, Map<String, String> environment) {
+            String mark = environment.getOrDefault("SYNOD_INHERITED", "");
+            String prefix = environment.getOrDefault("SYNOD_ENDPOINTS", "") + " ";
+            try {
+                return mark.startsWith(prefix) && !Files.isSameFile(file, Path.of(mark.substring(prefix.length())));
+            } catch (IOException | InvalidPathException e) {
+                return true;
+            }
         }
 
         private static Map<String, String> variables(Map<String, String> environment, String... keys) {
