@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/internal/recipe_support.h"
+
 #define LOAD_PERCENT 125
 
 /* The interval of check_staleness().  The feed's retries share the timer and are never later. */
@@ -275,6 +277,7 @@ resolver_new(struct synod *synod, const char *service, const struct synod_resolv
 		return SYNOD_NO_MEMORY;
 	}
 	resolver->synod = synod;
+	resolver->ensemble_changes = handle_ensemble_changes(synod);
 	resolver->on_change = options->on_change;
 	resolver->context = options->context;
 	resolver->allows_stale = options->allow_stale != 0;

@@ -13,6 +13,11 @@
  * After an outage the resolver stays stale until that stat has been read with a quorum,
  * because the events that it has missed precede the response.
  *
+ * A restore ends all sessions, so the next state lacks the instances that have yet to register
+ * again.  For one session timeout, the grace period, a state therefore removes no instance,
+ * although a change does.  The feed then begins again, so that only the ensemble can remove the
+ * rest.
+ *
  * Events change the catalogue under the monitor; look-ups by name and lists take
  * it too, for a short time, and picks do not.
  *
@@ -88,6 +93,8 @@ struct synod_resolver {
 	bool is_stat_wanted;
 	bool is_stat_asked;
 	bool is_stat_linearizable;
+	unsigned ensemble_changes; /* the handle's, as of the last state */
+	uint64_t grace_end_ms;     /* 0: no grace period */
 };
 
 /* synod_resolver_open() with CLOCK in place of the machine's; it must outlive every pick. */

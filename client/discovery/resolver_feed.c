@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "client/internal/recipe_support.h"
+
 #define BEGIN_AGAIN_MS 1000
 
 /* ---- the service's stat ---- */
@@ -84,6 +86,39 @@ resolver_feed_stat(struct synod_resolver *resolver)
 		on_stat(resolver, &(struct synod_result){.error = error});
 }
 
+/* ---- the grace period after a restore ---- */
+
+/* Call with the monitor held.  Return true if the state that has just arrived is in that period. */
+static bool
+is_in_grace(struct synod_resolver *resolver, uint64_t now_ms)
+{
+	unsigned changes = handle_ensemble_changes(resolver->synod);
+
+	if (changes != resolver->ensemble_changes)
+		resolver->grace_end_ms = now_ms + handle_session_timeout_ms(resolver->synod);
+	else if (now_ms >= resolver->grace_end_ms)
+		resolver->grace_end_ms = 0;
+	resolver->ensemble_changes = changes;
+	return resolver->grace_end_ms != 0;
+}
+
+/* Call without the monitor.  The delay is short because the feed's retries share the timer. */
+static void
+await_end_of_grace(struct synod_resolver *resolver)
+{
+	uint64_t now_ms = picker_now_ms(resolver->picker), left_ms;
+	bool is_due;
+
+	monitor_lock(&resolver->monitor);
+	is_due = resolver->grace_end_ms != 0 && !resolver->is_broken && !resolver->is_closed &&
+	         !resolver->is_orphan;
+	left_ms = resolver->grace_end_ms > now_ms ? resolver->grace_end_ms - now_ms : 0;
+	monitor_unlock(&resolver->monitor);
+	if (is_due)
+		synod_hook_after(resolver->hook,
+		                 left_ms < BEGIN_AGAIN_MS ? (unsigned)left_ms : BEGIN_AGAIN_MS);
+}
+
 /* ---- events ---- */
 
 /* Held, as all that read. */
@@ -107,9 +142,12 @@ read_node(struct synod_resolver *resolver, const struct synod_node *node)
 static void
 end_state(struct synod_resolver *resolver, uint64_t revision)
 {
+	uint64_t now_ms = picker_now_ms(resolver->picker);
+
 	resolver->is_in_state = false;
 	resolver->has_heard = true;
-	catalog_state_end(&resolver->catalog, picker_now_ms(resolver->picker));
+	if (!is_in_grace(resolver, now_ms))
+		catalog_state_end(&resolver->catalog, now_ms);
 	resolver->revision = resolver->state_revision = revision;
 	resolver->error = SYNOD_OK;
 	resolver_renew(resolver);
@@ -213,6 +251,8 @@ resolver_feed_event(void *context, struct synod_watch *watch, const struct synod
 	monitor_unlock(&resolver->monitor);
 	if (!is_ours)
 		return;
+	if (event->kind == SYNOD_EVENT_STATE)
+		await_end_of_grace(resolver);
 	if (is_broken)
 		synod_hook_after(resolver->hook, error == SYNOD_OK ? 0 : BEGIN_AGAIN_MS);
 	else
@@ -295,8 +335,10 @@ on_list(void *context, const struct synod_result *result)
 		monitor_unlock(&resolver->monitor);
 		synod_hook_after(resolver->hook, BEGIN_AGAIN_MS);
 	}
-	if (is_listed)
+	if (is_listed) {
+		await_end_of_grace(resolver);
 		resolver_feed_stat(resolver);
+	}
 	if (is_listed || is_news)
 		resolver_tell(resolver);
 	resolver_unrefer(resolver);
@@ -359,11 +401,17 @@ resolver_feed_on_time(struct synod_resolver *resolver)
 	bool is_over;
 
 	monitor_lock(&resolver->monitor);
+	if (resolver->grace_end_ms != 0 &&
+	    picker_now_ms(resolver->picker) >= resolver->grace_end_ms) {
+		resolver->grace_end_ms = 0;
+		resolver->is_broken |= resolver_is_following(resolver); /* else a state will come */
+	}
 	is_broken = resolver->is_broken;
 	is_over = resolver->is_closed || resolver->is_orphan;
 	monitor_unlock(&resolver->monitor);
 	if (is_over)
 		return;
+	await_end_of_grace(resolver);
 	if (is_broken)
 		begin_again(resolver);
 	resolver_feed_stat(resolver);

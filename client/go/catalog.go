@@ -15,6 +15,8 @@ type catalog struct {
 	service   Stat
 	needsStat bool // the service's node has changed, and a change has no stat
 
+	keepsMissing bool // a state does not remove the instances that it lacks
+
 	targets   targets  // the latest result of usable
 	hasSilent bool     // whether that includes the silent instances
 	changed   []string // the IDs that have changed since then
@@ -40,7 +42,9 @@ type entry struct {
 }
 
 func (c *catalog) apply(event Event) {
-	if event.IsState {
+	if event.IsState && c.keepsMissing {
+		c.service, c.needsStat = Stat{}, false
+	} else if event.IsState {
 		*c = catalog{path: c.path, filters: c.filters, targets: targets{zone: c.targets.zone}}
 	}
 	for _, node := range event.Nodes {

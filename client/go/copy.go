@@ -20,6 +20,7 @@ type localCopy[T any] struct {
 	apply        func(context.Context, []Event) (T, error) // the first event of each load is a state
 	onEnd        func()                                    // may be nil
 
+	watch  *Watch // the source of the events that apply gets
 	view   atomic.Pointer[view[T]]
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -112,10 +113,17 @@ func (l *localCopy[T]) update(ctx context.Context, watch *Watch) error {
 	if err != nil {
 		return err
 	}
+	l.watch = watch
 	if next.value, err = l.apply(ctx, events); err == nil {
 		l.publish(next)
 	}
 	return err
+}
+
+// reloadAfter makes the watch deliver a new state after the delay. Only apply may call it.
+func (l *localCopy[T]) reloadAfter(delay time.Duration) {
+	c, s := l.client, &l.watch.stream
+	time.AfterFunc(delay, func() { c.locked(func() { s.pause(); s.reset(); s.resume() }) })
 }
 
 func (l *localCopy[T]) publish(next *view[T]) {

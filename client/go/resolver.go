@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"time"
 )
 
 // A ResolverOption modifies [Client.NewResolver].
@@ -41,6 +42,8 @@ type Resolver struct {
 	catalog   catalog
 	balancer  balancer
 	transport *transport // for a nil base
+	ensemble  int        // the client's, as of the latest state
+	graceEnd  time.Time  // see keepsMissing
 }
 
 // NewResolver loads a service, which need not exist yet, and follows it until the resolver or the
@@ -56,6 +59,7 @@ func (c *Client) NewResolver(ctx context.Context, service string, options ...Res
 		client: c, op: "resolve", name: service, path: path, scope: WithChildren(),
 		apply: r.apply, onEnd: r.transport.CloseIdleConnections,
 	}
+	c.locked(func() { r.ensemble = c.ensemble })
 	r.balancer.position.Store(rand.Uint64())
 	for _, option := range options {
 		option.applyResolver(r)
@@ -81,7 +85,26 @@ func (c *Client) Services(ctx context.Context, options ...ReadOption) (names []s
 	return names, nil
 }
 
+// keepsMissing reports whether a state that arrives now must keep the instances that it lacks. After a
+// restore they get one session timeout to register again, and then another state decides.
+func (r *Resolver) keepsMissing() bool {
+	c := r.copy.client
+	c.locked(func() {
+		if r.ensemble != c.ensemble {
+			r.ensemble, r.graceEnd = c.ensemble, time.Now().Add(c.settings.SessionTimeout)
+		}
+	})
+	left := time.Until(r.graceEnd)
+	if left > 0 {
+		r.copy.reloadAfter(left)
+	}
+	return left > 0
+}
+
 func (r *Resolver) apply(ctx context.Context, events []Event) (targets, error) {
+	if slices.ContainsFunc(events, func(event Event) bool { return event.IsState }) {
+		r.catalog.keepsMissing = r.keepsMissing()
+	}
 	apply := func() {
 		for _, event := range events {
 			r.catalog.apply(event)

@@ -53,23 +53,25 @@ class Fixture:
         os.environ.update(self.ensemble.environment(ANN))
         self.ann = self._connect()
         self.bob = self._connect(token=self.tokens.get("bob"))
+        # After a restore, a resolver keeps missing instances for its client's session timeout.
+        self.caller = self._connect(session_timeout=10, token=self.tokens.get("bob"))
         self._add_nodes()
         self._add_services()
         self.watch = self.ann.watch("/app", "subtree", initial=True)
-        self.resolvers = {name: self.bob.resolver(name) for name in ("web", "api")}
+        self.resolvers = {name: self.caller.resolver(name) for name in ("web", "api")}
         self.open_sessions()
 
     def build_gateway_state(self):
         self._add_quotas()
         self._add_lease_locks()
         self._add_consul_objects()
-        self.resolvers["db"] = self.bob.resolver("db")
+        self.resolvers["db"] = self.caller.resolver("db")
 
     def build_level_2_state(self):
         self._add_idempotent_write()
         self.health.build()
         self.zookeeper.build()
-        self.resolvers.update({name: self.bob.resolver(name) for name in ("probed", "reported")})
+        self.resolvers.update({name: self.caller.resolver(name) for name in ("probed", "reported")})
 
     def _add_idempotent_write(self):
         key = f"job-{len(self.model.idempotent)}"
@@ -86,8 +88,8 @@ class Fixture:
             self.waiter.terminate()
             self.waiter.wait()
 
-    def _connect(self, **login):
-        return synod.Client(self.ensemble.endpoints, session_timeout=SESSION_TIMEOUT_S, timeout=PATIENCE_S, **login)
+    def _connect(self, session_timeout=SESSION_TIMEOUT_S, **login):
+        return synod.Client(self.ensemble.endpoints, session_timeout=session_timeout, timeout=PATIENCE_S, **login)
 
     def admin(self, *arguments, **options):
         return self.ensemble.cli(*arguments, login=ADMIN, **options).strip()

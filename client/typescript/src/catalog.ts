@@ -27,6 +27,8 @@ export class Catalog {
   service?: Node;
   /** The service's node has changed, and a change has no stat. */
   needsStat = false;
+  /** A state does not remove the instances that it lacks. */
+  keepsMissing = false;
   readonly #entries = new Map<string, Entry>();
   #counts = noCounts();
   /** The IDs of the silent matches. */
@@ -47,13 +49,13 @@ export class Catalog {
   #clear(): void {
     for (const ids of [this.#entries, this.#silent, this.#changed]) ids.clear();
     [this.#counts, this.#targets] = [noCounts(), Targets.of([], this.zone)];
-    [this.service, this.needsStat] = [undefined, false];
   }
 
   async apply(events: WatchEvent[]): Promise<void> {
     const slice = new TimeSlice();
     for (const { isState, nodes, changes } of events) {
-      if (isState) this.#clear();
+      if (isState && !this.keepsMissing) this.#clear();
+      if (isState) [this.service, this.needsStat] = [undefined, false];
       for (const item of isState ? nodes : changes) {
         if ('cause' in item) this.#applyChange(item);
         else if (item.path === this.path) this.service = item;

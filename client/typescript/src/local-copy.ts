@@ -89,6 +89,15 @@ export class LocalCopy<T> {
     this.#publish(value);
   }
 
+  /** Makes the current watch deliver a new state after the delay. */
+  async reloadAfter(delayMs: number): Promise<void> {
+    const { stream } = this.#position!;
+    if (!(await this.life.sleep(delayMs))) return;
+    stream.pause();
+    stream.reset();
+    stream.resume();
+  }
+
   #publish(value: T, failure?: SynodError): void {
     this.value = value;
     this.failure = failure;

@@ -5,6 +5,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { badArgument, type CallOptions } from './arguments';
 import { addressOf, Balancer, DIAL_TIMEOUT_MS } from './balancer';
 import { Catalog } from './catalog';
+import { now } from './clock';
 import type { Core } from './core';
 import { about, ignoring, SynodError, toError } from './errors';
 import { createFetch } from './fetch';
@@ -47,6 +48,9 @@ export class Resolver implements Disposable {
   readonly #catalog: Catalog;
   readonly #copy: LocalCopy<Targets>;
   readonly #balancer = new Balancer();
+  /** The core's count, as of the latest state. */
+  #ensemble: number;
+  #graceEnd = -Infinity;
 
   private constructor(core: Core, service: string, { tag, filter = () => true, preferZone = '' }: ResolveOptions) {
     if (typeof preferZone !== 'string') throw badArgument('preferZone must be a string');
@@ -59,6 +63,7 @@ export class Resolver implements Disposable {
       }
     };
     this.#core = core;
+    this.#ensemble = core.ensemble;
     this.#service = service;
     const path = servicePath(service);
     const apply = async (events: WatchEvent[], scope: Scope) => this.#apply(events, scope);
@@ -74,8 +79,21 @@ export class Resolver implements Disposable {
     return resolver;
   }
 
+  /**
+   * Reports whether a state that arrives now must keep the instances that it lacks. After a restore they get one
+   * session timeout to register again, and then another state decides.
+   */
+  #keepsMissing(): boolean {
+    const { ensemble, settings } = this.#core;
+    if (this.#ensemble !== ensemble) [this.#ensemble, this.#graceEnd] = [ensemble, now() + settings.sessionTimeoutMs];
+    const leftMs = this.#graceEnd - now();
+    if (leftMs > 0) void this.#copy.reloadAfter(leftMs);
+    return leftMs > 0;
+  }
+
   async #apply(events: WatchEvent[], scope: Scope): Promise<Targets> {
     const catalog = this.#catalog;
+    if (events.some((event) => event.isState)) catalog.keepsMissing = this.#keepsMissing();
     await catalog.apply(events);
     if (catalog.needsStat) {
       const options = { atLeast: 0n, withData: false };

@@ -122,6 +122,12 @@ def test_objects_recover_after_a_restore(program: Program, ensemble: Cluster) ->
     lost, old_revision = client.lease(ttl_ms=ttl * 1000), client.put(path=node, data="lost")["revision"]
     changes(watch, 1)
     next_leader(observer, "leader")
+    service = program.name + "-restored"
+    returning = register(client, program, service=service, instance="returning")
+    ensemble.admin.put(f"/services/{service}/lost", '{"address": "10.0.0.1", "port": 80}')  # nothing registers it again
+    patient, hasty = client.resolve(service=service), program.connect(SHORT_SESSION).resolve(service=service)
+    for resolver in patient, hasty:
+        resolver.until(instances=["lost", "returning"])
 
     program.together(ensemble.restore)
     assert state_of(watch.next()) == {node: "saved"}
@@ -133,5 +139,13 @@ def test_objects_recover_after_a_restore(program: Program, ensemble: Cluster) ->
     revision = client.put(path=node, data="new")["revision"]
     assert changes(watch, 1)[0]["revision"] == revision == ensemble.admin.stat(node).stat.modified
     kept.until(active=True, ended=False)
+
+    # A resolver keeps its instances for one session timeout, unless they deregister.
+    register(client, program, service=service, instance="new", port=81)
+    patient.until(instances=["lost", "new", "returning"])
+    until(lambda: ensemble.admin.exists(f"/services/{service}/returning"), "the instance has registered again")
+    returning.close()
+    patient.until(instances=["lost", "new"])
+    hasty.until(instances=["new"], active=True)
     for _ in throughout(ttl):
         assert ensemble.admin.exists(node)

@@ -763,6 +763,50 @@ begins_again_when_the_watch_ends(void **state)
 }
 
 static void
+a_restore_removes_missing_instances_only_after_a_session_timeout(void **state)
+{
+	const struct synod_node restored[] = {node(WEB "/d", SYNOD_PERSISTENT)};
+	const struct synod_change changes[] = {change(101, WEB "/a", SYNOD_CREATED),
+	                                       change(102, WEB "/a", SYNOD_DELETED)};
+
+	(void)state;
+	begin();
+	fake.ensemble_changes++;
+	send_state(100, restored, 1, false);
+	assert_string_equal(listed(nullptr), "abcd");
+	send_changes(changes, 2, false);
+	assert_string_equal(listed(nullptr), "bcd");
+
+	now_ms += 9999;
+	send_state(110, restored, 1, false);
+	fake_time();
+	assert_string_equal(listed(nullptr), "bcd");
+	assert_int_equal(fake.watch_count, 1);
+
+	now_ms++;
+	fake_time();
+	assert_int_equal(fake.watch_count, 2);
+	assert_string_equal(listed(nullptr),
+	                    "bcd"); /* for as long as the ensemble is unavailable */
+	send_state(120, restored, 1, false);
+	assert_string_equal(listed(nullptr), "d");
+	fake_time();
+	assert_int_equal(fake.watch_count, 2);
+}
+
+static void
+a_denial_removes_the_instances_also_after_a_restore(void **state)
+{
+	(void)state;
+	begin();
+	fake.ensemble_changes++;
+	send_state(100, nullptr, 0, false);
+	assert_int_equal(status().usable, 3);
+	send_end(SYNOD_DENIED);
+	assert_int_equal(status().usable, 0);
+}
+
+static void
 a_watch_that_was_replaced_is_not_listened_to(void **state)
 {
 	const struct synod_change gone = change(30, WEB "/a", SYNOD_DELETED);
@@ -1163,6 +1207,8 @@ main(void)
 		TEST(a_problem_of_the_handle_notifies_once_per_change_of_staleness),
 		TEST(a_staleness_notification_may_close_the_resolver),
 		TEST(begins_again_when_the_watch_ends),
+		TEST(a_restore_removes_missing_instances_only_after_a_session_timeout),
+		TEST(a_denial_removes_the_instances_also_after_a_restore),
 		TEST(a_watch_that_was_replaced_is_not_listened_to),
 		TEST(a_state_too_large_for_a_watch_is_listed_in_pages),
 		TEST(a_listing_that_fails_is_tried_again),

@@ -31,6 +31,8 @@ final class Catalog {
     Stat service;
     /** That node has changed, and a change has no stat. */
     boolean needsStat;
+    /** A state does not remove the instances that it lacks. */
+    boolean keepsMissing;
 
     private final Threads threads;
     private final String path;
@@ -54,11 +56,13 @@ final class Catalog {
     }
 
     void apply(Event event) {
-        if (event.isState()) {
+        if (event.isState() && !keepsMissing) {
             entries.clear();
             counts.clear();
             silent.clear();
             targets = Targets.of(List.of(), targets.zone);
+        }
+        if (event.isState()) {
             service = null;
             needsStat = false;
         }

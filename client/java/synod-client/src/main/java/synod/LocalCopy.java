@@ -101,6 +101,16 @@ final class LocalCopy<T> {
         });
     }
 
+    /** Makes the watch deliver a new state at this time. Only the function apply may call it. */
+    void reloadAt(long time) {
+        Subscription subscription = watch.subscription;
+        core.timers.at(time, () -> {
+            subscription.pause();
+            subscription.reset();
+            subscription.resume();
+        });
+    }
+
     private void publish(View<T> next) {
         if (!view.isClosed) {
             view = next;

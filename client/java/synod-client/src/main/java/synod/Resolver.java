@@ -28,10 +28,15 @@ public final class Resolver implements AutoCloseable {
     private final Catalog catalog;
     private final LocalCopy<Targets> copy;
     private final Notice<Void> available;
+    /** The core's count, as of the latest state. */
+    private int ensemble;
+    /** See {@link #keepsMissing}. */
+    private long graceEnd = Long.MIN_VALUE;
 
     private Resolver(Core core, String service, ResolverOption[] options) {
         this.core = core;
         this.service = service;
+        ensemble = core.ensemble;
         path = Text.servicePath(service);
         host = hostOf(service);
         String zone = Stream.of(options)
@@ -63,7 +68,26 @@ public final class Resolver implements AutoCloseable {
                 .map(started -> resolver);
     }
 
+    /**
+     * Reports whether a state that arrives now must keep the instances that it lacks. After a restore they get one session
+     * timeout to register again, and then another state decides.
+     */
+    private boolean keepsMissing() {
+        if (ensemble != core.ensemble) {
+            ensemble = core.ensemble;
+            graceEnd = Clock.now() + core.settings.sessionTimeout;
+        }
+        boolean isInGrace = Clock.now() < graceEnd;
+        if (isInGrace) {
+            copy.reloadAt(graceEnd);
+        }
+        return isInGrace;
+    }
+
     private Step<Targets> apply(Scope scope, List<Event> events) {
+        if (events.stream().anyMatch(Event::isState)) {
+            catalog.keepsMissing = keepsMissing();
+        }
         return scope.offload(() -> {
                     events.forEach(catalog::apply);
                     return catalog.needsStat ? null : catalog.usable();
