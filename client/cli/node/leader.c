@@ -30,6 +30,9 @@ print_leader(const struct cli *cli, const struct synod_leader *leader)
 		json_number(&json, "session", leader->session);
 		json_data(&json, "value", leader->value, leader->size);
 		json_end(&json, '}');
+	} else if (leader->token != 0 && leader->size == 0 &&
+	           cli->options.given[OPTION_FOLLOW_CHANGES]) {
+		puts("\"\""); /* an empty line means that there is no leader */
 	} else {
 		escape_print(stdout, leader->value != NULL ? leader->value : "", leader->size,
 		             ESCAPE_LINE);

@@ -275,6 +275,10 @@ elections() {
 	[ "$(synod locks /leaders/x | awk 'NR == 2 { print $2 }')" = free ]
 	[ "$(synod who /leaders/x)" = 'no owner: the lock is free' ]
 	until_true eval "grep -v 'results are' $out/leaders | tr '\n' , | grep -x ',host-a,host-b,,'"
+	spawn c elect /leaders/x --value '' -- sleep 600
+	until_true has "$out/leaders" '^""$'
+	[ "$(synod leader /leaders/x)" = '' ]
+	kill "$pid"
 	kill "$watch"
 }
 
