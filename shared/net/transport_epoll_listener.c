@@ -192,10 +192,13 @@ turn_away(struct epoll_listener *listener)
 
 /* ---- inside the poller ---- */
 
+/* Linux also reports the network errors of the new connection: see accept(2). */
 static bool
 is_passing(int error)
 {
-	return error == EINTR || error == ECONNABORTED || error == EPROTO || error == EPERM;
+	return error == EINTR || error == ECONNABORTED || error == EPROTO || error == EPERM ||
+	       error == ENETDOWN || error == ENETUNREACH || error == ENONET || error == EHOSTDOWN ||
+	       error == EHOSTUNREACH || error == ENOPROTOOPT || error == EOPNOTSUPP;
 }
 
 static void

@@ -8,6 +8,7 @@
 
 #include <arpa/inet.h>
 #include <dirent.h>
+#include <errno.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
@@ -18,6 +19,7 @@
 #include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -309,6 +311,42 @@ tells_those_who_find_no_descriptor(void **state)
 		close(fds[i]);
 }
 
+static atomic_int next_accept_error;
+
+/* Replaces the C library's function, because no test can make the kernel report these errors. */
+int
+accept4(int fd, __SOCKADDR_ARG address, socklen_t *restrict size, int flags)
+{
+	errno = atomic_exchange(&next_accept_error, 0);
+	return errno != 0 ? -1 : (int)syscall(SYS_accept4, fd, address.__sockaddr__, size, flags);
+}
+
+static void
+a_network_error_of_accept_turns_no_client_away(void **state)
+{
+	static const struct listener_handler handler = {
+		.on_accept = on_accept, .on_close = on_unheard, .on_no_room = on_no_room};
+	struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	int fd = socket(AF_INET, SOCK_STREAM, 0);
+	struct listener *listener;
+
+	(void)state;
+	accepted_count = refused_count = unheard_count = 0;
+	assert_int_equal(
+		transport->ops->listen(transport, "127.0.0.1:0", &handler, nullptr, &listener),
+		SYNOD_OK);
+	to.sin_port =
+		htons((uint16_t)atoi(strrchr(transport->ops->listener_address(listener), ':') + 1));
+	next_accept_error = ENETDOWN;
+	assert_int_equal(connect(fd, (struct sockaddr *)&to, sizeof to), 0);
+	wait_until(accepted_count + refused_count == 1);
+	close(fd);
+	transport->ops->listener_close(listener);
+	wait_until(unheard_count == 1);
+	assert_int_equal(next_accept_error, 0);
+	assert_int_equal(refused_count, 0);
+}
+
 /* ---- fork ---- */
 
 static void
@@ -473,6 +511,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(tells_those_who_find_no_descriptor),
+		cmocka_unit_test(a_network_error_of_accept_turns_no_client_away),
 		cmocka_unit_test(says_that_an_interface_is_not_there),
 		cmocka_unit_test(says_that_a_connection_was_refused),
 		cmocka_unit_test(a_connected_socket_does_not_time_out_in_a_busy_poller),
