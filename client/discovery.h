@@ -266,6 +266,14 @@ SYNOD_API int synod_service_deregister(struct synod_service *service, unsigned d
 SYNOD_API int synod_service_close(struct synod_service *service, unsigned drain_ms,
                                   unsigned timeout_ms);
 
+/*
+ * Call this when the program is failing, before it deregisters or closes its handle.  Unless an
+ * operator has drained the instance, it does nothing and returns false.  Otherwise the record then
+ * stays, so that the next process inherits the drain, and synod_close() leaves the session to
+ * expire with its locks.  Never blocks.  Accepts NULL.
+ */
+SYNOD_API bool synod_service_keep_drain(struct synod_service *service);
+
 /* ---- instances with checks that the ensemble runs ---- */
 
 /* A check that the members run.  Consumers of the service see only its struct synod_check_result,

@@ -212,6 +212,8 @@ await_closers(void)
 void
 handle_close(struct synod *synod)
 {
+	if (atomic_load(&synod->has_left_record))
+		session_leave_to_expire(synod->session);
 	hooks_close(&synod->hooks);
 	atomic_store(&synod->is_closing, true);
 	cancel_call(synod->ending);

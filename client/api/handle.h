@@ -36,6 +36,7 @@ struct synod {
 	unsigned generation;       /* process_generation() of the process that opened it */
 	atomic_bool is_close_called; /* set before the hooks run, and is_closing after them */
 	atomic_bool is_closing;
+	atomic_bool has_left_record; /* see handle_leave_record() */
 };
 
 /* What a handle stands on.  The simulator and tests bring their own; the handle does not free it.

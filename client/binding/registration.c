@@ -478,6 +478,18 @@ synod_binding_registration_set_metadata(uint64_t id, const char *name, const cha
 }
 
 int
+synod_binding_registration_keep_drain(uint64_t id)
+{
+	struct registration *registration;
+	int error = pin(id, &registration);
+
+	if (error != SYNOD_OK)
+		return error;
+	return unpin(registration,
+	             synod_service_keep_drain(registration->service) ? SYNOD_OK : SYNOD_NOT_FOUND);
+}
+
+int
 synod_binding_deregister(uint64_t id, unsigned drain_ms)
 {
 	struct registration *registration;

@@ -46,6 +46,9 @@ SYNOD_API int synod_binding_registration_set_tags(uint64_t id, const char *const
 SYNOD_API int synod_binding_registration_set_metadata(uint64_t id, const char *name,
                                                       const char *value);
 
+/* See synod_service_keep_drain().  Returns SYNOD_NOT_FOUND if the instance has no drain to keep. */
+SYNOD_API int synod_binding_registration_keep_drain(uint64_t id);
+
 /* Begin to deregister.  Only the first call counts. */
 SYNOD_API int synod_binding_deregister(uint64_t id, unsigned drain_ms);
 

@@ -3,6 +3,7 @@
 #define SYNOD_CPP_REGISTRATION_HPP
 
 #include <cstddef>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <string>
@@ -31,7 +32,8 @@ struct health_check {
 	}
 };
 
-/* An instance of a service, registered as long as the object lives. */
+/* An instance of a service, registered as long as the object lives.  If it ends while an exception
+ * unwinds the stack, an operator's drain stays: see synod_service_keep_drain(). */
 class registration {
 public:
 	struct callbacks {
@@ -122,16 +124,25 @@ public:
 	{
 		int code = SYNOD_OK;
 
-		made_.close_with([&](synod_service *made) { code = synod_service_deregister(made, drain_ms); });
+		made_.close_with([&](synod_service *made) {
+			keep_drain_if_failing(made);
+			code = synod_service_deregister(made, drain_ms);
+		});
 		functions_.clear();
 		check(code, "deregister");
 	}
 
 private:
 	using entry = detail::entry_with<callbacks>;
+	static void keep_drain_if_failing(synod_service *made) noexcept
+	{
+		if (std::uncaught_exceptions() > 0)
+			synod_service_keep_drain(made);
+	}
 	struct remover {
 		void operator()(synod_service *made) const noexcept
 		{
+			keep_drain_if_failing(made);
 			synod_service_close(made, 0, detail::destructor_wait_ms);
 		}
 	};

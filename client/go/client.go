@@ -51,32 +51,33 @@ type Client struct {
 
 	// mu guards the fields below, and all connections, sessions, calls, streams and locks. Unexported
 	// methods expect it to be held, unless they take a context or their names begin with "run".
-	mu         sync.Mutex
-	changed    broadcast // the connection, the session or a deadline
-	isClosed   bool
-	isHolder   bool  // it has had a hold or a lease
-	conn       *conn // nil while disconnected
-	route      route
-	wake       alarm         // of runTimers
-	late       time.Duration // the recent lateness of the timers
-	namesAge   stopwatch     // since the members' names were resolved
-	refusal    error         // of the login, while it is refused
-	revision   uint64        // the highest in any response or event
-	answered   uint64        // the highest in a response to a read or write
-	ensemble   int           // how often the ensemble was replaced
-	ready      []*call       // to be sent, except writes
-	delayed    []*call       // wait for a retry, or for writes with unknown outcomes
-	session    *session      // nil until a write needs one
-	profile    profile
-	leases     set[*owner]
-	leasesByID map[uint64][]*owner
-	holds      set[*hold]
-	streams    set[*stream]
-	locks      set[*Lock]
-	turns      map[string]*turn         // by the path of a lock
-	registered map[string]*Registration // by the path of an instance
-	listeners  set[*statusListener]
-	announced  StatusKind // Connected or Disconnected
+	mu          sync.Mutex
+	changed     broadcast // the connection, the session or a deadline
+	isClosed    bool
+	isHolder    bool  // it has had a hold or a lease
+	conn        *conn // nil while disconnected
+	route       route
+	wake        alarm         // of runTimers
+	late        time.Duration // the recent lateness of the timers
+	namesAge    stopwatch     // since the members' names were resolved
+	refusal     error         // of the login, while it is refused
+	revision    uint64        // the highest in any response or event
+	answered    uint64        // the highest in a response to a read or write
+	ensemble    int           // how often the ensemble was replaced
+	ready       []*call       // to be sent, except writes
+	delayed     []*call       // wait for a retry, or for writes with unknown outcomes
+	session     *session      // nil until a write needs one
+	profile     profile
+	leases      set[*owner]
+	leasesByID  map[uint64][]*owner
+	holds       set[*hold]
+	streams     set[*stream]
+	locks       set[*Lock]
+	turns       map[string]*turn         // by the path of a lock
+	registered  map[string]*Registration // by the path of an instance
+	leftRecords set[string]              // the paths of drained instances that must outlast the client
+	listeners   set[*statusListener]
+	announced   StatusKind // Connected or Disconnected
 
 	connections, sessionsEnded, locksLost atomic.Uint64 // these need no mu
 }
@@ -113,7 +114,8 @@ func newClient(settings *settings) *Client {
 		settings: settings, uptime: uptime, route: newRoute(settings.Endpoints),
 		leases: set[*owner]{}, holds: set[*hold]{}, streams: set[*stream]{}, locks: set[*Lock]{},
 		leasesByID: map[uint64][]*owner{}, turns: map[string]*turn{}, registered: map[string]*Registration{},
-		listeners: set[*statusListener]{}, announced: Disconnected, closing: make(chan struct{}), closed: make(chan struct{}),
+		leftRecords: set[string]{},
+		listeners:   set[*statusListener]{}, announced: Disconnected, closing: make(chan struct{}), closed: make(chan struct{}),
 	}
 	c.logs.callbacks = &c.callbacks
 	c.logs.onDropped = func(count int) { c.printf("synod: %d log lines were dropped", count) }

@@ -24,13 +24,23 @@ const (
 // with its locks, and returns [ErrTimeout]. It also returns an error if the ensemble does not confirm
 // step 3 within two seconds. Further calls wait for the first, and return nil.
 //
+// During a panic, an instance that an operator has drained stays, so that the next process inherits the
+// drain. The session is then left to expire with its locks.
+//
 // On the goroutine of such a function or of a callback, Close returns nil at once, and the shutdown
 // completes in the background.
 func (c *Client) Close() error {
 	isFirst := false
 	c.closeOnce.Do(func() {
 		isFirst = true
-		c.locked(c.stopWork)
+		isFailing := isPanicking()
+		c.locked(func() {
+			if c.stopWork(); isFailing {
+				for _, r := range c.registered {
+					r.keepDrain()
+				}
+			}
+		})
 		go c.runClose()
 	})
 	if c.callbacks.includesCaller() {
@@ -57,14 +67,17 @@ func (c *Client) stopWork() {
 func (c *Client) runClose() {
 	defer close(c.closed)
 	overrun := c.runAwaitWork()
-	c.runDepartures(overrun != nil)
+	var keepsSession bool
+	c.locked(func() { keepsSession = overrun != nil || len(c.leftRecords) > 0 })
+	c.runDepartures(keepsSession)
 	var last *call
 	var err error
-	c.locked(func() { last = c.endAll(overrun != nil) })
+	c.locked(func() { last = c.endAll(keepsSession) })
 	if last != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
-		if _, err = c.wait(ctx, last); isAny(err, ErrSessionEnded) {
+		if _, err = c.wait(ctx, last); isAny(err, ErrSessionEnded) ||
+			keepsSession && isAny(err, ErrNotFound, ErrConflict, ErrDenied) { // the filler changes nothing
 			err = nil
 		}
 	}

@@ -132,6 +132,7 @@ func (r *Registration) reconcile(ctx context.Context) error {
 	c.locked(func() {
 		if isForeign = node.Kind != KindSuspect && !r.owners[node.Owner]; r.writer == nil {
 			r.isShared = r.isShared || isForeign && node.Kind == KindEphemeral && r.hasSameEndpoint(stored)
+			r.inheritDrain(stored)
 		} else {
 			r.observe(stored, node.Owner, node.Modified)
 		}
@@ -203,6 +204,7 @@ func (r *Registration) store(ctx context.Context, s *session, condition Conditio
 	r.writer, r.written, r.writtenAt = s, data, revision
 	c.locked(func() {
 		if r.observe(wanted, s.id, revision); r.stream == nil {
+			delete(c.leftRecords, r.path)
 			r.watch(revision + 1)
 		}
 	})

@@ -28,6 +28,7 @@ type Registration struct {
 	drained           chan struct{} // replaced when an operator ends the drain
 	isSelfDrained     bool
 	isOperatorDrained bool
+	leavesRecord      bool // see keepDrain
 	isStandby         bool // the record's latest owner was another process
 	isShared          bool // another process may stand by
 	known             observation
@@ -246,8 +247,9 @@ func (r *Registration) Drain(ctx context.Context) error {
 }
 
 // Drained is closed when the instance will get no more new traffic: it was drained, by an operator or
-// by Drain, or the registration has ended. The program should then finish its requests and exit. If it
-// keeps running and the operator ends the drain, later calls return a new channel.
+// by Drain, or the registration has ended. Deregistering ends an operator's drain, so a program that
+// exits now gets traffic again after a restart. If the operator ends the drain, later calls return a new
+// channel.
 func (r *Registration) Drained() (drained <-chan struct{}) {
 	r.client.locked(func() { drained = r.drained })
 	return drained
@@ -299,7 +301,12 @@ func (r *Registration) State() (state RegistrationState, err error) {
 // Deregister ends the registration and removes the instance, unless another client has taken it over.
 // Like [Lock.Unlock], it takes effect even if ctx has ended, and returns soon during an outage. If
 // another process may stand by, it first waits up to a second for that to take the instance.
+//
+// During a panic, an instance that an operator has drained stays, as it does for [Client.Close].
 func (r *Registration) Deregister(ctx context.Context) error {
+	if isPanicking() {
+		r.client.locked(r.keepDrain)
+	}
 	r.cancel()
 	if <-r.done; r.removal == nil {
 		return nil
@@ -321,7 +328,12 @@ func (r *Registration) end(reason error) {
 	if r.stream != nil {
 		r.stream.end(ErrClosed)
 	}
-	r.removal = r.submitIfOwner(func(isOwner Condition) Op { return OpDelete(r.path, isOwner) })
+	r.removal = r.submitIfOwner(func(isOwner Condition) Op {
+		if r.leavesRecord {
+			return OpSet(r.path, r.failedRecord().encode(), isOwner)
+		}
+		return OpDelete(r.path, isOwner)
+	})
 	delete(c.registered, r.path)
 	r.closeDrained()
 	close(r.done)

@@ -2,7 +2,7 @@
 
     python3 register.py 8080
 
-It stops at Ctrl-C, or after `synod service drain hello 127.0.0.1-8080`.
+It stops at Ctrl-C.
 """
 
 import sys
@@ -26,10 +26,8 @@ def main(port: int) -> None:
         registration = client.register("hello", "127.0.0.1", server.server_port, checks=[check])
         try:
             print("registered", registration.id, flush=True)
-            print(registration.wait_drained())
+            threading.Event().wait()
         except KeyboardInterrupt:
-            pass
-        finally:
             registration.close(drain=1)  # keep serving until callers have noticed
             server.shutdown()
 

@@ -2,7 +2,7 @@
 
     python3 register_asyncio.py 8080
 
-It stops at Ctrl-C, or after `synod service drain hello 127.0.0.1-8080`.
+It stops at Ctrl-C.
 """
 
 import asyncio
@@ -26,9 +26,10 @@ async def main(port: int) -> None:
         registration = await client.register("hello", "127.0.0.1", port, checks=[server.is_serving])
         try:
             print("registered", registration.id, flush=True)
-            print(await registration.wait_drained())
-        finally:
+            await asyncio.Event().wait()
+        except asyncio.CancelledError:  # by Ctrl-C
             await registration.close(drain=1)  # keep serving until callers have noticed
+            raise
 
 
 if __name__ == "__main__":

@@ -60,5 +60,5 @@ python3 -m http.server --bind 127.0.0.1 8080 2>/dev/null &
 eventually curl -s http://127.0.0.1:8080/
 run_python Discovery
 take 'Zones and retries' # tests/system/discovery/zone_recipes.sh runs it
-synod service drain web 127.0.0.1-8080
-wait "$program"
+synod service remove web 127.0.0.1-8080
+kill "$program"

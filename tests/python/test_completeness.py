@@ -149,6 +149,7 @@ instances_free services_free             results are copied into Python objects
 cancel_free snapshot_free                the garbage collector frees the object
 enter leave                              every call keeps its client valid while another thread closes it
 fd dispatch                              synod.aio runs in the application's event loop
+service_keep_drain                       `with` blocks and the exit handler call it for an exception
 in_callback                              Python callbacks may make any call
 hook_add hook_after hook_remove          recipes use state listeners, and Python's timers and context managers
 """

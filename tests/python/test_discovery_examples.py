@@ -32,7 +32,8 @@ def default_sigint():
 @pytest.mark.parametrize("suffix", ["", "_asyncio"])
 def test_discover_calls_what_register_offers(ensemble, client, suffix):
     command = ("-W", "error", EXAMPLES / f"register{suffix}.py", 0)
-    with started(ensemble, *command) as first, started(ensemble, *command, preexec_fn=default_sigint) as second:
+    with (started(ensemble, *command, preexec_fn=default_sigint) as first,
+          started(ensemble, *command, preexec_fn=default_sigint) as second):
         ids = [server.stdout.readline().split()[1] for server in (first, second)]
         with client.resolver("hello") as resolver:
             resolver.wait(2, WAIT)
@@ -40,6 +41,9 @@ def test_discover_calls_what_register_offers(ensemble, client, suffix):
             assert sorted(caller.communicate(timeout=WAIT)[0].splitlines()) == sorted(2 * [f"{id} hello" for id in ids])
         client.drain("hello", ids[0])
         second.send_signal(signal.SIGINT)
-        assert first.communicate(timeout=WAIT)[0] == "drained\n"
-        assert (first.wait(), second.wait(WAIT)) == (0, 0)
+        assert second.wait(WAIT) == 0
+        client.undrain("hello", ids[0])  # the drain has not stopped the first
+        until(lambda: b'"state":"passing"' in client.get(f"/services/hello/{ids[0]}").data)
+        first.send_signal(signal.SIGINT)
+        assert first.wait(WAIT) == 0
     until(lambda: client.list("/services/hello") == [])

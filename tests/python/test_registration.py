@@ -8,11 +8,12 @@ import logging
 import pickle
 import queue
 import socket
+import subprocess
 import threading
 
 import pytest
 import synod
-from harness import STEADY, WAIT, async_until, run_python, until
+from harness import STEADY, WAIT, async_until, python_command, run_python, until
 
 ENSEMBLE = {"settings": STEADY}
 ADDRESS, PORT, ID = "10.0.0.7", 8080, "10.0.0.7-8080"
@@ -130,6 +131,68 @@ def test_end_of_service_reaches_every_process(ensemble, client, name, caplog, st
     act(client, name)
     assert [worker.wait_drained(WAIT) for worker in workers] == [status, status]
     until(lambda: warnings(caplog).count(f"{name}/{ID}") >= 2)
+
+
+ENDING_PROGRAM = """
+    import asyncio, sys, synod, synod.aio
+    style, name, ending = sys.argv[1:]
+    instance = name, "10.0.0.7", 8080
+
+    def serve(web):
+        with synod.Client() as operator:
+            if ending != "undrained":
+                operator.drain(name, web.id)
+                while web.status != "drained":
+                    operator.get("/")
+        raise {"exit": SystemExit(1), "interrupt": KeyboardInterrupt()}.get(ending, RuntimeError())
+
+    async def main():
+        async with synod.aio.Client() as client:
+            if style == "async client":
+                serve(await client.register(*instance))
+            async with client.register(*instance) as web:
+                serve(web)
+
+    if style == "blocks":
+        with synod.Client() as client, client.register(*instance) as web:
+            serve(web)
+    elif style == "client":
+        with synod.Client() as client:
+            serve(client.register(*instance))
+    elif style == "plain":
+        serve(synod.Client().register(*instance))
+    else:
+        asyncio.run(main())
+"""
+
+
+@pytest.mark.parametrize("style, ending", [
+    *((style, "error") for style in ("blocks", "client", "plain", "async blocks", "async client")),
+    ("blocks", "exit"), ("plain", "exit"), ("plain", "interrupt"), ("async blocks", "exit"), ("blocks", "undrained")])
+def test_drain_outlasts_only_a_failing_program(ensemble, client, name, style, ending):
+    result = subprocess.run(python_command(ENDING_PROGRAM, style, name, ending), capture_output=True, text=True,
+                            timeout=WAIT, env=ensemble.environment())
+    assert result.returncode != 0 and "synod.errors" not in result.stderr, result.stderr
+    assert record(client, name).get("undrained_state") == ("critical" if ending == "error" else None)
+    assert bool(record(client, name)) == (ending == "error")
+    with client.register(name, ADDRESS, PORT) as successor:
+        assert successor.status == ("drained" if ending == "error" else "registered")
+
+
+@pytest.mark.parametrize("shared", [True, False])
+def test_program_that_survives_its_exception_stays_drained_and_releases_its_locks(ensemble, client, name, shared):
+    program = ensemble.client()
+    with pytest.raises(ZeroDivisionError), program.lock("/" + name):
+        with program.register(name, ADDRESS, PORT, shared=shared) as web:
+            client.drain(name, ID)
+            web.wait_drained(WAIT)
+            raise ZeroDivisionError
+    assert client.list("/" + name) == []
+    with program.register(name, ADDRESS, PORT, shared=shared) as web:
+        assert (web.status, record(client, name)["state"]) == ("drained", "draining")
+        client.undrain(name, ID)
+        await_state(client, name, "passing")
+    assert record(client, name) == {}
 
 
 def test_close_drains_and_wakes_a_waiting_thread(client, name):

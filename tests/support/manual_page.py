@@ -90,6 +90,9 @@ class Program:
             assert "8080" in synod("resolve", "web", "--wait", "60")
             self.run("Discovery", discovery_output)
             synod("service", "drain", "web", "127.0.0.1-8080")
+            synod("service", "undrain", "web", "127.0.0.1-8080")
+            assert "8080" in synod("resolve", "web", "--wait", "60")
+            synod("service", "remove", "web", "127.0.0.1-8080")
             finish(registration)
             assert synod("ls", "/services/web") == ""
         self.run("Locks")

@@ -12,7 +12,6 @@
 #include "client/cli/util/signals.h"
 #include "client/discovery/register/address_check.h"
 #include "client/discovery/register/registration_async.h"
-#include "client/internal/recipe_support.h"
 #include "client/record/record.h"
 #include "shared/base/error.h"
 #include "shared/net/wildcard.h"
@@ -138,13 +137,10 @@ upkeep_leave(struct upkeep *upkeep)
 void
 upkeep_leave_failed(struct upkeep *upkeep)
 {
-	if (registration_leave_drained(upkeep->service)) {
-		upkeep->service = NULL;
-		handle_leave_to_expire(upkeep->cli->synod);
+	if (synod_service_keep_drain(upkeep->service))
 		cli_warn(upkeep->subject,
 		         "stays drained, also if it is started again within an hour\n"
 		         "  end the drain with `synod service undrain`");
-	}
 	upkeep_leave(upkeep);
 }
 

@@ -246,12 +246,12 @@ plan_if_unchanged(struct registration_machine *m, enum record_request kind,
 static void
 plan_attempt(struct registration_machine *m)
 {
-	bool may_join_peer = m->options.is_shared && !was_refused(m, RECORD_READ);
+	bool reads_first = m->options.reads_first && !was_refused(m, RECORD_READ);
 
 	if (m->record.lacks_address)
 		plan(m, RECORD_FIND_ADDRESS);
 	else
-		plan(m, is_first_attempt(m) && !may_join_peer ? RECORD_CLAIM : RECORD_READ);
+		plan(m, is_first_attempt(m) && !reads_first ? RECORD_CLAIM : RECORD_READ);
 }
 
 /* Delay the planned request. */
@@ -406,8 +406,7 @@ on_deregister(struct registration_machine *m, const struct registration_event *e
 {
 	m->drain_ms = m->goal == GOAL_REGISTER ? event->drain_ms : 0;
 	m->delete_timeout_ms = event->timeout_ms;
-	m->leaves_record |= event->kind == ON_LEAVE_RECORD;
-	if (m->goal == GOAL_DRAIN || event->kind != ON_DEREGISTER)
+	if (m->goal == GOAL_DRAIN || event->kind != ON_DEREGISTER || m->leaves_record)
 		begin_deletion(m, actions);
 	else if (m->goal == GOAL_REGISTER && !begin_handover(m, actions))
 		begin_drain(m, actions);
@@ -895,7 +894,6 @@ handle(struct registration_machine *m, const struct registration_event *event,
 		m->is_backing_off = m->watch.has_ended = false;
 		break;
 	case ON_DEREGISTER:
-	case ON_LEAVE_RECORD:
 	case ON_DELETE: on_deregister(m, event, actions); break;
 	case ON_DEPARTURE_TIMER: on_departure_timer(m, actions); break;
 	case ON_SUPERSEDE: abandon(m); break;
@@ -1022,7 +1020,7 @@ registration_machine_init(struct registration_machine *machine,
 {
 	*machine = (struct registration_machine){.record = *record,
 	                                         .register_error = REGISTRATION_UNDECIDED};
-	machine->options.is_shared = options->shared != 0;
+	machine->options.reads_first = machine->options.is_shared = options->shared != 0;
 	machine->options.is_blocking = options->on_status == NULL;
 	machine->options.handover_ms =
 		options->handover_ms != 0 ? (unsigned)options->handover_ms : HANDOVER_DEFAULT_MS;

@@ -58,11 +58,10 @@ enum registration_event_kind {
 	ON_NOT_SENT,     /* result: the library has refused the request */
 	ON_WATCH_FAILED, /* the library has refused the watch */
 	ON_PREDECESSOR_FINISHED,
-	ON_DEREGISTER,   /* drain_ms, timeout_ms; a second one ends the drain */
-	ON_DELETE,       /* timeout_ms: deregister without a handover or a drain */
-	ON_LEAVE_RECORD, /* like ON_DELETE, but write the record a last time instead */
-	ON_SUPERSEDE,    /* a new registration inherits the record */
-	ON_CLOSING,      /* the handle can still wait for a handover */
+	ON_DEREGISTER, /* drain_ms, timeout_ms; a second one ends the drain */
+	ON_DELETE,     /* timeout_ms: deregister without a handover or a drain */
+	ON_SUPERSEDE,  /* a new registration inherits the record */
+	ON_CLOSING,    /* the handle can still wait for a handover */
 	ON_CLOSED,
 };
 
@@ -145,6 +144,8 @@ struct registration_status {
 struct registration_machine {
 	struct {
 		bool is_shared;
+		bool reads_first; /* a peer, or a failed registration of the handle, may have the
+		                     record */
 		bool is_blocking; /* the first failure ends the registration */
 		unsigned handover_ms;
 	} options;
@@ -155,7 +156,8 @@ struct registration_machine {
 	unsigned drain_ms;
 	unsigned delete_timeout_ms;
 	bool has_offered;   /* the record to the standbys, for the program's current drain */
-	bool leaves_record; /* DELETING ends after MARK */
+	bool leaves_record; /* set by the shell: no handover or drain, and DELETING ends after MARK
+	                     */
 
 	struct registration_request next; /* it stays until its response has arrived */
 	enum record_request in_flight;

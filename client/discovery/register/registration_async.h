@@ -24,14 +24,6 @@ int registration_start(struct synod *synod, const char *name,
 void registration_end(struct synod_service *service, unsigned drain_ms,
                       void (*on_ended)(void *context, int error));
 
-/*
- * For a supervisor whose program has failed.  Unless an operator has drained the instance, do
- * nothing and return false.  Otherwise free the registration, but leave its record for the next
- * process, with "critical" as the state without the drain.  This blocks.  The caller must not end
- * the session.
- */
-bool registration_leave_drained(struct synod_service *service);
-
 void registration_unrefer(struct synod_service *service);
 
 #endif

@@ -5,6 +5,7 @@
 #include "client/base/cancel.h"
 #include "client/discovery/register/shell.h"
 #include "client/internal/own_address.h"
+#include "client/internal/recipe_support.h"
 #include "shared/base/descriptor.h"
 #include "shared/net/wildcard.h"
 
@@ -112,6 +113,7 @@ service_new(struct synod *synod, const char *name, const struct synod_service_op
 	service->id = service->first_id;
 	record_path(service->path, name, service->first_id);
 	registration_machine_init(&service->machine, options, &record);
+	service->machine.options.reads_first |= handle_has_left_record(synod);
 	*result = service;
 	return SYNOD_OK;
 }
@@ -375,23 +377,22 @@ synod_service_deregister(struct synod_service *service, unsigned drain_ms)
 }
 
 bool
-registration_leave_drained(struct synod_service *service)
+synod_service_keep_drain(struct synod_service *service)
 {
+	struct registration_machine *machine;
 	bool is_drained;
 
 	if (lock_service(service) != SYNOD_OK)
 		return false;
-	is_drained = service->machine.record.is_drained;
+	machine = &service->machine;
+	is_drained = machine->record.is_drained && machine->state < REGISTRATION_DELETING;
+	machine->leaves_record |= is_drained;
 	monitor_unlock(&service->monitor);
-	if (!is_drained)
-		return false;
-	monitor_refer(&service->monitor);
-	registration_stop_checks(service, true);
-	synod_service_set_health(service, SYNOD_CRITICAL);
-	registration_dispatch(service, (struct registration_event){.kind = ON_LEAVE_RECORD});
-	await_deletion(service, 0);
-	registration_unrefer(service);
-	return true;
+	if (is_drained) {
+		handle_leave_record(service->synod);
+		synod_service_set_health(service, SYNOD_CRITICAL); /* what `undrain` restores */
+	}
+	return is_drained;
 }
 
 void

@@ -16,6 +16,7 @@ from ._decoding import FINAL, Record
 from ._green import has_green_threads, is_green
 from ._handle import Handle, Operation, Request, check_cancel
 from ._library import function
+from ._resource import is_failure
 from ._shutdown import Holder
 from .context import current_cancel
 from .errors import Closed, Forked
@@ -309,5 +310,7 @@ class BlockingBase(ClientCore):
     def __enter__(self: C) -> C:
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, kind: object, *_: object) -> None:
+        if is_failure(kind):
+            self._keep_drains()
         self.close()

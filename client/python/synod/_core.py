@@ -7,6 +7,7 @@ import ctypes
 import logging
 import os
 import struct
+import sys
 import time
 import warnings
 import weakref
@@ -19,6 +20,7 @@ from ._arguments import FileName, Text, optional_text
 from ._decoding import FINAL, Record, final_record, word
 from ._handle import Handle, ask, check, fetch
 from ._library import function, query
+from ._resource import is_failure
 from ._results import read_change
 from ._shutdown import Holder, entered_holders
 from .connection import SessionKey, State, Statistics, Tls
@@ -49,6 +51,7 @@ _open = function("open", c_uint64, POINTER(_structures.Options), c_bool, blocks=
 _add_digest = function("add_digest", c_uint64, c_char_p, c_char_p)
 _margin = function("margin", c_uint64, returns=c_int64)
 _leave_to_expire = function("leave_to_expire", c_uint64)
+_keep_drain = function("registration_keep_drain", c_uint64)
 _session = query("session")
 _session_key = query("session_key")
 _problem = query("problem")
@@ -82,12 +85,27 @@ def await_closed(id: int, is_green: bool = False) -> None:
         pass
 
 
+def keep_drain(handle: Handle) -> None:
+    """Let an operator's drain outlast a failing program.  This ignores all handles but those of drained instances."""
+    if _keep_drain(handle.id) == 0:
+        log.warning("%s stays drained, also if it is registered again within an hour; "
+                    "end the drain with `synod service undrain`", handle.about)
+
+
+def _has_uncaught_exception() -> bool:
+    """An interactive session also records the exceptions that it has survived."""
+    return not hasattr(sys, "ps1") and is_failure(type(getattr(sys, "last_exc", getattr(sys, "last_value", None))))
+
+
 @atexit.register
 def _close_all() -> None:
     """Close all sessions at once.  Let the callback threads end too: Python aborts if it finds one writing a log."""
     _handle.exiting.set()  # first, so that a client that is being opened is either found here or sees this
     references = _unreleased.copy()
     clients = [client for client in (reference() for reference in references.values()) if client is not None]
+    if _has_uncaught_exception():
+        for client in clients:
+            client._keep_drains()
     working = [client for client in clients if client._stop_work()]
     try:
         for client in working:
@@ -240,6 +258,10 @@ class ClientCore:
             return True
 
     # Closing.  It polls, so that signal handlers and greenlets may call it.
+
+    def _keep_drains(self) -> None:
+        for handle, _ in self._event_listeners.copy().values():
+            keep_drain(handle)
 
     def _check_not_stopping(self, about: Text) -> None:
         if self._stop_began is not None and not self._is_inherited():

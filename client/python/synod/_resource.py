@@ -15,6 +15,11 @@ class Resource:
         raise TypeError("a %s cannot be pickled or copied; it belongs to one client" % type(self).__name__)
 
 
+def is_failure(kind: object) -> bool:
+    """Whether a block or the program ends by an error, and not by Ctrl-C, cancellation or exit."""
+    return isinstance(kind, type) and issubclass(kind, Exception)
+
+
 def is_interruption(kind: object) -> bool:
     """Whether a block ends by Ctrl-C, cancellation or exit, which must be prompt even without a quorum."""
     return isinstance(kind, type) and not issubclass(kind, Exception)

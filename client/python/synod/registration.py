@@ -10,13 +10,13 @@ from typing import Callable, NamedTuple, Optional
 from . import _arguments, _handle
 from ._arguments import Text, duration_ms, optional_text, text
 from ._blocking import BlockingBase
-from ._core import ClientCore, log
+from ._core import ClientCore, keep_drain, log
 from ._decoding import Record, word
 from ._handle import Handle, Operation
 from ._library import constructor, function, query
 from ._local_checks import (Checks, CheckStructure, FunctionCheck, LocalCheck, check_structure, create_wait,
                             local_checks)
-from ._resource import Resource, is_interruption
+from ._resource import Resource, is_failure, is_interruption
 from ._structures import reserved
 from .errors import Closed, Error, Forked, Timeout, Unknown, error_for
 from .instances import HEALTH, InstanceStructure, Metadata, brake_percent, instance_structure, port_or_weight
@@ -128,6 +128,11 @@ class RegistrationBase(Resource):
         self._is_closed = True
         return _deregister(self._handle.id, drain_ms) != Forked.code and not self._handle.client._is_closing
 
+    def _begin_exit(self, kind: object) -> bool:
+        if is_failure(kind):
+            keep_drain(self._handle)
+        return self._begin_close(0)
+
     def _end_close(self, record: Optional[Record]) -> None:
         if record is None or record.error == Unknown.code:
             log.warning("%s could not be deregistered in time; the library keeps trying while the session lasts",
@@ -208,7 +213,9 @@ class RegistrationBase(Resource):
 
 
 class Registration(RegistrationBase):
-    """An instance of a service, registered until close(), the end of the `with` block, or the client's end."""
+    """An instance of a service, registered until close(), the end of the `with` block, or the client's end.
+
+    That ends an operator's drain, unless an Exception leaves the block or the client's, or ends the program."""
 
     def __init__(self, client: BlockingBase, service: Text, instance: InstanceStructure, settings: Settings) -> None:
         super().__init__(client, service, instance, settings)
@@ -259,7 +266,7 @@ class Registration(RegistrationBase):
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        if self._begin_close(0):
+        if self._begin_exit(kind):
             try:
                 if is_interruption(kind):
                     self._client._await_briefly(self._handle, float(self._settings.handover or 0))

@@ -255,6 +255,7 @@ walk_registration(void)
 	FORKED(synod_service_set_weight(service, 1));
 	FORKED(synod_service_set_tags(service, NULL, 0));
 	FORKED(synod_service_set_metadata(service, "a", "b"));
+	EXPECT(!synod_service_keep_drain(service));
 	FORKED(synod_service_deregister(service, WAIT_MS));
 	FORKED(synod_instance_register(synod, "web", &instance, NULL));
 	FORKED(synod_instance_deregister(synod, "web", "one", &later));

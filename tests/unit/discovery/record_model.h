@@ -65,7 +65,7 @@ struct synod_watch {
 struct synod {
 	uint64_t session;
 	bool has_expired; /* and the handle has not noticed */
-	bool is_closing, is_left_to_expire;
+	bool is_closing, is_left_to_expire, has_left_record;
 	int refusal; /* of the next request or watch */
 	struct model_request requests[MODEL_SLOTS];
 	unsigned request_count, executed_count;
@@ -238,6 +238,8 @@ void synod_leave(UNUSED struct synod *synod) {}
 uint64_t synod_session_id(struct synod *synod) { return synod->session; }
 unsigned synod_session_remaining_ms(struct synod *synod) { return synod->session != 0 ? 9000 : 0; }
 bool handle_is_left_to_expire(struct synod *synod) { return synod->is_left_to_expire; }
+void handle_leave_record(struct synod *synod) { synod->has_left_record = true; }
+bool handle_has_left_record(struct synod *synod) { return synod->has_left_record; }
 int synod_fd(UNUSED struct synod *synod) { return HANDLE_FD_LOCAL; }
 int synod_dispatch(UNUSED struct synod *synod) { return SYNOD_OK; }
 uint64_t handle_turns(UNUSED struct synod *synod) { return 0; }

@@ -9,6 +9,7 @@ from .. import _handle
 from .._core import ABORT_WAIT_S, CLOSE_POLL_S, WORK_POLL_S, ClientCore, release_client, release_when_closed
 from .._decoding import Record
 from .._handle import Handle, Operation, Request, check_cancel
+from .._resource import is_failure
 from .._shutdown import Holder
 from ..context import current_cancel
 from ..errors import Closed, Forked
@@ -212,5 +213,7 @@ class AsyncBase(ClientCore):
         self._attach()
         return self
 
-    async def __aexit__(self, *_: object) -> None:
+    async def __aexit__(self, *details: object) -> None:
+        if is_failure(details[0]):
+            self._keep_drains()
         await self.close()

@@ -43,5 +43,5 @@ class InstancesMixin(AsyncBase):
         await self._run_request(drain_request(service, id, reason, timeout))
 
     async def undrain(self, service: Text, id: Text, timeout: Optional[float] = None) -> None:
-        """End a drain.  Raises BadArgument for an instance of register(), whose program has been told to exit."""
+        """End a drain.  Raises BadArgument for an instance of register() that is draining by itself."""
         await self._run_request(undrain_request(service, id, timeout))

@@ -44,7 +44,9 @@ async def _run_check(check: FunctionCheck, run: int) -> None:
 
 
 class Registration(RegistrationBase):
-    """An instance of a service, registered until close(), the end of the `async with` block, or the client's end."""
+    """An instance of a service, registered until close(), the end of the `async with` block, or the client's end.
+
+    That ends an operator's drain, unless an Exception leaves the block or the client's, or ends the program."""
 
     def __init__(self, client: AsyncBase, service: Text, instance: InstanceStructure, settings: Settings) -> None:
         super().__init__(client, service, instance, settings)
@@ -117,7 +119,7 @@ class Registration(RegistrationBase):
         return self
 
     async def __aexit__(self, *details: object) -> None:
-        if self._begin_close(0):
+        if self._begin_exit(details[0]):
             try:
                 if is_interruption(details[0]):
                     await self._client._await_briefly(self._handle, float(self._settings.handover or 0))

@@ -293,6 +293,28 @@ a_registration_is_updated_checked_and_drained()
 }
 
 void
+a_drain_outlasts_only_a_failing_program()
+{
+	const client admin = connect();
+
+	for (const bool fails : {false, true}) {
+		try {
+			const client program = connect();
+			const registration made(program, "failing", instance_at("a", 80));
+
+			drain_instance(admin, "failing", "a");
+			UNTIL(made.status() == SYNOD_SERVICE_DRAINED);
+			if (fails)
+				throw std::domain_error("the database is gone");
+		} catch (const std::domain_error &) {
+		}
+		const registration successor(admin, "failing", instance_at("a", 80));
+
+		EXPECT(successor.status() == (fails ? SYNOD_SERVICE_DRAINED : SYNOD_SERVICE_REGISTERED));
+	}
+}
+
+void
 processes_share_an_instance()
 {
 	const client one = connect(), other = connect();
@@ -585,6 +607,7 @@ main(int count, char **arguments)
 	failures_of_campaigns_and_observers_are_reported();
 	a_candidate_campaigns_again();
 	a_registration_is_updated_checked_and_drained();
+	a_drain_outlasts_only_a_failing_program();
 	processes_share_an_instance();
 	a_resolver_filters_balances_and_breaks_circuits();
 	retries_end_with_their_attempts_or_their_budget();

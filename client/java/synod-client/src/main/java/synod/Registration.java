@@ -132,8 +132,9 @@ public final class Registration implements AutoCloseable {
     }
 
     /**
-     * Waits until the instance gets no new traffic: an operator or drain() has drained it, or it has ended. The program
-     * should then finish its requests and exit. If an operator ends the drain, later calls wait again.
+     * Waits until the instance gets no new traffic: an operator or drain() has drained it, or it has ended. Closing
+     * ends an operator's drain, so a program that exits now gets traffic again after a restart. If an operator ends the
+     * drain, later calls wait again.
      */
     public void awaitDrained() {
         drained.await(Clock.NEVER);
