@@ -3,9 +3,11 @@
 
 #include <openssl/evp.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/json/client.h"
+#include "shared/base/check.h"
 #include "shared/base/utf8.h"
 #include "shared/protocol/op.h"
 
@@ -209,6 +211,28 @@ json_contender(struct json_writer *json, const struct synod_stat *lock,
 	json_client(json, contender->owner);
 	json_data(json, "value", contender->data, contender->size);
 	json_close(json, '}');
+}
+
+static int
+compare_numbers(const void *left, const void *right)
+{
+	const char *a = ((const struct synod_node *)left)->path;
+	const char *b = ((const struct synod_node *)right)->path;
+
+	return strlen(a) != strlen(b) ? (int)strlen(a) - (int)strlen(b) : strcmp(a, b);
+}
+
+struct synod_result
+contenders_in_order(const struct synod_result *listing)
+{
+	struct synod_node *children = check_calloc(listing->child_count + 1, sizeof *children);
+	struct synod_result ordered = *listing;
+
+	for (size_t i = 0; i < listing->child_count; i++)
+		children[i] = listing->children[i];
+	qsort(children, listing->child_count, sizeof *children, compare_numbers);
+	ordered.children = children;
+	return ordered;
 }
 
 void

@@ -33,6 +33,10 @@ void json_contender(struct json_writer *json, const struct synod_stat *lock,
 void json_lock_end(struct json_writer *json, const struct synod_stat *lock,
                    const struct synod_result *contenders);
 
+/* Return LISTING with its contenders in the order of their numbers, which from 10^10 on is not that
+ * of their names.  Free its `children`. */
+struct synod_result contenders_in_order(const struct synod_result *listing);
+
 /* The holder of a Consul key (consul_lock.h) is a leased node, and has no token. */
 bool contender_holds(const struct synod_stat *contender);
 

@@ -64,6 +64,13 @@ def test_wait_zero_tries_once_even_on_a_fresh_client(ensemble, client, path):
         assert contenders(client, path) == 1
 
 
+def test_contenders_are_listed_in_order_when_their_numbers_get_longer(ensemble, client, path):
+    client.put(path, None, sequence_min=10**10 - 1)
+    with client.lock(path, shared=True), ensemble.client().lock(path, shared=True):
+        listed = ensemble.run("locks", path)
+        assert listed.index(" 9999999999") < listed.index(" 10000000000")
+
+
 def test_a_lock_has_its_delay(client, path):
     with client.lock(path, delay=1.5) as lock:
         assert client.stat(lock.contender).stat.ttl_ms == 1500

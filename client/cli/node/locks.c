@@ -215,9 +215,9 @@ static void
 add_node(struct survey *survey, const struct snapshot_node *node)
 {
 	const struct holders *reads = &survey->node;
-	const struct synod_result *contenders =
-		reads->contenders != NULL ? reads->contenders : &no_contenders;
-	bool has_holder = contenders->child_count > 0 && contenders->children[0].stat.token != 0;
+	const struct synod_result contenders =
+		contenders_in_order(reads->contenders != NULL ? reads->contenders : &no_contenders);
+	bool has_holder = contenders.child_count > 0 && contenders.children[0].stat.token != 0;
 	bool has_key = !has_holder && reads->key != NULL && reads->key_lock != NULL;
 	struct consul_lock consul;
 	bool is_held = has_key && consul_lock_init(&consul, reads->key_lock,
@@ -234,7 +234,8 @@ add_node(struct survey *survey, const struct snapshot_node *node)
 		consul_delay_apply(&lock, delay != NULL ? delay->stat.ttl_ms : 0);
 	}
 	if (is_held || lock.kind == SYNOD_LOCK)
-		add_lock(survey, node->path, &lock, is_held ? &consul.holder : NULL, contenders);
+		add_lock(survey, node->path, &lock, is_held ? &consul.holder : NULL, &contenders);
+	free((void *)contenders.children);
 }
 
 static bool

@@ -80,9 +80,8 @@ read_delay(struct reading *reading)
 }
 
 static void
-on_contenders(void *context, const struct synod_result *result)
+add_contenders(struct reading *reading, const struct synod_result *result)
 {
-	struct reading *reading = context;
 	struct synod_stat lock = result->node.stat;
 	const struct synod_stat *stat = &lock;
 	bool has_holder = result->child_count > 0 && result->children[0].stat.token != 0;
@@ -104,6 +103,15 @@ on_contenders(void *context, const struct synod_result *result)
 	}
 	json_lock_end(&reading->json, stat, result);
 	finish(reading, result);
+}
+
+static void
+on_contenders(void *context, const struct synod_result *result)
+{
+	const struct synod_result ordered = contenders_in_order(result);
+
+	add_contenders(context, &ordered);
+	free((void *)ordered.children);
 }
 
 static void
