@@ -9,6 +9,7 @@ import pickle
 import queue
 import socket
 import subprocess
+import sys
 import threading
 
 import pytest
@@ -192,6 +193,27 @@ def test_program_that_survives_its_exception_stays_drained_and_releases_its_lock
         assert (web.status, record(client, name)["state"]) == ("drained", "draining")
         client.undrain(name, ID)
         await_state(client, name, "passing")
+    assert record(client, name) == {}
+
+
+@pytest.mark.skipif(sys.version_info < (3, 14), reason="it needs concurrent.interpreters")
+def test_isolated_subinterpreter_runs_callbacks_and_closes_its_clients(ensemble, client, name):
+    run_python(ensemble, """
+        import sys
+        from concurrent import interpreters
+
+        interpreter = interpreters.create()
+        interpreter.prepare_main(name=sys.argv[1])
+        interpreter.exec('''if True:
+            import queue, synod
+            results = queue.Queue()
+            client = synod.Client()
+            client.register(name, "10.0.0.7", 8080, checks=[lambda: True],
+                            on_check=lambda web, check, health, why: results.put(health))
+            assert results.get() == "passing"
+        ''')
+        interpreter.close()
+    """, name)
     assert record(client, name) == {}
 
 

@@ -40,6 +40,7 @@ clean-up when it reconnects, or the lease or session expires.
 Exit.  Open clients are closed at exit, and daemon threads and greenlets inside calls end silently.  Their work gets
 only a tenth of the session timeout (0.1 to 5 s) to stop.  After that a greenlet's locks are released, and a thread's
 are left to expire.  os._exit() and the children of multiprocessing skip all that, so use `with`.
+An isolated subinterpreter closes its clients before it waits for its other threads.
 A collected client is closed, with a ResourceWarning if it held locks, leases, registrations or ephemeral nodes.
 
 Limits.  Calls raise Busy beyond 65,536 requests, takes, additions and barrier waits of a client, and beyond 8 running

@@ -11,7 +11,7 @@ from typing import Callable, Optional, TypeVar
 
 from . import _handle
 from ._core import (ABORT_WAIT_S, READY_MAX, SLICE_MS, ClientCore, ReadyIds, await_closed, log, log_exception,
-                    release_client)
+                    new_thread, release_client)
 from ._decoding import FINAL, Record
 from ._green import has_green_threads, is_green
 from ._handle import Handle, Operation, Request, check_cancel
@@ -79,9 +79,8 @@ class BlockingBase(ClientCore):
     def _start_delivery(self) -> None:
         _handle.subscribe(self._client_id)
         self._is_green, self._has_green_callbacks = is_green(), has_green_threads()
-        thread = threading.Thread(target=_run_callbacks, name="synod", daemon=True,
-                                  args=(weakref.ref(self), self._client_id, self._has_green_callbacks))
         try:
+            thread = new_thread("synod", _run_callbacks, weakref.ref(self), self._client_id, self._has_green_callbacks)
             contextvars.Context().run(thread.start)  # a thread may inherit the trace context and the Cancel token
             self._callback_thread = thread
         except RuntimeError:  # Python 3.12 starts no thread in an exit handler; calls work without one

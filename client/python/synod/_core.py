@@ -4,10 +4,12 @@ import _thread
 import atexit
 import contextlib
 import ctypes
+import functools
 import logging
 import os
 import struct
 import sys
+import threading
 import time
 import warnings
 import weakref
@@ -120,6 +122,20 @@ def _close_all() -> None:
             await_closed(id)
     for client, timeout in zip(clients, timeouts):
         client._await_callbacks(timeout)
+
+
+@functools.cache
+def _close_all_before_joining_threads() -> None:
+    threading._register_atexit(_close_all)  # type: ignore[attr-defined]
+
+
+def new_thread(name: str, target: Callable[..., object], *arguments: object) -> threading.Thread:
+    """Return a thread that ends with its client, and does not keep the interpreter from exiting."""
+    try:
+        return threading.Thread(target=target, name=name, args=arguments, daemon=True)
+    except RuntimeError:  # an isolated subinterpreter has no daemon threads
+        _close_all_before_joining_threads()
+        return threading.Thread(target=target, name=name, args=arguments)
 
 
 def _after_fork() -> None:

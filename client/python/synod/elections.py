@@ -10,7 +10,7 @@ from typing import Callable, Optional
 from . import _arguments
 from ._arguments import Data, Text
 from ._blocking import BlockingBase
-from ._core import WORK_POLL_S
+from ._core import WORK_POLL_S, new_thread
 from ._decoding import FINAL
 from ._electing import CandidateBase, Leader, ObserverBase, TermBase, leader_request
 from ._green import current_caller
@@ -58,7 +58,7 @@ class Candidate(CandidateBase[Term]):
         assert isinstance(client, BlockingBase)
         running = threading.Lock()
         running.acquire()
-        thread = threading.Thread(target=watch, args=(client,), name="synod term", daemon=True)
+        thread = new_thread("synod term", watch, client)
         client._deposing_thread = thread
         try:
             with contextlib.suppress(Closed, RuntimeError):  # without a thread, on_deposed follows on_elected

@@ -2,7 +2,6 @@
 
 import contextlib
 import ctypes
-import threading
 from collections.abc import Iterable
 from ctypes import POINTER, c_char_p, c_size_t, c_uint, c_uint64, c_void_p
 from typing import Callable, NamedTuple, Optional
@@ -10,7 +9,7 @@ from typing import Callable, NamedTuple, Optional
 from . import _arguments, _handle
 from ._arguments import Text, duration_ms, optional_text, text
 from ._blocking import BlockingBase
-from ._core import ClientCore, keep_drain, log
+from ._core import ClientCore, keep_drain, log, new_thread
 from ._decoding import Record, word
 from ._handle import Handle, Operation
 from ._library import constructor, function, query
@@ -225,8 +224,7 @@ class Registration(RegistrationBase):
         try:
             self._open()
             for check in self._functions.values():
-                threading.Thread(target=check.serve, args=(self._client._is_green,), name="synod check",
-                                 daemon=True).start()
+                new_thread("synod check", check.serve, self._client._is_green).start()
             if not background:
                 self._wait(WAIT_ATTEMPT, None)
             self._handle.listen(self._on_event)
