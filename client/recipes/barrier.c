@@ -10,6 +10,8 @@
  * Who comes while the barrier is open belongs to the next round, and waits.  Every
  * step has a condition that makes it harmless in a round that is not the step's own.
  *
+ * The members collect the nodes that are left when all participants have gone.
+ *
  * A waiting client counts the other participants from its watch, and lists the children again only
  * when its wait may be over.
  */
@@ -22,11 +24,10 @@
 #include "client/recipes/recipes.h"
 #include "client/recipes/task.h"
 #include "shared/protocol/path.h"
+#include "shared/protocol/recipe_nodes.h"
 
 /* Longer paths are refused by the calls that they are given to. */
 #define BARRIER_PATH_SIZE (PATH_SIZE_MAX + 64)
-#define READY             "ready"
-#define PARTICIPANT       "in-"
 
 #define INTERRUPTIBLE     (TASK_TIMED | TASK_CANCELLABLE)
 
@@ -70,9 +71,9 @@ name_paths(struct barrier *barrier)
 	const char *parent = strcmp(barrier->task.path, "/") != 0 ? barrier->task.path : "";
 
 	barrier->session = synod_session_id(barrier->task.synod);
-	snprintf(barrier->own, sizeof barrier->own, "%s/" PARTICIPANT "%016" PRIx64, parent,
+	snprintf(barrier->own, sizeof barrier->own, "%s/" BARRIER_PARTICIPANT "%016" PRIx64, parent,
 	         barrier->session);
-	snprintf(barrier->ready, sizeof barrier->ready, "%s/" READY, parent);
+	snprintf(barrier->ready, sizeof barrier->ready, "%s/" BARRIER_READY, parent);
 }
 
 static bool
@@ -112,7 +113,7 @@ fail_with(struct barrier *barrier, int error)
 static bool
 is_participant(const char *name)
 {
-	return strncmp(name, PARTICIPANT, strlen(PARTICIPANT)) == 0;
+	return strncmp(name, BARRIER_PARTICIPANT, strlen(BARRIER_PARTICIPANT)) == 0;
 }
 
 static struct view
@@ -124,7 +125,7 @@ view_of(const struct barrier *barrier, const struct synod_result *listing)
 	for (size_t i = 0; i < listing->child_count; i++) {
 		const struct synod_node *child = &listing->children[i];
 
-		if (strcmp(child->path, READY) == 0)
+		if (strcmp(child->path, BARRIER_READY) == 0)
 			view.opened = child->stat.created;
 		if (is_participant(child->path))
 			view.participants++;
@@ -436,12 +437,12 @@ on_arriving_view(struct barrier *barrier, const struct view *view)
 }
 
 static void
-on_parent_created(void *context, const struct synod_result *result)
+on_session_opened(void *context, const struct synod_result *result)
 {
 	struct barrier *barrier = context;
 
 	name_paths(barrier);
-	if (result->error != SYNOD_OK && result->error != SYNOD_EXISTS)
+	if (result->error != SYNOD_CONFLICT && result->error != SYNOD_EXISTS)
 		finish(barrier, result);
 	else if (barrier->session == 0)
 		finish_with(barrier, SYNOD_SESSION_ENDED);
@@ -449,12 +450,15 @@ on_parent_created(void *context, const struct synod_result *result)
 		create_own(barrier);
 }
 
-/* The participant's name needs a session; any write opens one. */
+/* The participant's name needs a session; any write opens one.  This one cannot succeed, because
+ * the barrier's node is collected only if it is created with a participant. */
 static void
 arrive(struct barrier *barrier)
 {
+	const struct synod_condition exists = {.kind = SYNOD_IF_EXISTS, .number = 1};
+
 	if (barrier->session == 0)
-		create_node(barrier, barrier->task.path, NULL, on_parent_created);
+		create_node(barrier, barrier->task.path, &exists, on_session_opened);
 	else
 		create_own(barrier);
 }

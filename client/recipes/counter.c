@@ -24,7 +24,8 @@ on_read(void *context, const struct synod_result *read)
 
 	if (read->error != SYNOD_OK && read->error != SYNOD_NOT_FOUND) {
 		result = *read;
-	} else if (counter_parse((struct slice){read->node.data, read->node.size}, &value)) {
+	} else if (counter_parse(counter_trim((struct slice){read->node.data, read->node.size}),
+	                         &value)) {
 		result.node = (struct synod_node){
 			.path = task->path, .data = text, .size = counter_format(value, text).size};
 	} else {

@@ -3,7 +3,8 @@
  *
  * Locks, services and the parents that ACQUIRE creates are *automatic*: they are collected when
  * they have neither children nor *content*, which is data or an ACL.  Earlier clients know no other
- * kinds, so such a parent is a persistent node with the mode NODE_IMPLICIT.
+ * kinds, so such a parent is a persistent node with the mode NODE_IMPLICIT.  So are the nodes of
+ * a barrier (recipes/barrier.h).
  *
  * ACQUIRE also turns a persistent node into a lock.  That node, and every lock with content, is
  * persistent again as soon as it has no contenders and no delay.

@@ -4,6 +4,7 @@
 #include "server/namespace/discovery/discovery.h"
 #include "server/namespace/lifetime.h"
 #include "server/namespace/lock/lock.h"
+#include "server/namespace/recipes/barrier.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cut.h"
 #include "server/namespace/tree/mutation.h"
@@ -31,6 +32,8 @@ create_with_parents(struct namespace *namespace, struct slice path, struct store
 
 	if (life != NULL && life->kind == NODE_LOCK &&
 	    lifetime_has_implicit_parents(namespace, path))
+		parent_life.mode = NODE_IMPLICIT;
+	if (life != NULL && barrier_is_participant(namespace, path, life->kind, life->owner))
 		parent_life.mode = NODE_IMPLICIT;
 	/* Up to the first that is there; the root always is. */
 	for (;;) {
@@ -90,6 +93,8 @@ node_delete(struct namespace *namespace, struct node *parent, struct node *node)
 
 	if (node->stat.kind == NODE_CONTENDER)
 		error = lock_lose(namespace, node_path(node), &node->stat, namespace->cause);
+	if (error == SYNOD_OK)
+		error = barrier_before_delete(namespace, parent, node);
 	if (error == SYNOD_OK)
 		error = discovery_before_delete(namespace, node);
 	if (error != SYNOD_OK)

@@ -47,6 +47,22 @@ item_path(struct buffer *path, struct slice queue, enum item_node node, struct s
 	return buffer_slice(path);
 }
 
+static bool
+is_white_space(uint8_t byte)
+{
+	return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
+}
+
+struct slice
+counter_trim(struct slice data)
+{
+	while (data.size > 0 && is_white_space(data.bytes[data.size - 1]))
+		data.size--;
+	while (data.size > 0 && is_white_space(data.bytes[0]))
+		data = (struct slice){data.bytes + 1, data.size - 1};
+	return data;
+}
+
 bool
 counter_parse(struct slice data, int64_t *value)
 {

@@ -1,5 +1,5 @@
 /*
- * The stored forms of counters and queues, which members and clients share.
+ * The stored forms of counters, queues and barriers, which members and clients share.
  *
  * An item's nodes are children of its queue, and N is the item's number:
  *
@@ -7,6 +7,9 @@
  *     item+data-N    the same item from its first claim until it is acknowledged or taken
  *     item+claim-N   ephemeral: the current claim, whose token is the revision of its creation
  *     item+count-N   empty: the counter of an item that has been claimed and has kept its name
+ *
+ * Items are in the order of their names.  So from feature level 9 on, a number of more than ten
+ * digits follows a letter for its length: item-9999999999 precedes item-a10000000000.
  *
  * An item with an ACL or a lifetime stays at item-N, because a copy would lose them.
  *
@@ -48,8 +51,15 @@ bool item_parse_name(struct slice name, enum item_node *node, struct slice *numb
 struct slice item_path(struct buffer *path, struct slice queue, enum item_node node,
                        struct slice number);
 
+/* The children of a barrier.  A participant's name ends with its session, in 16 hex digits. */
+#define BARRIER_PARTICIPANT  "in-"
+#define BARRIER_READY        "ready"
+
 #define COUNTER_TEXT_SIZE    24
 #define COUNTER_NOT_A_NUMBER "the node's data is not a 64-bit decimal number"
+
+/* Return DATA without the white space around it, such as the newline of `echo`. */
+struct slice counter_trim(struct slice data);
 
 /* Parse decimal digits with an optional '-'.  Absent DATA is 0. */
 bool counter_parse(struct slice data, int64_t *value);

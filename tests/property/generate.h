@@ -45,6 +45,10 @@ void act_session(struct driver *driver);
 
 /* recipes.c: runs repeatedly at the end of a seed.  SUM is the expected value of its counter. */
 void act_recipe(struct driver *driver, int64_t *sum);
+/* These run once after that, and the check when all that is due has been collected. */
+void act_old_queue(struct driver *driver);
+void act_barrier(struct driver *driver);
+void check_barrier_is_collected(const struct driver *driver);
 /* logins.c: runs once, at the end of a seed. */
 void act_logins(struct driver *driver);
 /* secrets.c: runs after that. */

@@ -1,7 +1,8 @@
 /*
- * Checks counters and queues, from feature level 8 on.  Clients also change the nodes of a queue
- * directly, as libraries of 0.9.0 do, and the first free item is computed from those nodes.
+ * Checks counters, queues and barriers, from feature level 8 on.  Clients also change the nodes of
+ * a queue directly, as libraries of 0.9.0 do, and the first free item is computed from those nodes.
  */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "shared/base/error.h"
@@ -10,6 +11,9 @@
 
 #define QUEUE     "/recipes/queue"
 #define COUNTER   "/recipes/counter"
+#define OLD_QUEUE "/recipes/old-queue"
+#define RUN       "/recipes/run"
+#define BARRIER   RUN "/barrier"
 #define ITEMS     4
 
 #define PATH_SIZE 64
@@ -186,4 +190,67 @@ act_recipe(struct driver *driver, int64_t *sum)
 		else
 			change_item(driver, OP_DELETE);
 	}
+}
+
+void
+act_old_queue(struct driver *driver)
+{
+	const uint64_t first = ONE_OF(driver->choice, 9'999'999'999, 99'999'999'999);
+	const struct operation queue = {.op = OP_CREATE,
+	                                .flags = OP_PARENTS,
+	                                .path = slice_of(OLD_QUEUE),
+	                                .sequence_min = first};
+	const struct operation item = {
+		.op = OP_CREATE, .flags = OP_SEQUENTIAL, .path = slice_of(OLD_QUEUE "/item-")};
+	const struct operation take = {.op = OP_TAKE, .path = queue.path};
+	const struct operation *const steps[] = {&queue, &item, &item, &take};
+	struct node_view second;
+
+	driver->client = &driver->clients[0];
+	for (size_t i = 0; i < COUNT_OF(steps); i++)
+		if (driver_send_operation(driver, steps[i]).error != SYNOD_OK)
+			return;
+	inspect(driver,
+	        slice_of(first < 10'000'000'000 ? OLD_QUEUE "/item-a10000000000"
+	                                        : OLD_QUEUE "/item-b100000000000"),
+	        &second);
+	if (!second.exists && level_has(driver->level, RULE_SORTED_ITEM_NAMES))
+		property_fail("queue", "the item after number %" PRIu64 " was taken before it",
+		              first);
+}
+
+void
+act_barrier(struct driver *driver)
+{
+	const struct operation ready = {.op = OP_CREATE,
+	                                .path = slice_of(BARRIER "/" BARRIER_READY)};
+	struct operation enter = {.op = OP_CREATE, .flags = OP_PARENTS, .kind = NODE_EPHEMERAL};
+	char path[PATH_SIZE];
+
+	driver->client = &driver->clients[0];
+	driver_open_session(driver);
+	snprintf(path, sizeof path, BARRIER "/" BARRIER_PARTICIPANT "%016" PRIx64,
+	         driver->client->session);
+	enter.path = slice_of(path);
+	if (driver_send_operation(driver, &enter).error != SYNOD_OK)
+		return;
+	if (one_in(driver->choice, 2))
+		driver_send_operation(driver, &ready);
+	if (one_in(driver->choice, 2))
+		driver_send_operation(driver,
+		                      &(struct operation){.op = OP_DELETE, .path = enter.path});
+	driver_propose(driver, (struct command){.type = COMMAND_EXPIRE,
+	                                        .session = driver->client->session,
+	                                        .generation = driver->client->generation,
+	                                        .ballot = driver->ballot});
+}
+
+void
+check_barrier_is_collected(const struct driver *driver)
+{
+	struct node_view run;
+
+	inspect(driver, slice_of(RUN), &run);
+	if (run.exists && level_has(driver->level, RULE_AUTOMATIC_BARRIERS))
+		property_fail("barrier", "its nodes remain after its participant has gone");
 }

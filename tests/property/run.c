@@ -173,11 +173,17 @@ run_recipes(struct driver *driver)
 {
 	int64_t sum = 0;
 
-	for (unsigned i = 0; i < RECIPE_STEPS && level_has_op(driver->level, OP_CLAIM); i++) {
+	if (!level_has_op(driver->level, OP_CLAIM))
+		return;
+	for (unsigned i = 0; i < RECIPE_STEPS; i++) {
 		act_recipe(driver, &sum);
 		if (one_in(driver->choice, 4))
 			act_commit(driver);
 	}
+	act_old_queue(driver);
+	act_barrier(driver);
+	settle(driver);
+	check_barrier_is_collected(driver);
 }
 
 static void

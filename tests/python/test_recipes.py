@@ -241,6 +241,16 @@ def test_the_end_of_the_session_ends_the_wait(ensemble, client, path, threads):
     assert isinstance(entering.exception(WAIT), synod.SessionEnded)
 
 
+def test_barrier_creates_only_nodes_that_are_collected(ensemble, client, path):
+    with ensemble.client().barrier(path + "/start", 1):  # the first write of a client
+        assert [client.stat(path + below).stat.mode for below in ("", "/start", "/start/ready")] == [1, 1, 1]
+
+
+def test_counter_may_end_with_a_newline(client, path):
+    client.put(path, "41\n")
+    assert (client.counter(path).get(), client.counter(path).add()) == (41, 42)
+
+
 async def test_a_barrier_with_asyncio(aio_client, client, path):
     entering = asyncio.create_task(aio_client.barrier(path, 2).enter())
     await async_until(lambda: aio_client.statistics().watches)

@@ -695,6 +695,32 @@ play_recipes(void)
 	delete_tree("/jobs");
 }
 
+/* AUTOMATIC_BARRIERS, SORTED_ITEM_NAMES and COUNTER_WHITE_SPACE. */
+static void
+play_lasting_recipes(void)
+{
+	struct client client = open_session(ACCESS_ENSEMBLE);
+	char participant[TEXT_SIZE];
+
+	snprintf(participant, sizeof participant, "/runs/1/in-%016llx",
+	         (unsigned long long)client.session);
+	SEND(&client, CREATE, participant, .flags = OP_PARENTS, .kind = NODE_EPHEMERAL);
+	SEND(&client, CREATE, "/runs/1/ready");
+	expire(client.session);
+	for (unsigned i = 0; i < 3; i++)
+		collect_after(CONTAINER_LINGER_MS);
+	delete_tree("/runs");
+
+	SEND(&admin, PUT, "/old-queue", .sequence_min = UINT64_C(9999999999));
+	for (unsigned i = 0; i < 2; i++)
+		SEND(&admin, CREATE, "/old-queue/item-", .flags = OP_SEQUENTIAL);
+	SEND(&admin, TAKE, "/old-queue");
+	delete_tree("/old-queue");
+
+	put("/counters/echoed", "0\n");
+	SEND(&admin, ADD, "/counters/echoed", .delta = 1);
+}
+
 /* RAISE_FOLLOWS_CLOCK.  It comes last, because revisions may differ from slots afterwards. */
 static void
 play_raise(void)
@@ -741,6 +767,8 @@ play_all(void)
 		play_removal_during_handover();
 		play_recipes();
 	}
+	if (level >= 8)
+		play_lasting_recipes();
 	play_raise();
 }
 

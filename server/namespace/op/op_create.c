@@ -7,6 +7,7 @@
 #include "server/namespace/discovery/discovery.h"
 #include "server/namespace/lifetime.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/recipes/barrier.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/node.h"
@@ -14,6 +15,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
+#include "shared/protocol/recipe_nodes.h"
 
 /* The nearest ancestor of PATH that exists; the root always does. */
 static int
@@ -54,13 +56,18 @@ parent_check(struct namespace *namespace, const struct operation *operation, str
 	return SYNOD_OK;
 }
 
+/* Write PREFIX and NUMBER to namespace->name.  recipe_nodes.h explains the letter of an item. */
 static void
-append_number(struct buffer *name, size_t prefix_size, uint64_t number)
+write_name(struct namespace *namespace, struct slice prefix, uint64_t number)
 {
+	struct buffer *name = &namespace->name;
 	char digits[24];
 	int size = snprintf(digits, sizeof digits, "%010" PRIu64, number);
 
-	name->size = prefix_size;
+	name->size = prefix.size;
+	if (size > 10 && level_has(namespace->level, RULE_SORTED_ITEM_NAMES) &&
+	    slice_equal(path_name(prefix), slice_of(item_prefix(ITEM_NEW))))
+		buffer_append(name, &(char){(char)('a' + size - 11)}, 1);
 	buffer_append(name, digits, (size_t)size);
 	CHECK(!name->failed);
 }
@@ -85,12 +92,12 @@ choose_name(struct namespace *namespace, struct slice prefix, uint64_t *number)
 	if (error != SYNOD_OK)
 		return error;
 	*number = parent != NULL ? parent->stat.sequence : 0;
-	append_number(name, prefix.size, *number);
+	write_name(namespace, prefix, *number);
 	if (!level_has(namespace->level, RULE_SEQUENCE_SKIPS_TAKEN))
 		return SYNOD_OK;
 	while ((error = node_find(namespace, buffer_slice(name), &taken)) == SYNOD_OK &&
 	       taken != NULL)
-		append_number(name, prefix.size, ++*number);
+		write_name(namespace, prefix, ++*number);
 	return error;
 }
 
@@ -146,6 +153,8 @@ op_create(struct namespace *namespace, const struct operation *operation, struct
 		error = check_absent(namespace, operation, path, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
 		error = operation_life(namespace, operation, answer, &life);
+	if (error == SYNOD_OK && answer->error == SYNOD_OK)
+		error = barrier_before_create(namespace, path, &life);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK && (operation->flags & OP_WITH_ACL) != 0)
 		life.acl = acl_retain_resolved(namespace, answer);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)

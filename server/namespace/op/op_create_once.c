@@ -50,9 +50,12 @@ key_path(char path[KEY_PATH_SIZE], struct slice user, const struct operation *op
 
 /* Users with permission on /idempotency can write anything there. */
 static bool
-is_number(struct slice data)
+is_number(const struct namespace *namespace, struct slice data)
 {
-	for (size_t i = 0; i < data.size; i++)
+	bool has_letter = level_has(namespace->level, RULE_SORTED_ITEM_NAMES) && data.size > 11 &&
+	                  data.bytes[0] == 'a' + data.size - 12; /* see recipe_nodes.h */
+
+	for (size_t i = has_letter; i < data.size; i++)
 		if (data.bytes[i] < '0' || data.bytes[i] > '9')
 			return false;
 	return data.size > 0 && data.size <= DIGITS_MAX;
@@ -77,7 +80,7 @@ repeat(struct namespace *namespace, const struct operation *operation, const str
 	struct buffer *name = &namespace->name;
 	struct slice number = node_data(key);
 
-	if (!is_number(number))
+	if (!is_number(namespace, number))
 		return refuse_used(answer);
 	buffer_clear(name);
 	buffer_append(name, operation->path.bytes, operation->path.size);

@@ -1,8 +1,16 @@
 /* ADD: adds to the counter in a node's data, by a SET or a CREATE with their permissions. */
 #include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
 #include "shared/base/error.h"
 #include "shared/protocol/recipe_nodes.h"
+
+static struct slice
+number_of(const struct namespace *namespace, const struct node *node)
+{
+	return level_has(namespace->level, RULE_COUNTER_WHITE_SPACE) ? counter_trim(node_data(node))
+	                                                             : node_data(node);
+}
 
 int
 op_add(struct namespace *namespace, const struct operation *operation, struct answer *answer)
@@ -17,7 +25,7 @@ op_add(struct namespace *namespace, const struct operation *operation, struct an
 		error = node_find(namespace, operation->path, &node);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
-	if (node != NULL && !counter_parse(node_data(node), &sum))
+	if (node != NULL && !counter_parse(number_of(namespace, node), &sum))
 		return answer_error(answer, SYNOD_BAD_ARGUMENT, COUNTER_NOT_A_NUMBER);
 	if (__builtin_add_overflow(sum, (int64_t)operation->delta, &sum))
 		return answer_error(answer, SYNOD_BAD_ARGUMENT, "the sum does not fit in 64 bits");

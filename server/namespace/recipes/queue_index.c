@@ -204,6 +204,10 @@ queue_index_on_change(struct hash_map *queues, const struct node *changed)
 
 	if (queues->count == 0)
 		return;
+	if (!changed->exists && (queue = find_queue(queues, node_path(changed))) != NULL) {
+		hash_map_remove(queues, &queue->by_path);
+		queue_free(queue);
+	}
 	name = path_name(node_path(changed));
 	if (!item_parse_name(name, &node, &number))
 		return;

@@ -232,6 +232,7 @@ the_first_write_opens_the_session_that_gives_the_name(void **state)
 	nodes.handle.session = 0;
 	nodes.meanwhile = open_session;
 	assert_int_equal(enter(1, 0), SYNOD_OK);
+	assert_null(nodes_find("/b")); /* only as the participant's parent, which the fake omits */
 	assert_non_null(nodes_find(OWN));
 }
 

@@ -1,4 +1,5 @@
 /* ADD, TAKE and CLAIM: results, order, permissions, limits, and the index of a queue. */
+#include "server/namespace/state.h"
 #include "shared/protocol/quota.h"
 #include "shared/protocol/recipe_nodes.h"
 #include "tests/unit/namespace/acls.h"
@@ -123,7 +124,7 @@ static void
 counter_begins_at_zero_and_stays_within_64_bits(void **state)
 {
 	static const char *const texts[] = {
-		"", "-", "x", "1x", " 1", "+1", "1\n", "0x1", "9223372036854775808", "1.0"};
+		"", "\n", "-", "x", "1x", "- 1", "+1", "1\n2", "0x1", "9223372036854775808", "1.0"};
 	struct fixture *fixture = *state;
 
 	assert_sum(fixture, 5, "5");
@@ -141,6 +142,71 @@ counter_begins_at_zero_and_stays_within_64_bits(void **state)
 	}
 	assert_int_equal(add(fixture, ACCESS_CLOSED_PATH, 1), SYNOD_RESERVED);
 	assert_hash_is_true(fixture);
+}
+
+static void
+counter_may_have_white_space_from_level_9(void **state)
+{
+	struct fixture *fixture = *state;
+
+	put(fixture, "/c", " -7\r\n");
+	assert_int_equal(add(fixture, "/c", 1), SYNOD_BAD_ARGUMENT);
+	raise_level(fixture);
+	assert_int_equal(add(fixture, "/c", 1), SYNOD_OK);
+	assert_data(fixture, "/c", "-6");
+}
+
+static void
+create_numbered(struct fixture *fixture, uint8_t op, const char *prefix, const char *expected)
+{
+	const struct operation operation = {.op = op,
+	                                    .flags = OP_SEQUENTIAL,
+	                                    .path = slice_of(prefix),
+	                                    .key = op == OP_CREATE_ONCE ? slice_of("key")
+	                                                                : absent()};
+
+	assert_int_equal(write_operation(fixture, &operation, NULL), SYNOD_OK);
+	assert_true(slice_equal(written(fixture).path, slice_of(expected)));
+}
+
+static void
+count_from(struct fixture *fixture, uint64_t number)
+{
+	const struct operation raise = {
+		.op = OP_PUT, .path = slice_of("/q"), .sequence_min = number};
+
+	assert_int_equal(write_operation(fixture, &raise, NULL), SYNOD_OK);
+}
+
+static void
+queue_keeps_its_order_when_its_numbers_get_longer(void **state)
+{
+	static const char *const items[] = {"/q/item-9999999999", "/q/item-a10000000000",
+	                                    "/q/item-a99999999999", "/q/item-b100000000000"};
+	struct fixture *fixture = *state;
+
+	count_from(fixture, 9'999'999'999);
+	create_numbered(fixture, OP_CREATE, "/q/item-", items[0]);
+	create_numbered(fixture, OP_CREATE_ONCE, "/q/item-", items[1]);
+	create_numbered(fixture, OP_CREATE_ONCE, "/q/item-", items[1]);
+	create_numbered(fixture, OP_CREATE, "/q/other-item-", "/q/other-item-10000000001");
+	count_from(fixture, 99'999'999'999);
+	create_numbered(fixture, OP_CREATE, "/q/item-", items[2]);
+	create_numbered(fixture, OP_CREATE, "/q/item-", items[3]);
+	for (unsigned i = 0; i < 4; i++)
+		assert_next(fixture, items[i], i % 2);
+}
+
+static void
+deleted_queue_keeps_no_index(void **state)
+{
+	struct fixture *fixture = *state;
+
+	put_backlog(fixture, 1);
+	assert_next(fixture, "/q/item-0000", 0);
+	assert_int_equal(fixture->namespace->queues.count, 1);
+	assert_int_equal(delete_node(fixture, "/q"), SYNOD_OK);
+	assert_int_equal(fixture->namespace->queues.count, 0);
 }
 
 static void
@@ -399,6 +465,9 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(counter_begins_at_zero_and_stays_within_64_bits),
+		TEST_AT_LEVEL(counter_may_have_white_space_from_level_9, 8),
+		TEST(queue_keeps_its_order_when_its_numbers_get_longer),
+		TEST(deleted_queue_keeps_no_index),
 		TEST(resent_write_returns_its_first_result_after_a_restart),
 		TEST(failed_condition_changes_nothing),
 		TEST_AT_LEVEL(level_7_has_none_of_them, 7),
