@@ -33,37 +33,47 @@ finish(const struct cli *cli, const char *path, int error, struct synod_result *
 	return code;
 }
 
-int
-delegated_grant(struct cli *cli, const char *subject, unsigned rights, const char *path)
+/* Set the rule to TEXT, or delete it if that is NULL.  The folder is written first, because its
+ * data tells the member whose rule it is. */
+static int
+change_rule(struct cli *cli, const char *subject, const char *path, const char *text,
+            struct synod_result **result)
 {
 	char *place = rights_rule_path(path, NULL), *rule = rights_rule_path(path, subject);
-	char buffer[ACCESS_TEXT_SIZE];
-	const char *text = access_format(rights, buffer);
 	const struct synod_operation operations[] = {
 		{.op = SYNOD_OP_PUT, .path = place, .data = path, .size = strlen(path)},
-		{.op = SYNOD_OP_PUT, .path = rule, .data = text, .size = strlen(text)},
+		{.op = text != NULL ? SYNOD_OP_PUT : SYNOD_OP_DELETE,
+	         .path = rule,
+	         .data = text,
+	         .size = text != NULL ? strlen(text) : 0},
 	};
 	const struct synod_transaction transaction = {.then_operations = operations,
 	                                              .then_count = 2};
-	struct synod_result *result = NULL;
-	int error = synod_txn(cli->synod, &transaction, NULL, &result);
+	int error = synod_txn(cli->synod, &transaction, NULL, result);
 
+	if (error == SYNOD_OK && text == NULL) /* this fails while the path has another rule */
+		(void)synod_delete(cli->synod, place, NULL, NULL);
 	free(place);
 	free(rule);
+	return error;
+}
+
+int
+delegated_grant(struct cli *cli, const char *subject, unsigned rights, const char *path)
+{
+	char text[ACCESS_TEXT_SIZE];
+	struct synod_result *result = NULL;
+	int error = change_rule(cli, subject, path, access_format(rights, text), &result);
+
 	return finish(cli, path, error, result);
 }
 
 int
 delegated_revoke(struct cli *cli, const char *subject, const char *path)
 {
-	char *place = rights_rule_path(path, NULL), *rule = rights_rule_path(path, subject);
 	struct synod_result *result = NULL;
-	int error = synod_delete(cli->synod, rule, NULL, &result);
+	int error = change_rule(cli, subject, path, NULL, &result);
 
-	if (error == SYNOD_OK) /* this fails while the path has another rule */
-		(void)synod_delete(cli->synod, place, NULL, NULL);
-	free(place);
-	free(rule);
 	if (error != SYNOD_NOT_FOUND)
 		return finish(cli, path, error, result);
 	synod_result_free(result);

@@ -203,8 +203,10 @@ node_of(struct buffer *node, const char *path, const char *subject)
 	return (const char *)node->bytes;
 }
 
+/* Set the rule of SUBJECT to RIGHTS, or delete it if that is NULL.  The folder is written first,
+ * because its data tells the member whose rule it is. */
 static void
-put_rule(struct exchange *exchange, struct synod *synod, const char *subject, const char *rights)
+change_rule(struct exchange *exchange, struct synod *synod, const char *subject, const char *rights)
 {
 	static const struct synod_write_options with_parents = {.make_parents = true};
 	const char *path = request_path(exchange);
@@ -215,20 +217,22 @@ put_rule(struct exchange *exchange, struct synod *synod, const char *subject, co
 	         .data = path,
 	         .size = strlen(path),
 	         .write = &with_parents},
-		{.op = SYNOD_OP_PUT,
+		{.op = rights != NULL ? SYNOD_OP_PUT : SYNOD_OP_DELETE,
 	         .path = node_of(&rule, path, subject),
 	         .data = rights,
-	         .size = strlen(rights)},
+	         .size = rights != NULL ? strlen(rights) : 0},
 	};
 	const struct synod_transaction transaction = {.then_operations = operations,
 	                                              .then_count = 2};
 	struct synod_result *result = NULL;
 	int error = synod_txn(synod, &transaction, NULL, &result);
+	bool warns = error == SYNOD_OK && rights != NULL && is_unknown(synod, subject);
 
+	if (error == SYNOD_OK && rights == NULL) /* this fails while the path has another rule */
+		(void)synod_delete(synod, operations[0].path, NULL, NULL);
 	buffer_fini(&place);
 	buffer_fini(&rule);
-	respond(exchange, error, result,
-	        error == SYNOD_OK && is_unknown(synod, subject) ? UNKNOWN_SUBJECT_WARNING : NULL);
+	respond(exchange, error, result, warns ? UNKNOWN_SUBJECT_WARNING : NULL);
 }
 
 void
@@ -244,26 +248,17 @@ rule_put(struct exchange *exchange)
 		return;
 	synod = worker_blocking_synod(exchange, WORKER_BLOCKING, rule_put);
 	if (synod != NULL && (rights != 0 || check_none(exchange, synod, subject)))
-		put_rule(exchange, synod, subject, access_format(rights, text));
+		change_rule(exchange, synod, subject, access_format(rights, text));
 }
 
 void
 rule_delete(struct exchange *exchange)
 {
-	const char *subject = read_subject(exchange), *path = request_path(exchange);
+	const char *subject = read_subject(exchange);
 	struct synod *synod =
 		subject != NULL ? worker_blocking_synod(exchange, WORKER_BLOCKING, rule_delete)
 				: NULL;
-	struct buffer place = BUFFER_EMPTY, rule = BUFFER_EMPTY;
-	struct synod_result *result = NULL;
-	int error;
 
-	if (synod == NULL)
-		return;
-	error = synod_delete(synod, node_of(&rule, path, subject), NULL, &result);
-	if (error == SYNOD_OK) /* this fails while the path has another rule */
-		(void)synod_delete(synod, node_of(&place, path, NULL), NULL, NULL);
-	buffer_fini(&place);
-	buffer_fini(&rule);
-	respond(exchange, error, result, NULL);
+	if (synod != NULL)
+		change_rule(exchange, synod, subject, NULL);
 }
