@@ -14,10 +14,10 @@
  *
  * Rules.  A subject is a user, a role, or "everyone", which is also whoever has not logged in;
  * "anonymous" is only him.  The rule that counts is the nearest one on the way from the path up
- * to the root that names the user or one of his roles; access_sum.h combines several at that path.
- * So a rule further down may narrow or widen, and giving something to one takes nothing from
- * others.  Whoever administers a path has every right there and below, whatever rules stand further
- * down: else nobody could mend them.  Without a rule there is no access.
+ * to the root that names the user or one of its roles; access_sum.h combines several at that path.
+ * So a deeper rule may grant more or less, and a grant to one user takes nothing from others.  An
+ * administrator of a path has every permission there and below, so that a bad rule can be fixed.
+ * Without a rule there is no access.
  *
  * Rules say nothing about whether a node exists, and neither does a refusal: it depends on the
  * path alone.

@@ -134,6 +134,10 @@ prints "none, according to" "${as_ann[@]}" access check вера /app/hidden/dee
 "${as_ann[@]}" access grant вера none /app
 refuses "DENIED" "${vera[@]}" get /app/config
 "${as_ann[@]}" access revoke вера /app
+"${as_ann[@]}" access grant вера admin /team
+"${vera[@]}" access grant wbe none /team/app
+"${vera[@]}" access revoke wbe /team/app
+refuses "there is no rule" "${vera[@]}" access revoke wbe /team/app
 refuses "DENIED" "${vera[@]}" access check ann /
 refuses "DENIED" "${vera[@]}" member transfer
 refuses "DENIED" "${vera[@]}" backup "$out/backup"
