@@ -13,7 +13,8 @@ SUFFIXES = (".md", ".c", ".h", ".def", ".sh", ".py", ".conf", ".json", ".yml", "
 PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(?:c|h|def|sql|sh|py|md|go|java|ts)\b")
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 MANUAL = ("docs/", "etc/man/", "etc/synod.conf")
-MAY_NAME_RELEASES = ("docs/operating/upgrades.md", "docs/operating/older-releases.md", "docs/internals/feature-levels.md")
+MAY_NAME_RELEASES = ("docs/operating/upgrades.md", "docs/operating/older-releases.md",
+                     "docs/internals/feature-levels.md")
 
 
 def read(path):
