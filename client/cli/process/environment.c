@@ -113,6 +113,8 @@ set_connection(struct environment *environment, const struct cli *cli)
 		for (const char *const *name = identity_variables; *name != NULL; name++)
 			unset(environment, *name);
 		set_file(environment, "SYNOD_CREDENTIALS", file);
+		/* Spring would otherwise rank that variable above the application's properties. */
+		set_file(environment, "SYNOD_INHERITED_FILE", file);
 	}
 }
 

@@ -227,6 +227,7 @@ own_credentials_beat_inherited_endpoints() {
 	sed "s/^endpoints = .*/endpoints = $members,$members/" other >inner
 	"${wrapper[@]}" "$SYNOD_BIN/synod" --credentials inner lock /inner -- env >variables
 	exits 1 grep ^SYNOD_ENDPOINTS= variables
+	grep -qx "SYNOD_INHERITED_FILE=$(sed -n 's/^SYNOD_CREDENTIALS=//p' variables)" variables
 }
 
 # timeout(1) moves to a process group of its own.

@@ -23,8 +23,7 @@ record Connection(
 
     Config config() {
         Config config = Config.defaults().withSessionTimeout(sessionTimeout);
-        // Spring binds SYNOD_ENDPOINTS to this property. The library knows whether a wrapper has set it, and ranks it.
-        if (!endpoints.isEmpty() && !endpoints.equals(endpointsOfVariable())) {
+        if (!endpoints.isEmpty()) {
             config = config.withEndpoints(endpoints.toArray(String[]::new));
         }
         // Spring also binds the variable to this property. Only a file from elsewhere disables the other variables.
@@ -35,11 +34,6 @@ record Connection(
             config = config.withToken(token);
         }
         return hasText(site) ? config.withSite(site) : config;
-    }
-
-    private static List<String> endpointsOfVariable() {
-        return List.of(
-                System.getenv().getOrDefault("SYNOD_ENDPOINTS", "").strip().split("\\s*,\\s*"));
     }
 
     /** Omits the token. */
