@@ -73,12 +73,12 @@ take_flags(struct snapshot *snapshot, const struct snapshot *before, const struc
 
 	for (size_t i = 0; i < snapshot->count; i++) {
 		struct snapshot_node *key = &snapshot->nodes[i];
-		const struct snapshot_node *old = find_flags(before, key);
-		const struct snapshot_node *new = find_flags(after, key);
-		uint64_t new_flags = new != nullptr ? flags_parse(new->data) : 0;
+		const struct snapshot_node *earlier = find_flags(before, key);
+		const struct snapshot_node *later = find_flags(after, key);
+		uint64_t new_flags = later != nullptr ? flags_parse(later->data) : 0;
 
-		key->flags = old != nullptr ? flags_parse(old->data) : 0;
-		if (new != nullptr &&new->stat.modified <= snapshot->revision)
+		key->flags = earlier != nullptr ? flags_parse(earlier->data) : 0;
+		if (later != nullptr && later->stat.modified <= snapshot->revision)
 			key->flags = new_flags;
 		else if (key->flags != new_flags && key->stat.modified > before->first_revision)
 			is_certain = false;
