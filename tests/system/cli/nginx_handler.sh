@@ -112,12 +112,30 @@ echo '127.0.0.1 two.test' >>hosts
 apply named one.test two.test
 has_server two.test
 
-echo "but the loss of all names does not empty a service"
+echo "a service that loses all its names keeps their addresses, and other updates go on"
 echo '127.0.0.1 localhost' >hosts
-fails apply outage one.test two.test
-has_server one.test
+for text in outage longer; do
+	fails apply $text one.test two.test
+	until_true serves $text
+	has_server 127.0.0.1
+	nginx -t -q
+done
+fails apply moved one.test 10.0.0.1
+fails has_server 127.0.0.1
 apply empty fe80::1%eth0
 until_true serves empty
+
+echo "empty input changes nothing, a directory is no file, and a symbolic link stays"
+cp $file accepted
+fails "$handler" $file /site </dev/null 2>errors
+grep -q 'standard input' errors
+cmp accepted $file
+ln -s $file link
+jq '.nodes += {"/site/b.conf": {data: null}, "/site/b.conf/c.conf": {data: "# nested"}}' input | "$handler" link /site 2>errors
+grep -q '^# nested' $file
+[ -L link ]
+jq '.nodes += {"/site/b.conf": {data: null}}' input | fails "$handler" $file /site 2>errors
+grep -q 'b.conf has no data' errors
 
 echo "nginx starts with the file after a crash"
 kill -KILL -- "-$master"
