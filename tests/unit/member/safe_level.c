@@ -22,8 +22,13 @@ put(struct caller *caller, struct slice path, const char *data)
 {
 	const struct operation operation = {
 		.op = OP_PUT, .flags = OP_PARENTS, .path = path, .data = slice_of(data)};
+	struct buffer body = BUFFER_EMPTY;
+	struct request request = {.op = OP_PUT, .seq = ++caller->seq};
 
-	assert_int_equal(caller_result(caller, caller_request(caller, &operation)), SYNOD_OK);
+	operation_encode(&body, &operation, nullptr);
+	request.body = buffer_slice(&body);
+	assert_int_equal(caller_result(caller, caller_ask(caller, request)), SYNOD_OK);
+	buffer_fini(&body);
 }
 
 /* Leave three stopped members that hold level 7, with a rule at PATH. */

@@ -622,7 +622,7 @@ main(void)
 		TEST_AT_LEVEL(sasl_logins_count_from_level_5, 4),
 		TEST_AT_LEVEL(a_write_runs_as_the_mapped_user_from_level_5, 4),
 		TEST(keys_of_consul_obey_acls),
-		TEST(a_forged_lock_does_not_change_a_protected_key),
+		TEST_AT_LEVEL(a_forged_lock_does_not_change_a_protected_key, 8),
 		TEST(a_large_prefix_delete_keeps_protected_folders),
 		TEST(lists_are_stored_once_and_end_with_the_history),
 		TEST(the_bytes_of_distinct_lists_are_limited),
