@@ -187,6 +187,21 @@ add_update(struct writes *writes, const char *path, const struct node_state *cur
 			wanted->acl.count > 0 ? &wanted->acl : &open;
 }
 
+/* A write of flags needs the permission to write their key, so it goes before the last operation if
+ * that sets an ACL.  A folder key of 0.2.0 is the parent of its flags, and must exist first. */
+static void
+add_flags(struct writes *writes, const char *flags_path, const char *flags)
+{
+	struct synod_operation *last = &writes->operations[writes->count - 1], moved = *last;
+
+	add(writes, SYNOD_OP_PUT, flags_path, slice_of(flags))->make_parents = true;
+	if (moved.write->acl != nullptr &&
+	    !path_is_within(slice_of(flags_path), slice_of(moved.path))) {
+		last[0] = last[1];
+		last[1] = moved;
+	}
+}
+
 int
 node_state_write(struct synod *synod, const char *path, const struct node_state *current,
                  const struct node_state *wanted, struct synod_call call,
@@ -217,7 +232,7 @@ node_state_write(struct synod *synod, const char *path, const struct node_state 
 	snprintf(flags, sizeof flags, "%" PRIu64, wanted->flags);
 	if (wanted->flags != (drops_flags ? 0 : current->flags) &&
 	    metadata_path(path, KV_FLAGS, &flags_path))
-		add(&writes, SYNOD_OP_PUT, flags_path.bytes, slice_of(flags))->make_parents = true;
+		add_flags(&writes, flags_path.bytes, flags);
 	return synod_txn(synod,
 	                 &(struct synod_transaction){.then_operations = writes.operations,
 	                                             .then_count = writes.count},

@@ -365,6 +365,35 @@ restores() {
 	gone a
 }
 
+# Without access control, ACLs bind every client.
+read_only_keys_get_their_flags() {
+	start readonly
+	mkdir "$dir/key"
+	printf v >"$dir/key/.synod-data"
+	printf 'format 3\nflags: 9\nacl: world:anyone:r\n' >"$dir/key/.synod-node"
+	syncs 0
+	synod -q backup --force "$out/backup"
+	synod -q delete -r "$top"
+	synod -q restore "$out/backup" "$top"
+	[ "$(flags key) $(synod acl get "$top/key") $(field access_version key)" = '9 world:anyone:r 0' ]
+	exits 1 synod put "/consul/keys$top/key/!flags" 1 2>/dev/null
+	synod -q txn <<<"delete $top/key ; put $top/key other"
+	synod -q restore --overwrite "$out/backup" "$top"
+	[ "$(flags key) $(synod acl get "$top/key")" = '9 world:anyone:r' ]
+	top=/imported
+	synod -q import "$dir" $top
+	[ "$(flags key)" = 9 ]
+
+	# The layout of an export of / by 0.10.0.
+	top=/before-consul
+	mkdir -p "$out/root"{,/consul/keys}$top/key
+	printf v >"$out/root$top/key/.synod-data"
+	echo 'acl: world:anyone:r' >"$out/root$top/key/.synod-node"
+	printf 9 >"$out/root/consul/keys$top/key/!flags"
+	synod -q import "$out/root" /
+	[ "$(flags key) $(synod acl get $top/key)" = '9 world:anyone:r' ]
+}
+
 concurrent_writes() {
 	start races
 	printf new | tee "$dir/a" >"$dir/b"
@@ -399,4 +428,5 @@ changing_directories
 oversized_directories
 consul_flags
 restores
+read_only_keys_get_their_flags
 concurrent_writes
