@@ -1,6 +1,7 @@
 /* Reads files for import, and knows which names nodes can have. */
 #include "client/cli/util/files.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
@@ -101,6 +102,19 @@ files_is_metadata(const char *file)
 {
 	return strcmp(file, FILES_DATA_NAME) == 0 || strcmp(file, FILES_NODE_NAME) == 0 ||
 	       strcmp(file, FILES_LONG_NAME) == 0;
+}
+
+const char *
+files_similar_metadata(const char *file)
+{
+	char start[sizeof "synodnode"] = {};
+
+	for (size_t size = 0; *file != '\0' && size < sizeof start - 1; file++)
+		if (isalnum((unsigned char)*file))
+			start[size++] = (char)tolower((unsigned char)*file);
+	if (strcmp(start, "synodnode") == 0)
+		return FILES_NODE_NAME;
+	return strcmp(start, "synoddata") == 0 ? FILES_DATA_NAME : nullptr;
 }
 
 char *

@@ -255,6 +255,25 @@ mistyped_metadata() {
 	stops 1 'need a file .synod-data'
 }
 
+misnamed_metadata() {
+	local name real
+	start misnamed
+	echo 'acl: world:anyone:rwa' >"$dir/db/.synod-node"
+	printf value >"$dir/db/.synod-data"
+	syncs 0
+	for name in .synod-node.txt .Synod-Node .synod_node .synod-data.txt .SYNOD_DATA; do
+		case $name in *ode*) real=.synod-node ;; *) real=.synod-data ;; esac
+		mv "$dir/db/$real" "$dir/db/$name"
+		stops 1 "db/$name: not imported: its name resembles $real"
+		stops 1 "db/$name: not imported" --follow --force --overwrite
+		mv "$dir/db/$name" "$dir/db/$real"
+	done
+	touch "$dir"/db/{..synod-node.swp,.synod-node~,.synod-data.orig} "$dir"/{.gitignore,.synod,.node,.synod-=node}
+	syncs 0
+	syncs 0 --follow
+	[ "$(synod acl get "$top/db")" = world:anyone:rwa ]
+}
+
 incomplete_directories() {
 	mkdir -p "$out/clone"
 	start clone/site
@@ -423,6 +442,7 @@ other_nodes
 wrong_places
 files
 mistyped_metadata
+misnamed_metadata
 incomplete_directories
 changing_directories
 oversized_directories
