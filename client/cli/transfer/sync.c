@@ -345,6 +345,9 @@ commit(const struct sync *sync, const struct synod_transaction *transaction, uin
 		code = AGAIN;
 	else
 		code = cli_fail(sync->cli, subject, error, result);
+	if (error == SYNOD_DENIED && path_is_within(slice_of(subject), slice_of(KV_METADATA_PATH)))
+		cli_warn(sync->top, "setting Consul flags needs the admin permission on their key; "
+		                    "nothing was changed");
 	synod_result_free(result);
 	return code;
 }
