@@ -135,7 +135,7 @@ def test_end_of_service_reaches_every_process(ensemble, client, name, caplog, st
 
 
 ENDING_PROGRAM = """
-    import asyncio, sys, synod, synod.aio
+    import asyncio, atexit, sys, synod, synod.aio
     style, name, ending = sys.argv[1:]
     instance = name, "10.0.0.7", 8080
 
@@ -162,6 +162,11 @@ ENDING_PROGRAM = """
             serve(client.register(*instance))
     elif style == "plain":
         serve(synod.Client().register(*instance))
+    elif style.startswith("handler"):
+        client = synod.Client()
+        web = client.register(*instance)
+        atexit.register(client.close if style == "handler of client" else web.close)
+        serve(web)
     else:
         asyncio.run(main())
 """
@@ -169,6 +174,7 @@ ENDING_PROGRAM = """
 
 @pytest.mark.parametrize("style, ending", [
     *((style, "error") for style in ("blocks", "client", "plain", "async blocks", "async client")),
+    ("handler of client", "error"), ("handler of instance", "error"), ("handler of client", "exit"),
     ("blocks", "exit"), ("plain", "exit"), ("plain", "interrupt"), ("async blocks", "exit"), ("blocks", "undrained")])
 def test_drain_outlasts_only_a_failing_program(ensemble, client, name, style, ending):
     result = subprocess.run(python_command(ENDING_PROGRAM, style, name, ending), capture_output=True, text=True,

@@ -10,6 +10,7 @@ import os
 import struct
 import sys
 import threading
+import threading
 import time
 import warnings
 import weakref
@@ -97,6 +98,11 @@ def keep_drain(handle: Handle) -> None:
 def _has_uncaught_exception() -> bool:
     """An interactive session also records the exceptions that it has survived."""
     return not hasattr(sys, "ps1") and is_failure(type(getattr(sys, "last_exc", getattr(sys, "last_value", None))))
+
+
+def has_failed() -> bool:
+    """Whether an exception has ended the main thread.  The program's own exit handlers run before ours."""
+    return _has_uncaught_exception() and not threading.main_thread().is_alive()
 
 
 @atexit.register
@@ -291,6 +297,8 @@ class ClientCore:
     def _stop_work(self) -> bool:
         """Let no work begin, and tell that which runs to stop.  Return whether there is any to wait for."""
         if self._stop_began is None:
+            if has_failed() and not _handle.exiting.is_set():
+                self._keep_drains()
             self._waits_out_delays = not _handle.exiting.is_set()  # a daemon thread must not hold up the exit
             self._stop_began = time.monotonic()
         return self._has_work_to_await()

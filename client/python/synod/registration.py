@@ -9,7 +9,7 @@ from typing import Callable, NamedTuple, Optional
 from . import _arguments, _handle
 from ._arguments import Text, duration_ms, optional_text, text
 from ._blocking import BlockingBase
-from ._core import ClientCore, keep_drain, log, new_thread
+from ._core import ClientCore, has_failed, keep_drain, log, new_thread
 from ._decoding import Record, word
 from ._handle import Handle, Operation
 from ._library import constructor, function, query
@@ -121,16 +121,16 @@ class RegistrationBase(Resource):
         self._update_id()
         return status
 
-    def _begin_close(self, drain: Optional[float]) -> bool:
+    def _begin_close(self, drain: Optional[float], is_failing: bool = False) -> bool:
         """Return whether there is an outcome to wait for."""
         drain_ms = duration_ms(_arguments.seconds(drain or 0, "drain"), "drain", _arguments.U32_MAX - 1)
+        if is_failing or has_failed():
+            keep_drain(self._handle)
         self._is_closed = True
         return _deregister(self._handle.id, drain_ms) != Forked.code and not self._handle.client._is_closing
 
     def _begin_exit(self, kind: object) -> bool:
-        if is_failure(kind):
-            keep_drain(self._handle)
-        return self._begin_close(0)
+        return self._begin_close(0, is_failure(kind))
 
     def _end_close(self, record: Optional[Record]) -> None:
         if record is None or record.error == Unknown.code:
