@@ -25,7 +25,8 @@ final class WrapperVariables implements ApplicationListener<ApplicationEnvironme
             return;
         }
         Map<String, Object> variables = new HashMap<>(source.getSource());
-        if (variables.get("SYNOD_INHERITED") instanceof String mark && mark.startsWith(variables.get(ENDPOINTS) + " ")) {
+        if (variables.get("SYNOD_INHERITED") instanceof String mark
+                && mark.startsWith(variables.get(ENDPOINTS) + " ")) {
             variables.remove(ENDPOINTS);
         }
         variables.remove(CREDENTIALS, variables.get("SYNOD_INHERITED_FILE"));
