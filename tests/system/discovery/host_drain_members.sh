@@ -92,7 +92,7 @@ before=$(versions)
 
 echo "No instance returns while the drain moves to the address of the removed member."
 synod -q --timeout 60 member remove c
-until_true eval "synod host list | grep -E '^c .* passing'"
+until_true eval "synod host list | grep -E '^c .* unknown'"
 synod host list | grep -E '^10.0.0.3 .* draining +2'
 restart a
 restart b
