@@ -10,7 +10,6 @@ import os
 import struct
 import sys
 import threading
-import threading
 import time
 import warnings
 import weakref
