@@ -59,6 +59,22 @@ a_grant_takes_effect_except_for_the_hidden_key(void **state)
 }
 
 static void
+one_role_still_hides_what_another_grants(void **state)
+{
+	struct fixture *fixture = *state;
+
+	enable_access_control(fixture);
+	give_role(fixture, "staff", "ann");
+	give_role(fixture, "staff", "bob");
+	give_role(fixture, "interns", "bob");
+	grant(fixture, "/services/web/password", "interns", "none");
+	grant(fixture, WEB, "staff", "read");
+	raise_level(fixture);
+	assert_false(reads(fixture, "bob", WEB "/password"));
+	assert_true(reads(fixture, "ann", WEB "/password"));
+}
+
+static void
 a_rule_at_the_keys_own_node_is_kept(void **state)
 {
 	struct fixture *fixture = *state;
@@ -152,6 +168,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST_AT_LEVEL(a_grant_takes_effect_except_for_the_hidden_key, 7),
+		TEST_AT_LEVEL(one_role_still_hides_what_another_grants, 7),
 		TEST_AT_LEVEL(a_rule_at_the_keys_own_node_is_kept, 7),
 		TEST_AT_LEVEL(a_raise_from_level_8_adds_no_rule, 8),
 		cmocka_unit_test(no_combination_of_rules_and_roles_reveals_a_key),

@@ -210,6 +210,26 @@ deleted_queue_keeps_no_index(void **state)
 }
 
 static void
+queue_below_a_large_deleted_subtree_keeps_no_index(void **)
+{
+	struct fixture fixture;
+	char path[32];
+
+	fixture_open_with(&fixture, ":memory:", &(struct namespace_options){.cut_nodes = 8});
+	put(&fixture, "/top", NULL);
+	put(&fixture, "/top/q", NULL);
+	for (unsigned i = 0; i < 20; i++) {
+		snprintf(path, sizeof path, "/top/q/item-%04u", i);
+		assert_int_equal(put(&fixture, path, "x"), SYNOD_OK);
+	}
+	assert_int_equal(write_node(&fixture, OP_TAKE, 0, "/top/q", NULL), SYNOD_OK);
+	assert_int_equal(fixture.namespace->queues.count, 1);
+	assert_int_equal(write_node(&fixture, OP_DELETE, OP_RECURSIVE, "/top", NULL), SYNOD_OK);
+	assert_int_equal(fixture.namespace->queues.count, 0);
+	fixture_close(&fixture);
+}
+
+static void
 resent_write_returns_its_first_result_after_a_restart(void **state)
 {
 	struct fixture *fixture = *state;
@@ -468,6 +488,7 @@ main(void)
 		TEST_AT_LEVEL(counter_may_have_white_space_from_level_9, 8),
 		TEST(queue_keeps_its_order_when_its_numbers_get_longer),
 		TEST(deleted_queue_keeps_no_index),
+		cmocka_unit_test(queue_below_a_large_deleted_subtree_keeps_no_index),
 		TEST(resent_write_returns_its_first_result_after_a_restart),
 		TEST(failed_condition_changes_nothing),
 		TEST_AT_LEVEL(level_7_has_none_of_them, 7),
