@@ -387,7 +387,7 @@ watchdog_and_recovery() {
 
 	step "recover from the loss of the majority"
 	for number in 1 2; do follow "$A" recovery 'Recovering from the loss of a majority' "$number"; done
-	follow "$A" backup 'Recovering from the loss of a majority' 3
+	follow "$A" recovery 'Recovering from the loss of a majority' 3
 	prints '^restored$' synod -e "$A:7400" get /setting
 	on "$A" systemctl stop synodd
 	prints '^success$' property "$A" synodd Result
