@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Synod responds as a real Consul does, except for the rows of docs/compatibility/consul-differences.md.
+# Synod responds as a real Consul does, except for the documented differences; see differential/rules.py.
 #
 #     DIFFERENTIAL="--area kv,txn --seed 100 --sequences 50"   options of tests/system/consul/differential/main.py
 #     DIFFERENTIAL_SETUPS="open secured hosts"                 what Consul is compared with; see the functions below

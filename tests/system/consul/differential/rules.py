@@ -1,14 +1,15 @@
-"""The differences from Consul that are tolerated.  Each rule is a row of docs/compatibility/consul-differences.md.
+"""The differences from Consul that are tolerated.  Each rule is a row in one of PAGES.
 
 A rule's example is a sequence that shows the difference.  The test runs it, so a rule cannot outlive its cause.
 """
 
 import re
+from pathlib import Path
 from typing import Callable, NamedTuple
 
 import steps
 
-PAGE = "docs/compatibility/consul-differences.md"
+PAGES = ("docs/compatibility/consul-differences.md", "docs/internals/compatibility.md")
 RPC_ERROR = "rpc error making call: "  # see the rule rpc-error
 
 
@@ -35,8 +36,7 @@ def rule(*example):
 
 
 def documentation_errors():
-    with open(PAGE) as page:
-        rows = re.findall(r"^\| `([a-z0-9-]+)` \|", page.read(), re.M)
+    rows = [row for page in PAGES for row in re.findall(r"^\| `([a-z0-9-]+)` \|", Path(page).read_text(), re.M)]
     names = [rule.name for rule in RULES]
-    return [f"the rule {name} has no row in {PAGE}" for name in names if name not in rows] + \
-        [f"the row {name} of {PAGE} has no rule" for name in rows if name not in names]
+    return [f"the rule {name} has no row in {' or '.join(PAGES)}" for name in names if name not in rows] + \
+        [f"the row {name} has no rule" for name in rows if name not in names]
