@@ -14,7 +14,7 @@ PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 MANUAL = ("docs/", "etc/man/", "etc/synod.conf")
 MAY_NAME_RELEASES = ("docs/operating/upgrades.md", "docs/operating/older-releases.md",
-                     "docs/internals/feature-levels.md")
+                     "docs/internals/feature-levels.md", "docs/internals/old-releases.md")
 
 
 def read(path):
