@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"strings"
 	"sync"
@@ -21,9 +22,32 @@ type identity struct {
 	accessKey   string // the name of its file
 }
 
+var defaultGroups = sync.OnceValue(findDefaultGroups)
+
+// findDefaultGroups returns the groups that crypto/tls offers by default. They depend on GODEBUG, and
+// only a ClientHello shows them.
+func findDefaultGroups() (groups []tls.CurveID) {
+	client, server := net.Pipe()
+	defer server.Close()
+	go func() {
+		defer client.Close()
+		tls.Client(client, &tls.Config{ServerName: "synod"}).Handshake()
+	}()
+	tls.Server(server, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		groups = hello.SupportedCurves
+		return nil, errors.ErrUnsupported
+	}}).Handshake()
+	return groups
+}
+
 // tlsConfig returns a copy for one connection, or nil.
 func (id identity) tlsConfig() *tls.Config {
 	config := id.tls.Clone()
+	if config != nil && len(config.CurvePreferences) == 0 {
+		// Beside the ML-KEM hybrid, Go then sends a key share for X25519 instead of P-384. A member
+		// without ML-KEM would otherwise ask for that share, which takes a round trip.
+		config.CurvePreferences = defaultGroups()
+	}
 	if id.certificate != nil {
 		// Go would withhold one of config.Certificates from a member that does not list its CA,
 		// and the client would silently become anonymous.
