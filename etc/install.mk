@@ -172,19 +172,20 @@ image-root: deps-image programs ## the file system of the container image in bui
 	$(Q)rm -rf $(B)/image-root
 	$(Q)etc/container/image-root.sh $(B) $(B)/image-root
 
-AUDITWHEEL := $(abspath $(BUILD))/auditwheel
-$(AUDITWHEEL)/installed: client/python/auditwheel-requirements.txt | deps-wheel
+WHEEL_TOOLS := $(abspath $(BUILD))/wheel-tools
+$(WHEEL_TOOLS)/installed: client/python/wheel-requirements.txt | deps-wheel
 	$(Q)python3 -m venv --clear $(@D)
 	$(Q)$(@D)/bin/python -m pip install -q --disable-pip-version-check --only-binary :all: -r $<
 	$(Q)touch $@
 
 # auditwheel copies libsynod's dependencies into the wheel, and gives it the tag of the oldest glibc that they all work with.
 .PHONY: wheel
-wheel: deps-wheel shared-library $(AUDITWHEEL)/installed ## manylinux wheel and sdist of the Python package in build/wheel
+wheel: deps-wheel shared-library $(WHEEL_TOOLS)/installed ## manylinux wheel and sdist of the Python package in build/wheel
 	$(Q)rm -rf $(BUILD)/wheel
-	$(Q)SYNOD_LIBRARY=$(abspath $(B))/libsynod.so.$(SOVERSION) python3 -B client/python/build_backend/synod_build.py $(BUILD)/wheel >/dev/null
-	$(Q)PATH="$(AUDITWHEEL)/bin:$$PATH" SOURCE_DATE_EPOCH=$${SOURCE_DATE_EPOCH:-315532800} \
-		$(AUDITWHEEL)/bin/python -m auditwheel repair -w $(BUILD)/wheel $(BUILD)/wheel/*-linux_*.whl
+	$(Q)cd client/python && SYNOD_LIBRARY=$(abspath $(B))/libsynod.so.$(SOVERSION) \
+		$(WHEEL_TOOLS)/bin/python -B -m hatchling build -d $(abspath $(BUILD))/wheel
+	$(Q)PATH="$(WHEEL_TOOLS)/bin:$$PATH" SOURCE_DATE_EPOCH=$${SOURCE_DATE_EPOCH:-315532800} \
+		$(WHEEL_TOOLS)/bin/python -m auditwheel repair -w $(BUILD)/wheel $(BUILD)/wheel/*-linux_*.whl
 	$(Q)rm $(BUILD)/wheel/*-linux_*.whl
 
 .PHONY: dist

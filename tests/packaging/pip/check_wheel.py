@@ -1,4 +1,4 @@
-"""Checks a wheel's RECORD, tag and licences, and unpacks it:  check_wheel.py WHEEL DIRECTORY"""
+"""Checks a wheel's RECORD, tag, licences and files, and unpacks it:  check_wheel.py WHEEL DIRECTORY"""
 
 import base64
 import csv
@@ -7,6 +7,7 @@ import hashlib
 import re
 import sys
 import zipfile
+from pathlib import Path
 
 with zipfile.ZipFile(sys.argv[1]) as wheel:
     files = {name: wheel.read(name) for name in wheel.namelist() if not name.endswith("/")}
@@ -25,6 +26,11 @@ assert record == {name: ("sha256=" + base64.urlsafe_b64encode(hashlib.sha256(dat
 bundled = {re.fullmatch(r"synod.libs/lib(.+)-\w{8}\.so.*", name)[1] for name in files if name.startswith("synod.libs/")}
 assert bundled >= {"ssl", "crypto", "cjson", "xxhash"}
 licences = {"ssl": "openssl", "crypto": "openssl", "msgpackc": "msgpack-c"}
-for name in "synod", "msgpack-c", *(licences.get(library, library) for library in bundled):
-    assert b"Copyright" in files[f"{info}licenses/{name}.txt"]
+assert b"Copyright" in files[f"{info}licenses/LICENSE"]
+for name in "msgpack-c", *(licences.get(library, library) for library in bundled):
+    assert b"Copyright" in files[f"{info}licenses/licenses/{name}.txt"]
+assert email.message_from_bytes(files[info + "WHEEL"])["Root-Is-Purelib"] == "false"
+sources = {path.relative_to("client/python").as_posix() for path in Path("client/python/synod").rglob("*.py")}
+packaged = {name for name in files if name.startswith("synod/")}
+assert packaged == sources | {"synod/py.typed", "synod/_native/libsynod.so.1"}, packaged ^ sources
 assert all(name.startswith(("synod/", "synod.libs/", info)) for name in files)

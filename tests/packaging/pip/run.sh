@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs the Python package with pip in each supported way, into clean virtual environments and without an index.
-# Only `make wheel` uses one, for auditwheel.
+# Installs the Python package with pip in each supported way, into clean virtual environments.
+# The build tools are downloaded once, and pip then works without an index.
 # Only the sdist compiles the library; a checkout is built from the same list of files.  Part of `make installcheck`.
 # The wheel also runs in a mount namespace without the system's OpenSSL.
 set -eu
@@ -41,6 +41,12 @@ use() (
 	echo "pip: works from $1"
 )
 
+# hatch_in PROJECT ARGUMENT...: builds the package in that directory, as `make wheel` does.
+hatch_in() (
+	cd "$1"
+	"$BUILD/wheel-tools/bin/python" -m hatchling build "${@:2}"
+)
+
 # check_native DIRECTORY: the package's libsynod is stripped, and calls its own functions.
 check_native() {
 	local file=$1/libsynod.so.1
@@ -52,9 +58,11 @@ cp tests/packaging/pip/test_*.py "$place"
 before=$(find client/python "$BUILD/release" -type f | sort)
 
 quietly "$MAKE_PROGRAM" "BUILD=$BUILD" wheel
+# If pyproject.toml pins another hatchling than the requirements do, pip will not find it.  `pip install -e` needs editables.
+quietly /usr/bin/python3 -m pip download --only-binary :all: -d "$place/tools" -c client/python/wheel-requirements.txt hatchling editables==0.6
 unset "${!PIP_@}"
-export PIP_CONFIG_FILE=/dev/null PIP_NO_INDEX=1 PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1
-auditwheel=(env "PATH=$BUILD/auditwheel/bin:$PATH" python -m auditwheel)
+export PIP_CONFIG_FILE=/dev/null PIP_NO_INDEX=1 PIP_FIND_LINKS=$place/tools PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1
+auditwheel=(env "PATH=$BUILD/wheel-tools/bin:$PATH" python -m auditwheel)
 wheel=$(echo "$BUILD"/wheel/*.whl)
 sdist=$(echo "$BUILD"/wheel/*.tar.gz)
 /usr/bin/python3 tests/packaging/pip/check_wheel.py "$wheel" "$place/unpacked"
@@ -73,7 +81,8 @@ quietly pip_in wheel uninstall -y synod
 
 # Another directory, time and umask give the same archives.
 (umask 077 && tar -xzmf "$sdist" -C "$place" --no-same-permissions)
-SYNOD_LIBRARY=$library quietly python3 "$place"/synod-*/build_backend/synod_build.py "$place/again"
+SYNOD_LIBRARY=$library quietly hatch_in "$place"/synod-*/ -d "$place/again"
+[ -f "$(echo "$place"/again/synod-*-py3-none-linux_*.whl)" ] || fail "the wheel is not for any Python on this platform: $(ls "$place/again")"
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-315532800} quietly "${auditwheel[@]}" repair -w "$place/again" "$place"/again/*.whl
 diff -r -x '*-linux_*.whl' "$BUILD/wheel" "$place/again" || fail "the archives are not reproducible"
 
@@ -100,13 +109,15 @@ fi
 
 mkdir -p "$place/a/b"
 cp -r client/python "$place/a/b"
-backend=(/usr/bin/python3 "$place/a/b/python/build_backend/synod_build.py" "$place/refused")
+backend=(hatch_in "$place/a/b/python" -t wheel -d "$place/refused")
 refused 'set SYNOD_LIBRARY' "${backend[@]}"
 SYNOD_LIBRARY=/missing refused 'not a file' "${backend[@]}"
 SYNOD_LIBRARY=$PWD/LICENSE refused 'cannot put .* into a wheel' "${backend[@]}"
 SYNOD_LIBRARY=$(cc -print-file-name=libssl.so) refused 'does not work with this libsynod' "${backend[@]}"
 SYNOD_LIBRARY=$place/unpacked/synod/_native/libsynod.so.1 refused 'does not work with this libsynod' "${backend[@]}"
 SYNOD_LIBRARY=$library quietly pip_in copy install "$place/a/b/python"
+sed -i 's/^version = .*/version = "99.0.0"/' "$place/a/b/python/pyproject.toml"
+SYNOD_LIBRARY=$library refused 'but this package is 99.0.0' "${backend[@]}"
 
 [ "$before" = "$(find client/python "$BUILD/release" -type f | sort)" ] || fail "pip wrote into the source tree"
 echo "pip: passed"
