@@ -134,6 +134,7 @@ try_to_commit(struct executor *executor)
 	}
 	executor->commit_wait_ms = executor->options.commit_interval_ms;
 	namespace_committed(executor->namespace);
+	executor->committed = namespace_applied(executor->namespace);
 	error = copying_on_commit(&executor->copying,
 	                          namespace_journal_needed_after(executor->namespace));
 	stall_end(&executor->meter, STALL_CHECKPOINT);
@@ -174,6 +175,12 @@ has_enough_to_commit(const struct executor *executor)
 	       (nodes >= executor->commit_nodes && nodes * 4 >= slots * 3);
 }
 
+bool
+commit_is_ahead_of_journal(const struct executor *executor)
+{
+	return namespace_applied(executor->namespace) > executor->journaled;
+}
+
 void
 commit_now(struct executor *executor)
 {
@@ -182,6 +189,13 @@ commit_now(struct executor *executor)
 	uint64_t begun_us = clock_now_us(executor->options.clock);
 	bool was_deferring = namespace_is_deferring(executor->namespace);
 
+	if (commit_is_ahead_of_journal(executor)) {
+		/* Only a commit lets a full journal be trimmed, so neither would ever go on. */
+		if (executor->is_journal_full)
+			recover_from_error(executor, SYNOD_NO_SPACE, "cannot extend the journal");
+		return;
+	}
+	executor->awaits_journal = false;
 	if (atomic_exchange(&executor->wants_checkpoint, false))
 		database_want_checkpoint(executor->database);
 	crash_record_begin_commit(&executor->crash_loop.record, slot);

@@ -175,6 +175,7 @@ executor_new(const struct executor_options *options)
 
 	executor->options = *options;
 	executor->promised = options->promised;
+	executor->journaled = UINT64_MAX;
 	if (executor->options.commit_interval_ms == 0)
 		executor->options.commit_interval_ms = COMMIT_INTERVAL_MS;
 	executor->commit_wait_ms = executor->options.commit_interval_ms;
@@ -312,6 +313,32 @@ executor_set_low_space(struct executor *executor, bool is_space_low)
 {
 	if (atomic_exchange(&executor->is_space_low, is_space_low) && !is_space_low)
 		executor->has_space_again = true;
+}
+
+void
+executor_set_journaled(struct executor *executor, uint64_t slot)
+{
+	/* This runs after each step of Paxos, and a store costs more than a load. */
+	if (executor->journaled != slot)
+		executor->journaled = slot;
+}
+
+void
+executor_set_journal_full(struct executor *executor, bool is_full)
+{
+	executor->is_journal_full = is_full;
+}
+
+uint64_t
+executor_committed(const struct executor *executor)
+{
+	return executor->committed;
+}
+
+bool
+executor_awaits_journal(const struct executor *executor)
+{
+	return executor->awaits_journal;
 }
 
 static void

@@ -90,15 +90,11 @@ held_history_blocks_copy(const struct executor *executor)
 }
 
 bool
-held_history_delays(struct executor *executor, const struct pending *pending)
+held_history_delays_copy(struct executor *executor)
 {
-	struct slice body = {pending->body, pending->body_size};
 	uint64_t now_ms;
-	struct operation backup;
 
-	if (pending->op != OP_BACKUP || !can_write(executor) ||
-	    !held_history_blocks_copy(executor) ||
-	    request_body_decode(OP_BACKUP, body, &backup, NULL) != SYNOD_OK || backup.copy != 0)
+	if (!can_write(executor) || !held_history_blocks_copy(executor))
 		return false;
 	now_ms = clock_now_ms(executor->options.clock);
 	if (now_ms >= executor->held.paused_until_ms)

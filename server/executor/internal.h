@@ -77,6 +77,10 @@ struct executor {
 	struct backups snapshots; /* for other members */
 
 	/* Committing. */
+	_Atomic(uint64_t) journaled; /* executor_set_journaled() */
+	_Atomic(uint64_t) committed; /* executor_committed() */
+	atomic_bool is_journal_full;
+	atomic_bool awaits_journal;
 	uint64_t committed_ms;   /* when the last attempt ended */
 	unsigned commit_wait_ms; /* the delay before the next attempt */
 	uint64_t deferred_total; /* rows that had been deferred at the last commit, */
@@ -184,6 +188,8 @@ void respond_released(struct executor *executor);
 
 /* commit.c */
 
+/* Return true if the journal lacks an applied slot.  Nothing is committed then. */
+bool commit_is_ahead_of_journal(const struct executor *executor);
 void commit_now(struct executor *executor);
 /* Commit if enough has changed since the last commit. */
 void commit_if_large(struct executor *executor);
@@ -204,8 +210,8 @@ void held_history_tick(struct executor *executor);
 void held_history_on_item(struct executor *executor);
 /* Return true if a copy of the database would lack part of the history. */
 bool held_history_blocks_copy(const struct executor *executor);
-/* Return true if PENDING begins such a copy and must wait.  The chunks are then written soon. */
-bool held_history_delays(struct executor *executor, const struct pending *pending);
+/* Return true if such a copy must wait.  The chunks are then written soon. */
+bool held_history_delays_copy(struct executor *executor);
 /* Write all of them, before a stop. */
 void held_history_write_all(struct executor *executor);
 /* Keep the chunks while the namespace is closed, and give them to the reopened one. */

@@ -15,7 +15,8 @@
  *   - nothing has been chosen for defer_stall_ms, because a prompt voter may have stopped;
  *   - the link to a prompt voter is lost;
  *   - they fill a large batch;
- *   - leadership is being transferred, the epoch is ending, or a voter is short of space.
+ *   - leadership is being transferred, the epoch is ending, a voter is short of space, or the
+ *     leader's journal is late.
  *
  * Deferring only delays messages, so safety does not depend on it.
  */

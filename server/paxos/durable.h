@@ -22,7 +22,6 @@ struct durable_pending {
 	uint64_t token;
 	struct durable_state state;
 	uint64_t pushed_ms;
-	uint64_t chosen_ms; /* valid in the first `chosen_count` elements */
 };
 
 struct durable {
@@ -32,7 +31,6 @@ struct durable {
 	struct durable_pending *pending;
 	uint32_t pending_head, pending_count, pending_capacity;
 	/* Only for timeouts. */
-	uint32_t chosen_count; /* pending operations whose entries were chosen without this disk */
 	uint64_t completed_ms; /* of the last write */
 	uint64_t write_ms;     /* how long the disk needed for it */
 };
@@ -49,12 +47,9 @@ uint64_t durable_push(struct durable *durable, const struct durable_state *state
 /* Everything up to TOKEN is on disk. */
 void durable_complete(struct durable *durable, uint64_t token, uint64_t now_ms);
 
-/* Record that the log is chosen up to SLOT. */
-void durable_note_chosen(struct durable *durable, uint64_t slot, uint64_t now_ms);
-
-/* Return how long the other voters needed to choose the entries of the oldest pending operation, or
- * UINT64_MAX if they have not. */
-uint64_t durable_others_ms(const struct durable *durable);
+/* Return how long the oldest pending operation has waited, or the last write took if that is
+ * longer; 0 if nothing is pending. */
+uint64_t durable_late_ms(const struct durable *durable, uint64_t now_ms);
 
 /* Nothing is under way. */
 int durable_is_settled(const struct durable *durable);

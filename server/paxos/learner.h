@@ -18,8 +18,8 @@ void learner_on_chosen(struct paxos *paxos, struct ballot ballot, uint64_t slot,
 void learner_on_applied(struct paxos *paxos, uint64_t slot);
 
 /*
- * What may be applied: chosen, and durable here.  A database must never be ahead
- * of its own journal, or a crash would leave it with values that the log lacks.
+ * What may be applied: what is chosen.  That is durable on a quorum, so it need not be durable
+ * here. Only a STOP must be, because the member then records that its journal has the whole epoch.
  */
 uint64_t learner_applicable(const struct paxos *paxos);
 

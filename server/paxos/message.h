@@ -102,6 +102,7 @@ struct paxos_message {
 
 enum message_flags {
 	MESSAGE_GRANTED = 1 << 0,
+	MESSAGE_PROMISING = 1 << 0,  /* HEARTBEAT_ANSWER: its promise of b is not durable yet */
 	MESSAGE_LAST = 1 << 1,       /* PROMISE: the suffix is complete with this page */
 	MESSAGE_DEFERRABLE = 1 << 1, /* ACCEPTED: no client waits here, see defer.h */
 	MESSAGE_BY_TRANSFER = 1 << 2,

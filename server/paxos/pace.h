@@ -30,6 +30,9 @@
 #define PACE_MAX     8
 #define PACE_KEPT_MS 5000
 
+/* A journal is late once a write takes this long. */
+#define PACE_JOURNAL_LATE_MS 20
+
 /* A write has stalled once it takes this many times as long as a comparable one. */
 #define PACE_STALL_FACTOR 4
 /* Or, on a disk that was fast, this long.  That is before the member sheds its clients. */
@@ -54,8 +57,8 @@ void pace_fail(struct paxos *paxos);
 uint64_t pace_timeout_min_ms(const struct paxos *paxos);
 uint64_t pace_timeout_max_ms(const struct paxos *paxos);
 
-/* How long a leader's journal or namespace may stall before it steps down.  An election helps only
- * if the other disks are faster. */
+/* How long a leader's journal or namespace may stall before it steps down.  A late journal
+ * delays no client while the other disks are faster, and otherwise an election does not help. */
 uint64_t pace_journal_limit_ms(const struct paxos *paxos);
 uint64_t pace_namespace_limit_ms(const struct paxos *paxos);
 

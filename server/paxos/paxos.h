@@ -14,7 +14,7 @@
  *     that must not leave earlier (PREPARE, PROMISE, ACCEPTED): update->messages
  *     may all be sent at once, before or after the persist operations;
  *   - feed chosen entries to the namespace in order and report progress with
- *     EVENT_APPLIED;
+ *     EVENT_APPLIED, but commit none before it is durable here;
  *   - call again, at the latest, at paxos_deadline();
  *   - on a failed write or sync: stop the process.
  *
@@ -303,7 +303,7 @@ struct paxos_view {
 	struct ballot accepted;
 	uint64_t length;
 	uint64_t durable_length;
-	uint64_t chosen; /* and durable here: may be applied */
+	uint64_t chosen; /* may be applied: see learner.h */
 	uint64_t applied;
 	uint64_t epoch;
 	bool is_voter, is_learner; /* neither: this member is out */
@@ -340,6 +340,9 @@ uint64_t paxos_away_ms(const struct paxos *paxos, uint64_t now_ms);
 
 /* The worst delay that was seen lately, of timers, messages and answers. */
 uint64_t paxos_delay_ms(const struct paxos *paxos, uint64_t now_ms);
+
+/* How long this member's journal writes take at present, if they are late; otherwise 0. */
+uint64_t paxos_journal_late_ms(const struct paxos *paxos, uint64_t now_ms);
 
 /* For how long others may be silent: the longest election time-out, as it is at present. */
 uint64_t paxos_patience_ms(const struct paxos *paxos);

@@ -47,6 +47,7 @@ struct voter {
 	uint64_t told;    /* the `chosen` it was last told */
 	uint64_t load;    /* id of the load under way, 0 for none */
 	bool is_behind;   /* it was told that it needs a snapshot, and has not answered since */
+	bool is_early;    /* it got values before its promise was durable: see replicate.c */
 	bool no_space;
 	bool low_space;
 	bool is_eager; /* wants to know at once what is chosen */

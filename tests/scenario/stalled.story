@@ -4,9 +4,9 @@ start
 timeout 1
 deliver all
 run 10
-stall 1 100
+stall 1 3900
 expect serving 1
-stall 1 500
+stall 1 4000
 expect 1 LOST_STALLED
 expect role 1 follower
 run 1500

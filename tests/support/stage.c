@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "server/executor/internal.h"
 #include "server/member/snapshots.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -27,6 +28,8 @@ run_member(struct stage_member *row)
 	bool has_run;
 
 	do {
+		if (row->waits_for_journal)
+			member->executor->awaits_journal = true;
 		has_run = actor_run(member->actor);
 		if (!row->is_recorder_stuck) {
 			has_run |= recorder_run(member->recorder);

@@ -26,7 +26,8 @@ struct stage_member {
 	char name[2];
 	bool is_recorder_stuck, is_executor_stuck; /* they do nothing meanwhile */
 	bool is_asleep;                            /* nor does anything else of it */
-	bool has_joined;                           /* an ensemble that was there */
+	bool waits_for_journal; /* it applies only what its journal has, as before a backup */
+	bool has_joined;        /* an ensemble that was there */
 	struct stage *stage;
 	char peers[32]; /* addresses */
 	char clients[32];

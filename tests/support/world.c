@@ -787,7 +787,10 @@ world_apply(struct world *world, struct world_member *member, uint64_t count)
 	paxos_view(member->paxos, &view);
 	if (member->applied + count < view.chosen)
 		view.chosen = member->applied + count;
-	if (view.chosen == member->applied)
+	/* What is applied here survives a crash, so it counts as committed. */
+	if (view.chosen > view.durable_length)
+		view.chosen = view.durable_length;
+	if (view.chosen <= member->applied)
 		return;
 	for (uint64_t slot = member->applied + 1; slot <= view.chosen; slot++)
 		CHECK(entry_equal(member->disk.entries[slot - 1], world->chosen[slot - 1]));

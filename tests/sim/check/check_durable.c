@@ -121,6 +121,7 @@ check_durable_on_message(struct check_durable *check, struct host *host,
 		note_length(told, message->ballot, message->length);
 		break;
 	case MESSAGE_HEARTBEAT_ANSWER:
+		check->world->statistics.promising += (message->flags & MESSAGE_PROMISING) != 0;
 		if (message->length > 0)
 			note_length(told, message->ballot, message->length);
 		break;
@@ -167,6 +168,22 @@ check_durable_on_start(struct check_durable *check, struct host *host)
 		           host->name);
 }
 
+static void
+check_commit(struct check_durable *check, const struct host *host)
+{
+	const struct member *member = host->member;
+	const struct namespace *namespace = executor_namespace(member->executor);
+
+	if (namespace == NULL)
+		return;
+	check->world->statistics.ahead_of_journal +=
+		namespace_applied(namespace) > member->view.durable_length;
+	if (namespace_committed_slot(namespace) > member->view.durable_length)
+		world_fail(check->world, "commit", "%s has committed slot %lu, durable only to %lu",
+		           host->name, (unsigned long)namespace_committed_slot(namespace),
+		           (unsigned long)member->view.durable_length);
+}
+
 void
 check_durable_on_run(struct check_durable *check, struct host *host)
 {
@@ -185,6 +202,7 @@ check_durable_on_run(struct check_durable *check, struct host *host)
 		           (unsigned long)view->length);
 	told->seen = view->ballot;
 	note_own(told, host);
+	check_commit(check, host);
 }
 
 static bool

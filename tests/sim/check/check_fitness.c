@@ -2,13 +2,15 @@
  * Slow members, one situation after the other, while a client writes (server/member/fitness.h).
  *
  * A member that alone is slow must report that and give up leadership, and retire if its storage is
- * the cause.  No other member may do any of that at any time.  If the slow ones are too many, or a
- * member is only far away, nothing may change.  Afterwards every member must return to normal.
+ * the cause.  Slow syncs must not delay what it applies.  No other member may do any of that at any
+ * time.  If the slow ones are too many, or a member is only far away, nothing may change.
+ * Afterwards every member must return to normal.
  */
 #include <string.h>
 #include <sys/param.h>
 
 #include "client/synod.h"
+#include "server/member/feed.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -89,7 +91,8 @@ struct check_fitness {
 	struct host *leader;
 	struct ballot ballot;
 	unsigned handovers;
-	unsigned writes; /* in flight */
+	unsigned writes;    /* in flight */
+	uint64_t chosen[2]; /* by the leader, one and two steps ago */
 };
 
 /* Members are counted from the one that led at first. */
@@ -116,7 +119,8 @@ static void
 slow_down(const struct check_fitness *check, struct host *host)
 {
 	uint64_t timeout_us = 2000 * check->world->options.election_ms;
-	uint64_t queue_max_us = timeout_us * 3 / 5;
+	/* A link is late from a round trip of one timeout, and its traffic excuses a fifth more. */
+	uint64_t queue_max_us = timeout_us * 7 / 10;
 
 	switch (check->situation->cause) {
 	case SYNCS: host->fixed_sync_us = timeout_us * 3 / 5; break;
@@ -201,7 +205,7 @@ expect_no_overreaction(struct check_fitness *check)
 
 		if (!host->is_up || situation->outcome == ONE_HANDOVER)
 			continue;
-		expect(check, is_odd || host->member->fitness.problem == NULL, host,
+		expect(check, is_odd || host->member->fitness.decision.problem == NULL, host,
 		       "is reported as slow");
 		if (situation->cause == FAR_RESTART && is_victim(check, rank) &&
 		    check->step < FAULT_US / STEP_US / 2)
@@ -211,6 +215,23 @@ expect_no_overreaction(struct check_fitness *check)
 		               host->member->watchdog.state == READINESS_OK,
 		       host, "is not ready");
 	}
+}
+
+/* Also across the handover.  A sync takes longer than two steps. */
+static void
+expect_no_wait_for_syncs(struct check_fitness *check)
+{
+	const struct situation *situation = check->situation;
+	const struct host *victim = member_at(check, situation->victims == A_FOLLOWER);
+	const struct host *leader = sites_leader(check->world);
+
+	if (situation->cause == SYNCS && situation->outcome == RETIRED &&
+	    feed_stalled_ms(victim->member) == 0)
+		expect(check, victim->member->applied >= check->chosen[1], victim,
+		       "waits for its own disk");
+	check->chosen[1] = check->chosen[0];
+	if (leader != NULL)
+		check->chosen[0] = leader->member->view.chosen;
 }
 
 static void
@@ -233,7 +254,8 @@ expect_relief(const struct check_fitness *check, const struct host *victim)
 	bool has_neighbour = false;
 
 	expect(check, victim->member->view.role != ROLE_LEADER, victim, "still leads");
-	expect(check, victim->member->fitness.problem != NULL, victim, "is not reported as slow");
+	expect(check, victim->member->fitness.decision.problem != NULL, victim,
+	       "is not reported as slow");
 	expect(check, !victim->member->fitness.is_on_trial, victim,
 	       "would tolerate a late successor, although that has been prompt");
 	if (check->situation->outcome != RETIRED)
@@ -282,7 +304,8 @@ begin_situation(struct check_fitness *check)
 	for (unsigned i = 0; i < members; i++) {
 		const struct host *host = world->hosts[i];
 
-		expect(check, host->member->fitness.problem == NULL, host, "has not recovered");
+		expect(check, host->member->fitness.decision.problem == NULL, host,
+		       "has not recovered");
 		/* It is so for a minute after it gave up leadership for its pauses. */
 		if (fitness_avoids_leadership(host->member))
 			return false;
@@ -324,6 +347,7 @@ check_fitness_advance(struct world *world, void **state)
 			member_at(check, rank)->link_delay_us = 0;
 	keep_writing(check);
 	expect_no_overreaction(check);
+	expect_no_wait_for_syncs(check);
 	if (check->step == STALLS_US / STEP_US)
 		expect_timely_relief(check);
 	if (check->step == FAULT_US / STEP_US)

@@ -276,6 +276,7 @@ code_voter(struct coder *coder, struct voter *voter)
 	code_u64(coder, &voter->matched);
 	code_u64(coder, &voter->told);
 	code_u64(coder, &voter->load);
+	CODE(voter->is_early);
 	CODE(voter->no_space);
 	CODE(voter->is_eager);
 	code_flights(coder, voter);

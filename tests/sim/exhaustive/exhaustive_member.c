@@ -282,6 +282,9 @@ step(struct paxos_event *event)
 		return;
 	}
 	paxos_view(now.paxos, &view);
+	/* What is applied here survives a crash, so it counts as committed. */
+	if (view.chosen > view.durable_length)
+		view.chosen = view.durable_length;
 	if (view.chosen > now.shell.applied) {
 		now.shell.applied = (uint8_t)view.chosen;
 		step(&(struct paxos_event){.type = EVENT_APPLIED, .applied = view.chosen});

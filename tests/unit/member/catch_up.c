@@ -112,6 +112,7 @@ assert_replay_refuses(unsigned index, bool has_rules)
 	uint64_t first;
 
 	stage->members[index].is_recorder_stuck = true;
+	stage->members[index].waits_for_journal = true;
 	stage_run(stage, 700);
 	assert_string_equal(zookeeper_listener_refusal(stage->members[index].member), CATCHING_UP);
 	caller_open(&guest, stage, index);
@@ -130,6 +131,7 @@ assert_replay_refuses(unsigned index, bool has_rules)
 	                       caller_request(&guest, &(struct operation){.op = OP_SESSIONS}), 100);
 	assert_true(listing == NULL || listing->error == SYNOD_RETRY);
 	stage->members[index].is_recorder_stuck = false;
+	stage->members[index].waits_for_journal = false;
 	for (uint64_t xid = first; xid < guest.last_xid; xid++)
 		assert_refused(xid);
 	stage_run(stage, 1000);

@@ -106,33 +106,6 @@ a_follower_without_its_database_applies_its_whole_journal(void **state)
 	stage_free(stage);
 }
 
-/* What is chosen but not durable here stays out: the database must not get ahead of the journal. */
-static void
-nothing_is_applied_that_is_not_durable_here(void **state)
-{
-	struct stage *stage = stage_new(3);
-	struct member *follower = stage->members[2].member;
-	struct caller caller;
-	uint64_t applied;
-
-	(void)state;
-	caller_open(&caller, stage, 0);
-	caller_open_session(&caller, TIMEOUT_MS);
-	stage_run(stage, 500);
-	applied = follower->applied;
-	stage->members[2].is_recorder_stuck = true;
-	for (unsigned i = 0; i < 10; i++)
-		assert_int_equal(caller_result(&caller, caller_write(&caller, OP_PUT, "/a", "x")),
-		                 SYNOD_OK);
-	stage_run(stage, 200);
-	assert_int_equal(follower->applied, applied);
-	stage->members[2].is_recorder_stuck = false;
-	stage_run(stage, 500);
-	assert_int_equal(follower->applied, stage->members[0].member->applied);
-	caller_close(&caller);
-	stage_free(stage);
-}
-
 /* Its journal holds more than is chosen: that may still be replaced, and stays out. */
 static void
 nothing_is_applied_from_the_journal_that_is_not_chosen(void **state)
@@ -290,7 +263,6 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(writes_whose_entries_left_memory_are_answered_all_the_same),
 		cmocka_unit_test(a_follower_without_its_database_applies_its_whole_journal),
-		cmocka_unit_test(nothing_is_applied_that_is_not_durable_here),
 		cmocka_unit_test(nothing_is_applied_from_the_journal_that_is_not_chosen),
 		cmocka_unit_test(a_follower_applies_many_at_a_time_as_long_as_nobody_asks_it),
 		cmocka_unit_test(the_executor_is_given_large_values_a_few_at_a_time),

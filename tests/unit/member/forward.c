@@ -203,10 +203,12 @@ answers_of_the_leader_keep_their_order(void **state)
 	caller_open_session(&caller, TIMEOUT_MS);
 	assert_int_equal(caller_result(&caller, ask_watch(&caller, "/a")), SYNOD_OK);
 	stage->members[2].is_recorder_stuck = true;
+	stage->members[2].waits_for_journal = true;
 	for (unsigned i = 0; i < 6; i++) /* some are refused, which is true at once */
 		xids[i] = caller_write(&caller, i % 3 == 2 ? OP_CREATE : OP_PUT, "/a", "x");
 	assert_null(caller_await(&caller, xids[5], 300));
 	stage->members[2].is_recorder_stuck = false;
+	stage->members[2].waits_for_journal = false;
 	assert_int_equal(caller_result(&caller, xids[5]), SYNOD_EXISTS);
 	for (unsigned i = 0; i < caller.told_count; i++) {
 		const struct told *told = &caller.told[i];

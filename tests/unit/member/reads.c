@@ -145,6 +145,7 @@ a_read_at_a_follower_waits_until_it_has_applied_as_far(void **state)
 	                 SYNOD_OK);
 	stage_run(stage, 500);
 	stage->members[2].is_recorder_stuck = true;
+	stage->members[2].waits_for_journal = true;
 	assert_int_equal(caller_result(&writer, caller_write(&writer, OP_PUT, "/a", "new")),
 	                 SYNOD_OK);
 	assert_true(told_is(
@@ -157,6 +158,7 @@ a_read_at_a_follower_waits_until_it_has_applied_as_far(void **state)
 	assert_true(told_is(told, "old"));
 	assert_true(told->stale_ms >= 1000);
 	stage->members[2].is_recorder_stuck = false;
+	stage->members[2].waits_for_journal = false;
 	assert_true(told_is(caller_await(&reader, xid, 1000), "new"));
 	stage_run(stage, 200);
 	told = caller_await(&reader, caller_read(&reader, "/a", CONSISTENCY_LOCAL, 0), 1000);

@@ -18,6 +18,7 @@ struct fixture {
 	struct world world;
 	struct world_member *leader;
 	unsigned frozen;      /* bits of members that receive nothing */
+	member_id stalled;    /* its disk writes nothing */
 	unsigned accepts[10]; /* ACCEPTs delivered, by member */
 };
 
@@ -45,7 +46,8 @@ exchange(struct fixture *fixture)
 			world_deliver(world, 0, false);
 		}
 		for (member_id id = 1; id <= world->member_count; id++)
-			world_persist(world, world_member(world, id), UINT32_MAX);
+			if (id != fixture->stalled)
+				world_persist(world, world_member(world, id), UINT32_MAX);
 	} while (world->packet_count > 0);
 }
 
@@ -193,6 +195,24 @@ frozen_prompt_voter_delays_one_value_briefly(void **state)
 }
 
 static void
+nothing_is_deferred_while_the_journal_of_the_leader_is_late(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	begin(&fixture, 3, 0);
+	fixture.stalled = fixture.leader->id;
+	for (unsigned i = 0; i < 2 * PACE_JOURNAL_LATE_MS; i++) {
+		propose(&fixture, 1);
+		if (i >= PACE_JOURNAL_LATE_MS)
+			assert_int_equal(fixture.leader->paxos->chosen,
+			                 fixture.leader->paxos->log.length);
+		pass(&fixture, 1);
+	}
+	world_fini(&fixture.world);
+}
+
+static void
 lost_link_is_replaced_at_once(void **state)
 {
 	struct fixture fixture;
@@ -280,6 +300,7 @@ main(void)
 		cmocka_unit_test(only_a_quorum_gets_values_at_once),
 		cmocka_unit_test(deferred_member_gets_one_message_per_interval),
 		cmocka_unit_test(frozen_prompt_voter_delays_one_value_briefly),
+		cmocka_unit_test(nothing_is_deferred_while_the_journal_of_the_leader_is_late),
 		cmocka_unit_test(lost_link_is_replaced_at_once),
 		cmocka_unit_test(member_with_waiting_clients_is_not_deferred),
 		cmocka_unit_test(large_batch_is_sent_early),

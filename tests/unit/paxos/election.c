@@ -366,11 +366,10 @@ stall_that_deposes_ms(unsigned others_ms)
 }
 
 static void
-a_leader_compares_its_disk_with_the_others(void **state)
+a_leader_steps_down_only_for_a_hung_journal(void **state)
 {
 	(void)state;
-	assert_int_equal(stall_that_deposes_ms(50), 500);
-	assert_int_equal(stall_that_deposes_ms(700), 2800);
+	assert_int_equal(stall_that_deposes_ms(50), PACE_HUNG_MS);
 	assert_int_equal(stall_that_deposes_ms(60000), PACE_HUNG_MS);
 }
 
@@ -410,7 +409,7 @@ main(void)
 		cmocka_unit_test(a_candidate_gives_up_at_its_deadline),
 		cmocka_unit_test(a_sole_voter_that_stops_serving_was_in_contact_until_then),
 		cmocka_unit_test(a_voter_that_writes_a_promise_says_so_and_supports_no_rival),
-		cmocka_unit_test(a_leader_compares_its_disk_with_the_others),
+		cmocka_unit_test(a_leader_steps_down_only_for_a_hung_journal),
 		cmocka_unit_test(takes_over_from_a_leader_that_it_hears),
 	};
 

@@ -191,7 +191,7 @@ something_odd(struct world *world, struct world_member *member)
 		break;
 	case 1:
 		event.type = EVENT_STALLED;
-		event.stalled.journal_ms = pick(world, 0, 1000);
+		event.stalled.journal_ms = pick(world, 0, 8000);
 		break;
 	case 2:
 		event.type = EVENT_NO_SPACE;
@@ -366,7 +366,8 @@ help_those_behind(struct world *world)
 	struct world_member *source = &world->members[0];
 
 	for (unsigned i = 0; i < world->member_count; i++) {
-		if (world->members[i].paxos != NULL && world->members[i].applied > source->applied)
+		if (world->members[i].paxos != NULL &&
+		    (source->paxos == NULL || world->members[i].applied > source->applied))
 			source = &world->members[i];
 	}
 	for (unsigned i = 0; i < world->member_count; i++) {

@@ -132,7 +132,7 @@ stepping_down_fails_every_read(void **state)
 	for (int i = 0; i < 3; i++)
 		second = world_read(&world, world_member(&world, 1));
 	world_step(&world, world_member(&world, 1),
-	           &(struct paxos_event){.type = EVENT_STALLED, .stalled = {.journal_ms = 900}});
+	           &(struct paxos_event){.type = EVENT_STALLED, .stalled = {.journal_ms = 9000}});
 	assert_int_equal(world.reads[first].error, SYNOD_RETRY);
 	assert_int_equal(world.reads[second].error, SYNOD_RETRY);
 	world_fini(&world);
