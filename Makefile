@@ -57,6 +57,12 @@ FLAVOUR_CFLAGS_coverage := -Og -g --coverage -fprofile-update=atomic
 HARDENING_release      := -D_FORTIFY_SOURCE=2 -fstack-protector-strong
 HARDENING_LD_release   := -Wl,-z,relro,-z,now
 
+# synodd is optimized as a whole program.  The objects keep their ordinary code too, and everything else links that:
+# it is quicker, and the tests wrap functions.  CFLAGS=-fno-lto saves the time of that link.
+LTO_release := $(if $(filter -O0 -Og -fno-lto,$(CFLAGS)),,-flto=auto -ffat-lto-objects)
+LTO          = $(LTO_$(FLAVOUR))
+LINK_MODE    = $(if $(LTO_release),-fno-lto)
+
 WARNINGS := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith \
             -Wwrite-strings -Wundef -Wvla -Wformat=2
 ifeq ($(WERROR),1)
@@ -66,8 +72,8 @@ endif
 # The prefix map keeps the build's directory out of the programs, so that they can be reproduced.
 REAL_CPPFLAGS = -I. -D_GNU_SOURCE -DSYNOD_RELEASE='"$(VERSION)"' $(CPPFLAGS) $(CFLAGS_libraries)
 REAL_CFLAGS   = -std=c23 -fPIC -fvisibility=hidden -pthread -ffile-prefix-map=$(CURDIR)=. $(WARNINGS) \
-                $(FLAVOUR_CFLAGS_$(FLAVOUR)) $(HARDENING_$(FLAVOUR)) $(CFLAGS)
-REAL_LDFLAGS  = -pthread $(FLAVOUR_CFLAGS_$(FLAVOUR)) $(HARDENING_LD_$(FLAVOUR)) $(LDFLAGS)
+                $(FLAVOUR_CFLAGS_$(FLAVOUR)) $(HARDENING_$(FLAVOUR)) $(LTO) $(CFLAGS)
+REAL_LDFLAGS  = -pthread $(LINK_MODE) $(FLAVOUR_CFLAGS_$(FLAVOUR)) $(HARDENING_LD_$(FLAVOUR)) $(LDFLAGS)
 
 ifeq ($(V),1)
 Q :=
@@ -119,6 +125,8 @@ $(B)/obj/%.o: %.c | deps-build
 	$(call say,CC   $<)
 	$(Q)$(CC) $(REAL_CPPFLAGS) $(REAL_CFLAGS) -MMD -MP -c -o $@ $<
 
+$(B)/obj/client/cli/%.o: LTO :=
+$(B)/obj/tests/%.o: LTO :=
 $(B)/obj/server/daemon/main.o: Makefile # which has the version
 $(B)/obj/server/gateway/rest/console.o: $(call tree,server/gateway/rest/console,*.*)
 $(B)/obj/server/gateway/rest/openapi.o: docs/openapi.json
@@ -127,6 +135,8 @@ $(B)/obj/client/cli/completion.o: $(wildcard etc/completions/*)
 -include server/namespace/rules.mk
 
 # ---- programs ----
+
+$(B)/synodd: private LINK_MODE = $(LTO) -ffile-prefix-map=$(CURDIR)=.
 
 # The gateways are clients of their own member, so the server contains the library.
 $(B)/synodd $(B)/synodd-crashing: $(B)/obj/server/daemon/main.o $(call archives,gateway health json $(LIBRARY_LAYERS) $(SERVER_LAYERS))

@@ -13,7 +13,7 @@ $(B)/libsynod.a: $(call objects,$(SRC_library))
 	$(call say,AR   $@)
 	@mkdir -p $(B)/obj
 	$(Q)$(LD) -r -o $(B)/obj/libsynod.o $^
-	$(Q)$(OBJCOPY) --localize-hidden $(B)/obj/libsynod.o
+	$(Q)$(OBJCOPY) --localize-hidden -R '.gnu.lto_*' -R '.gnu.debuglto_*' $(B)/obj/libsynod.o
 	$(Q)rm -f $@ && $(AR) rcsD $@ $(B)/obj/libsynod.o
 
 $(B)/libsynod.so: $(B)/libsynod.so.$(SOVERSION)
