@@ -1,13 +1,13 @@
 // Makes an instance critical while it has a derived address that its host has lost. The instance must not move instead:
 // its ID and its host's drain name the address.
 
-import dgram from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv4 } from 'node:net';
 import { Checker, PublicFailure } from './check';
+import { lazy } from './lazy';
 
 async function isLost(address: string): Promise<boolean> {
-  const socket = dgram.createSocket(isIPv4(address) ? 'udp4' : 'udp6');
+  const socket = lazy.dgram.createSocket(isIPv4(address) ? 'udp4' : 'udp6');
   try {
     // A worker of node:cluster would otherwise ask the primary process for a socket.
     await once(socket.bind({ address, exclusive: true }), 'listening');

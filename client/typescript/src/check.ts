@@ -1,11 +1,12 @@
 // Health checks that the instance's own process runs.
 
-import http from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { splitAddress, unbracket } from './address';
 import { badArgument, checkKeys } from './arguments';
 import { now } from './clock';
 import { toError } from './errors';
 import { type Health, takesTraffic } from './instance';
+import { lazy } from './lazy';
 import { serviceNames, startTls } from './names';
 import { Notifier, Scope } from './scope';
 import { real } from './timers';
@@ -55,13 +56,13 @@ const MAX_REDIRECTS = 5;
 const isHttp = (url: URL) => /^https?:$/.test(url.protocol);
 
 /** Returns the head of the response, and closes the connection. */
-async function httpGet(url: URL, scope: Scope, signal: AbortSignal): Promise<http.IncomingMessage> {
+async function httpGet(url: URL, scope: Scope, signal: AbortSignal): Promise<IncomingMessage> {
   const isSecure = url.protocol === 'https:';
   const socket = await serviceNames.dial(scope, `${url.hostname}:${url.port || (isSecure ? 443 : 80)}`, Infinity);
   const createConnection = () => (isSecure ? startTls(socket, unbracket(url.hostname)) : socket);
   const options = { protocol: 'http:', signal, createConnection, headers: { host: url.host } };
-  return new Promise<http.IncomingMessage>((resolve, reject) => {
-    http.get(url, options, resolve).on('upgrade', resolve).on('error', reject);
+  return new Promise<IncomingMessage>((resolve, reject) => {
+    lazy.http.get(url, options, resolve).on('upgrade', resolve).on('error', reject);
   }).finally(() => socket.destroy());
 }
 

@@ -1,7 +1,7 @@
 // The frames of docs/internals/protocol.md: a header of 16 bytes with a checksum, and a body.
 
+import { checksum } from './checksum';
 import { type Fields, malformed, unpack } from './pack';
-import { xxh3 } from './xxh3';
 
 export const Frame = {
   HELLO: 1,
@@ -29,11 +29,6 @@ export interface Message {
   size: number;
 }
 
-function checksum({ buffer, byteOffset, length }: Buffer): number {
-  const seed = xxh3(new DataView(buffer, byteOffset, 12));
-  return xxh3(new DataView(buffer, byteOffset + HEADER_BYTES, length - HEADER_BYTES), seed).low;
-}
-
 /** Returns a frame whose body is `head` followed by `rest`. */
 export function encodeFrame(type: number, head: Uint8Array, rest?: Uint8Array): Buffer {
   const size = head.length + (rest?.length ?? 0);
@@ -43,7 +38,7 @@ export function encodeFrame(type: number, head: Uint8Array, rest?: Uint8Array): 
   frame.writeUInt32BE(0, 8);
   frame.set(head, HEADER_BYTES);
   if (rest) frame.set(rest, HEADER_BYTES + head.length);
-  frame.writeInt32BE(checksum(frame), 12);
+  frame.writeInt32BE(checksum(frame, frame.subarray(HEADER_BYTES)), 12);
   return frame;
 }
 
@@ -66,11 +61,12 @@ export class FrameReader {
       }
       if (!this.#join(HEADER_BYTES + size)) break;
       const frame = this.#joined.subarray(0, HEADER_BYTES + size);
-      if (frame.readInt32BE(12) !== checksum(frame)) throw malformed('wrong checksum');
+      const body = frame.subarray(HEADER_BYTES);
+      if (frame.readInt32BE(12) !== checksum(frame, body)) throw malformed('wrong checksum');
       this.#joined = this.#joined.subarray(frame.length);
       this.#size -= frame.length;
       const type = frame.readUInt8(7);
-      if (KNOWN_TYPES.has(type)) return { type, fields: unpack(frame.subarray(HEADER_BYTES)), size };
+      if (KNOWN_TYPES.has(type)) return { type, fields: unpack(body), size };
     }
     return undefined;
   }

@@ -1,8 +1,7 @@
 // What a client presents to a member. The files are read again for each connection.
 
-import { X509Certificate } from 'node:crypto';
 import path from 'node:path';
-import * as tls from 'node:tls';
+import type * as tls from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import {
   type Credentials,
@@ -14,6 +13,7 @@ import {
   readText,
 } from './credentials';
 import { is, type SynodError, toError } from './errors';
+import { lazy } from './lazy';
 import type { Value } from './pack';
 import { Rotation } from './rotation';
 
@@ -45,7 +45,7 @@ export function describeCertificate(identity: Identity): string {
   const own = identity.certificate.cert ?? identity.tls?.cert;
   if (own === undefined || Array.isArray(own)) return '';
   try {
-    return `, whose certificate is for ${JSON.stringify(new X509Certificate(own).subject)}`;
+    return `, whose certificate is for ${JSON.stringify(new lazy.crypto.X509Certificate(own).subject)}`;
   } catch {
     return '';
   }
@@ -68,7 +68,7 @@ function encodeLogin({ user, password, token, access_key: keyFile }: Credentials
 }
 
 function tlsOptions(ca: string | undefined, certificate: Certificate): tls.ConnectionOptions {
-  return { secureContext: tls.createSecureContext({ ca, ...certificate, minVersion: 'TLSv1.2' }) };
+  return { secureContext: lazy.tls.createSecureContext({ ca, ...certificate, minVersion: 'TLSv1.2' }) };
 }
 
 function readPem(name: string): string {
@@ -90,7 +90,7 @@ function readTls({
   if (!authority && !certificate) return { certificate: {} };
   const [ca, cert, privateKey] = [authority, certificate, certificate && key].map((name) => name && readPem(name));
   try {
-    if (ca) new X509Certificate(ca); // createSecureContext ignores a CA that it cannot parse
+    if (ca) new lazy.crypto.X509Certificate(ca); // createSecureContext ignores a CA that it cannot parse
     const own = { cert, key: privateKey };
     return { tls: tlsOptions(ca, own), ca, certificate: own };
   } catch (cause) {
@@ -110,7 +110,7 @@ export class IdentitySource {
   #latest: Identity;
 
   constructor(file: string | undefined, overrides: Credentials[], given?: tls.ConnectionOptions) {
-    this.#tls = given && { secureContext: tls.createSecureContext(given), ...given };
+    this.#tls = given && { secureContext: lazy.tls.createSecureContext(given), ...given };
     if (file && !path.isAbsolute(file)) file = process.cwd() + path.sep + file; // it must survive a chdir
     if (file) this.#fromFile = readCredentials(file);
     const ignoresVariable = file && this.#fromFile.endpoints && outranksWrapper(file);

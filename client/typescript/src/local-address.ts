@@ -1,6 +1,5 @@
 // Finds the address at which other hosts can reach this one.
 
-import dgram from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv4 } from 'node:net';
 import { splitAddress, wildcardVersion } from './address';
@@ -9,6 +8,7 @@ import { Call, Op } from './call';
 import { HANDSHAKE_TIMEOUT_MS } from './connection';
 import type { Core } from './core';
 import { succeeds } from './errors';
+import { lazy } from './lazy';
 import { decodeMembers } from './route';
 import type { Scope } from './scope';
 
@@ -17,7 +17,7 @@ async function sourceTowards(core: Core, scope: Scope, target: string, needsIPv4
   const [host, port] = splitAddress(target);
   const ips = await core.names.resolve(scope, host, HANDSHAKE_TIMEOUT_MS);
   for (const ip of ips.filter((each) => isIPv4(each) || !needsIPv4)) {
-    const socket = dgram.createSocket(isIPv4(ip) ? 'udp4' : 'udp6');
+    const socket = lazy.dgram.createSocket(isIPv4(ip) ? 'udp4' : 'udp6');
     // A worker of node:cluster would otherwise share its socket with the other workers.
     socket.bind({ exclusive: true }, () => socket.connect(port, ip));
     const address = (await succeeds(once(socket, 'connect'))) && socket.address().address;

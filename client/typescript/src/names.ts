@@ -1,11 +1,11 @@
 // Opens sockets without depending on a slow or failing name server.
 
-import dns from 'node:dns/promises';
 import * as net from 'node:net';
-import * as tls from 'node:tls';
+import type * as tls from 'node:tls';
 import { splitAddress } from './address';
 import { now } from './clock';
 import { toError } from './errors';
+import { lazy } from './lazy';
 import { Notifier, type Scope, within } from './scope';
 
 const LOOKUP_WAIT_MS = 100; // until a member is dialed at its remembered addresses
@@ -56,7 +56,13 @@ async function connectAny(scope: Scope, ips: string[], port: number): Promise<ne
 }
 
 export function startTls(socket: net.Socket, host: string, options?: tls.ConnectionOptions): tls.TLSSocket {
-  return tls.connect({ rejectUnauthorized: true, servername: net.isIP(host) ? '' : host, ...options, host, socket });
+  return lazy.tls.connect({
+    rejectUnauthorized: true,
+    servername: net.isIP(host) ? '' : host,
+    ...options,
+    host,
+    socket,
+  });
 }
 
 /** Every dial starts a query or joins the running one. The answer is used again if the next query fails or is slow. */
@@ -81,7 +87,7 @@ export class NameTable {
     const running = (name.running = new Notifier());
     name.started = now();
     try {
-      name.answer = (await dns.lookup(host, { all: true })).map(({ address }) => address);
+      name.answer = (await lazy.dns.lookup(host, { all: true })).map(({ address }) => address);
       name.error = undefined;
     } catch (error) {
       name.error = toError(error);

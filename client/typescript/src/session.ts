@@ -1,11 +1,11 @@
 // A session numbers its writes, and resends them in order until each has a final response.
 
-import { randomBytes } from 'node:crypto';
 import { Call, Op, type Response } from './call';
 import { now } from './clock';
 import type { Connection } from './connection';
 import type { Core } from './core';
 import { is, SynodError } from './errors';
+import { lazy } from './lazy';
 import { LockWatch } from './lock-watch';
 import { type Hold, Owner } from './owner';
 import { malformed, type Value } from './pack';
@@ -26,7 +26,7 @@ export class SessionState extends Owner {
   /** The writes from `acknowledged + 1`. */
   readonly numbered: Call[] = [];
   readonly locks = new LockWatch();
-  readonly #secret = randomBytes(16);
+  readonly #secret = lazy.crypto.randomBytes(16);
   #bindingTo?: Connection;
   /** How many numbered writes the current connection has. */
   #sent = 0;

@@ -9,8 +9,8 @@ import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { isFile } from './credentials';
-import { ignoring, toError } from './errors';
-import { Client, type ClientOptions } from './index';
+import { toError } from './errors';
+import { Client, type ClientOptions, SynodError } from './index'; // this file's bundle has its own copy of other modules
 
 /** The shell kills the member when its input ends, so the member cannot outlive this process. */
 const SUPERVISOR =
@@ -110,7 +110,9 @@ export class Member implements AsyncDisposable {
     this.#running = { shell, ended: ended.signal };
     try {
       await using client = new Client({ endpoints: this.endpoint, credentialsFile: null });
-      await client.get('/', { signal: ended.signal, timeoutMs: 60_000 }).catch(ignoring('DENIED'));
+      await client.get('/', { signal: ended.signal, timeoutMs: 60_000 }).catch((error: unknown) => {
+        if (!(error instanceof SynodError && error.code === 'DENIED')) throw error;
+      });
     } catch (cause) {
       await this.kill();
       throw new Error(`the member did not start:\n${this.log}`, { cause });

@@ -1,6 +1,7 @@
 // Node calls, transactions and watches.
 
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import vm from 'node:vm';
@@ -11,7 +12,7 @@ import { Core } from '../dist/core';
 import { Client, type Condition } from '../dist/index';
 import { Scope } from '../dist/scope';
 import { readSettings } from '../dist/settings';
-import { startMember, until } from './support';
+import { run, startMember, until, writeFile } from './support';
 
 test('nodes are written, read and deleted', async (t) => {
   const client = await (await startMember(t)).connect();
@@ -185,4 +186,26 @@ test('a log function that throws causes only a warning, with the message of an e
   const client = await (await startMember(t)).connect({ log: () => void vm.runInNewContext('throw Error("full")') });
   await client.put('/a', '');
   assert.match(String(warn.mock.calls[0]?.arguments[0]), /has failed: full$/);
+});
+
+test('a program that only reads loads one file, and none of the modules that are slow to load', async (t) => {
+  const script = `
+    const { Client } = require(${JSON.stringify(require.resolve('synod-client'))});
+    Client.connect({ endpoints: '${(await startMember(t)).endpoint}', credentialsFile: null }).then(async (client) => {
+      await client.get('/');
+      await client.close();
+      const slow = process.moduleLoadList.filter((name) => /^NativeModule (crypto|dgram|dns.*|http|tls)$/.test(name));
+      console.log(Object.keys(require.cache).length, slow);
+    });`;
+  assert.equal((await run(process.execPath, [writeFile(t, script)])).stdout, '2 []\n'); // with the script itself
+});
+
+test('values of every size arrive intact', async (t) => {
+  const client = await (await startMember(t)).connect();
+  const data = randomBytes(1_000_000);
+  const around = (size: number) => Array.from({ length: 100 }, (_, less) => size - less);
+  for (const size of [...around(100), ...around(16 << 10), ...around(64 << 10), data.length]) {
+    await client.put('/value', data.subarray(0, size));
+    assert.ok((await client.get('/value')).data?.equals(data.subarray(0, size)), `${size} bytes`);
+  }
 });

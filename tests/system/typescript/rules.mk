@@ -6,7 +6,7 @@ TS_BUILD   := $(abspath $(BUILD))/typescript
 TS_PACKAGE := $(TS_BUILD)/package
 TS_ADAPTER := tests/conformance/adapters/typescript/adapter.ts
 TS_BENCH   := tests/bench/clients/load.mjs
-TS_SOURCES := $(addprefix client/typescript/,src test README.md tsconfig.json eslint.config.mjs .prettierrc.json)
+TS_SOURCES := $(addprefix client/typescript/,src test README.md build.mjs tsconfig.json eslint.config.mjs .prettierrc.json)
 TS_PINS    := $(addprefix client/typescript/,package.json package-lock.json .npmrc)
 TS_ENV     := export PATH="$(TS_PACKAGE)/node_modules/.bin:$$PATH" npm_config_cache=$(TS_BUILD)/cache \
               npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false npm_config_loglevel=error;
@@ -27,7 +27,7 @@ $(TS_PACKAGE)/built: $(TS_PACKAGE)/installed $(TS_SOURCES) $(wildcard client/typ
 	@echo "  TSC  client/typescript"
 	$(Q)cd $(@D) && rm -rf built src test dist dist-test ../*.tgz
 	$(Q)cp -r $(TS_SOURCES) LICENSE $(@D) && cp $(TS_ADAPTER) $(@D)/test
-	$(Q)$(TS_ENV) cd $(@D) && tsc && tsc -p test && npm pack --ignore-scripts --pack-destination .. >/dev/null
+	$(Q)$(TS_ENV) cd $(@D) && tsc && node build.mjs && tsc -p test && npm pack --ignore-scripts --pack-destination .. >/dev/null
 	$(Q)touch $@
 
 # Jest, MSW and esbuild, for toolchains.sh, and prom-client for outside.sh.  They are not among the package's own tools, which users install.
@@ -50,7 +50,7 @@ typescript-package: typescript-client ## build the npm package of the TypeScript
 
 lint-typescript: typescript-client ## check the TypeScript client with Prettier and ESLint; building it checks the types
 	$(Q)$(call TS_FORMAT,--check)
-	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && eslint --max-warnings 0 src test
+	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && eslint --max-warnings 0 src test build.mjs
 	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && eslint --max-warnings 0 --stdin --stdin-filename load.mjs <$(CURDIR)/$(TS_BENCH)
 	$(Q)$(TS_ENV) cd $(TS_PACKAGE) && mkdir -p toolchains && cp $(CURDIR)/tests/system/typescript/toolchains/*js toolchains && eslint --max-warnings 0 toolchains
 

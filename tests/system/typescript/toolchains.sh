@@ -16,7 +16,7 @@ export PATH=$TYPESCRIPT_BUILD/toolchains/node_modules/.bin:$PATH SYNODD=$SYNOD_B
 project=$ENSEMBLE_DIR/project
 mkdir -p "$project/node_modules/$NPM_NAME"
 tar -xzf "$TYPESCRIPT_BUILD"/*.tgz --strip-components 1 -C "$project/node_modules/$NPM_NAME"
-cp -r "$TYPESCRIPT_PACKAGE"/node_modules/{undici,@msgpack,sorted-btree} "$project/node_modules"
+cp -r "$TYPESCRIPT_PACKAGE"/node_modules/undici "$project/node_modules"
 cp tests/system/typescript/toolchains/{package.json,*js} "$project"
 cd "$project"
 

@@ -35,7 +35,7 @@ def java():
 @functools.cache
 def typescript():
     built = BUILD.parent / "typescript"
-    return Program("node", f"{PROGRAMS}/calls.mjs", built / "package/dist/index.js", warm_up=0.15,
+    return Program("node", f"{PROGRAMS}/calls.mjs", built / "package/dist/bundle/index.js", warm_up=0.15,
                    env=os.environ | {"PATH": f"{built}/node/bin:{os.environ['PATH']}"})
 
 
