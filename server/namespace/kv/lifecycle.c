@@ -205,6 +205,12 @@ kv_on_deleted(struct namespace *namespace, struct slice path, bool is_recursive)
 	if (path_is_within(path, slice_of(KV_METADATA_PATH)))
 		return kv_prune(namespace, path);
 	kv_metadata_of(path, &metadata);
+	/* Without Consul's keys, the cached absence of their top saves each delete a query. */
+	error = node_find_entry(namespace, slice_of(KV_METADATA_PATH), &node);
+	if (error != SYNOD_OK)
+		return error;
+	if (!node->exists)
+		return meter_on_lookup(namespace, kv_slice(&metadata), NULL);
 	error = node_find(namespace, kv_slice(&metadata), &node);
 	if (error != SYNOD_OK || node == NULL || kv_shadows_metadata(path))
 		return error;

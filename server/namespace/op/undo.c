@@ -199,6 +199,8 @@ put_back(struct namespace *namespace, struct image *image)
 	if (image->has_new_data)
 		cache_set_data(&namespace->cache, node, data);
 	node->exists = image->exists;
+	if (!node->exists)
+		cache_unlink_child(node);
 	node_end_change(namespace, node);
 	free(image->data);
 	image->data = NULL;

@@ -81,23 +81,60 @@ link_newest(struct node_cache *cache, struct node *node)
 	cache->newest = node;
 }
 
-struct node *
-cache_find(struct node_cache *cache, struct slice path)
+static struct node *
+look_up(const struct node_cache *cache, struct slice path)
 {
-	cache->lookups++;
 	HASH_MAP_EACH_MATCH (entry, &cache->nodes, hash_bytes(path)) {
 		struct node *node = HASH_ITEM(entry, struct node, by_path);
 
-		if (node->path_size != path.size || memcmp(node->path, path.bytes, path.size) != 0)
-			continue;
-		cache->hits++;
-		if (node != cache->newest) {
-			unlink_by_use(cache, node);
-			link_newest(cache, node);
-		}
-		return node;
+		if (node->path_size == path.size && memcmp(node->path, path.bytes, path.size) == 0)
+			return node;
 	}
 	return NULL;
+}
+
+struct node *
+cache_find(struct node_cache *cache, struct slice path)
+{
+	struct node *node = look_up(cache, path);
+
+	cache->lookups++;
+	if (node == NULL)
+		return NULL;
+	cache->hits++;
+	if (node != cache->newest) {
+		unlink_by_use(cache, node);
+		link_newest(cache, node);
+	}
+	return node;
+}
+
+void
+cache_link_child(struct node *parent, struct node *child)
+{
+	CHECK(child->parent == NULL);
+
+	LIST_INSERT_HEAD(&parent->new_children, child, sibling);
+	parent->new_child_count++;
+	child->parent = parent;
+}
+
+void
+cache_unlink_child(struct node *child)
+{
+	if (child->parent == NULL)
+		return;
+	LIST_REMOVE(child, sibling);
+	child->parent->new_child_count--;
+	child->parent = NULL;
+}
+
+const struct node *
+cache_find_complete(const struct node_cache *cache, struct slice path)
+{
+	const struct node *node = look_up(cache, path);
+
+	return node != NULL && node->new_child_count == node->stat.children ? node : NULL;
 }
 
 size_t
@@ -169,6 +206,9 @@ cache_remove(struct node_cache *cache, struct node *node)
 	CHECK(!node->is_dirty);
 
 	unpin(cache, node);
+	cache_unlink_child(node);
+	while (!LIST_EMPTY(&node->new_children))
+		cache_unlink_child(LIST_FIRST(&node->new_children));
 	hash_map_remove(&cache->nodes, &node->by_path);
 	unlink_by_use(cache, node);
 	cache->bytes -= node_bytes(node);

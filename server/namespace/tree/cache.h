@@ -2,6 +2,8 @@
 #ifndef SERVER_NAMESPACE_TREE_CACHE_H
 #define SERVER_NAMESPACE_TREE_CACHE_H
 
+#include <sys/queue.h>
+
 #include "server/namespace/namespace.h"
 #include "shared/base/hash_map.h"
 
@@ -11,6 +13,11 @@ struct node {
 	struct state_hash hash;     /* its term of the state hash; zero if absent */
 	struct state_hash data_hash;
 	struct node_stat stat;
+	/* The children that were created while it was in the cache, and are still there. */
+	LIST_HEAD(, node) new_children;
+	uint64_t new_child_count;
+	LIST_ENTRY(node) sibling;
+	struct node *parent; /* NULL unless it is in that list */
 	uint8_t *data;
 	size_t data_capacity;
 	uint64_t pin;         /* it is pinned while this equals that of the cache */
@@ -61,6 +68,15 @@ void cache_pin(struct node_cache *cache, struct node *node);
 void cache_unpin_all(struct node_cache *cache);
 /* Return the node to evict from a full cache. */
 struct node *cache_victim(struct node_cache *cache);
+
+/*
+ * The children of a lock or of a new node are usually all in the cache.  The database is then not
+ * needed to list them, or to find that a name is free.
+ */
+void cache_link_child(struct node *parent, struct node *child); /* which has just been created */
+void cache_unlink_child(struct node *child);                    /* which no longer exists */
+/* Return the node at PATH if it is in the cache, and `new_children` has all of its children. */
+const struct node *cache_find_complete(const struct node_cache *cache, struct slice path);
 
 size_t node_bytes(const struct node *node); /* as charged to the cache */
 struct slice node_path(const struct node *node);

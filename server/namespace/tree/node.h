@@ -67,6 +67,10 @@ struct state_hash node_hash_of(struct slice path, const struct node_stat *stat,
 int nodes_write_back(struct namespace *namespace);
 /* The same for a query that reads only the children of PARENT. */
 int nodes_write_back_children(struct namespace *namespace, struct slice parent);
+/* If the cache has all children of PARENT, and they are at most COUNT_MAX, return true and their
+ * sorted names.  These are valid like node pointers. */
+bool node_cached_names(const struct namespace *namespace, struct slice parent, struct slice *names,
+                       size_t count_max, size_t *count);
 /* Evict nodes until the cache is within its limits.  This invalidates all node pointers. */
 int nodes_trim(struct namespace *namespace);
 /* Drop the node at PATH from the cache, which must have been written back. */

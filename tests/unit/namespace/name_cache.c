@@ -17,6 +17,9 @@ fill(struct fixture *fixture, const char *parent)
 		fixture->acknowledged = fixture->seq;
 		assert_int_equal(put(fixture, path, ""), SYNOD_OK);
 	}
+	/* Otherwise the cache of nodes would have all the names. */
+	commit(fixture);
+	cache_discard(&fixture->namespace->cache);
 }
 
 /* Return the number of children in the result, and set *IS_CACHED if no query was run for it. */
@@ -95,7 +98,7 @@ a_change_of_the_children_is_seen(void **state)
 	assert_listing(fixture, COUNT, false, .path = path);
 	write_node(fixture, OP_DELETE, OP_RECURSIVE, "/p", NULL);
 	put(fixture, "/p", "");
-	assert_listing(fixture, 0, false, .path = path);
+	assert_listing(fixture, 0, true, .path = path);
 }
 
 static void
