@@ -52,7 +52,8 @@ type call struct {
 	deadline       time.Time              // of the caller's context, if known
 	onFinish       func(*response, error) // runs with mu held
 
-	xid       uint64 // of the latest copy
+	xid       uint64        // of the latest copy
+	sent      time.Duration // when, since processStart
 	copies    int
 	floor     uint64 // Client.answered when it was sent
 	refusal   error  // the latest that was not final
@@ -186,6 +187,7 @@ func (c *Client) onResponse(r response) {
 	}
 	delete(c.conn.inFlight, r.xid)
 	c.conn.onAnswer(r.xid)
+	c.route.noteRoundTrip(time.Since(processStart) - call.sent)
 	if call.isLinearizable && r.revision != 0 && r.revision < call.floor {
 		c.ready = append(c.ready, call)
 		c.disconnect(errorf(ErrWrongCluster, "its revision went back"))

@@ -227,7 +227,7 @@ func pollInterval(wanted, late, safe time.Duration) time.Duration {
 // idleInterval returns a longer time between polls if nothing is held or due, and otherwise 0.
 func (c *Client) idleInterval() time.Duration {
 	conn := c.conn
-	if c.isHolder || len(c.delayed) > 0 || conn != nil && (conn.search != nil || conn.away > 0 || conn.isWaiting(0)) {
+	if c.isHolder || len(c.delayed) > 0 || conn != nil && (conn.search != nil || conn.away > 0 || conn.waited() > 0) {
 		return 0
 	}
 	return clamp(c.settings.SessionTimeout/20, 0, 500*time.Millisecond)
@@ -263,7 +263,7 @@ func (c *Client) poll(now time.Duration) (pause time.Duration) {
 	if c.conn != nil {
 		c.renew(now)
 		c.updateProfile(now)
-		c.checkConnection(now)
+		pause = c.checkConnection(now, pause)
 	}
 	if c.namesAge.exceeds(lookupRefresh) {
 		c.refreshNames()

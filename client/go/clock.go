@@ -61,9 +61,15 @@ func (s *stopwatch) discount(d time.Duration) {
 	}
 }
 
-func (s *stopwatch) exceeds(d time.Duration) bool {
-	return !s.since.IsZero() && time.Since(s.since) > d
+// elapsed returns 0 for a stopped stopwatch.
+func (s *stopwatch) elapsed() time.Duration {
+	if s.since.IsZero() {
+		return 0
+	}
+	return time.Since(s.since)
 }
+
+func (s *stopwatch) exceeds(d time.Duration) bool { return s.elapsed() > d }
 
 // precedes reports whether s is running, and was started no later than other.
 func (s *stopwatch) precedes(other stopwatch) bool {

@@ -12,6 +12,9 @@ import (
 const (
 	leaderlessInterval = 2 * time.Second         // between PINGs while the member has no leader
 	probeInterval      = 3500 * time.Millisecond // longer than the time between renewals of a default session
+	electionDelay      = 400 * time.Millisecond  // followers replace a silent leader in about this time
+	leaderlessOutage   = 1500 * time.Millisecond // a shorter time without a leader is only an election
+	uploadSize         = 16 << 10                // a PING can be slow behind a larger request
 )
 
 var (
@@ -22,7 +25,7 @@ var (
 // An inputMeter notes when bytes arrive. It is below TLS, which hides them until a record is complete.
 type inputMeter struct {
 	net.Conn
-	isPartial bool         // the latest bytes have not completed a frame or an event; only the reader uses it
+	isPartial atomic.Bool  // the latest bytes have not completed a frame or an event
 	arrived   atomic.Int64 // when they came, as a duration since processStart
 	excused   atomic.Int64 // the time spent within frames and events since the last poll
 }
@@ -30,23 +33,27 @@ type inputMeter struct {
 func (m *inputMeter) Read(buffer []byte) (n int, err error) {
 	if n, err = m.Conn.Read(buffer); n > 0 {
 		now := int64(time.Since(processStart))
-		if previous := m.arrived.Swap(now); m.isPartial {
+		if previous := m.arrived.Swap(now); m.isPartial.Swap(true) {
 			m.excused.Add(now - previous)
 		}
-		m.isPartial = true
 	}
 	return n, err
 }
 
-// isWaiting reports whether an answer has been due for longer than d.
-func (conn *conn) isWaiting(d time.Duration) bool {
-	return conn.unanswered.exceeds(d) || conn.unrenewed.exceeds(d) || conn.unponged.exceeds(d)
+// waited returns for how long an answer has been due, or 0.
+func (conn *conn) waited() time.Duration {
+	return max(conn.unanswered.elapsed(), conn.unrenewed.elapsed(), conn.unponged.elapsed())
 }
 
-// isSilent reports whether nothing at all has arrived for that long.
-func (conn *conn) isSilent(d time.Duration) bool {
-	return conn.isWaiting(d) && time.Since(processStart)-time.Duration(conn.meter.arrived.Load()) > d
+// silence returns for how much of that time nothing at all has arrived.
+func (conn *conn) silence() time.Duration {
+	return min(conn.waited(), time.Since(processStart)-time.Duration(conn.meter.arrived.Load()))
 }
+
+func (conn *conn) isSilent(d time.Duration) bool { return conn.silence() > d }
+
+// isLeaderless reports whether the member has had no leader for longer than an election takes.
+func (conn *conn) isLeaderless() bool { return conn.away >= leaderlessOutage }
 
 // awaitRenewal starts the wait for the answer to a KEEPALIVE, or to the request that binds the session.
 func (conn *conn) awaitRenewal() {
@@ -61,31 +68,36 @@ func (conn *conn) onAnswer(xid uint64) {
 	if conn.unanswered.stop(); len(conn.inFlight) > 0 {
 		conn.unanswered.start()
 	}
+	if xid >= conn.uploadXID {
+		conn.uploadXID = 0
+	}
 	if xid <= conn.aheadXID {
 		conn.unrenewed.restart()
 	}
 }
 
 // checkConnection looks for another member if this one is silent, late or without a leader.
-func (c *Client) checkConnection(now time.Duration) {
-	conn, delay := c.conn, c.dialDelay(now)
+// It returns pause, or the shorter time after which a silence needs its next step.
+func (c *Client) checkConnection(now, pause time.Duration) time.Duration {
+	conn := c.conn
+	usual, delay := c.dialDelays(now)
 	if len(conn.inFlight) == 0 {
 		conn.unanswered.stop()
 	}
 	excused := time.Duration(conn.meter.excused.Swap(0))
 	conn.unanswered.discount(excused)
 	conn.unrenewed.discount(excused)
-	hasIgnoredPing, late := conn.unponged.exceeds(delay/4), delay*8/3
+	late := usual * 8 / 3
 	switch {
 	case conn.stall != nil:
 		c.checkStall()
-	case hasIgnoredPing && conn.isSilent(2*delay), conn.unanswered.exceeds(late):
+	case conn.unponged.exceeds(usual/4) && conn.isSilent(2*usual), conn.unanswered.exceeds(late):
 		c.stall(errSilent)
 	case conn.unrenewed.exceeds(c.renewalTimeout(now, late)):
 		c.stall(errUnrenewed)
 	case conn.away >= awayLimit && conn.age.exceeds(c.route.scale(awayLimit)):
 		c.leave(errNoLeader)
-	case hasIgnoredPing && conn.isSilent(delay):
+	case conn.unponged.exceeds(delay/4) && conn.isSilent(delay):
 		c.beginSearch(errSilent)
 	default:
 		conn.endSearch()
@@ -93,7 +105,11 @@ func (c *Client) checkConnection(now time.Duration) {
 		if conn.isPingDue(now, delay) {
 			c.ping(false)
 		}
+		if silence := conn.silence(); silence > 0 && silence < delay {
+			return min(pause, delay/2-silence%(delay/2)+time.Millisecond)
+		}
 	}
+	return pause
 }
 
 // isPingDue lets a KEEPALIVE replace the PING if the member has a leader, and will report its loss unasked.
@@ -156,15 +172,32 @@ func (c *Client) checkStall() {
 	}
 }
 
-// dialDelay returns how long the member may be silent before others are dialed. A process whose timers are
-// late also reads responses late, so it waits longer, but for at most a quarter of the time to any deadline.
-func (c *Client) dialDelay(now time.Duration) time.Duration {
-	usual := clamp(c.settings.SessionTimeout, 4*time.Second, 12*time.Second) / 8
-	least := c.route.scale(usual)
-	timeout := clamp(least+lateFactor*c.late, least, 8*usual)
+// dialDelays returns how long the member may be silent before others are dialed: in general, and at present.
+// A request waits no longer than it would for an election. A new connection has the full time, because its member
+// may be accepting thousands of them. So has a transfer, which another member would have to begin again.
+func (c *Client) dialDelays(now time.Duration) (usual, present time.Duration) {
+	conn, remaining := c.conn, c.timeToDeadline(now)
+	usual = clamp(c.settings.SessionTimeout, 4*time.Second, 12*time.Second) / 8
+	present = usual
+	if len(conn.inFlight) > 0 && conn.age.exceeds(usual) && conn.uploadXID == 0 && !conn.meter.isPartial.Load() {
+		present = min(usual, electionDelay+2*c.route.roundTrip)
+	}
+	return c.adapt(usual, remaining), c.adapt(present, remaining)
+}
+
+// adapt prolongs a delay in a process whose timers are late, because that also reads responses late. The result is
+// at most a quarter of the time to a deadline, of which the elapsed time is the fourth part.
+func (c *Client) adapt(delay, remaining time.Duration) time.Duration {
+	least := c.route.scale(delay)
+	return clamp(remaining/3, least, min(least+lateFactor*c.late, 8*delay))
+}
+
+// timeToDeadline returns the time until the session, a lease or a call expires.
+func (c *Client) timeToDeadline(now time.Duration) time.Duration {
+	nearest := time.Hour
 	consider := func(remaining time.Duration) {
 		if remaining > 0 {
-			timeout = clamp(remaining/3, least, timeout) // the elapsed time is the fourth part
+			nearest = min(nearest, remaining)
 		}
 	}
 	consider(c.ownerExpiry(now) - now)
@@ -177,7 +210,7 @@ func (c *Client) dialDelay(now time.Duration) time.Duration {
 			consider(call.deadline.Sub(wall))
 		}
 	}
-	return timeout
+	return nearest
 }
 
 // renewalTimeout shortens timeout, so that another member can be tried before any deadline.

@@ -1,8 +1,12 @@
 package synod
 
 import (
+	"net"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"example.org/synod.git/client/go/internal/wire"
 )
 
 func TestKeepalivesReplacePingsUnlessTheMemberHasNoLeader(t *testing.T) {
@@ -25,7 +29,7 @@ func silentFor(d time.Duration) *Client {
 
 func TestASilenceStartsAQuietSearchThatAnyInputEnds(t *testing.T) {
 	c := silentFor(1300 * time.Millisecond)
-	if c.checkConnection(uptime()); !c.conn.needsSuccessor() {
+	if c.checkConnection(uptime(), 0); !c.conn.needsSuccessor() {
 		t.Fatal("no search")
 	}
 	if c.problem() != nil {
@@ -35,8 +39,71 @@ func TestASilenceStartsAQuietSearchThatAnyInputEnds(t *testing.T) {
 	if c.conn.needsSuccessor() {
 		t.Error("another member can still win")
 	}
-	if c.checkConnection(uptime()); c.conn.search != nil && c.conn.stall == nil {
+	if c.checkConnection(uptime(), 0); c.conn.search != nil && c.conn.stall == nil {
 		t.Error("the search goes on")
+	}
+}
+
+func TestOnlyARequestOnASettledConnectionDialsAfterTheTimeOfAnElection(t *testing.T) {
+	const early, full = 400 * time.Millisecond, 1250 * time.Millisecond
+	upload := func(c *Client) { c.conn.sendCall(&call{body: make([]byte, 100_000)}) }
+	respond := func(c *Client) { c.onResponse(response{xid: c.conn.lastXID}) }
+	for name, test := range map[string]struct {
+		change func(*Client)
+		want   time.Duration
+	}{
+		"a request":         {func(*Client) {}, early},
+		"a keepalive":       {func(c *Client) { clear(c.conn.inFlight) }, full},
+		"a new connection":  {func(c *Client) { c.conn.age.restart() }, full},
+		"an upload":         {upload, full},
+		"an earlier upload": {func(c *Client) { upload(c); c.conn.onAnswer(c.conn.lastXID) }, early},
+		"a download":        {func(c *Client) { c.conn.meter.isPartial.Store(true) }, full},
+		"a busy process":    {func(c *Client) { c.late = 10 * time.Millisecond }, early + 320*time.Millisecond},
+		"a recent move":     {func(c *Client) { c.route.slowDown() }, 2 * early},
+		"a distant member": {func(c *Client) {
+			c.conn.sendCall(&call{done: make(chan struct{})})
+			time.Sleep(200 * time.Millisecond)
+			respond(c)
+		}, 2 * early},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newClient(&settings{SessionTimeout: 10 * time.Second})
+			defer c.cancel()
+			c.conn = &conn{inFlight: map[uint64]*call{}}
+			c.conn.age.start()
+			time.Sleep(2 * time.Second)
+			c.conn.sendCall(&call{})
+			test.change(c)
+			if _, delay := c.dialDelays(uptime()); delay != test.want {
+				t.Errorf("%s: dials after %v, want %v", name, delay, test.want)
+			}
+		})
+	}
+}
+
+func TestARequestEndsTheLongPauseOfAnIdleClient(t *testing.T) {
+	c := newClient(&settings{})
+	socket, other := net.Pipe()
+	defer other.Close()
+	c.conn = &conn{output: socket, inFlight: map[uint64]*call{}}
+	c.wake.start(time.Hour, func() {})
+	c.locked(func() { c.submit(&call{op: opGet}) })
+	if pause := time.Until(c.wake.due); pause > electionDelay/2 {
+		t.Errorf("the next poll is in %v", pause)
+	}
+}
+
+func TestAMoveToAMemberInAnElectionIsNoOutage(t *testing.T) {
+	c := silentFor(0)
+	cache := &stream{client: c, isCopy: true}
+	c.streams[cache] = true
+	c.beginSearch(errSilent)
+	socket, _ := net.Pipe()
+	c.adopt(&conn{socket: socket, isWriting: true, away: 300 * time.Millisecond})
+	problem := c.problem()
+	_ = c.onFrame(wire.Pong, wire.Array(1).Uint(1))
+	if problem != nil || cache.currentAt == unconfirmed || c.Statistics().Reconnections != 0 {
+		t.Error(problem, cache.currentAt, c.Statistics())
 	}
 }
 

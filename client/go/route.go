@@ -36,6 +36,8 @@ type route struct {
 	down     stopwatch
 	slowness int // timeouts are doubled this many times
 	slowed   time.Time
+
+	roundTrip time.Duration // the moving average of the time from a request to its response
 }
 
 func newRoute(given []string) route {
@@ -179,6 +181,10 @@ func (r *route) describe() string {
 		parts = append(parts, address+": "+problem)
 	}
 	return strings.Join(parts, "; ")
+}
+
+func (r *route) noteRoundTrip(took time.Duration) {
+	r.roundTrip = (7*orDefault(r.roundTrip, took) + took) / 8
 }
 
 func (r *route) scale(timeout time.Duration) time.Duration { return timeout << r.slowness }

@@ -99,7 +99,7 @@ func TestBusyProcessWaitsLongerUnlessADeadlineIsNear(t *testing.T) {
 		c.late = test.late
 		c.session.deadline.Store(int64(now + test.session))
 		c.conn.sendCall(&call{deadline: time.Now().Add(test.call)})
-		if c.checkConnection(now); c.conn == nil || (c.conn.search != nil) != test.searches {
+		if c.checkConnection(now, 0); c.conn == nil || (c.conn.search != nil) != test.searches {
 			t.Errorf("%s: connected: %v, problem: %v", name, c.conn != nil, c.problem())
 		}
 	}

@@ -55,7 +55,7 @@ func (c *Client) problem() error {
 		return &Error{Code: toError(c.route.misconfiguration()).Code, Err: ErrNoQuorum, Message: c.route.describe()}
 	case c.conn == nil, c.conn.stall != nil:
 		return errorf(ErrNoQuorum, "%s", c.route.describe())
-	case c.conn.away > 0:
+	case c.conn.isLeaderless():
 		return errorf(ErrNoQuorum, "%s has no leader", c.conn.address)
 	}
 	return nil
@@ -92,7 +92,7 @@ func (l *statusListener) add(change StatusChange) {
 }
 
 // OnStatusChange calls report for each change, in order, until cancel is called. If the client is connected,
-// the first is [Connected]. Closing the client and a planned move to another member are not reported.
+// the first is [Connected]. Closing the client is not reported, nor is a move to another member that ends in time.
 //
 // The function runs on a goroutine of its own, and may block or use the client. If it falls 1,024 changes
 // behind, the oldest are dropped, and that is logged.

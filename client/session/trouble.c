@@ -146,7 +146,7 @@ trouble_look(struct session *session)
 		return;
 	}
 	uplink_describe(uplink, text, sizeof text);
-	if (text[0] == '\0')
+	if (text[0] == '\0' || life_is_moving(session))
 		return;
 	if (!session->log.has_absence && is_long_ago(session, session->absent_since_us)) {
 		session->log.has_absence = true;

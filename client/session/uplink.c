@@ -138,8 +138,8 @@ note_rejection(struct uplink *uplink, uint64_t now_us)
 	return logins_have_another(&uplink->logins);
 }
 
-void
-uplink_fail(struct uplink *uplink, int error, const char *why, uint64_t now_us)
+static void
+leave(struct uplink *uplink, int error, const char *why, uint64_t now_us)
 {
 	bool was_up = uplink->state == UPLINK_UP;
 
@@ -162,6 +162,22 @@ uplink_fail(struct uplink *uplink, int error, const char *why, uint64_t now_us)
 		                                       WRONG_PAUSE_MIN_US, WRONG_PAUSE_MAX_US);
 	if (was_up)
 		uplink->handler->on_down(uplink->owner);
+}
+
+void
+uplink_fail(struct uplink *uplink, int error, const char *why, uint64_t now_us)
+{
+	uplink->grace_until_us = 0;
+	leave(uplink, error, why, now_us);
+}
+
+void
+uplink_replace(struct uplink *uplink, uint64_t now_us)
+{
+	/* A series of silent members must not postpone the report of an outage. */
+	if (uplink->grace_until_us == 0)
+		uplink->grace_until_us = uplink_silence_deadline_us(uplink);
+	leave(uplink, SYNOD_TIMEOUT, UPLINK_SILENT_TEXT, now_us);
 }
 
 void
@@ -283,9 +299,15 @@ uplink_use(struct uplink *uplink, const struct uplink_attempt *attempt, uint64_t
 	uplink_set_cluster(uplink, attempt);
 	set_current(uplink, attempt->connection, attempt->index, now_us);
 	uplink->route.entries[attempt->index].member = attempt->member;
-	uplink->members_version = attempt->members_version;
-	if (attempt->has_leader)
+	uplink->members_version = attempt->pong.members_version;
+	if (attempt->is_probing && attempt->pong.away_ms == 0) {
+		uplink_note_leader(uplink);
 		uplink->next_ping_us += UPLINK_LISTEN_MS * UINT64_C(1000);
+	}
+	if (attempt->has_sent_login) {
+		uplink->state = UPLINK_LOGGING_IN;
+		return;
+	}
 	logins_choose(&uplink->logins);
 	if (login->size == 0 && !login->failed) {
 		uplink_go_up(uplink, now_us);

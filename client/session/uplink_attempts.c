@@ -80,29 +80,49 @@ fail(struct uplink *uplink, struct uplink_attempt *attempt, int error, const cha
 	drop(uplink, attempt);
 }
 
+static void
+send_frames(struct uplink *uplink, struct uplink_attempt *attempt, const struct buffer *frames)
+{
+	meter_add(&uplink->meter->sent_bytes, frames->size);
+	connection_write(attempt->connection, buffer_slice(frames));
+	connection_flush(attempt->connection);
+}
+
+/* A login can wait in a queue for much longer than the current member pauses, so its connection
+ * stays meanwhile.  It must end first if the login has changed, because only one can be current. */
+static bool
+may_log_in_early(const struct uplink *uplink)
+{
+	const struct logins *logins = &uplink->logins;
+
+	return uplink->state == UPLINK_UP && logins->sent.size > 0 &&
+	       slice_equal(buffer_slice(&logins->sent), buffer_slice(&logins->newest));
+}
+
 /* The member has responded: use it, unless it cannot serve or the current one is back. */
 static void
-finish(struct uplink *uplink, struct uplink_attempt *attempt, struct pong pong, uint64_t now_us)
+finish(struct uplink *uplink, struct uplink_attempt *attempt, uint64_t now_us)
 {
 	const char *why = NULL;
 	int error = uplink_check_cluster(uplink, attempt, now_us, &why);
 
 	if (error != SYNOD_OK) {
 		fail(uplink, attempt, error, why, now_us);
-	} else if (pong.away_ms >= UPLINK_AWAY_MS) {
+	} else if (attempt->pong.away_ms >= UPLINK_AWAY_MS) {
 		uplink_note_away(uplink, attempt->index);
 		fail(uplink, attempt, SYNOD_NO_QUORUM, UPLINK_AWAY_TEXT, now_us);
 	} else if (uplink_is_connected(uplink) && uplink_heard_us(uplink) > attempt->dialled_us) {
 		uplink_end_attempts(uplink);
+	} else if (!attempt->has_sent_login && may_log_in_early(uplink)) {
+		attempt->has_sent_login = true;
+		send_frames(uplink, attempt, &uplink->logins.sent);
 	} else {
 		struct uplink_attempt winner = take(uplink, attempt);
 
-		if (uplink_is_connected(uplink))
+		if (uplink->state == UPLINK_UP)
+			uplink_replace(uplink, now_us);
+		else if (uplink->state == UPLINK_LOGGING_IN)
 			uplink_fail_timeout(uplink, now_us);
-		winner.members_version = pong.members_version;
-		winner.has_leader = winner.is_probing && pong.away_ms == 0;
-		if (winner.has_leader)
-			uplink_note_leader(uplink);
 		uplink_end_attempts(uplink);
 		uplink_use(uplink, &winner, now_us);
 	}
@@ -126,7 +146,20 @@ on_hello(struct uplink *uplink, struct uplink_attempt *attempt, const struct fra
 	if (attempt->has_cluster)
 		memcpy(attempt->cluster_id, hello.cluster_id.bytes, CLUSTER_ID_SIZE);
 	if (!attempt->is_probing)
-		finish(uplink, attempt, (struct pong){0}, now_us);
+		finish(uplink, attempt, now_us);
+}
+
+static void
+on_login(struct uplink *uplink, struct uplink_attempt *attempt, const struct frame *frame,
+         uint64_t now_us)
+{
+	const struct connection *connection = attempt->connection;
+
+	if (frame->type != FRAME_RESPONSE)
+		return;
+	finish(uplink, attempt, now_us);
+	if (uplink->connection == connection)
+		uplink_on_login_frame(uplink, frame, now_us);
 }
 
 static int
@@ -136,7 +169,6 @@ on_frame(struct connection *connection, const struct frame *frame)
 	struct uplink_attempt *attempt = find_attempt(uplink, connection);
 	uint64_t now_us = clock_now_us(uplink->clock);
 	char why[UPLINK_TEXT_MAX / 2];
-	struct pong pong;
 
 	if (attempt == NULL)
 		return SYNOD_OK;
@@ -145,10 +177,13 @@ on_frame(struct connection *connection, const struct frame *frame)
 		fail(uplink, attempt, uplink_read_refusal(frame, why, sizeof why), why, now_us);
 	else if (!attempt->has_hello)
 		on_hello(uplink, attempt, frame, now_us);
-	else if (frame->type == FRAME_PONG && handshake_read_pong(frame, &pong) != SYNOD_OK)
+	else if (attempt->has_sent_login)
+		on_login(uplink, attempt, frame, now_us);
+	else if (frame->type == FRAME_PONG &&
+	         handshake_read_pong(frame, &attempt->pong) != SYNOD_OK)
 		fail(uplink, attempt, SYNOD_BAD_MESSAGE, NULL, now_us);
 	else if (frame->type == FRAME_PONG)
-		finish(uplink, attempt, pong, now_us);
+		finish(uplink, attempt, now_us);
 	return SYNOD_OK;
 }
 
@@ -211,13 +246,10 @@ start(struct uplink *uplink, unsigned index, uint64_t now_us)
 		handshake_write_ping(&frames, ++uplink->ping_number);
 	if (!frames.failed)
 		error = uplink_dial_at(uplink, index, &handler, now_us, &attempt->connection);
-	if (error == SYNOD_OK) {
-		meter_add(&uplink->meter->sent_bytes, frames.size);
-		connection_write(attempt->connection, buffer_slice(&frames));
-		connection_flush(attempt->connection);
-	} else {
+	if (error == SYNOD_OK)
+		send_frames(uplink, attempt, &frames);
+	else
 		fail(uplink, attempt, error, NULL, now_us);
-	}
 	buffer_fini(&frames);
 }
 

@@ -123,7 +123,6 @@ uplink_go_up(struct uplink *uplink, uint64_t now_us)
 	uplink->waiting_since_us = 0;
 	uplink->away_ms = 0;
 	uplink->gets_away_notice = false;
-	uplink->hedges_early = false;
 	uplink->has_only_events = false;
 	uplink->event_us = 0;
 	uplink->was_useful = false;
@@ -131,8 +130,8 @@ uplink_go_up(struct uplink *uplink, uint64_t now_us)
 	uplink->handler->on_up(uplink->owner);
 }
 
-static void
-on_login_frame(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
+void
+uplink_on_login_frame(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
 {
 	char text[UPLINK_WHY_MAX] = "";
 	int error;
@@ -279,7 +278,7 @@ uplink_on_frame(struct connection *connection, const struct frame *frame)
 	else if (uplink->state == UPLINK_UP)
 		on_frame_up(uplink, frame, now_us);
 	else
-		on_login_frame(uplink, frame, now_us);
+		uplink_on_login_frame(uplink, frame, now_us);
 	return SYNOD_OK;
 }
 

@@ -6,6 +6,7 @@
 
 #define UPLINK_AWAY_TEXT   "the member has lost contact with the other members"
 #define UPLINK_CLOSED_TEXT "the member closed the connection"
+#define UPLINK_SILENT_TEXT "the member stopped responding"
 
 static inline bool
 uplink_is_connected(const struct uplink *uplink)
@@ -35,6 +36,9 @@ void uplink_reload(struct uplink *uplink, uint64_t now_us);
 /* Record the failure, close the connection, and move on to the next endpoint. */
 void uplink_fail(struct uplink *uplink, int error, const char *why, uint64_t now_us);
 
+/* The same for a silent member, if another one can take over at once. */
+void uplink_replace(struct uplink *uplink, uint64_t now_us);
+
 /* ---- uplink_attempts.c ---- */
 
 void uplink_attempts_on_time(struct uplink *uplink, uint64_t now_us);
@@ -59,6 +63,7 @@ void uplink_note_leader(struct uplink *uplink);
 
 void uplink_go_up(struct uplink *uplink, uint64_t now_us);
 int uplink_on_frame(struct connection *connection, const struct frame *frame);
+void uplink_on_login_frame(struct uplink *uplink, const struct frame *frame, uint64_t now_us);
 
 /* Append a PING or PONG to the output. */
 void uplink_write_number(struct uplink *uplink, uint8_t type, uint64_t number);
@@ -75,6 +80,8 @@ uint64_t uplink_search_us(const struct uplink *uplink);
 uint64_t uplink_heard_us(const struct uplink *uplink);
 /* Update `silent_us`.  Call this before `heard_us` advances. */
 void uplink_note_silence(struct uplink *uplink, uint64_t now_us);
+/* Return when the current member is left if it stays silent after the PING. */
+uint64_t uplink_silence_deadline_us(const struct uplink *uplink);
 void uplink_fail_timeout(struct uplink *uplink, uint64_t now_us);
 
 /* uplink_names.c */

@@ -88,6 +88,7 @@ export class Call {
   response?: Response;
 
   xid = 0;
+  sentAt = 0;
   copies = 0;
   /** The highest revision in a response when the call was sent. */
   floor = 0n;

@@ -89,7 +89,7 @@ export class Client implements AsyncDisposable {
 
   /**
    * Calls the listener for each change, in order, and returns a function that unsubscribes. If the client is connected,
-   * the first change is `connected`. Closing the client and a planned move to another member are not reported.
+   * the first change is `connected`. Closing the client is not reported, nor is a move to another member that ends in time.
    */
   onStatusChange(listener: (change: StatusChange) => unknown): () => void {
     if (typeof listener !== 'function') throw badArgument('the listener must be a function');

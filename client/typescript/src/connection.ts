@@ -18,6 +18,8 @@ export const HANDSHAKE_TIMEOUT_MS = 15_000;
 export const MOVING = new Error('moving to another member');
 const HELLO = [1, 1, 1, null, 0, null, 0, '', 'synod-typescript'];
 const LEVEL_MIN = 7;
+const LEADERLESS_OUTAGE_MS = 1500; // a shorter time without a leader is only an election
+const UPLOAD_BYTES = 16 << 10; // a PING can be slow behind a larger request
 
 export class Connection {
   readonly host: string;
@@ -71,6 +73,8 @@ export class Connection {
   #bytesRead = 0;
   /** The last request that was sent before `unrenewed` started. */
   #aheadXid = 0;
+  /** A large request that may still be in transit, or 0. */
+  #uploadXid = 0;
 
   constructor(
     readonly address: string,
@@ -109,11 +113,20 @@ export class Connection {
     [this.#bytesRead, this.arrivedAt, this.isPartial] = [bytesRead, time, true];
   }
 
-  /** Reports whether an answer has been due, and nothing at all has arrived, for longer than this. */
-  isSilent(ms: number): boolean {
+  /** Returns for how long an answer has been due while nothing at all has arrived. */
+  silenceMs(): number {
     this.noteInput();
-    const isWaiting = this.unanswered.exceeds(ms) || this.unrenewed.exceeds(ms) || this.unponged.exceeds(ms);
-    return isWaiting && now() - this.arrivedAt > ms;
+    const dueSince = Math.min(this.unanswered.since, this.unrenewed.since, this.unponged.since);
+    return Math.max(now() - Math.max(dueSince, this.arrivedAt), 0);
+  }
+
+  get isTransferring(): boolean {
+    return this.#uploadXid !== 0 || this.isPartial;
+  }
+
+  /** The member has had no leader for longer than an election takes. */
+  get isLeaderless(): boolean {
+    return this.awayMs >= LEADERLESS_OUTAGE_MS;
   }
 
   /** Starts the wait for the answer to a KEEPALIVE, or to the request that binds the session. */
@@ -126,6 +139,7 @@ export class Connection {
   onAnswer(xid: number): void {
     if (this.inFlight.size > 0) this.unanswered.restart();
     else this.unanswered.stop();
+    if (xid >= this.#uploadXid) this.#uploadXid = 0;
     if (xid <= this.#aheadXid) this.unrenewed.restart();
   }
 
@@ -147,6 +161,8 @@ export class Connection {
   sendCall(call: Call): void {
     call.xid = ++this.lastXid;
     call.copies++;
+    call.sentAt = now();
+    if (call.body.length > UPLOAD_BYTES) this.#uploadXid = call.xid;
     this.inFlight.set(call.xid, call);
     this.unanswered.start();
     this.#output.push(call.encode());

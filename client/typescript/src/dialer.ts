@@ -75,9 +75,11 @@ export class Dialer {
     while (!next && core.connection === connection && !core.life.error) {
       next = await within(core.life, Infinity, (step) => this.#findSuccessor((connection.step = step), connection));
     }
-    core.disconnect(MOVING);
+    if (!next) core.disconnect(MOVING); // otherwise `adopt` replaces it in one step, so that no outage is visible
     if (!core.life.error)
-      core.settings.log(`left ${connection.address}: ${(connection.search?.reason ?? connection.error)?.message}`);
+      core.settings.log(
+        `left ${connection.address}: ${(connection.search?.reason ?? connection.error ?? MOVING).message}`,
+      );
     return next;
   }
 
@@ -87,7 +89,7 @@ export class Dialer {
     const { reason, since } = from.search;
     const next = await this.#reachAny(step);
     if (!next) return undefined;
-    if (!from.stall && !from.error && !from.isSilent(now() - since)) {
+    if (!from.stall && !from.error && now() - since > from.silenceMs()) {
       from.endSearch(); // input has arrived since the last check
       return void next.close();
     }

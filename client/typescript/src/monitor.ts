@@ -12,6 +12,7 @@ import { LATE_FACTOR } from './search';
 
 const LEADERLESS_INTERVAL_MS = 2000; // between PINGs while the member has no leader
 const PROBE_INTERVAL_MS = 3500; // longer than the time between renewals of a default session
+const ELECTION_DELAY_MS = 400; // followers replace a silent leader in about this time
 const NAME_REFRESH_MS = 300_000;
 const SILENT = new Error('the member does not respond');
 
@@ -42,10 +43,10 @@ export class Monitor {
     const [number, awayMs, membership] = [fields.number(), fields.number(), fields.bigint()];
     connection.lastPong = Math.max(connection.lastPong, number); // an unsolicited one has the number 0
     if (connection.lastPong >= connection.lastPing) connection.unponged.stop();
-    const wasAway = connection.awayMs > 0;
+    const wasLeaderless = connection.isLeaderless;
     connection.awayMs = awayMs;
     if (awayMs === 0) this.core.route.onLeader();
-    if (wasAway && awayMs === 0) this.core.confirmCopies();
+    if (wasLeaderless && !connection.isLeaderless) this.core.confirmCopies();
     if (membership === connection.membership) return;
     connection.membership = membership;
     this.#requestMembers(connection);
@@ -89,36 +90,38 @@ export class Monitor {
     if (this.profile.isWriter !== isWriter) this.#reportProfile(connection);
   }
 
-  /** Looks for another member if this one is silent, late or without a leader. */
-  check(connection: Connection, time: number): void {
+  /** Looks for another member if this one is silent, late or without a leader. Returns when a silence needs its next step. */
+  check(connection: Connection, time: number): number {
     const { route, keepalive } = this.core;
-    const delay = this.#dialDelay(connection, time);
     this.#updateProfile(connection, time);
     if (time - this.#refreshedAt > NAME_REFRESH_MS) this.#refreshNames();
     if (connection.inFlight.size === 0) connection.unanswered.stop();
-    connection.noteInput();
-    const [hasIgnoredPing, late] = [connection.unponged.exceeds(delay / 4), (delay * 8) / 3];
+    const silence = connection.silenceMs();
+    const [usual, delay] = this.#dialDelays(connection, time);
+    const late = (usual * 8) / 3;
     if (connection.stall) {
       this.#checkStall(connection, connection.stall, time);
-    } else if ((hasIgnoredPing && connection.isSilent(2 * delay)) || connection.unanswered.exceeds(late)) {
+    } else if ((connection.unponged.exceeds(usual / 4) && silence > 2 * usual) || connection.unanswered.exceeds(late)) {
       this.#stall(connection, SILENT);
     } else if (connection.unrenewed.exceeds(keepalive.renewalTimeout(time, late))) {
       this.#stall(connection, new Error('the member does not renew the session or a lease'));
     } else if (connection.awayMs >= AWAY_LIMIT_MS && connection.age.exceeds(route.scale(AWAY_LIMIT_MS))) {
       this.core.leave(NO_LEADER);
-    } else if (hasIgnoredPing && connection.isSilent(delay)) {
+    } else if (connection.unponged.exceeds(delay / 4) && silence > delay) {
       this.#beginSearch(connection, SILENT);
     } else {
       connection.endSearch();
       route.speedUp();
       if (this.#isPingDue(connection, time, delay)) this.ping(connection);
+      if (silence > 0 && silence < delay) return time + delay / 2 - (silence % (delay / 2)) + 1;
     }
+    return Infinity;
   }
 
   /** A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. */
   #isPingDue(connection: Connection, time: number, delay: number): boolean {
     const { awayMs, pingedAt, probedAt, lastPing, lastPong } = connection;
-    if (lastPong >= lastPing && connection.isSilent(delay / 2)) return true;
+    if (lastPong >= lastPing && connection.silenceMs() > delay / 2) return true;
     return (awayMs > 0 && time - pingedAt >= LEADERLESS_INTERVAL_MS) || time - probedAt >= PROBE_INTERVAL_MS;
   }
 
@@ -156,16 +159,27 @@ export class Monitor {
   }
 
   /**
-   * Returns how long the member may be silent before others are dialled. A process whose timers are late also reads
-   * responses late, so it waits longer, but for at most a quarter of the time to any deadline.
+   * Returns how long the member may be silent before others are dialled: in general, and at present. A request waits no
+   * longer than it would for an election. A new connection has the full time, because its member may be accepting
+   * thousands of them. So has a transfer, which another member would have to begin again.
    */
-  #dialDelay(connection: Connection, time: number): number {
-    const usual = clamp(this.core.settings.sessionTimeoutMs, 4000, 12_000) / 8;
-    const least = this.core.route.scale(usual);
-    let deadline = this.core.keepalive.nextExpiry(time);
+  #dialDelays(connection: Connection, time: number): [number, number] {
+    const { route, settings, keepalive } = this.core;
+    const full = clamp(settings.sessionTimeoutMs, 4000, 12_000) / 8;
+    const isEarly = connection.inFlight.size > 0 && connection.age.exceeds(full) && !connection.isTransferring;
+    const present = isEarly ? Math.min(full, ELECTION_DELAY_MS + 2 * route.roundTripMs) : full;
+    let deadline = keepalive.nextExpiry(time);
     for (const call of connection.inFlight.values())
       if (call.deadline > time) deadline = Math.min(deadline, call.deadline);
-    const timeout = Math.min(least + LATE_FACTOR * this.lateMs, (deadline - time) / 3); // the elapsed time is the fourth part
-    return clamp(timeout, least, 8 * usual);
+    return [this.#adapt(full, deadline - time), this.#adapt(present, deadline - time)];
+  }
+
+  /**
+   * Prolongs a delay in a process whose timers are late, because that also reads responses late. The result is at most
+   * a quarter of the time to a deadline, of which the elapsed time is the fourth part.
+   */
+  #adapt(delay: number, remainingMs: number): number {
+    const least = this.core.route.scale(delay);
+    return clamp(Math.min(least + LATE_FACTOR * this.lateMs, remainingMs / 3), least, 8 * delay);
   }
 }

@@ -30,6 +30,8 @@ export class Route {
   readonly problems = new Map<string, Error>();
   cluster = '';
   readonly #history = new Map<string, { dials: number; failures: number; leaderless: number }>();
+  /** The moving average of the time from a request to its response. */
+  roundTripMs = 0;
   readonly #down = new Stopwatch();
   /** Timeouts are doubled this many times. */
   #slowness = 0;
@@ -123,6 +125,10 @@ export class Route {
 
   describe(): string {
     return this.order.map((at) => `${at}: ${this.problems.get(at)?.message ?? 'no response yet'}`).join('; ');
+  }
+
+  noteRoundTrip(ms: number): void {
+    this.roundTripMs = (7 * (this.roundTripMs || ms) + ms) / 8;
   }
 
   scale(timeoutMs: number): number {

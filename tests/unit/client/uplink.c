@@ -1061,6 +1061,217 @@ leaves_a_distant_member_that_responds_only_to_pings(void **state)
 	assert_int_equal(reconnection_count(), 1);
 }
 
+/* ---- a request that waits for a silent member ---- */
+
+static const struct synod_login ann = {.user = "ann", .password = "secret"};
+
+static int
+put(unsigned timeout_ms)
+{
+	struct reply reply;
+
+	setting_put(setting, "/a", timeout_ms, &reply);
+	return setting_await(setting, &reply, timeout_ms + 10);
+}
+
+/* Open a session, and return its member. */
+static unsigned
+open_session(unsigned age_ms)
+{
+	setting_open(setting, 3, 0);
+	assert_int_equal(put(60000), SYNOD_OK);
+	fake_world_run_for(setting->world, age_ms);
+	return present_member();
+}
+
+static void
+pause_member(unsigned member, unsigned ms)
+{
+	fake_world_remove_actor(setting->world, fake_member_actor(setting->members[member]));
+	fake_world_run_for(setting->world, ms);
+	fake_world_add_actor(setting->world, fake_member_actor(setting->members[member]));
+}
+
+/* Return the number of dials during a pause in which SIZE bytes are written. */
+static unsigned
+dials_in_pause(unsigned member, unsigned pause_ms, size_t size)
+{
+	static const char data[100000];
+	struct reply reply = {0};
+	const struct synod_write_options options = {
+		.call = {.done = reply_on_done, .context = &reply}};
+	unsigned before = connection_count();
+
+	assert_int_equal(synod_put(setting->synod, "/a", data, size, &options, NULL), SYNOD_OK);
+	pause_member(member, pause_ms);
+	assert_int_equal(setting_await(setting, &reply, 5000), SYNOD_OK);
+	return connection_count() - before;
+}
+
+static void
+fault_others(unsigned own, struct fake_fault fault)
+{
+	fault.count = 1000;
+	for (unsigned i = 1; i < 3; i++)
+		fake_member_fault(setting->members[(own + i) % 3], fault);
+}
+
+static void
+request_moves_unnoticed_after_the_time_of_an_election(void **state)
+{
+	for (unsigned has_login = 0; has_login < 2; has_login++) {
+		tear_down(state);
+		set_up(state);
+		setting->login = has_login ? &ann : NULL;
+		cut(open_session(2000));
+		assert_int_equal(put(420), SYNOD_OK);
+		fake_world_run_for(setting->world, 30000);
+		assert_int_equal(setting->state_count, 1);
+		assert_int_equal(setting->ensemble->session_count, 1);
+		assert_int_equal(setting->ensemble->write_count, 2);
+	}
+}
+
+static void
+short_pause_starts_no_dial(void **state)
+{
+	(void)state;
+	assert_int_equal(dials_in_pause(open_session(2000), 390, 1), 0);
+}
+
+static void
+keepalive_waits_the_full_time(void **state)
+{
+	unsigned own = open_session(2000);
+
+	(void)state;
+	for (unsigned i = 0; i < 20; i++) {
+		pause_member(own, 1200);
+		fake_world_run_for(setting->world, 10);
+	}
+	assert_int_equal(connection_count(), 1);
+}
+
+/* As in a storm of connections. */
+static void
+new_connection_waits_the_full_time(void **state)
+{
+	(void)state;
+	assert_int_equal(dials_in_pause(open_session(0), 1200, 1), 0);
+}
+
+static void
+upload_waits_the_full_time(void **state)
+{
+	unsigned own = open_session(2000);
+
+	(void)state;
+	assert_int_equal(dials_in_pause(own, 1200, 100000), 0);
+	assert_int_equal(dials_in_pause(own, 1200, 1), 1);
+}
+
+static void
+busy_process_waits_longer(void **state)
+{
+	(void)state;
+	fake_world_set_late(setting->world, 30000);
+	assert_int_equal(dials_in_pause(open_session(2000), 1200, 1), 0);
+}
+
+/* A member that is distant, or whose load keeps growing. */
+static void
+slow_responses_prolong_the_wait(void **state)
+{
+	(void)state;
+	open_session(2000);
+	for (unsigned delay_us = 10000; delay_us <= 600000; delay_us += 10000) {
+		fake_world_set_delay(setting->world, delay_us);
+		assert_int_equal(put(5000), SYNOD_OK);
+	}
+	assert_int_equal(connection_count(), 1);
+}
+
+static void
+connection_stays_while_the_login_at_another_member_waits(void **state)
+{
+	unsigned own;
+
+	(void)state;
+	setting->login = &ann;
+	own = open_session(2000);
+	fault_others(own, (struct fake_fault){.op = OP_LOGIN, .action = FAKE_IGNORE});
+	assert_int_equal(dials_in_pause(own, 1200, 1), 1);
+	assert_int_equal(reconnection_count(), 0);
+	assert_int_equal(setting->state_count, 1);
+}
+
+static void
+move_that_does_not_end_in_time_is_reported(void **state)
+{
+	unsigned own = open_session(2000);
+
+	(void)state;
+	fault_others(own, (struct fake_fault){.op = OP_SESSION_ATTACH, .action = FAKE_IGNORE});
+	cut(own);
+	assert_int_equal(put(2400), SYNOD_UNKNOWN);
+	assert_int_equal(setting->state_count, 1);
+	fake_world_run_for(setting->world, 110);
+	assert_int_equal(setting->state_count, 2);
+	assert_int_equal(setting->states[1], SYNOD_SUSPENDED);
+}
+
+static void
+move_whose_login_fails_is_reported_at_once(void **state)
+{
+	struct reply reply;
+	unsigned own;
+
+	(void)state;
+	setting->login = &ann;
+	own = open_session(2000);
+	fault_others(own, (struct fake_fault){
+				  .op = OP_LOGIN, .action = FAKE_ANSWER, .error = SYNOD_BUSY});
+	cut(own);
+	setting_put(setting, "/a", 1000, &reply);
+	fake_world_run_for(setting->world, 405);
+	assert_int_equal(setting->state_count, 2);
+	assert_int_equal(setting->states[1], SYNOD_SUSPENDED);
+	assert_int_equal(setting_await(setting, &reply, 1000), SYNOD_UNKNOWN);
+}
+
+/* TCP turns the loss of every tenth packet into stalls of 0.2, 0.6 and 1.4 s. */
+static void
+packet_loss_costs_no_session_and_is_no_outage(void **state)
+{
+	struct clock *clock = fake_world_clock(setting->world);
+	unsigned stalled_ms[3] = {0};
+	struct reply reply = {.is_done = true};
+
+	(void)state;
+	setting->login = &ann;
+	open_session(2000);
+	for (unsigned ms = 0; ms < 120000; ms += 10) {
+		for (unsigned i = 0; i < 3; i++) {
+			if (stalled_ms[i] > 0)
+				stalled_ms[i] -= 10;
+			else
+				while (stalled_ms[i] < 1400 && clock_random(clock) % 10 == 0)
+					stalled_ms[i] = 2 * stalled_ms[i] + 200;
+			fake_world_cut(setting->world, fake_member_address(setting->members[i]),
+			               stalled_ms[i] > 0);
+		}
+		if (reply.is_done) {
+			assert_int_equal(reply.error, SYNOD_OK);
+			setting_put(setting, "/a", 0, &reply);
+		}
+		fake_world_run_for(setting->world, 10);
+		assert_in_range(synod_session_remaining_ms(setting->synod), 3000, 10000);
+	}
+	assert_true(reconnection_count() > 0);
+	assert_int_equal(setting->state_count, 1);
+	setting_close(setting);
+}
+
 int
 main(void)
 {
@@ -1116,6 +1327,17 @@ main(void)
 		TEST(its_own_pause_restarts_the_wait_for_a_response),
 		TEST(leaves_a_cut_off_member_as_quickly_after_the_deadline),
 		TEST(leaves_a_distant_member_that_responds_only_to_pings),
+		TEST(request_moves_unnoticed_after_the_time_of_an_election),
+		TEST(short_pause_starts_no_dial),
+		TEST(keepalive_waits_the_full_time),
+		TEST(new_connection_waits_the_full_time),
+		TEST(upload_waits_the_full_time),
+		TEST(busy_process_waits_longer),
+		TEST(slow_responses_prolong_the_wait),
+		TEST(connection_stays_while_the_login_at_another_member_waits),
+		TEST(move_that_does_not_end_in_time_is_reported),
+		TEST(move_whose_login_fails_is_reported_at_once),
+		TEST(packet_loss_costs_no_session_and_is_no_outage),
 	};
 
 	alarm(120);

@@ -385,12 +385,13 @@ writer_soon_leaves_a_leader_that_falls_silent(void **state)
 
 	(void)state;
 	write_until_at(user, 0, 500);
+	write_for(user, 1000); /* a new connection waits longer */
 	stage->members[0].is_asleep = true;
 	start_ms = now_ms();
 	write_data(user);
 	while (member_of(user) == 0)
 		stage_run(stage, 10);
-	assert_in_range(now_ms() - start_ms, UPLINK_LEADER_MS, UPLINK_LEADER_MS + 100);
+	assert_in_range(now_ms() - start_ms, UPLINK_ELECTION_MS, UPLINK_ELECTION_MS + 100);
 	await_idle(user);
 	stage->members[0].is_asleep = false;
 }

@@ -27,6 +27,9 @@ final class Call {
     /** Of the latest copy. */
     long xid;
 
+    /** When that was sent, on the monotonic clock. */
+    long sentAt;
+
     int copies;
     /** The highest revision that had been answered when it was sent. */
     long floor;

@@ -138,8 +138,13 @@ final class Clock {
             return since != 0;
         }
 
+        /** Returns 0 for a stopped stopwatch. */
+        long elapsed() {
+            return since == 0 ? 0 : monotonic() - since;
+        }
+
         boolean exceeds(long duration) {
-            return since != 0 && monotonic() - since > duration;
+            return elapsed() > duration;
         }
 
         /** Reports whether this one is running, and was started no later than the other. */

@@ -1,5 +1,6 @@
 package synod;
 
+import static synod.Clock.MILLISECOND;
 import static synod.Clock.SECOND;
 
 import java.io.BufferedOutputStream;
@@ -26,6 +27,12 @@ final class Connection implements AutoCloseable {
     private static final long LEADERLESS_INTERVAL = 2 * SECOND;
     /** Longer than the time between renewals of a default session. */
     private static final long PROBE_INTERVAL = 7 * SECOND / 2;
+    /** Followers replace a silent leader in about this time. */
+    private static final long ELECTION_DELAY = 400 * MILLISECOND;
+    /** A shorter time without a leader is only an election. */
+    private static final long LEADERLESS_OUTAGE = 1500 * MILLISECOND;
+    /** A PING can be slow behind a larger request. */
+    private static final int UPLOAD_BYTES = 16 << 10;
 
     private static final String SILENT = "the member does not respond";
     private static final int BATCH_BYTES = 64 << 10;
@@ -70,12 +77,14 @@ final class Connection implements AutoCloseable {
     private long stallPing;
     /** The last request that was sent before {@code unrenewed} started. */
     private long aheadXid;
+    /** A large request that may still be in transit, or 0. */
+    private long uploadXid;
     /** When the search began, and when the latest bytes arrived, on the monotonic clock. */
     private long searchedAt;
 
     private volatile long arrivedAt;
-    /** Those bytes have not completed a frame or an event. Only the reading thread uses it. */
-    private boolean isPartial;
+    /** Those bytes have not completed a frame or an event. */
+    private volatile boolean isPartial;
     /** The time spent within frames and events since the last check. */
     private final AtomicLong excused = new AtomicLong();
 
@@ -92,6 +101,10 @@ final class Connection implements AutoCloseable {
     void send(Call call) {
         call.xid = ++lastXid;
         call.copies++;
+        call.sentAt = Clock.monotonic();
+        if (call.body.length > UPLOAD_BYTES) {
+            uploadXid = call.xid;
+        }
         inFlight.put(call.xid, call);
         unanswered.start();
         unsent.add(call.frame());
@@ -110,6 +123,9 @@ final class Connection implements AutoCloseable {
         unanswered.stop();
         if (!inFlight.isEmpty()) {
             unanswered.start();
+        }
+        if (xid >= uploadXid) {
+            uploadXid = 0;
         }
         if (xid <= aheadXid) {
             unrenewed.restart();
@@ -252,18 +268,23 @@ final class Connection implements AutoCloseable {
         if (lastPong >= lastPing) {
             unponged.stop();
         }
-        boolean wasAway = away > 0;
+        boolean wasLeaderless = isLeaderless();
         away = fields.duration(1);
         if (away == 0) {
             core.route.onLeader();
         }
-        if (wasAway && away == 0) {
+        if (wasLeaderless && !isLeaderless()) {
             Subscription.confirmCopies(core);
         }
         if (fields.id(2) != membership) {
             membership = fields.id(2);
             requestMembers();
         }
+    }
+
+    /** Reports whether the member has had no leader for longer than an election takes. */
+    boolean isLeaderless() {
+        return away >= LEADERLESS_OUTAGE;
     }
 
     private void requestMembers() {
@@ -284,27 +305,30 @@ final class Connection implements AutoCloseable {
 
     /** Looks for another member if this one is silent, late or without a leader. */
     void check(long now) {
-        long delay = dialDelay(now);
-        long late = delay * 8 / 3;
+        long base = Clock.clamp(core.settings.sessionTimeout, 4 * SECOND, 12 * SECOND) / 8;
+        long remaining = nextDeadline(now) - now;
+        long usual = adapt(base, remaining);
+        long delay = adapt(dialDelay(base), remaining);
+        long late = usual * 8 / 3;
         if (inFlight.isEmpty()) {
             unanswered.stop();
         }
         long transferring = excused.getAndSet(0);
         unanswered.discount(transferring);
         unrenewed.discount(transferring);
-        boolean hasIgnoredPing = unponged.exceeds(delay / 4);
+        long silence = silence();
         if (isClosed) {
             core.connector.disconnect(ErrorCode.IO.error("a thread of the connection has failed"));
         } else if (stall != null) {
             checkStall();
-        } else if (hasIgnoredPing && isSilent(2 * delay) || unanswered.exceeds(late)) {
+        } else if (unponged.exceeds(usual / 4) && silence > 2 * usual || unanswered.exceeds(late)) {
             stall(SILENT);
         } else if (unrenewed.exceeds(Math.min(late, core.keepalives.least(owner -> owner.timeout) / 3))) {
             stall("the member does not renew the session or a lease");
         } else if (away >= Route.AWAY_LIMIT && age.exceeds(core.route.scale(Route.AWAY_LIMIT))) {
             core.route.onLeaderless(endpoint);
             leave(Route.noLeader());
-        } else if (hasIgnoredPing && isSilent(delay)) {
+        } else if (unponged.exceeds(delay / 4) && silence > delay) {
             beginSearch(SILENT);
         } else {
             search = null;
@@ -312,20 +336,23 @@ final class Connection implements AutoCloseable {
             if (isPingDue(now, delay)) {
                 ping();
             }
+            if (silence > 0 && silence < delay) { // the next step must not wait for a regular tick
+                core.timers.wakeAt(now + delay / 2 - silence % (delay / 2) + MILLISECOND);
+            }
         }
     }
 
     /** A KEEPALIVE replaces the PING if the member has a leader, and will report its loss unasked. */
     private boolean isPingDue(long now, long delay) {
-        return lastPong >= lastPing && isSilent(delay / 2)
+        return lastPong >= lastPing && silence() > delay / 2
                 || away > 0 && now - pingedAt >= LEADERLESS_INTERVAL
                 || now - probedAt >= PROBE_INTERVAL;
     }
 
-    /** Reports whether an answer has been due, and nothing at all has arrived, for longer than this. */
-    private boolean isSilent(long duration) {
-        return (unanswered.exceeds(duration) || unrenewed.exceeds(duration) || unponged.exceeds(duration))
-                && Clock.monotonic() - arrivedAt > duration;
+    /** Returns for how long an answer has been due while nothing at all has arrived. */
+    private long silence() {
+        long waited = Math.max(unanswered.elapsed(), Math.max(unrenewed.elapsed(), unponged.elapsed()));
+        return Math.min(waited, Clock.monotonic() - arrivedAt);
     }
 
     private void beginSearch(String reason) {
@@ -368,19 +395,29 @@ final class Connection implements AutoCloseable {
     }
 
     /**
-     * Returns how long the member may be silent before others are dialled. It is longer if the timers are late, but at
-     * most a quarter of the time to any deadline.
+     * Returns how long the member may be silent before others are dialled. A request waits no longer than it would for
+     * an election. A new connection has the full time, because its member may be accepting thousands of them. So has a
+     * transfer, which another member would have to begin again.
      */
-    private long dialDelay(long now) {
-        long usual = Clock.clamp(core.settings.sessionTimeout, 4 * SECOND, 12 * SECOND) / 8;
-        long least = core.route.scale(usual);
+    private long dialDelay(long full) {
+        boolean isEarly = !inFlight.isEmpty() && age.exceeds(full) && uploadXid == 0 && !isPartial;
+        return isEarly ? Math.min(full, ELECTION_DELAY + 2 * core.route.roundTrip) : full;
+    }
+
+    /** Prolongs a delay if the timers are late, but to at most a quarter of the time to a deadline. */
+    private long adapt(long delay, long remaining) {
+        long least = core.route.scale(delay);
+        long most = Math.min(least + Timers.LATE_FACTOR * core.timers.late, 8 * delay);
+        return Clock.clamp(remaining / 3, least, most); // the elapsed time is the fourth part
+    }
+
+    /** Returns when the session, a lease or a call expires next. */
+    private long nextDeadline(long now) {
         long deadline = core.keepalives.least(owner -> owner.deadline);
         Stream<Call> waiting = core.sessions.current == null ? Stream.empty() : core.sessions.current.waiting.stream();
-        deadline = Stream.concat(inFlight.values().stream(), waiting)
+        return Stream.concat(inFlight.values().stream(), waiting)
                 .mapToLong(call -> call.scope == null ? 0 : call.scope.deadline())
                 .filter(at -> at > now)
                 .reduce(deadline, Math::min);
-        long timeout = Math.min(least + Timers.LATE_FACTOR * core.timers.late, 8 * usual);
-        return Clock.clamp((deadline - now) / 3, least, timeout); // the elapsed time is the fourth part
     }
 }

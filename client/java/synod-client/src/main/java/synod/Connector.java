@@ -155,7 +155,7 @@ final class Connector {
         }
         winner = null;
         SynodException reason = core.connection == null ? null : core.connection.search;
-        boolean endsOutage = reason != null || core.problem() != null; // a planned move misses nothing
+        boolean endsOutage = core.problem() != null;
         disconnect(reason != null ? reason : ErrorCode.CLOSED.error("moving to another member"));
         if (core.route.isForeign(connection)) {
             core.forgetEnsemble(haveSameLineage(core.route.cluster, connection.cluster));

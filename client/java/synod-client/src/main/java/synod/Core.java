@@ -144,7 +144,7 @@ final class Core {
             SynodException mistake = connection == null ? route.misconfiguration() : null;
             return mistake != null ? mistake : ErrorCode.NO_QUORUM.error(route.describe());
         }
-        return connection.away > 0 ? ErrorCode.NO_QUORUM.error(connection.endpoint + " has no leader") : null;
+        return connection.isLeaderless() ? ErrorCode.NO_QUORUM.error(connection.endpoint + " has no leader") : null;
     }
 
     /** Fails all calls and watches, because no member would accept the login. */

@@ -33,7 +33,7 @@ final class Notifications {
         return subscription;
     }
 
-    /** Runs after each change of state, so a planned move to another member is no disconnection. */
+    /** Runs after each change of state, so a move to another member is no disconnection. */
     void update() {
         boolean isConnected = core.connection != null && core.connection.stall == null;
         if (isConnected != wasConnected) {

@@ -72,6 +72,7 @@ final class Requests {
             return;
         }
         core.connection.onAnswer(call.xid);
+        core.route.noteRoundTrip(Clock.monotonic() - call.sentAt);
         if (call.isLinearizable && response.revision() != 0 && response.revision() < call.floor) {
             ready.add(call);
             core.onRollback();

@@ -52,6 +52,9 @@ final class Route {
     private final Map<Endpoint, SynodException> problems = new HashMap<>();
 
     private final Map<Endpoint, History> histories = new HashMap<>();
+    /** The moving average of the time from a request to its response. */
+    long roundTrip;
+
     private final Clock.Stopwatch down = new Clock.Stopwatch();
     /** Timeouts are doubled this many times. */
     private int slowness;
@@ -184,6 +187,10 @@ final class Route {
                                 ? problems.get(endpoint).getMessage()
                                 : "no response yet"))
                 .collect(Collectors.joining("; "));
+    }
+
+    void noteRoundTrip(long took) {
+        roundTrip = roundTrip == 0 ? took : (7 * roundTrip + took) / 8;
     }
 
     long scale(long timeout) {
