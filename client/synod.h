@@ -972,7 +972,8 @@ struct synod_watch_options {
  * the ensemble arrives as an END event: BAD_ARGUMENT (a future revision), LIMIT (10,000 watches per
  * handle), TOO_LARGE (a state above 128 MiB: list it, and watch from the listing's revision + 1),
  * WRONG_LOGIN, DENIED or UNTRUSTED.  The last three also end a running watch when the user is
- * removed or the secret, permission or certificate is revoked.
+ * removed or the secret, permission or certificate is revoked.  END can follow a STATE with `more`;
+ * that state is incomplete.
  *
  * Without on_event, the library queues up to 4 MiB of events, or one whole state, and fetches the
  * rest later.

@@ -14,17 +14,20 @@ _BUSY, _EARLY_STATE = 42, 16
 
 
 class RefusingRelay(FrameRelay):
-    """For one watch with a small state.  The second WATCH gets the member's frames for the first."""
+    """For one watch with a small state.  A second WATCH with the same number gets the member's frames for the first."""
 
     has_refused = False
     _xid = b""  # of a WATCH with the flag
+    _number = 0  # of its watch
 
     async def _copy_requests(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer):
             async for kind, body in read_frames(reader):
-                if name_of(kind, body).startswith("WATCH") and _flags_of(body) & _EARLY_STATE:
-                    self._xid = body[1:2]
-                    if self.has_refused:
+                number, flags = _read_watch(body) if name_of(kind, body).startswith("WATCH") else (0, 0)
+                if flags & _EARLY_STATE:
+                    is_repeat = number == self._number
+                    self._xid, self._number = body[1:2], number
+                    if self.has_refused and is_repeat:
                         self._client.write(frame(_RESPONSE, b"\x95" + self._xid + self._response[2:]) + self._state)
                         continue
                 writer.write(frame(kind, body))
@@ -43,10 +46,11 @@ class RefusingRelay(FrameRelay):
                     writer.write(frame(kind, body))
 
 
-def _flags_of(watch: bytes) -> int:
+def _read_watch(watch: bytes) -> tuple[int, int]:
+    """Return the number and the flags."""
     fields = io.BytesIO(watch)
-    *_, path_size = (read_head(fields) for _ in range(8))
-    return fields.read(path_size + 2)[-1]
+    *_, number, path_size = (read_head(fields) for _ in range(8))
+    return number, fields.read(path_size + 2)[-1]
 
 
 def _with_more(event: bytes) -> bytes:

@@ -55,12 +55,12 @@ def test_a_watch_begins_with_a_state_or_after_a_revision(program: Program, ensem
     assert [change["revision"] for change in changes(resumed, 3)] == revisions[1:]
 
 
-def test_the_early_pieces_of_a_refused_watch_are_dropped(program: Program, ensemble: Cluster) -> None:
+def test_a_retry_after_early_pieces_repeats_no_node(program: Program, ensemble: Cluster) -> None:
     ensemble.admin.put(program.path, "once")
     relay = program.cleanup.enter_context(RefusingRelay(ensemble))
     watch = program.connect(endpoints=relay.address).watch(path=program.path, scope="node", initial=True)
     assert state_of(watch.next()) == {program.path: "once"}
-    assert relay.has_refused == (program.library in ("go", "java", "typescript"))
+    assert relay.has_refused
 
 
 def test_a_watch_has_no_gap_when_members_fail(program: Program, ensemble: Cluster) -> None:

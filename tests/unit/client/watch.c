@@ -161,10 +161,9 @@ tell_change(const char *path, uint64_t revision)
 }
 
 static void
-tell_state(const char *path, uint64_t revision, bool more, unsigned first, unsigned count,
-           bool compacted)
+tell_state_of(const struct fake_watch *watch, uint64_t revision, bool more, unsigned first,
+              unsigned count, bool compacted)
 {
-	const struct fake_watch *watch = at_member(path);
 	const struct node_stat stat = {.created = 1};
 	struct buffer items = BUFFER_EMPTY;
 	char name[32];
@@ -182,6 +181,13 @@ tell_state(const char *path, uint64_t revision, bool more, unsigned first, unsig
 	                buffer_slice(&items), compacted);
 	buffer_fini(&items);
 	fake_world_run_for(setting->world, 20);
+}
+
+static void
+tell_state(const char *path, uint64_t revision, bool more, unsigned first, unsigned count,
+           bool compacted)
+{
+	tell_state_of(at_member(path), revision, more, first, count, compacted);
 }
 
 static void
@@ -288,7 +294,7 @@ asks_again_as_at_first_while_nothing_was_told(void **state)
 	open_watch("/a", (struct synod_watch_options){.initial = true});
 	open_watch("/b", (struct synod_watch_options){.from = 50});
 	lose_connections();
-	assert_int_equal(at_member("/a")->flags, WATCH_INITIAL);
+	assert_int_equal(at_member("/a")->flags, WATCH_INITIAL | WATCH_EARLY_STATE);
 	assert_int_equal(at_member("/b")->from, 50);
 }
 
@@ -318,7 +324,7 @@ begins_again_where_the_history_of_the_ensemble_went_back(void **state)
 	lose_connections();
 	fake_world_run_for(setting->world, 100);
 	assert_int_equal(at_member("/a")->from, 0);
-	assert_int_equal(at_member("/a")->flags, WATCH_INITIAL);
+	assert_int_equal(at_member("/a")->flags, WATCH_INITIAL | WATCH_EARLY_STATE);
 	tell_state("/a", 5, false, 0, 1, false);
 	tell_change("/a", 6);
 	assert_string_equal(record.text, "C107 107.0/a;S5! /n0;C6 6.0/a;");
@@ -364,7 +370,7 @@ a_user_who_cannot_read_the_root_notices_a_rollback(void **state)
 	refuse_at_revision(OP_STAT, 100, SYNOD_DENIED, 5);
 	lose_connections();
 	fake_world_run_for(setting->world, 100);
-	assert_int_equal(at_member("/a")->flags, WATCH_INITIAL);
+	assert_int_equal(at_member("/a")->flags, WATCH_INITIAL | WATCH_EARLY_STATE);
 }
 
 static void
@@ -431,7 +437,7 @@ goes_on_with_a_state_that_was_cut_short_if_it_is_the_same(void **state)
 	open_watch("/", (struct synod_watch_options){.initial = true});
 	tell_state("/", 105, true, 0, 2, false);
 	lose_connections();
-	assert_int_equal(at_member("/")->flags, WATCH_INITIAL);
+	assert_int_equal(at_member("/")->flags, WATCH_INITIAL | WATCH_EARLY_STATE);
 	tell_state("/", 105, true, 0, 1, false);
 	tell_state("/", 105, false, 1, 2, false);
 	assert_string_equal(record.text, "S105+ /n0 /n1;S105 /n2;");
@@ -451,6 +457,86 @@ begins_a_state_anew_if_it_is_another(void **state)
 	tell_state("/", 106, false, 0, 3, false);
 	assert_string_equal(record.text, "S105+ /n0 /n1;S106 /n0 /n1 /n2;");
 	assert_int_equal(synod_watch_revision(watch), 106);
+}
+
+/* Open a watch of "/", whose response with ERROR follows two nodes of the state at revision 105. */
+static struct synod_watch *
+open_with_early_piece(bool more, int error)
+{
+	struct actor *member = fake_member_actor(setting->members[0]);
+	struct synod_watch *watch;
+	struct fake_watch next;
+
+	setting_open(setting, 1, 0);
+	open_watch("/earlier", (struct synod_watch_options){0});
+	next = *at_member("/earlier");
+	next.number++;
+	if (error != SYNOD_OK)
+		fake_member_fault(setting->members[0], (struct fake_fault){.op = OP_WATCH,
+		                                                           .count = 1,
+		                                                           .action = FAKE_ANSWER,
+		                                                           .error = error});
+	fake_world_remove_actor(setting->world, member);
+	watch = open_watch("/", (struct synod_watch_options){.initial = true});
+	tell_state_of(&next, 105, more, 0, 2, false);
+	fake_world_add_actor(setting->world, member);
+	fake_world_run_for(setting->world, 1000);
+	return watch;
+}
+
+static void
+delivers_pieces_that_precede_the_response(void **state)
+{
+	(void)state;
+	open_with_early_piece(true, SYNOD_OK);
+	tell_state("/", 105, false, 2, 1, false);
+	assert_string_equal(record.text, "S105+ /n0 /n1;S105 /n2;");
+	assert_int_equal(connections(), 1);
+}
+
+static void
+a_refusal_leaves_an_early_state_incomplete(void **state)
+{
+	(void)state;
+	assert_int_equal(synod_watch_revision(open_with_early_piece(true, SYNOD_TOO_LARGE)), 0);
+	assert_string_equal(record.text, "S105+ /n0 /n1;E TOO_LARGE;");
+}
+
+static void
+a_retry_repeats_no_node_of_an_early_piece(void **state)
+{
+	(void)state;
+	open_with_early_piece(true, SYNOD_BUSY);
+	tell_state("/", 105, false, 0, 3, false);
+	assert_string_equal(record.text, "S105+ /n0 /n1;S105 /n2;");
+}
+
+static void
+a_retry_at_another_revision_begins_the_state_again(void **state)
+{
+	(void)state;
+	open_with_early_piece(true, SYNOD_BUSY);
+	tell_state("/", 106, false, 1, 1, false);
+	assert_string_equal(record.text, "S105+ /n0 /n1;S106 /n1;");
+}
+
+static void
+rejects_a_last_piece_that_precedes_the_response(void **state)
+{
+	(void)state;
+	open_with_early_piece(false, SYNOD_OK);
+	assert_string_equal(record.text, "");
+	assert_int_equal(connections(), 2);
+}
+
+static void
+a_shared_handle_asks_for_no_early_state(void **state)
+{
+	(void)state;
+	setting_open(setting, 1, 0);
+	setting->synod->session->options.is_shared = true;
+	open_watch("/", (struct synod_watch_options){.initial = true});
+	assert_int_equal(at_member("/")->flags, WATCH_INITIAL);
 }
 
 static void
@@ -968,6 +1054,12 @@ main(void)
 		TEST(a_state_replaces_the_rest_of_a_split_revision),
 		TEST(goes_on_with_a_state_that_was_cut_short_if_it_is_the_same),
 		TEST(begins_a_state_anew_if_it_is_another),
+		TEST(delivers_pieces_that_precede_the_response),
+		TEST(a_refusal_leaves_an_early_state_incomplete),
+		TEST(a_retry_repeats_no_node_of_an_early_piece),
+		TEST(a_retry_at_another_revision_begins_the_state_again),
+		TEST(rejects_a_last_piece_that_precedes_the_response),
+		TEST(a_shared_handle_asks_for_no_early_state),
 		TEST(takes_the_state_for_a_history_that_is_gone),
 		TEST(an_interrupted_state_stays_compacted),
 		TEST(tells_marks_to_those_who_want_them_and_resumes_from_them),
