@@ -139,7 +139,7 @@ handle_begin_batch(struct synod *synod)
 }
 
 void
-handle_end_batch(struct synod *synod)
+handle_end_batch(void)
 {
-	session_end_batch(synod->session);
+	session_end_batch();
 }

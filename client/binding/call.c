@@ -2,6 +2,7 @@
 #include "client/binding/call.h"
 
 #include "client/binding/encode.h"
+#include "client/internal/recipe_support.h"
 
 /* A closing handle ends its calls itself, with SYNOD_CLOSED. */
 static void
@@ -55,6 +56,7 @@ binding_call_begin(uint64_t id, uint64_t client, const char *trace, struct synod
 	binding_ref(&call->object); /* for on_done() */
 	synod_cancel_use(call->cancel);
 	synod_trace_use(trace);
+	handle_begin_batch(call->object.synod);
 	*result = call;
 	return SYNOD_OK;
 }
@@ -64,6 +66,7 @@ binding_call_end(struct binding_call *call, int error)
 {
 	synod_cancel_use(NULL);
 	synod_trace_use(NULL);
+	handle_end_batch();
 	if (error != SYNOD_OK) {
 		binding_finish(&call->object, error,
 		               call->refusal != NULL ? call->refusal->message : NULL, NULL);

@@ -3,6 +3,7 @@
 
 #include "client/binding/call.h"
 #include "client/binding/encode.h"
+#include "client/internal/recipe_support.h"
 
 struct binding_lock {
 	struct binding_object object;
@@ -81,8 +82,10 @@ close_lock(struct binding_object *object)
 	int error = SYNOD_NOT_HELD;
 
 	binding_ref(object);
+	handle_begin_batch(object->synod);
 	if (self->lock != NULL)
 		error = lock_release_async(self->lock, self->unlock_timeout_ms, completion);
+	handle_end_batch();
 	if (error != SYNOD_OK)
 		lock_complete(completion, error, NULL);
 }
@@ -108,8 +111,10 @@ synod_binding_lock(uint64_t id, uint64_t client, const char *trace, const char *
 	options.message = self->message;
 	options.message_size = sizeof self->message;
 	synod_trace_use(trace);
+	handle_begin_batch(self->object.synod);
 	error = synod_lock_acquire(self->object.synod, path, &options, &self->lock);
 	synod_trace_use(NULL);
+	handle_end_batch();
 	if (error != SYNOD_OK)
 		binding_finish(&self->object, error, self->message, NULL);
 	binding_unpin(&self->object);

@@ -120,7 +120,7 @@ acquire(struct synod *synod, const char *path, const struct synod_lock_options *
 		snprintf(options->message, options->message_size, "%s", why);
 	lock_end_steps(lock);
 	if (is_blocking)
-		handle_end_batch(synod);
+		handle_end_batch();
 	if (error == SYNOD_OK && is_blocking)
 		error = await_outcome(lock);
 	if (error != SYNOD_OK)
@@ -280,7 +280,7 @@ release_and_wait(struct synod_lock *lock, unsigned timeout_ms)
 
 	handle_begin_batch(lock->synod);
 	error = release(lock, timeout_ms, &(struct lock_completion){on_released, &wait});
-	handle_end_batch(lock->synod);
+	handle_end_batch();
 	if (error != SYNOD_OK)
 		return error;
 	if (!was_cancelled && monitor_await(&lock->monitor, is_released, &wait) != SYNOD_OK) {

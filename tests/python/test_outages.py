@@ -36,6 +36,18 @@ async def test_blocks_end_during_an_outage(ensemble: Ensemble, path: str, name: 
     assert not [child for child in client.names(path) if child.startswith("item")]
 
 
+async def test_a_full_socket_does_not_block_the_event_loop(ensemble: Ensemble, path: str) -> None:
+    async with ensemble.aio_client(session_timeout=600) as client:
+        await client.put(path, "")
+        ensemble.members[0].pause()
+        for _ in range(12):  # one at a time, so that this thread sends each
+            with pytest.raises((synod.Timeout, synod.Unknown)):
+                await client.put(path, bytes(1_000_000), timeout=0.01)
+        ensemble.members[0].resume()
+        await client.put(path, "last", timeout=WAIT)
+        assert (await client.get(path)).data == b"last"
+
+
 async def test_a_wildcard_is_registered_after_an_outage(ensemble: Ensemble, name: str) -> None:
     member = ensemble.members[0]
     options = {"endpoints": member.endpoint + ",localhost:" + member.endpoint.rpartition(":")[2], "timeout": WAIT}

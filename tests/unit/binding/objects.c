@@ -14,9 +14,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/api/handle.h"
 #include "client/binding/call.h"
 #include "client/binding/client.h"
 #include "client/binding/encode.h"
+#include "client/internal/recipe_support.h"
 #include "shared/protocol/protocol.h"
 #include "tests/support/fake_local.h"
 
@@ -24,6 +26,7 @@
 #define THREADS     4
 #define JOB_THREADS 8
 #define QUEUE_BYTES 1000
+#define CHAIN_STEPS 100000
 
 struct record {
 	uint32_t kind, error, dropped;
@@ -414,6 +417,81 @@ start_job(uint64_t id)
 }
 
 static void
+block_thread(void *is_blocked)
+{
+	atomic_store((atomic_bool *)is_blocked, true);
+	while (!atomic_load(&is_stopping))
+		usleep(1000);
+}
+
+static uint64_t
+sent_bytes(struct synod *synod)
+{
+	struct synod_statistics statistics;
+
+	synod_statistics(synod, &statistics);
+	return statistics.sent_bytes;
+}
+
+static void
+sends_without_the_io_thread_unless_many_calls_are_outstanding(void **state)
+{
+	struct binding_object *probe = new_probe(&probe_class, client, 'a');
+	struct transport *transport = probe->synod->session->options.transport;
+	atomic_bool is_blocked = false;
+	struct timer *timer = transport->ops->timer_new(transport, block_thread, &is_blocked);
+	uint64_t sent[4], last;
+
+	(void)state;
+	assert_int_equal(outcome_of(start_get("/a", NULL)).error, SYNOD_OK);
+	transport_timer_set(timer, 0);
+	AWAIT(is_blocked);
+	sent[0] = sent_bytes(probe->synod);
+	for (unsigned i = 1; i < 4; i++) {
+		last = start_get("/a", NULL);
+		sent[i] = sent_bytes(probe->synod);
+	}
+	atomic_store(&is_stopping, true);
+	transport_timer_free(timer);
+	binding_unpin(probe);
+	assert_true(sent[1] > sent[0]);
+	assert_int_equal(sent[3], sent[2]);
+	assert_int_equal(outcome_of(last).error, SYNOD_OK);
+}
+
+static struct synod_hook *chain;
+static thread_local unsigned steps_left;
+
+static void
+continue_chain(void *context)
+{
+	(void)context;
+	if (steps_left > 0 && --steps_left > 0)
+		synod_hook_after(chain, 0);
+}
+
+static void
+leaves_a_stream_of_work_to_the_io_thread(void **state)
+{
+	struct binding_object *probe = new_probe(&probe_class, client, 'a');
+	const struct synod_hook_options options = {.on_time = continue_chain};
+	unsigned left;
+
+	(void)state;
+	assert_int_equal(synod_hook_add(probe->synod, &options, &chain), SYNOD_OK);
+	do { /* until this thread finds the handle idle */
+		steps_left = CHAIN_STEPS;
+		handle_begin_batch(probe->synod);
+		synod_hook_after(chain, 0);
+		handle_end_batch();
+	} while ((left = steps_left) == CHAIN_STEPS);
+	steps_left = 0;
+	binding_unpin(probe);
+	assert_true(left > 0);
+	assert_int_equal(outcome_of(start_get("/a", NULL)).error, SYNOD_OK);
+}
+
+static void
 bounds_jobs_and_closes_past_them(void **state)
 {
 	uint64_t first = ++last_id, queued;
@@ -546,6 +624,8 @@ main(void)
 		TEST(lists_subscribed_objects_once),
 		TEST(interrupts_a_wait),
 		TEST(delivers_the_outcome_of_a_call),
+		TEST(sends_without_the_io_thread_unless_many_calls_are_outstanding),
+		TEST(leaves_a_stream_of_work_to_the_io_thread),
 		TEST(bounds_jobs_and_closes_past_them),
 		TEST(closes_while_threads_use_objects),
 		TEST(forks_while_threads_hold_the_mutex),
