@@ -252,6 +252,9 @@ is_error_possible(const struct cache_user *user, int error)
 {
 	if (error == SYNOD_DENIED || error == SYNOD_WRONG_LOGIN)
 		return guest_name(user->client->host) != NULL;
+	/* A read times out with this error while a full disk keeps the database closed. */
+	if (error == SYNOD_NO_SPACE)
+		return user->client->living->world->options.f_full > 0;
 	return error == SYNOD_OK || (error == SYNOD_TOO_LARGE && user->bytes_max != 0) ||
 	       (error == SYNOD_CLOSED && user->client->is_closing);
 }
