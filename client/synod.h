@@ -569,6 +569,8 @@ struct synod_quota {
 	uint64_t reserved[4];
 };
 
+struct synod_past;
+
 /*
  * The outcome of a call.  Free it, with everything it points to, with synod_result_free().  A
  * blocking call also returns a result on errors (with `error`, and sometimes `message`); the result
@@ -607,7 +609,8 @@ struct synod_result {
 	const struct synod_acl *acl; /* get_acl */
 	uint64_t descendants;        /* count */
 	uint64_t deliveries;         /* queue_claim: claims of the item, including this one */
-	uint64_t reserved[2];
+	const struct synod_past *past; /* the calls for stored versions; NULL after an error */
+	uintptr_t reserved[2 * 8 / sizeof(void *) - 1];
 };
 
 SYNOD_API void synod_result_free(struct synod_result *result); /* accepts NULL */
@@ -818,6 +821,145 @@ SYNOD_API int synod_quotas(struct synod *synod, const char *path,
 SYNOD_API int synod_count(struct synod *synod, const char *path,
                           const struct synod_read_options *options, struct synod_result **result);
 
+/* ---- stored versions ---- */
+
+/*
+ * In chosen subtrees, the scopes, the ensemble stores each change of a persistent node with its
+ * author, its time and the replaced value.  An old value is exact, or reported as gone.  Reading
+ * versions needs the permissions read and history.  Below feature level 9, these calls return
+ * SYNOD_UNSUPPORTED.
+ */
+
+/* One change of a versioned node. */
+struct synod_stored_version {
+	const char *path;
+	uint64_t revision;
+	enum synod_change_kind kind;
+	uint64_t version;  /* of the node after the change, or before its deletion */
+	uint64_t previous; /* the revision that wrote the replaced value; 0 for a creation */
+	uint64_t time_ms;  /* Unix time on the leader's clock */
+	/* "anonymous" without a login, "*" with a member's access key, NULL after an expiry. */
+	const char *user;
+	const char *client_name; /* NULL if unknown, or without the admin permission on / */
+	const char *address;     /* the same */
+	bool is_gone;            /* the value that this change wrote is no longer kept */
+	const void *data;        /* with with_data: that value; NULL if absent */
+	size_t size;
+	uint64_t reserved[4];
+};
+
+enum synod_old_state {
+	SYNOD_OLD_ABSENT = 0, /* only with only_differences: the node was created later */
+	SYNOD_OLD_EXISTS = 1,
+	SYNOD_OLD_GONE = 2, /* unknown: it was trimmed or forgotten */
+};
+
+/* A versioned node at a past revision. */
+struct synod_old_node {
+	const char *path;
+	enum synod_old_state state;
+	const void *data; /* with with_data; NULL if absent */
+	size_t size;
+	uint64_t created, modified, version, modified_ms; /* as in struct synod_stat */
+	bool was_restricted; /* an ACL hid the node or an ancestor; ACLs themselves are not stored
+	                      */
+	bool has_current;    /* there is a node at the path now, of any kind */
+	struct synod_stat current;
+	uint64_t reserved[4];
+};
+
+struct synod_version_scope {
+	const char *path;
+	uint64_t bytes_max; /* 0: the subtree is excluded, or its versions are being deleted */
+	uint64_t bytes;
+	uint64_t versions;
+	uint64_t oldest_revision; /* the subtree can be read from this revision on, */
+	uint64_t oldest_ms;       /* and from this Unix time on */
+	uint64_t reserved[4];
+};
+
+struct synod_past {
+	struct synod_stored_version *versions; /* versions */
+	size_t version_count;
+	struct synod_old_node *nodes; /* read_at */
+	size_t node_count;
+	struct synod_version_scope *scopes; /* scopes */
+	size_t scope_count;
+	uint64_t revision; /* revision_at */
+	const char *next;  /* with result->more: the `after` of the next call */
+	bool is_partial;   /* rules or ACLs may have hidden a part of the subtree */
+	uint64_t reserved[4];
+};
+
+struct synod_past_options {
+	struct synod_call call;
+	enum synod_consistency consistency;
+	uint64_t at_least;     /* SYNOD_AT_LEAST */
+	bool recursive;        /* the subtree, including deleted nodes */
+	bool with_data;        /* values too */
+	bool newest_first;     /* versions */
+	bool only_differences; /* recursive read_at: only the nodes that are different now */
+	uint64_t from;         /* versions: the first revision */
+	uint64_t limit;        /* 0: everything, fetched in pages */
+	const char *after;     /* past->next of an earlier result, or NULL */
+	uint64_t reserved[4];
+};
+
+/*
+ * List the stored changes of a node or subtree in result->past->versions, oldest first.  Changes up
+ * to result->oldest_revision may be missing, and so may all but the last 100 of a busy node.
+ *
+ * Returns SYNOD_COMPACTED if there is no scope at, above or below PATH.
+ */
+SYNOD_API int synod_versions(struct synod *synod, const char *path,
+                             const struct synod_past_options *options,
+                             struct synod_result **result);
+
+/*
+ * Read a node or subtree as it was at REVISION into result->past->nodes, parents first.  Nodes that
+ * are never versioned, such as ephemeral ones, count as absent.  In a subtree, check the `state` of
+ * each node.  result->revision is the present revision at the start of the read.
+ *
+ * Returns SYNOD_COMPACTED if PATH is in no scope, if the state of a single node is gone, or if
+ * REVISION is older than the subtree's versions.  A single absent node gives SYNOD_NOT_FOUND, and
+ * a future revision SYNOD_BAD_ARGUMENT.
+ */
+SYNOD_API int synod_read_at(struct synod *synod, const char *path, uint64_t revision,
+                            const struct synod_past_options *options, struct synod_result **result);
+
+/*
+ * Find the revision at which to read PATH as it was at the Unix time TIME_MS, in
+ * result->past->revision.  Returns SYNOD_COMPACTED if no version is that old.
+ */
+SYNOD_API int synod_revision_at(struct synod *synod, const char *path, uint64_t time_ms,
+                                const struct synod_past_options *options,
+                                struct synod_result **result);
+
+/* List the scopes at, above and below PATH in result->past->scopes, sorted by path.  The nearest
+ * one at or above a node decides.  This needs only the read permission. */
+SYNOD_API int synod_version_scopes(struct synod *synod, const char *path,
+                                   const struct synod_past_options *options,
+                                   struct synod_result **result);
+
+/*
+ * Keep up to BYTES_MAX (4 KiB to 1 TiB) of versions for the subtree at PATH.  0 deletes them, and
+ * excludes the subtree from a scope above it.  Needs the admin permission on /.  This call always
+ * blocks.  A TIMEOUT_MS of 0 is the handle's.
+ */
+SYNOD_API int synod_keep_versions(struct synod *synod, const char *path, uint64_t bytes_max,
+                                  unsigned timeout_ms, struct synod_result **result);
+
+/*
+ * Erase the old values of a node or subtree, and count them in result->deleted.  Authors, times and
+ * the present values stay.  Every member also drops its recent changes of all paths, as synod_log()
+ * and watches from a revision read them.  Needs the admin permission on PATH.
+ *
+ * This call always blocks, and TIMEOUT_MS applies to each of its requests.  After an error some
+ * values may remain: call it again.
+ */
+SYNOD_API int synod_forget_versions(struct synod *synod, const char *path, bool recursive,
+                                    unsigned timeout_ms, struct synod_result **result);
+
 /* ---- node ACLs ---- */
 
 /*
@@ -858,6 +1000,9 @@ enum synod_op {
 	SYNOD_OP_DELETE = 13,
 	SYNOD_OP_GET_ACL = 42,
 	SYNOD_OP_SET_ACL = 43, /* to write->acl */
+	/* Fails with SYNOD_CONFLICT if a versioned node at or below the path has changed after the
+	 * revision read->from.  It does not see the transaction's own writes. */
+	SYNOD_OP_UNCHANGED = 56,
 };
 
 struct synod_operation {
@@ -1682,6 +1827,8 @@ enum synod_right {
 	SYNOD_MAY_LOCK = 16,
 	SYNOD_MAY_WATCH = 32,
 	SYNOD_MAY_ADMINISTER = 64, /* all of these, and changing the rules */
+	/* Stored versions.  An administrator may read them without this bit. */
+	SYNOD_MAY_READ_HISTORY = 128,
 };
 
 struct synod_rule {

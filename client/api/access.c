@@ -12,7 +12,8 @@ _Static_assert((int)SYNOD_MAY_READ == ACCESS_READ && (int)SYNOD_MAY_WRITE == ACC
                        (int)SYNOD_MAY_CREATE == ACCESS_CREATE &&
                        (int)SYNOD_MAY_DELETE == ACCESS_DELETE &&
                        (int)SYNOD_MAY_LOCK == ACCESS_LOCK && (int)SYNOD_MAY_WATCH == ACCESS_WATCH &&
-                       (int)SYNOD_MAY_ADMINISTER == ACCESS_ADMIN,
+                       (int)SYNOD_MAY_ADMINISTER == ACCESS_ADMIN &&
+                       (int)SYNOD_MAY_READ_HISTORY == ACCESS_HISTORY,
                "the public names of rights");
 
 struct block {

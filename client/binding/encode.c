@@ -162,3 +162,48 @@ binding_put_result(struct buffer *out, const struct synod_result *result)
 		binding_put_result(out, &result->results[i]);
 	}
 }
+
+static void
+put_version(struct buffer *out, const struct synod_stored_version *version)
+{
+	const uint64_t numbers[] = {version->revision, version->kind,    version->version,
+	                            version->previous, version->time_ms, version->is_gone};
+
+	buffer_append(out, numbers, sizeof numbers);
+	binding_put_text(out, version->path);
+	binding_put_text(out, version->user);
+	binding_put_text(out, version->client_name);
+	binding_put_text(out, version->address);
+	binding_put_bytes(out, version->data, version->size);
+}
+
+static void
+put_old_node(struct buffer *out, const struct synod_old_node *node)
+{
+	const uint64_t numbers[] = {node->state, node->created, node->modified, node->version,
+	                            node->modified_ms};
+
+	buffer_append(out, numbers, sizeof numbers);
+	binding_put_text(out, node->path);
+	binding_put_bytes(out, node->data, node->size);
+}
+
+void
+binding_put_past(struct buffer *out, const struct synod_result *result)
+{
+	const struct synod_past *past = result->past;
+
+	if (past == NULL)
+		return;
+	binding_put_u64(out, result->revision);
+	binding_put_u64(out, result->oldest_revision);
+	binding_put_u64(out, past->revision);
+	binding_put_u64(out, past->is_partial);
+	binding_put_text(out, past->next);
+	binding_put_u32(out, (uint32_t)past->version_count);
+	for (size_t i = 0; i < past->version_count; i++)
+		put_version(out, &past->versions[i]);
+	binding_put_u32(out, (uint32_t)past->node_count);
+	for (size_t i = 0; i < past->node_count; i++)
+		put_old_node(out, &past->nodes[i]);
+}

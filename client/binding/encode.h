@@ -17,6 +17,11 @@
  *                 permissions, descendants; i32 failed_index; u8 more, then_taken, has_previous;
  *                 node; [previous node]; then five lists, each with a u32 count: children, changes,
  *                 quotas, ACL entries, and results, each preceded by u32 error and text message
+ *   version       u64 revision, kind, version, previous, time_ms, is_gone; text path, user,
+ *                 client_name, address; bytes data
+ *   old node      u64 state, created, modified, version, modified_ms; text path; bytes data
+ *   past          u64 revision, oldest_revision, revision found, is_partial; text next; then two
+ *                 lists, each with a u32 count: versions and old nodes.  Empty after an error
  *
  * A buffer that runs out of memory is marked as failed, which the functions of binding.h check.
  */
@@ -35,5 +40,6 @@ void binding_put_owner(struct buffer *out, const struct synod_owner *owner);
 void binding_put_node(struct buffer *out, const struct synod_node *node);
 void binding_put_change(struct buffer *out, const struct synod_change *change);
 void binding_put_result(struct buffer *out, const struct synod_result *result);
+void binding_put_past(struct buffer *out, const struct synod_result *result);
 
 #endif

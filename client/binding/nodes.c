@@ -36,6 +36,34 @@ synod_binding_read(uint64_t id, uint64_t client, const char *trace, unsigned ver
 }
 
 static int
+start_past(struct synod *synod, unsigned verb, const char *path, uint64_t number,
+           const struct synod_past_options *options, struct synod_result **refusal)
+{
+	switch (verb) {
+	case BINDING_PAST_VERSIONS: return synod_versions(synod, path, options, refusal);
+	case BINDING_PAST_READ_AT: return synod_read_at(synod, path, number, options, refusal);
+	case BINDING_PAST_REVISION_AT:
+		return synod_revision_at(synod, path, number, options, refusal);
+	default: return SYNOD_BAD_ARGUMENT;
+	}
+}
+
+int
+synod_binding_past(uint64_t id, uint64_t client, const char *trace, unsigned verb, const char *path,
+                   uint64_t number, const struct synod_past_options *given)
+{
+	struct synod_past_options options = *given;
+	struct binding_call *call;
+	int error = binding_call_begin(id, client, trace, &options.call, &call);
+
+	if (error != SYNOD_OK)
+		return error;
+	call->encode = binding_put_past;
+	error = start_past(call->object.synod, verb, path, number, &options, &call->refusal);
+	return binding_call_end(call, error);
+}
+
+static int
 start_write(struct synod *synod, unsigned verb, const char *path, const void *data, size_t size,
             struct synod_write_options *options, struct synod_result **refusal)
 {

@@ -14,6 +14,17 @@ enum binding_read {
 SYNOD_API int synod_binding_read(uint64_t id, uint64_t client, const char *trace, unsigned verb,
                                  const char *path, const struct synod_read_options *options);
 
+enum binding_past {
+	BINDING_PAST_VERSIONS,
+	BINDING_PAST_READ_AT,     /* NUMBER is the revision */
+	BINDING_PAST_REVISION_AT, /* NUMBER is the time */
+};
+
+/* The outcome is a past (encode.h). */
+SYNOD_API int synod_binding_past(uint64_t id, uint64_t client, const char *trace, unsigned verb,
+                                 const char *path, uint64_t number,
+                                 const struct synod_past_options *options);
+
 /* SYNOD_OP_SET_ACL sets options->acl. */
 SYNOD_API int synod_binding_write(uint64_t id, uint64_t client, const char *trace, unsigned verb,
                                   const char *path, const void *data, size_t size,

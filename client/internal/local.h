@@ -17,6 +17,7 @@ struct synod_members;
 struct synod_options;
 struct synod_read_options;
 struct synod_result;
+struct trace;
 struct transport;
 
 #define LOCAL_ACL_CHANGED 5
@@ -55,6 +56,10 @@ uint64_t handle_token_expiry(struct synod *synod);
  */
 int handle_call(struct synod *synod, uint8_t op, const char *path, const void *request, size_t size,
                 const struct synod_read_options *options, struct synod_result **result);
+
+/* Like synod_trace_use(), and the writes of this thread also name trace->caller as their author's
+ * address. */
+void handle_use_trace(const struct trace *trace);
 
 /* For the CLI: renew the session ten times per timeout instead of three. */
 void handle_renew_often(struct synod *synod);

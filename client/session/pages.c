@@ -56,6 +56,22 @@ pages_new(uint8_t op, const char *path, const struct synod_read_options *options
 	return pages;
 }
 
+struct pages *
+pages_new_past(const struct operation *first, const char *path, const char *after)
+{
+	struct pages *pages =
+		pages_new(first->op, path,
+	                  &(struct synod_read_options){.after = after, .limit = first->limit});
+	struct operation operation = *first;
+
+	if (pages == NULL)
+		return NULL;
+	operation.path = pages->first.path;
+	operation.after = pages->first.after;
+	pages->first = pages->operation = operation;
+	return pages;
+}
+
 void
 pages_free(struct pages *pages)
 {
@@ -67,18 +83,25 @@ pages_free(struct pages *pages)
 	free(pages);
 }
 
+static size_t
+count_of(const struct pages *pages)
+{
+	const struct synod_result *result = &pages->outcome->result;
+
+	if (result->past != NULL)
+		return result->past->version_count + result->past->node_count;
+	return pages->operation.op == OP_LOG ? result->change_count : result->child_count;
+}
+
 static uint64_t
 page_limit(const struct pages *pages)
 {
-	const struct synod_result *result = &pages->outcome->result;
 	uint64_t limit;
 
 	if (pages->limit == 0)
 		return 0;
-	if (pages->operation.op == OP_LOG)
-		return pages->limit - result->change_count;
-	limit = pages->limit - result->child_count;
-	return limit < PAGE_LIMIT_MAX ? limit : PAGE_LIMIT_MAX;
+	limit = pages->limit - count_of(pages);
+	return limit < PAGE_LIMIT_MAX || pages->operation.op == OP_LOG ? limit : PAGE_LIMIT_MAX;
 }
 
 int
@@ -86,14 +109,6 @@ pages_request(struct pages *pages, struct buffer *body, const char **why)
 {
 	pages->operation.limit = page_limit(pages);
 	return request_read(body, &pages->operation, why);
-}
-
-static size_t
-count_of(const struct pages *pages)
-{
-	const struct synod_result *result = &pages->outcome->result;
-
-	return pages->operation.op == OP_LOG ? result->change_count : result->child_count;
 }
 
 /* Changes made after the first page was read belong to another revision than the result's. */
@@ -119,6 +134,8 @@ set_next(struct pages *pages)
 
 		pages->operation.from = last->revision;
 		pages->operation.position = last->ordinal + 2;
+	} else if (result->past != NULL) {
+		pages->operation.after = slice_of(result->past->next);
 	} else {
 		pages->operation.after = slice_of(result->children[result->child_count - 1].path);
 	}
@@ -153,7 +170,8 @@ pages_on_response(struct pages *pages, struct slice body, const struct response 
 		cut_log(pages);
 	if (!result->more || (pages->limit > 0 && count_of(pages) >= pages->limit))
 		return false;
-	if (count_of(pages) == had) {
+	if (result->past != NULL ? slice_equal(slice_of(result->past->next), pages->operation.after)
+	                         : count_of(pages) == had) {
 		outcome_fail(pages->outcome, SYNOD_BAD_MESSAGE, "paging made no progress");
 		return false;
 	}

@@ -30,6 +30,9 @@ struct pages {
 /* NULL when memory ran out.  The options' texts are copied.  OWNED: options->from is the owner. */
 struct pages *pages_new(uint8_t op, const char *path, const struct synod_read_options *options);
 void pages_free(struct pages *pages); /* accepts NULL */
+/* The same for VERSIONS or READ_AT, whose first page is FIRST.  Each page names the position of the
+ * next, and may be empty. */
+struct pages *pages_new_past(const struct operation *first, const char *path, const char *after);
 
 /* Append the next page's request: as request_read(). */
 int pages_request(struct pages *pages, struct buffer *body, const char **why);

@@ -349,6 +349,7 @@ append_read_inside(struct buffer *out, const struct synod_operation *from, const
 	if (options->after != NULL)
 		operation.after = slice_of(options->after);
 	operation.limit = options->limit;
+	operation.from = options->from;
 	/* CHECK is nothing but conditions; they come in the write options, as everywhere. */
 	return append_operation(out, &operation, write != NULL ? write->conditions : NULL,
 	                        write != NULL ? write->condition_count : 0,

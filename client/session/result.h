@@ -12,6 +12,9 @@ struct outcome {
 	struct arena arena; /* everything but the two arrays below, which grow page by page */
 	size_t child_capacity;
 	size_t change_capacity;
+	struct synod_past
+		*past; /* in the arena, but its versions and nodes grow page by page too */
+	size_t past_capacity;
 };
 
 struct outcome *outcome_new(void); /* NULL when memory ran out */

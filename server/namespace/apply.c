@@ -38,6 +38,8 @@ run_operation(struct namespace *namespace, const struct command *command, struct
 
 	if (error != SYNOD_OK)
 		return answer_error(answer, error, why);
+	if (command->op == OP_KEEP || command->op == OP_FORGET) /* bounded, and never undone */
+		return operation_run(namespace, &operation, answer);
 	meter_allow_refusal(namespace);
 	return quotas_run(namespace, &operation, answer);
 }
@@ -269,6 +271,8 @@ end(struct namespace *namespace)
 	error = meter_end(namespace, error);
 	if (error == SYNOD_OK)
 		error = discovery_settle_writes(namespace);
+	if (error == SYNOD_OK)
+		error = versions_settle(namespace);
 	if (error == SYNOD_OK)
 		error = history_end_command(namespace);
 	if (error == SYNOD_OK)

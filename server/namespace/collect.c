@@ -192,7 +192,7 @@ uint64_t
 namespace_next_due_ms(const struct namespace *namespace)
 {
 	return namespace->cuts.count > 0 || namespace->sessions.retired_count > 0 ||
-	                       quotas_are_counting(namespace)
+	                       quotas_are_counting(namespace) || namespace->versions.needs_trimming
 	               ? 0
 	               : namespace->next_due_ms;
 }

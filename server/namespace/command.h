@@ -51,14 +51,14 @@ enum command_type {
  * these has the same rows and the same state hash.
  *
  *   RECORD_LEVEL     name: the release that the level needs; disk_id: the level, one byte
- *   RECORD_ENSEMBLE  disk_id: what clients know the ensemble by, see namespace_ensemble()
- *   RECORD_RESTORED  the state was restored from a backup; disk_id: the state hash of that.
- *                    It is never a command: server/storage/backup/restore.c writes it
- *   RECORD_CONFIGURATION  disk_id: who belongs to the ensemble, see configuration.h.  As a
- *                    command the first one only, from feature level 1 on
- *   RECORD_REVISION_OFFSET  see revision.h.  It is never a command
- *   RECORD_ADDRESSES  see readdress.h.  It is only a command
- *   RECORD_HAS_HIDDEN  an ACL has hidden a node, see acl/table.h.  It is never a command
+ *   RECORD_ENSEMBLE  disk_id: what clients know the ensemble by, see namespace_ensemble();
+ *                    peer_address: ENSEMBLE_KEEPS_VERSIONS, unless its founder was older than
+ * 0.11.0 RECORD_RESTORED  the state was restored from a backup; disk_id: the state hash of that. It
+ * is never a command: server/storage/backup/restore.c writes it RECORD_CONFIGURATION  disk_id: who
+ * belongs to the ensemble, see configuration.h.  As a command the first one only, from feature
+ * level 1 on RECORD_REVISION_OFFSET  see revision.h.  It is never a command RECORD_ADDRESSES  see
+ * readdress.h.  It is only a command RECORD_HAS_HIDDEN  an ACL has hidden a node, see acl/table.h.
+ * It is never a command
  */
 #define RECORD_LEVEL           (UINT64_C(1) << 32)
 #define RECORD_ENSEMBLE        (RECORD_LEVEL + 1)
@@ -67,6 +67,8 @@ enum command_type {
 #define RECORD_REVISION_OFFSET (RECORD_LEVEL + 8)
 #define RECORD_ADDRESSES       (RECORD_LEVEL + 16)
 #define RECORD_HAS_HIDDEN      (RECORD_LEVEL + 32)
+
+#define ENSEMBLE_KEEPS_VERSIONS "versions"
 
 /* A ballot, without depending on server/paxos. */
 struct command_ballot {

@@ -7,6 +7,7 @@
 #include "server/namespace/tree/cut.h"
 #include "server/namespace/tree/hash.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/versions/versions.h"
 #include "shared/base/error.h"
 
 static int
@@ -78,6 +79,8 @@ namespace_hash_rows(struct namespace *namespace, struct state_hash *hash)
 		error = client_records_hash(namespace, hash);
 	if (error == SYNOD_OK)
 		error = records_each(namespace, add_member, hash);
+	if (error == SYNOD_OK)
+		error = versions_hash(namespace, hash);
 	cuts_hash(namespace, hash);
 	quotas_hash(namespace, hash);
 	return error;

@@ -30,6 +30,7 @@
 #include "server/namespace/tree/cut.h"
 #include "server/namespace/tree/listings.h"
 #include "server/namespace/tree/name_cache.h"
+#include "server/namespace/versions/versions.h"
 
 #define WHY_SIZE 256
 
@@ -84,6 +85,7 @@ struct namespace
 	MEMBER_LOCAL struct deferred deferred;
 	struct cut_table cuts;
 	struct quota_table quotas;
+	struct versions versions;
 	struct settings_cache settings;
 	struct session_table sessions;
 	MEMBER_LOCAL struct history history;

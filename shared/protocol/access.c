@@ -18,12 +18,14 @@ static const struct {
 	const char *word;
 	unsigned rights;
 } words[] = {
-	{"read", ACCESS_READ},     {"write", ACCESS_WRITE}, {"create", ACCESS_CREATE},
-	{"delete", ACCESS_DELETE}, {"lock", ACCESS_LOCK},   {"watch", ACCESS_WATCH},
-	{"admin", ACCESS_ADMIN},   {"all", ACCESS_ALL},     {"none", 0},
+	{"read", ACCESS_READ},       {"write", ACCESS_WRITE},
+	{"create", ACCESS_CREATE},   {"delete", ACCESS_DELETE},
+	{"lock", ACCESS_LOCK},       {"watch", ACCESS_WATCH},
+	{"history", ACCESS_HISTORY}, {"admin", ACCESS_ADMIN},
+	{"all", ACCESS_ALL},         {"none", 0},
 };
 
-#define SINGLE_RIGHTS 7
+#define SINGLE_RIGHTS 8
 
 static bool
 add_word(struct slice word, unsigned *rights)

@@ -53,6 +53,8 @@ enum access_right {
 	ACCESS_WATCH = 1 << 5, /* be told of changes of what one may read */
 	ACCESS_ADMIN = 1 << 6, /* all this, and who else may; at "/" the ensemble too */
 	ACCESS_ALL = (1 << 7) - 1,
+	/* Stored versions.  ACCESS_ADMIN implies it, so ACCESS_ALL needs no bit for it. */
+	ACCESS_HISTORY = 1 << 7,
 };
 
 /* "read,write", in any order and letter case, with blanks; "all" and "none".  False: TEXT has

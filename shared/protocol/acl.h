@@ -39,6 +39,8 @@
 /* An identity that no entry can name: the user to which a SASL login is mapped.  A write runs as
  * that user instead of its session's. */
 #define ACL_USER "user"
+/* The same for the address of the client on whose behalf a gateway writes. */
+#define ACL_CALLER "caller"
 
 enum acl_permission {
 	ACL_READ = 1 << 0,  /* the data, the children's names, and the ACL with its hashes masked */

@@ -112,7 +112,9 @@ request_encode(struct buffer *out, const struct request *request)
 		a = request->consistency == CONSISTENCY_LOCAL ? CONSISTENCY_LOCAL : 0;
 		b = request->at_least;
 	}
-	pack_array(out, is_ordered ? 7 : request->trace.size > 0 ? 6 : 5);
+	bool has_caller = class == OP_CLASS_WRITE && request->caller.size > 0;
+
+	pack_array(out, is_ordered || has_caller ? 7 : request->trace.size > 0 ? 6 : 5);
 	pack_u64(out, request->xid);
 	pack_u64(out, request->op);
 	pack_u64(out, a);
@@ -120,8 +122,10 @@ request_encode(struct buffer *out, const struct request *request)
 	pack_raw(out, request->body);
 	if (request->trace.size > 0)
 		pack_string(out, request->trace);
-	else if (is_ordered)
+	else if (is_ordered || has_caller)
 		pack_nil(out);
+	if (has_caller)
+		pack_string(out, request->caller);
 	if (is_ordered)
 		pack_u64(out, request->after_seq);
 }
@@ -150,6 +154,18 @@ request_set(struct request *request, uint64_t op, uint64_t a, uint64_t b)
 	return SYNOD_OK;
 }
 
+/* Earlier releases skip this field whatever it holds. */
+static struct slice
+field_caller(struct fields *fields)
+{
+	struct cursor element;
+
+	if (!fields_next(fields))
+		return (struct slice){};
+	cursor_init(&element, cursor_raw(fields->cursor));
+	return cursor_string(&element);
+}
+
 int
 request_decode(struct slice body, struct request *request)
 {
@@ -171,6 +187,8 @@ request_decode(struct slice body, struct request *request)
 	request->trace = field_optional_string(&fields);
 	if (a == CONSISTENCY_ORDERED && op <= UINT8_MAX && op_class((unsigned)op) == OP_CLASS_READ)
 		request->after_seq = field_u64(&fields);
+	else if (op <= UINT8_MAX && op_class((unsigned)op) == OP_CLASS_WRITE)
+		request->caller = field_caller(&fields);
 	fields_leave(&fields);
 	if (cursor_finish(&cursor) != SYNOD_OK)
 		return SYNOD_BAD_MESSAGE;

@@ -18,7 +18,8 @@
  *             length], see server/member/pledges.c; else nil.
  *   REFUSED   [error, text]
  *   REQUEST   [xid, op, a, b, body], and perhaps a traceparent (shared/protocol/trace.h)
- *             WRITE, SESSION_CLOSE: a = seq, b = acknowledged
+ *             WRITE, SESSION_CLOSE: a = seq, b = acknowledged; a gateway may add the address
+ *                                   of its caller behind the traceparent
  *             READ:                 a = consistency, b = at_least; an ordered read has
  *                                   after_seq behind the traceparent, which may be nil
  *             WATCH:                a = 0 or CONSISTENCY_LOCAL, b = at_least
@@ -145,6 +146,8 @@
 #define EVENT_SIZE_MAX             (1u << 20)  /* events are split with `more` beyond it */
 #define OWNED_LIMIT_MAX            10000
 #define SESSIONS_LIMIT_MAX         10000
+#define VERSIONS_SIZE_MIN          4096 /* of one scope of stored versions */
+#define VERSIONS_SIZE_MAX          (UINT64_C(1) << 40)
 
 /* A member's own gateways add this to the id of a lease in a KEEPALIVE, to get the time that it has
  * left without renewing it. */
@@ -228,6 +231,12 @@ struct operation {
 
 	uint64_t delta; /* of ADD, in two's complement */
 
+	/* Stored versions. */
+	uint64_t time_ms;    /* Unix time */
+	uint64_t size_bytes; /* of a scope; 0: it keeps nothing */
+	bool is_newest_first;
+	bool only_differences; /* from the present state */
+
 	/* Locks. */
 	uint64_t holders;  /* how many may hold it at a time; 0: 1 */
 	uint64_t delay_ms; /* how long nobody is granted it after this holder's expiry */
@@ -282,6 +291,7 @@ struct request {
 	uint64_t after_seq;    /* CONSISTENCY_ORDERED: the write that the read follows */
 	struct slice body;     /* one packed element */
 	struct slice trace;    /* a traceparent, or empty */
+	struct slice caller;   /* WRITE: the address of a gateway's client, or empty */
 };
 
 struct response {
@@ -449,6 +459,13 @@ struct change {
 	struct slice data;       /* absent for deletions, when not asked for, and when absent */
 	uint64_t previous_owner; /* SUPERSEDED, and of what became suspect: whose it was */
 	uint8_t acl_summary;     /* of the node after the change, or before its deletion */
+};
+
+/* What is known about a versioned node at a past revision. */
+enum old_state {
+	OLD_ABSENT = 0,
+	OLD_EXISTS = 1,
+	OLD_GONE = 2, /* trimmed or forgotten */
 };
 
 /* What a watch is about. */

@@ -33,7 +33,7 @@ trace_read(struct slice text, struct trace *trace)
 	const uint8_t *bytes = text.bytes;
 	bool is_later;
 
-	*trace = (struct trace){""};
+	*trace = (struct trace){};
 	if (text.size < TRACE_SIZE || !has_form(bytes) || memcmp(bytes, "ff", 2) == 0 ||
 	    is_zero(bytes + 3, 32) || is_zero(bytes + 36, 16))
 		return false;

@@ -10,11 +10,14 @@
 #include <stdbool.h>
 
 #include "shared/base/buffer.h"
+#include "shared/protocol/client_info.h"
 
 #define TRACE_SIZE 55
 
 struct trace {
 	char text[TRACE_SIZE + 1]; /* "": none */
+	/* In a gateway: the address of the client that it serves, for the author of a write. */
+	char caller[CLIENT_ADDRESS_MAX + sizeof "[]:65535"];
 };
 
 /* Of any version, as one of version 00.  False, and none: it is not what the standard allows. */

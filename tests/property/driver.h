@@ -27,6 +27,7 @@ struct driver {
 	struct command_ballot ballot;
 	unsigned level;
 	uint64_t uptime_ms, revision, next_due_ms;
+	struct buffer sightings; /* versions.c */
 
 	/* Of the current step: */
 	struct choice *choice;

@@ -54,6 +54,10 @@ void act_logins(struct driver *driver);
 /* secrets.c: runs after that. */
 void act_secrets(struct driver *driver);
 
+/* versions.c */
+void act_versions(struct driver *driver);
+void versions_observe(struct driver *driver); /* after each command */
+
 /* generate_admin.c */
 void generate_setup(struct driver *driver);
 void act_rule(struct driver *driver);

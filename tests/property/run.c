@@ -65,6 +65,7 @@ static const struct action {
 	{act_read, 4},      {act_transaction, 12}, {act_keys, 20},  {act_bulk, 1},
 	{act_end_owner, 5}, {act_session, 1},      {act_rule, 2},   {act_quota, 1},
 	{act_ensemble, 1},  {act_wait, 8},         {act_commit, 3}, {act_host, 3},
+	{act_versions, 6},
 };
 
 /* Each test case omits some actions and favours others (Groce et al., "Swarm Testing", 2012). */
@@ -197,6 +198,7 @@ finish(struct driver *driver)
 		driver->totals->allocation_peak = driver->group.allocation_peak;
 	for (unsigned i = 0; i < CLIENTS; i++)
 		buffer_fini(&driver->clients[i].identities);
+	buffer_fini(&driver->sightings);
 	model_fini(&driver->model);
 	group_fini(&driver->group);
 }

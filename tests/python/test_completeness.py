@@ -31,6 +31,9 @@ list                                     Client.list
 log                                      Client.history
 quotas                                   Client.quotas
 count                                    Client.count
+versions                                 Client.versions
+read_at                                  Client.get_at
+revision_at                              Client.revision_at
 get_acl                                  Client.get_acl
 set_acl                                  Client.set_acl
 txn                                      Client.transact
@@ -150,6 +153,8 @@ cancel_free snapshot_free                the garbage collector frees the object
 enter leave                              every call keeps its client valid while another thread closes it
 fd dispatch                              synod.aio runs in the application's event loop
 service_keep_drain                       `with` blocks and the exit handler call it for an exception
+version_scopes keep_versions             operators manage the scopes with `synod versions`
+forget_versions                          operators erase old values with `synod versions`
 in_callback                              Python callbacks may make any call
 hook_add hook_after hook_remove          recipes use state listeners, and Python's timers and context managers
 """

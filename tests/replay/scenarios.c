@@ -591,6 +591,14 @@ play_none(struct client *alice)
 	SEND(alice, PUT, "/shared", VALUE(""));
 }
 
+/* HISTORY_PERMISSION: before its level, the word makes the whole rule invalid. */
+static void
+play_history_permission(struct client *alice)
+{
+	grant("/audited", "alice", ACCESS_WRITE | ACCESS_CREATE | ACCESS_HISTORY);
+	SEND(alice, PUT, "/audited", VALUE(""));
+}
+
 /* SASL */
 static void
 play_sasl_login(void)
@@ -648,6 +656,8 @@ play_access_control(void)
 		play_key_permissions(&alice);
 	if (level_has(level, RULE_NONE_CANCELS_WIDER - 1))
 		play_none(&alice);
+	if (level_has(level, RULE_HISTORY_PERMISSION - 1))
+		play_history_permission(&alice);
 	play_sasl_login();
 	play_tokens();
 	delete_tree(ACCESS_CLOSED_PATH);
@@ -721,6 +731,28 @@ play_lasting_recipes(void)
 	SEND(&admin, ADD, "/counters/echoed", .delta = 1);
 }
 
+/* DEFAULT_VERSIONS, and the writes of stored versions. */
+static void
+play_versions(void)
+{
+	struct client client = open_session(ACCESS_ENSEMBLE);
+
+	propose((struct command){.type = COMMAND_MEMBER,
+	                         .member = RECORD_ENSEMBLE,
+	                         .name = slice_of("ensemble"),
+	                         .peer_address = slice_of(ENSEMBLE_KEEPS_VERSIONS),
+	                         .client_address = slice_of(""),
+	                         .disk_id = slice_of("0123456789abcdef")});
+	put("/config/colour", "red");
+	put("/config/colour", "blue");
+	SEND(&client, FORGET, "/config", .flags = OP_RECURSIVE);
+	SEND(&client, KEEP, "/config", .size_bytes = VERSIONS_SIZE_MIN);
+	for (unsigned i = 0; i < 20; i++) {
+		put("/config/app/mode", "on");
+		delete_tree("/config");
+	}
+}
+
 /* RAISE_FOLLOWS_CLOCK.  It comes last, because revisions may differ from slots afterwards. */
 static void
 play_raise(void)
@@ -767,8 +799,10 @@ play_all(void)
 		play_removal_during_handover();
 		play_recipes();
 	}
-	if (level >= 8)
+	if (level >= 8) {
 		play_lasting_recipes();
+		play_versions();
+	}
 	play_raise();
 }
 

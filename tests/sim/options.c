@@ -215,6 +215,16 @@ draw_quotas(struct options *options, struct random *random)
 	options->count_nodes = ONE_OF(1, 3, 20, 2000);
 }
 
+/* A third of those keep versions. */
+static void
+draw_versions(struct options *options, struct random *random)
+{
+	if (options->living == 0 || random_below(random, 3) != 0)
+		return;
+	options->l_versions = random_between(random, 5, 40);
+	options->forgets = random_below(random, 3) == 0;
+}
+
 /* Half of those offer services.  In a third of these seeds many of them are gone at once, and for
  * longer than their sessions live: then the brake has to decide. */
 static void
@@ -705,6 +715,7 @@ options_draw(struct options *options, uint64_t seed)
 	struct random guest_random = random_for(seed, 'v');
 	struct random login_random = random_for(seed, 'p');
 	struct random quota_random = random_for(seed, 'z');
+	struct random versions_random = random_for(seed, 'V');
 	struct random log_random = random_for(seed, 'q');
 	struct random random = random_for(seed, 'o');
 	struct random theme_random = random_for(seed, 't');
@@ -718,6 +729,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_guests(options, &guest_random);
 	draw_logins(options, &login_random);
 	draw_quotas(options, &quota_random);
+	draw_versions(options, &versions_random);
 	draw_services(options, &service_random);
 	draw_sharing(options, &service_random);
 	draw_slowness(options, &slow_random);

@@ -81,6 +81,7 @@ from .services import *  # noqa: F401, F403
 from .transactions import *  # noqa: F401, F403
 from .values import *  # noqa: F401, F403
 from .version import *  # noqa: F401, F403
+from .versions import *  # noqa: F401, F403
 from .watches import *  # noqa: F401, F403
 
 # `from synod import *` must not replace a program's `client` or `retry` with a submodule, nor the standard library's

@@ -11,7 +11,7 @@ ACL_PERMISSIONS = {"c": 4, "d": 8, "r": 1, "w": 2, "a": 16}
 
 _CHANGE_KINDS = ("", "created", "modified", "deleted", "granted")
 _CAUSES = ("request", "closed", "expired", "revoked", "superseded")
-_PERMISSIONS = ("read", "write", "create", "delete", "lock", "watch", "admin")
+_PERMISSIONS = ("read", "write", "create", "delete", "lock", "watch", "admin", "history")
 
 _UNKNOWN_STALENESS_MS = 10 * 365 * 86_400_000
 

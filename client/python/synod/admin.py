@@ -121,7 +121,7 @@ class AccessRule(NamedTuple):
 
 
 class Access(NamedTuple):
-    """A user's permissions at a path: "read", "write", "create", "delete", "lock", "watch" and "admin"."""
+    """A user's permissions at a path: "read", "write", "create", "delete", "lock", "watch", "history" and "admin"."""
     enabled: bool  # whether the ensemble has access control
     user: Optional[str]  # None: an anonymous client
     permissions: "frozenset[str]"

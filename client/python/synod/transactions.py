@@ -38,7 +38,7 @@ class OperationResult(NamedTuple):
     more: bool  # the listing has another page
     deleted: int
     acl: "list[AclEntry]"
-    permissions: "frozenset[str]"  # of "access": "read", "write", "create", "delete", "lock", "watch", "admin"
+    permissions: "frozenset[str]"  # of "access": as in synod.Access
 
 
 class _OutcomeFields(NamedTuple):

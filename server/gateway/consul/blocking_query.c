@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/internal/local.h"
 #include "server/gateway/http/connection.h"
 #include "server/gateway/http/server.h"
 #include "shared/base/check.h"
@@ -184,7 +185,7 @@ run_due_waiters(struct query_group *group, uint64_t now_ms)
 
 	if (exchange == NULL)
 		return;
-	synod_trace_use(exchange->trace.text);
+	handle_use_trace(&exchange->trace);
 	group->handler(exchange);
 	synod_trace_use(NULL);
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/internal/local.h"
 #include "server/gateway/http/api.h"
 #include "server/gateway/http/connection.h"
 #include "server/gateway/http/context_table.h"
@@ -136,6 +137,9 @@ authenticate(struct exchange *exchange)
 	struct user_context *user;
 
 	stream->ops->peer_address(stream, source, sizeof source);
+	snprintf(exchange->trace.caller, sizeof exchange->trace.caller, "%.*s",
+	         (int)sizeof exchange->trace.caller - 1, source);
+	handle_use_trace(&exchange->trace);
 	if (!read_secret(exchange, &identity, text)) {
 		exchange_fail(exchange, SYNOD_WRONG_LOGIN,
 		              "the Authorization header must be Basic with a user and password, or "
@@ -181,7 +185,7 @@ on_verified(void *context, const struct synod_result *result)
 	} else if (verification.exchange->connection == NULL) {
 		exchange_free(verification.exchange);
 	} else {
-		synod_trace_use(verification.exchange->trace.text);
+		handle_use_trace(&verification.exchange->trace);
 		verification.next(verification.exchange);
 		synod_trace_use(NULL);
 	}

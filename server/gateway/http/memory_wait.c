@@ -1,6 +1,7 @@
 /* The queue of exchanges that wait for memory. */
 #include "server/gateway/http/memory_wait.h"
 
+#include "client/internal/local.h"
 #include "server/gateway/http/body_stream.h"
 #include "server/gateway/http/connection.h"
 #include "server/gateway/http/server.h"
@@ -65,7 +66,7 @@ static void
 repeat(struct exchange *exchange)
 {
 	exchange->on_gone = NULL;
-	synod_trace_use(exchange->trace.text);
+	handle_use_trace(&exchange->trace);
 	exchange->repeat(exchange);
 	synod_trace_use(NULL);
 }

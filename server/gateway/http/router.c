@@ -12,6 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/internal/local.h"
 #include "server/base/ip_network.h"
 #include "server/gateway/http/api.h"
 #include "server/gateway/http/authentication.h"
@@ -291,7 +292,7 @@ admit_request(struct exchange *exchange)
 void
 router_dispatch(struct exchange *exchange)
 {
-	synod_trace_use(exchange->trace.text); /* calls to the member carry the trace */
+	handle_use_trace(&exchange->trace); /* calls to the member carry the trace */
 	admit_request(exchange);
 	synod_trace_use(NULL);
 }

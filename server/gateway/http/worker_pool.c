@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/internal/local.h"
 #include "server/gateway/http/context_table.h"
 #include "server/gateway/http/server.h"
 #include "shared/base/check.h"
@@ -112,7 +113,7 @@ run_job(struct worker *worker, struct job *job)
 {
 	struct exchange *exchange = &job->copy;
 
-	synod_trace_use(exchange->trace.text);
+	handle_use_trace(&exchange->trace);
 	job->handler(exchange);
 	synod_trace_use(NULL);
 	while (!job->is_done) {

@@ -180,7 +180,8 @@ static bool
 read_rights(struct exchange *exchange, unsigned *rights)
 {
 	char why[BODY_WHY_SIZE] =
-		"rights: must be an array of read, write, create, delete, lock, watch or admin";
+		"rights: must be an array of read, write, create, delete, lock, watch, history or "
+		"admin";
 	cJSON *body = request_body_parse(exchange, "rights", why, sizeof why);
 	bool is_valid = body != NULL && parse_rights(json_get(body, "rights"), rights);
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/internal/local.h"
 #include "server/gateway/http/percent.h"
 #include "server/gateway/rest/etags.h"
 #include "server/gateway/rest/rest.h"
@@ -32,7 +33,7 @@ on_looked_up(void *context, const struct synod_result *result)
 		return;
 	exchange->is_looked_up = true;
 	exchange->modified = result->error == SYNOD_OK ? result->node.stat.modified : 0;
-	synod_trace_use(exchange->trace.text);
+	handle_use_trace(&exchange->trace);
 	if (exchange->head.method == METHOD_PUT)
 		tree_put(exchange);
 	else if (exchange->head.method == METHOD_POST)

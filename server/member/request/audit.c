@@ -63,7 +63,7 @@ note_node(struct member *member, struct json_writer *note, const struct operatio
 {
 	if (op_class(operation->op) != OP_CLASS_WRITE ||
 	    !(member->options.audits_writes || operation->op == OP_SET_ACL ||
-	      is_watched(operation)))
+	      operation->op == OP_KEEP || operation->op == OP_FORGET || is_watched(operation)))
 		return;
 	buffer_append(&note->text, &condition, 1);
 	append_action(note, op_name(operation->op));

@@ -60,7 +60,7 @@ missing_rights(const struct namespace *namespace, struct slice user, unsigned ri
 {
 	unsigned missing = 0;
 
-	for (unsigned right = 1; right < ACCESS_ALL; right <<= 1)
+	for (unsigned right = 1; right <= ACCESS_HISTORY; right <<= 1)
 		if ((rights & right) != 0 && !namespace_permits(namespace, user, right, path))
 			missing |= right;
 	return missing != 0 ? missing : rights;

@@ -274,11 +274,15 @@ rules_part(struct slice path, unsigned index)
 }
 
 static unsigned
-rights_of(struct slice text)
+rights_of(const struct access *access, struct slice text)
 {
 	unsigned rights;
 
-	return access_parse(text, &rights, NULL) ? rights : 0;
+	if (!access_parse(text, &rights, NULL))
+		return 0;
+	if ((rights & ACCESS_HISTORY) != 0 && !level_has(access->level, RULE_HISTORY_PERMISSION))
+		return 0;
+	return rights;
 }
 
 static void
@@ -304,7 +308,7 @@ take_rule(struct access *access, const struct found *found)
 
 	if (place != NULL && found->exists)
 		set_rule(&place->rules, &place->count, &place->capacity, subject,
-		         rights_of(found->data));
+		         rights_of(access, found->data));
 	else if (place != NULL)
 		unset_rule(place->rules, &place->count, subject);
 }
@@ -529,6 +533,7 @@ access_refresh(struct namespace *namespace)
 
 	if (access->level != namespace->level) {
 		access->level = namespace->level;
+		access->is_whole = false; /* the words of a rule depend on the level */
 		forget_decisions(access);
 	}
 	if (access->is_whole && access->changed_count > 0)

@@ -25,13 +25,15 @@ only_acls_bind(const struct namespace *namespace, const struct requester *caller
 bool
 namespace_acl_needs_key(const struct namespace *namespace, const struct requester *caller)
 {
-	return namespace->acls->has_hidden && only_acls_bind(namespace, caller);
+	return (namespace->acls->has_hidden || namespace->versions.restricted_count > 0) &&
+	       only_acls_bind(namespace, caller);
 }
 
 bool
 namespace_acl_backup_needs_key(const struct namespace *namespace, const struct requester *caller)
 {
-	return namespace_acl_hides(namespace) && only_acls_bind(namespace, caller);
+	return (namespace_acl_hides(namespace) || namespace->versions.restricted_count > 0) &&
+	       only_acls_bind(namespace, caller);
 }
 
 bool

@@ -340,6 +340,18 @@ history_trim_to(struct namespace *namespace, uint64_t id)
 	return error;
 }
 
+int
+history_drop(struct namespace *namespace)
+{
+	struct history *history = &namespace->history;
+	int error = history->open.count > 0 ? close_chunk(namespace, false) : SYNOD_OK;
+
+	history->start = 0;
+	listings_fini(&namespace->listings);
+	kv_results_fini(&namespace->kv_results);
+	return error == SYNOD_OK ? history_trim_to(namespace, UINT64_MAX) : error;
+}
+
 /* ---- what cuts write later ---- */
 
 int

@@ -66,6 +66,9 @@ int history_write_chunk(struct namespace *namespace, const struct change_chunk *
 /* Trim all chunks up to and including chunk ID. */
 int history_trim_to(struct namespace *namespace, uint64_t id);
 
+/* Drop the whole history, and all other copies of old values that reads could return. */
+int history_drop(struct namespace *namespace);
+
 /*
  * Reserve chunks (from *CHUNK on) and ordinals (from *ORDINAL on) for COUNT deletions of this
  * revision that are recorded later.

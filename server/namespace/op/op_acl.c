@@ -49,6 +49,7 @@ op_set_acl(struct namespace *namespace, const struct operation *operation, struc
 	id = acl_retain_resolved(namespace, answer);
 	if (answer->error != SYNOD_OK)
 		return SYNOD_OK;
+	namespace->versions.has_replaced_acl |= !acl_gives_world(node->stat.acl, ACL_READ);
 	acls_release(namespace, operation->path, &node->stat, revision_of_command(namespace));
 	node_begin_change(namespace, node);
 	node->stat.acl = id;

@@ -42,6 +42,7 @@ replace_stat(struct namespace *namespace, const struct operation *operation, str
 	bool needs_change = stat->modified != revision_of_command(namespace) ||
 	                    stat->version != operation->version;
 
+	versions_note(namespace, node);
 	node_begin_change(namespace, node);
 	stat->modified = revision_of_command(namespace);
 	stat->version = operation->version;

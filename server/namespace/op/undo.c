@@ -33,6 +33,7 @@
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/cut.h"
 #include "server/namespace/tree/node.h"
+#include "server/namespace/versions/versions.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -58,6 +59,7 @@ undo_begin(struct namespace *namespace)
 	undo->revision = namespace->revision;
 	undo->history = namespace->history;
 	undo->access_notes = namespace->access.notes;
+	undo->version_notes = namespace->versions.note_count;
 	acls_undo_begin(namespace->acls);
 }
 
@@ -298,6 +300,7 @@ undo_rollback(struct namespace *namespace)
 	roll_back_contenders(namespace);
 	quotas_roll_back(namespace);
 	acls_roll_back(namespace);
+	versions_drop_notes(&namespace->versions, undo->version_notes);
 	namespace->hash = undo->hash;
 	namespace->nodes = undo->nodes;
 	namespace->revision = undo->revision;

@@ -43,6 +43,7 @@ struct undo {
 	uint64_t revision;
 	MEMBER_LOCAL struct history history;
 	uint64_t access_notes;
+	size_t version_notes;
 	/* The values at the savepoint: */
 	struct buffer saved_changes; /* the open chunk's content */
 	uint64_t lock_holders, lock_waiters;

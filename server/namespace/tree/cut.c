@@ -366,6 +366,7 @@ cut_off(struct namespace *namespace, struct slice path, uint64_t count, uint64_t
 	meter_charge(namespace, METER_COST_CUT, 0);
 	cache_remove_below(&namespace->cache, path);
 	access_note_below(namespace, path);
+	versions_note_cut(namespace, path, id);
 	cut = table_add(cuts, path);
 	cut->id = id;
 	cut->revision = revision_of_command(namespace);

@@ -21,6 +21,7 @@ struct purge {
 	struct buffer changes;
 	uint64_t count;
 	size_t bytes;
+	int fault;
 };
 
 /* Its owner may have ended since, and left it behind. */
@@ -37,6 +38,11 @@ forget_row(void *context, const struct cut *cut, sqlite3_stmt *row, uint64_t ord
 		return false;
 	cut_change_of_row(cut, row, ordinal, &purge->path, &change);
 	node_of_row(row, 2, &stat, &data);
+	purge->fault = versions_on_purge(
+		namespace, cut,
+		&(struct state_item){.path = change.path, .stat = stat, .data = data});
+	if (purge->fault != SYNOD_OK)
+		return false;
 	hash_subtract(&namespace->hash, node_hash_of(change.path, &stat, hash_of(data)));
 	counts_add(namespace, change.path, &stat, -1);
 	acls_release(namespace, change.path, &stat, cut->revision);
@@ -79,8 +85,10 @@ finish_slice(struct namespace *namespace, struct cut *cut, const struct purge *p
 	cut_begin_change(namespace, cut);
 	cut->left -= purge->count;
 	cut->ordinal += purge->count;
-	if (cut->left == 0)
-		return cuts_shift(namespace);
+	if (cut->left == 0) {
+		error = versions_end_cut(namespace, cut);
+		return error == SYNOD_OK ? cuts_shift(namespace) : error;
+	}
 	cut_end_change(namespace, cut);
 	return cut_write(namespace, cut);
 }
@@ -98,6 +106,8 @@ cuts_purge(struct namespace *namespace)
 	if (place->cut != cut->id)
 		place_begin(place, cut);
 	error = cut_each_row(namespace, cut, place, forget_row, &purge);
+	if (error == SYNOD_OK)
+		error = purge.fault;
 	if (error == SYNOD_OK && (purge.count == 0 || purge.count > cut->left))
 		error = fault_corrupt(namespace,
 		                      "a deleted subtree has an unexpected number of nodes");

@@ -45,6 +45,7 @@ living_free(struct living *living)
 	guests_free(living);
 	claims_free(living);
 	free(living->listed);
+	free(living->old_reads.reads);
 	free(living->read_txns);
 	free(living->key_listings);
 	free(living->endings);
@@ -201,6 +202,7 @@ act(struct living_client *client)
 		{o->l_cache, cache_act},
 		{o->l_candidate, candidate_act},
 		{o->l_hosts, hosts_act},
+		{o->l_versions, versions_act},
 	};
 	uint64_t total = 0, drawn;
 
@@ -468,6 +470,7 @@ living_check(struct living *living)
 	check_guest(living);
 	check_login(living);
 	check_listings(living);
+	check_versions(living);
 	check_read_txns(living);
 	check_kv(living);
 	check_check_nodes(living);

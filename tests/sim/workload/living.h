@@ -16,6 +16,7 @@
 #include "tests/sim/workload/living_cache.h"
 #include "tests/sim/workload/living_candidate.h"
 #include "tests/sim/workload/living_service.h"
+#include "tests/sim/workload/living_versions.h"
 
 #define LIVING_ROOT   "/live"
 #define LIVING_PATH   CHRONICLE_PATH
@@ -167,6 +168,7 @@ struct living {
 	char once_paths[ONCE_KEYS][LIVING_PATH]; /* the first result of each idempotency key */
 	struct listed *listed;
 	size_t listed_count, listed_capacity;
+	struct old_reads old_reads;
 	struct key_listing *key_listings;
 	size_t key_listing_count, key_listing_capacity;
 	struct read_txn *read_txns;

@@ -12,6 +12,7 @@ from .registration import RegistrationMixin
 from .resolver import ResolverMixin
 from .services import ServicesMixin
 from .transactions import TransactionsMixin
+from .versions import VersionsMixin
 from .watches import WatchesMixin
 
 __all__ = ["Client"]
@@ -30,6 +31,7 @@ class Client(
     ResolverMixin,
     ServicesMixin,
     TransactionsMixin,
+    VersionsMixin,
     WatchesMixin,
 ):
     """A connection to an ensemble, with its session.  Close it, or use it in an `async with` block.

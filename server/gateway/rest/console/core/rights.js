@@ -2,7 +2,7 @@
 import { connection } from "./connection.js";
 import { isWithin, splitPath } from "./paths.js";
 
-export const RIGHTS = ["read", "write", "create", "delete", "lock", "watch", "admin"];
+export const RIGHTS = ["read", "write", "create", "delete", "lock", "watch", "history", "admin"];
 
 const ROOTS_MAX = 20; // each one costs a request
 
