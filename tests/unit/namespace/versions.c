@@ -525,6 +525,7 @@ old_values_need_the_history_permission_on_each_path(void **state)
 	become(f, &root, &ann);
 	assert_string_equal(tree_at(f, "/c", past), "/c= /c/open=1 ...");
 	assert_string_equal(versions_of(f, "/c", OP_RECURSIVE), "root:+/c= root:+/c/open=1 ...");
+	f->acknowledged = 0;
 	assert_int_equal(forget(f, "/c/open", 0), SYNOD_DENIED);
 	assert_int_equal(keep(f, "/c", 0), SYNOD_DENIED);
 	f->identities = absent();
