@@ -68,6 +68,8 @@ check_old_read(struct driver *driver)
 	                                                          .path = at->path,
 	                                                          .as_of = sighting.revision});
 
+	if (!at->is_checked)
+		return;
 	if (outcome.error == SYNOD_OK ? !shows(outcome.result, &sighting)
 	                              : outcome.error == SYNOD_NOT_FOUND &&
 	                                        sighting.is_persistent && sighting.value != 0)

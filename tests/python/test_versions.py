@@ -1,10 +1,13 @@
 """Stored versions, in the scope /config that a new ensemble has."""
 
+import http.client
 import time
 
 import pytest
 
 import synod
+
+ENSEMBLE = {"size": 3, "secure": False, "gateways": ["http"]}
 
 
 def test_versions_and_old_values(client, name):
@@ -41,3 +44,15 @@ async def test_a_large_deleted_subtree_is_read_in_pages(aio_client, name):
         assert len(await client.versions(path, recursive=True)) == 2 * 601
         assert (await client.get_at(path + "/001", before)).modified < before
         assert await client.revision_at(path, time.time() + 600) > before
+
+
+def test_http_callers_that_share_a_session_keep_their_addresses(ensemble, client, name):
+    sources = ["127.0.0.7", "127.0.0.8"]
+    client.put("/config")
+    for member in ensemble.members:
+        for source in sources:
+            connection = http.client.HTTPConnection(member.gateways["http"], source_address=(source, 0))
+            connection.request("PUT", f"/v1/tree/config/{name}", b"")
+            assert connection.getresponse().status in (200, 201)
+            connection.close()
+    assert [(v.user, v.address) for v in client.versions(f"/config/{name}")] == 3 * [("anonymous", s) for s in sources]

@@ -222,7 +222,6 @@ draw_versions(struct options *options, struct random *random)
 	if (options->living == 0 || random_below(random, 3) != 0)
 		return;
 	options->l_versions = random_between(random, 5, 40);
-	options->forgets = random_below(random, 3) == 0;
 }
 
 /* Half of those offer services.  In a third of these seeds many of them are gone at once, and for

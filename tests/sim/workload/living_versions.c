@@ -214,7 +214,7 @@ versions_act(struct living_client *client)
 		                              nullptr));
 	} else if (!all->is_kept || what < 5) {
 		keep(client);
-	} else if (what == 5 && client->living->world->options.forgets != 0) {
+	} else if (what == 5 && client->living->world->options.history_changes > 0) {
 		send_write(client, &(struct operation){.op = OP_FORGET,
 		                                       .flags = OP_RECURSIVE,
 		                                       .path = slice_of(TOP "/a")});

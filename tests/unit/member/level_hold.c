@@ -50,6 +50,25 @@ no_raise_follows_a_hold_that_is_not_applied_yet(void **state)
 	stage_free(stage);
 }
 
+/* Below its level, the word would make the rule take all permissions away. */
+static void
+a_rule_with_the_history_permission_is_refused_below_its_level(void **state)
+{
+	struct stage *stage = stage_new_at_level(1, RULE_HISTORY_PERMISSION - 1);
+	struct caller caller;
+	uint64_t xid;
+
+	(void)state;
+	caller_open(&caller, stage, 0);
+	caller_open_session(&caller, 30000);
+	xid = caller_write(&caller, OP_PUT, ACCESS_RULES_PATH "/key/ann", "read,history");
+	assert_int_equal(caller_result(&caller, xid), SYNOD_UNSUPPORTED);
+	xid = caller_write(&caller, OP_PUT, "/ordinary", "read,history");
+	assert_int_equal(caller_result(&caller, xid), SYNOD_OK);
+	caller_close(&caller);
+	stage_free(stage);
+}
+
 static void
 a_deposed_leader_that_missed_the_hold_writes_no_raise(void **state)
 {
@@ -93,6 +112,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(no_raise_follows_a_hold_that_is_not_applied_yet),
+		cmocka_unit_test(a_rule_with_the_history_permission_is_refused_below_its_level),
 		cmocka_unit_test(a_deposed_leader_that_missed_the_hold_writes_no_raise),
 	};
 
