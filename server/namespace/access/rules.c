@@ -532,8 +532,9 @@ access_refresh(struct namespace *namespace)
 	int error = SYNOD_OK;
 
 	if (access->level != namespace->level) {
+		if (level_has(namespace->level, RULE_HISTORY_PERMISSION))
+			access->is_whole = false; /* a rule may have a word that is now valid */
 		access->level = namespace->level;
-		access->is_whole = false; /* the words of a rule depend on the level */
 		forget_decisions(access);
 	}
 	if (access->is_whole && access->changed_count > 0)
