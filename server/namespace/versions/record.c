@@ -47,8 +47,10 @@ is_hidden_by_acl(struct namespace *namespace, struct slice path)
 		struct node *node;
 		int error = node_find(namespace, path, &node);
 
-		if (error != SYNOD_OK && error != METER_EXCEEDED) /* that undoes the command */
-		namespace->versions.fault = error;
+		/* An exceeded budget undoes the command anyway. */
+		if (error != SYNOD_OK && error != METER_EXCEEDED) {
+			namespace->versions.fault = error;
+		}
 		if (node != nullptr && !acl_gives_world(node->stat.acl, ACL_READ))
 			return true;
 		if (path_is_root(path))
