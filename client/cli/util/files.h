@@ -6,14 +6,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/json/sync_name.h"
+
 /* In the directory of a node that has both children and data, the file that holds the data. */
 #define FILES_DATA_NAME ".synod-data"
 
 /* Beside it, what else there is to say of the node: see node_file.h. */
 #define FILES_NODE_NAME ".synod-node"
-
-/* The node in which `import --sync` lists the paths that it manages: see transfer/sync.h. */
-#define FILES_SYNC_NAME ".synod-sync"
 
 /* In front of the names of nodes that start with a dot, which a sync would skip. */
 #define FILES_ESCAPE ".synod-="
