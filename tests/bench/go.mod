@@ -8,6 +8,7 @@ tool go.etcd.io/etcd/server/v3
 require (
 	example.org/synod.git/client/go v0.11.0
 	go.etcd.io/etcd/client/v3 v3.7.5
+	golang.org/x/sys v0.50.0
 )
 
 require (
@@ -63,7 +64,6 @@ require (
 	go.yaml.in/yaml/v2 v2.4.3 // indirect
 	golang.org/x/crypto v0.60.0 // indirect
 	golang.org/x/net v0.64.0 // indirect
-	golang.org/x/sys v0.50.0 // indirect
 	golang.org/x/text v0.44.0 // indirect
 	golang.org/x/time v0.15.0 // indirect
 	google.golang.org/genproto/googleapis/api v0.0.0-20260803160001-6ac0973c030d // indirect

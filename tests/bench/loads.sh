@@ -11,7 +11,8 @@
 #   BENCH_RUNS     turns, of which the median and the range are printed (3)
 #   BENCH_SECONDS  of a turn that measures a rate (3)
 #   BENCH_PERCENT  of the clients and nodes of each row (100)
-#   BENCH_WARMUP   seconds of load before ZooKeeper or Curator is measured (60)
+#   BENCH_WARMUP   seconds of mixed load for a new ZooKeeper or Curator, and the limit of each row's own warm-up (60)
+#   BASELINE       also measure the programs in this directory, such as ../other/build/release, with the libraries of its checkout
 #   TMPDIR         where the members write: use a real disk
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
@@ -42,9 +43,13 @@ declare -A ROWS=(
 	[load]='load time 100000 go,c,zookeeper,consul zookeeper,etcd,consul loading SIZE nodes'
 	[writes]='writes rate 1000000 go,c zookeeper,etcd writes among SIZE nodes'
 )
-declare -A MEMBERS=([synod]='a b c' [zookeeper]=$(echo zookeeper-{0..2}) [etcd]=$(echo etcd-{0..2}) [consul]=$(echo consul-{0..2}))
+# The commits of one operation, for the rows in which no operations overlap.
+declare -A COMMITS=([handoffs]=1 [counter-1]=1 [queue-1]=2)
+declare -A MEMBERS=([synod]='a b c' [baseline]='p q r'
+	[zookeeper]=$(echo zookeeper-{0..2}) [etcd]=$(echo etcd-{0..2}) [consul]=$(echo consul-{0..2}))
 declare -A ADDRESSES=() IS_WARM=() # by SYSTEM/CLIENT
-WORK=$SYNOD_BIN/../bench
+BUILDS=(synod ${BASELINE:+baseline})
+declare -A PROGRAMS=([synod]=$SYNOD_BIN [baseline]=${BASELINE:-})
 TLS_FILES=
 ADMIN=() # the environment of the command-line client
 PATH=$PWD/build/ci/consul/bin:$PATH
@@ -61,29 +66,41 @@ ask_curator() {
 
 # run SYSTEM/CLIENT[@leader] WORKLOAD SIZE [OPTION...]
 run() {
-	local name pids='' holder=() target=${1%@leader}
+	local name pids='' holder=() system=${1%/*} target=${1%@leader} program=loads
 	local endpoints=${ADDRESSES[$target]}
-	[ "$1" = "$target" ] || endpoints=127.0.0.1:$(leader_port "${1%/*}" "${endpoints//127.0.0.1:/}")
-	for name in ${MEMBERS[${1%/*}]}; do pids+=" ${MEMBER_PID[$name]}"; done
+	[ "$1" = "$target" ] || endpoints=127.0.0.1:$(leader_port "$system" "${endpoints//127.0.0.1:/}")
+	for name in ${MEMBERS[$system]}; do pids+=" ${MEMBER_PID[$name]}"; done
 	if [[ $target == */curator ]]; then
 		ask_curator "$2" "$3" "$BENCH_SECONDS" "$endpoints" "$pids"
 		return
 	fi
 	# An existing session with default settings must survive a storm.
-	[ "${1%/*} $2" != 'synod storm' ] ||
-		holder=(env "${ADMIN[@]}" "$SYNOD_BIN/synod" -e "$ENDPOINTS" lock /bystander --)
-	"${holder[@]}" "$WORK/loads" -client "${target#*/}" -endpoints "$endpoints" -members "$pids" -tls "$TLS_FILES" -size "$3" \
-		-duration "${BENCH_SECONDS}s" "${@:4}" "$2"
+	[[ $2 != storm || -z ${PROGRAMS[$system]:-} ]] ||
+		holder=(env "${ADMIN[@]}" "${PROGRAMS[$system]}/synod" -e "${ADDRESSES[$system/c]}" lock /bystander --)
+	[ "$system" != baseline ] || program=loads-baseline
+	LD_LIBRARY_PATH=${PROGRAMS[$system]:-$SYNOD_BIN} "${holder[@]}" "$program" -client "${target#*/}" -endpoints "$endpoints" \
+		-members "$pids" -tls "$TLS_FILES" -size "$3" -duration "${BENCH_SECONDS}s" "${@:4}" "$2"
+}
+
+# run_floor ROW SIZE
+run_floor() {
+	if [ "$1" = push ]; then floor push "$2" 300000; else floor commit "${COMMITS[$1]}" "$BENCH_SECONDS" "$ENSEMBLE_DIR"; fi
 }
 
 start_synod() {
+	local build
 	ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes
 	ensemble_start a b c
+	[ -z "${BASELINE:-}" ] || start_another_synod "$BASELINE" "${MEMBERS[baseline]}"
 	ADMIN=(${SYNOD_CREDENTIALS:+"SYNOD_CREDENTIALS=$SYNOD_CREDENTIALS"})
 	unset SYNOD_CREDENTIALS # all clients get TLS_FILES instead
-	ADDRESSES+=([synod/go]=$ENDPOINTS [synod/c]=$ENDPOINTS [synod/zookeeper]=$(ensemble_zookeeper))
-	ADDRESSES[synod/consul]=${MEMBER_HTTP[a]},${MEMBER_HTTP[b]},${MEMBER_HTTP[c]}
-	ADDRESSES+=([synod/stream]=${ADDRESSES[synod/consul]} [synod/curator]=${ADDRESSES[synod/zookeeper]})
+	for build in "${BUILDS[@]}"; do
+		ADDRESSES[$build/c]=$(addresses_of MEMBER_CLIENTS "${MEMBERS[$build]}")
+		ADDRESSES[$build/zookeeper]=$(addresses_of MEMBER_ZOOKEEPER "${MEMBERS[$build]}")
+		ADDRESSES[$build/consul]=$(addresses_of MEMBER_HTTP "${MEMBERS[$build]}")
+		ADDRESSES+=([$build/go]=${ADDRESSES[$build/c]} [$build/curator]=${ADDRESSES[$build/zookeeper]})
+		ADDRESSES[$build/stream]=${ADDRESSES[$build/consul]}
+	done
 	[ "$ENSEMBLE_SECURE" != no ] || return 0
 	TLS_FILES=$(printf '%s,' "$ENSEMBLE_PKI"/admin/{members.crt,admin.crt,admin.key})
 	TLS_FILES=${TLS_FILES%,}
@@ -92,10 +109,15 @@ start_synod() {
 	REFERENCE_CA=$ENSEMBLE_DIR/both.crt
 }
 
-# warm_up_java SYSTEM/CLIENT: Java compiles the code that runs often.
+# has_java SYSTEM/CLIENT
+has_java() {
+	[[ $1 == zookeeper/* || $1 == */curator ]]
+}
+
+# warm_up_java SYSTEM/CLIENT: once, because the turns of some rows are too short to make the common code run often.
 warm_up_java() {
 	local deadline=$((SECONDS + BENCH_WARMUP)) workload workloads=(storm deploy push handoffs locks) size=300
-	[[ $1 == zookeeper/* || $1 == */curator ]] && [ -z "${IS_WARM[$1]:-}" ] || return 0
+	has_java "$1" && [ -z "${IS_WARM[$1]:-}" ] || return 0
 	IS_WARM[$1]=yes
 	if [[ $1 == */curator ]]; then
 		[ -n "${CURATOR_PID:-}" ] || coproc CURATOR { exec java -cp "$ZOOKEEPER_JARS" tests/bench/loads/Recipes.java; }
@@ -136,22 +158,26 @@ prepare() {
 warm_up_writes() {
 	local name
 	for name in "${@:2}"; do
-		[[ $name == synod/* || $name == *@leader ]] || run "$name" writes "$1" -duration "$((BENCH_PERCENT * 100))ms" >/dev/null
+		[[ -n ${PROGRAMS[${name%/*}]:-} || $name == *@leader ]] || run "$name" writes "$1" -duration "$((BENCH_PERCENT * 100))ms" >/dev/null
 	done
-	run synod/go writes "$1" -duration "$((BENCH_PERCENT * 600))ms" >/dev/null
+	for name in ${BASELINE:+baseline} synod; do
+		run "$name/go" writes "$1" -duration "$((BENCH_PERCENT * 600))ms" >/dev/null
+	done
 }
 
-# measure ROW: appends its turns to WORK/turns.
+# measure ROW: appends its turns to the file TURNS.
 measure() {
-	local workload kind size clients peers title name target round result runs=()
+	local workload kind size clients peers title name build target round result runs=()
 	read -r workload kind size clients peers title <<<"${ROWS[$1]}"
 	size=$(((size * BENCH_PERCENT + 99) / 100))
 	title=${title/SIZE/$(sed -E ':again; s/([0-9])([0-9]{3})($|,)/\1,\2\3/; t again' <<<"$size")}
 	for name in $BENCH_CLIENTS; do
-		! is_in "$name" "$clients" || { runs+=("synod/$name") && warm_up_java "synod/$name"; }
+		is_in "$name" "$clients" || continue
+		for build in "${BUILDS[@]}"; do runs+=("$build/$name"); done
+		warm_up_java "synod/$name"
 	done
 	((${#runs[@]} > 0)) || return 0
-	prepare synod/go "$workload" "$size"
+	for build in "${BUILDS[@]}"; do prepare "$build/go" "$workload" "$size"; done
 	for name in $BENCH_PEERS; do
 		is_in "$name" "$peers" || continue
 		[ -n "${ADDRESSES[$name/$name]:-}" ] || start_peer "$name"
@@ -162,13 +188,21 @@ measure() {
 		runs+=("$target")
 		[ "$name" = consul ] || runs+=("$target@leader")
 	done
+	for name in "${runs[@]}"; do
+		! has_java "$name" || [[ $name == *@leader ]] || warm_up_row "$kind" run "$name" "$workload" "$size"
+	done
 	[ "$workload" != writes ] || warm_up_writes "$size" "${runs[@]}"
+	[[ $1 != push && -z ${COMMITS[$1]:-} ]] || runs+=(floor)
 	for ((round = 0; round < BENCH_RUNS; round++)); do
 		for name in "${runs[@]}"; do
 			settle
-			result=$(run "$name" "$workload" "$size") || result=failed
-			printf '%s\t' "$title" "$kind" "${name%/*}" "${name#*/}" >>"$WORK/turns"
-			echo "$result" >>"$WORK/turns"
+			if [ "$name" = floor ]; then
+				result=$(run_floor "$1" "$size")
+			else
+				result=$(run "$name" "$workload" "$size") || result=failed
+			fi
+			printf '%s\t' "$title" "$kind" "${name%/*}" "${name#*/}" >>"$TURNS"
+			echo "$result" >>"$TURNS"
 			echo "$1, $name: $result" >&2
 		done
 	done
@@ -192,7 +226,8 @@ ip link set lo up
 ulimit -n "$(ulimit -Hn)"
 ! is_in consul "$BENCH_PEERS" || have_tool consul >&2 || BENCH_PEERS=${BENCH_PEERS/consul/}
 
-: >"$WORK/turns"
+TURNS=$(mktemp)
+trap 'rm "$TURNS"' EXIT
 (ENSEMBLE_SECURE=no measure_all "${plain[@]}") # like the peers
 (measure_all "${secured[@]}")
-python3 tests/bench/loads/table.py <"$WORK/turns"
+python3 tests/bench/loads/table.py <"$TURNS"

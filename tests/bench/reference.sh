@@ -1,4 +1,4 @@
-# ZooKeeper, etcd and Consul as three members on loopback, for the benchmarks: sourced after tests/support/ensemble.sh.
+# ZooKeeper, etcd, Consul and a second Synod as three members on loopback, for the benchmarks: sourced after tests/support/ensemble.sh.
 # shellcheck shell=bash
 
 REFERENCE_PEM=
@@ -93,6 +93,23 @@ start_consul() {
 	done
 }
 
+# start_another_synod PROGRAMS MEMBERS [OPTION...]: beside that of ensemble_start, and with the same CAs.
+start_another_synod() {
+	# shellcheck disable=SC2034 # ensemble.sh reads them
+	local SYNOD_BIN=$1 ENDPOINTS ENSEMBLE_PEERS name names
+	read -ra names <<<"$2"
+	ensemble_ports "${names[@]}" || return
+	for name in "${names[@]}"; do member_start "$name" "${@:3}"; done
+	ensemble_serves "${names[@]}" && ensemble_secured && ensemble_serves_zookeeper
+}
+
+# addresses_of ARRAY MEMBERS: prints their entries of MEMBER_CLIENTS or a similar array, separated by commas.
+addresses_of() {
+	local -n addresses_of_array=$1
+	local name
+	for name in $2; do echo "${addresses_of_array[$name]}"; done | paste -sd ,
+}
+
 # zookeeper_status PORT
 zookeeper_status() {
 	if [ -n "$REFERENCE_PEM" ]; then
@@ -118,6 +135,27 @@ leader_port() {
 		sleep 0.2
 	done
 	fail "$1 has no leader"
+}
+
+# warm_up_row rate|time COMMAND...: repeats a turn, which prints its result first, until three in a row have not improved
+# on the earlier ones by 5 %.  It starts none after BENCH_WARMUP seconds.  Java compiles the code that runs often.
+warm_up_row() {
+	local deadline=$((SECONDS + BENCH_WARMUP)) best='' result results=() stagnant=0
+	while ((stagnant < 3 && SECONDS < deadline)); do
+		result=$("${@:2}") || result=failed # the first turn may be too slow
+		result=${result%% *}
+		results+=("$result")
+		if [ "$result" = failed ]; then
+			stagnant=0
+		elif [ -z "$best" ] || awk -v kind="$1" -v new="$result" -v best="$best" \
+			'BEGIN { exit !(kind == "rate" ? new > 1.05 * best : 1.05 * new < best) }'; then
+			best=$result stagnant=0
+		else
+			stagnant=$((stagnant + 1))
+		fi
+	done
+	((stagnant == 3)) || results+=("(still improving at the limit of BENCH_WARMUP)")
+	echo "warm-up: ${results[*]}" >&2
 }
 
 # Wait up to 20 s for the background work of the previous turn, which must not slow down the next system.

@@ -5,7 +5,8 @@
 # The other systems, and the programs that put them under load.  go.mod and loads/pom.xml pin their versions.
 BENCH_TOOLS := $(abspath $(BUILD))/bench
 BENCH_ENV    = PATH="$(BENCH_TOOLS):$$PATH" ZOOKEEPER_JARS='$(BENCH_TOOLS)/zookeeper/*'
-BENCH_GO     = cd tests/bench && CC=cc CGO_ENABLED=1 $(BENCH_CGO) go build -buildvcs=false -o $@
+BENCH_GO     = CC=cc CGO_ENABLED=1 go build -C tests/bench -buildvcs=false -o $@
+with_baseline = $(BENCH_TOOLS)/$(1) $(if $(BASELINE),$(BENCH_TOOLS)/$(1)-baseline)
 
 bench-%: programs
 	+$(Q)$(BENCH_ENV) SYNOD_BIN=$(abspath $(B)) bash tests/bench/$(subst -,_,$*).sh $(if $(filter compare discovery,$*),"$(BASELINE)")
@@ -19,8 +20,8 @@ bench-catalog: ## measure catalog and DNS requests with 100,000 instances (BENCH
 bench-discovery: ## compare DNS queries and the catalog's load with BASELINE=DIR (BENCH_PARTS, BENCH_RUNS)
 bench-checks: ## measure the cost of 10,000 health checks (BENCH_CHECKS, BENCH_SECONDS, BENCH_RUNS)
 bench-security: ## measure the cost of TLS, access rules and quotas (BENCH_SECONDS, BENCH_RUNS)
-bench-peers: peer-etcd peer-zookeeper $(BENCH_TOOLS)/loads ## compare Synod with ZooKeeper and etcd (BENCH_PARTS, BENCH_ROWS, BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP, BENCH_NODES)
-bench-recovery: peer-etcd peer-zookeeper deps-all $(BENCH_TOOLS)/recovery ## compare pauses and lost locks after faults of the leader with ZooKeeper and etcd (BENCH_FAULTS, BENCH_RUNS)
+bench-peers: peer-etcd peer-zookeeper $(BENCH_TOOLS)/floor $(call with_baseline,loads) ## compare Synod with ZooKeeper and etcd (BENCH_PARTS, BENCH_ROWS, BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP, BENCH_NODES, BASELINE)
+bench-recovery: peer-etcd peer-zookeeper deps-all java-package typescript-client $(call with_baseline,recovery) ## compare pauses and lost locks after faults of a member with ZooKeeper and etcd (BENCH_FAULTS, BENCH_RUNS, BASELINE)
 bench-zookeeper: peer-zookeeper ## compare the ZooKeeper port with ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 bench-python: peer-zookeeper deps-all shared-library ## compare the Python package with kazoo (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 bench-java: peer-zookeeper java-client ## compare the Java client with Curator on ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
@@ -51,11 +52,22 @@ $(BENCH_TOOLS)/zookeeper/complete: tests/bench/loads/pom.xml | deps-java
 $(BENCH_TOOLS)/etcd: tests/bench/go.mod | deps-build
 	$(Q)$(BENCH_GO) go.etcd.io/etcd/server/v3
 
-# Go's cache does not notice changes of the C headers, so their hash is a flag.
-BENCH_CGO = CGO_CFLAGS="-O2 -I$(CURDIR) -DHEADERS=$(firstword $(shell cat client/synod.h client/discovery.h | cksum))" \
-            CGO_LDFLAGS="-L$(abspath $(B)) -Wl,-rpath,$(abspath $(B))"
+$(BENCH_TOOLS)/floor: tests/bench/floor.c
+	$(Q)mkdir -p $(@D) && $(CC) -O2 -std=c23 -D_GNU_SOURCE $(WARNINGS) -pthread -o $@ $<
+
+# $(call bench_cgo,CHECKOUT,PROGRAMS) builds with that libsynod.  Go's cache does not notice changes of the C headers, so
+# their hash is in a flag without effect.  Flags for cgo would make Go compile most dependencies again.
+bench_cgo = CPATH=$(1) LIBRARY_PATH=$(abspath $(2)) $(BENCH_GO) \
+            -gcflags=-D=$(firstword $(shell cat $(1)/client/synod.h $(1)/client/discovery.h | cksum))
 $(addprefix $(BENCH_TOOLS)/,loads clients recovery): shared-library $(BENCH_TOOLS)/etcd
-	$(Q)$(BENCH_GO) ./$(@F)
+	$(Q)$(call bench_cgo,$(CURDIR),$(B)) ./$(@F)
+
+# The same with the libraries of the checkout whose programs are in BASELINE.
+BASELINE_SOURCE = $(abspath $(BASELINE)/../..)
+$(BENCH_TOOLS)/%-baseline: always | $(BENCH_TOOLS)/%
+	$(Q)[ -x '$(BASELINE)/synodd' ] || { echo "BASELINE must be the build/release of a checkout that has been built" >&2; exit 2; }
+	$(Q)sed 's|=> ../../client/go$$|=> $(BASELINE_SOURCE)/client/go|' tests/bench/go.mod >$@.mod && cp tests/bench/go.sum $@.sum
+	$(Q)$(call bench_cgo,$(BASELINE_SOURCE),$(BASELINE)) -modfile=$@.mod -mod=mod ./$*
 
 # The benchmark of single commands, which needs no server.
 $(B)/bench-commands: $(B)/obj/tests/bench/commands.o $(call archives,$(ARCHIVES_FOR_storage))

@@ -3,11 +3,11 @@
 # `make bench-zookeeper`.
 #
 #   BENCH_SECONDS  of each run (5)     BENCH_RUNS  in turns, of which the medians are printed (5)
-#   BENCH_WARMUP   seconds of each workload that ZooKeeper runs first, for its JIT compiler (12)
+#   BENCH_WARMUP   the limit of ZooKeeper's warm-up with each workload, in seconds (60)
 #   TMPDIR         where both write: use a real disk
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
-: "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_SECONDS:=5}" "${BENCH_RUNS:=5}" "${BENCH_WARMUP:=12}"
+: "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_SECONDS:=5}" "${BENCH_RUNS:=5}" "${BENCH_WARMUP:=60}"
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -73,7 +73,7 @@ done
 ports[leader]=$(leader_port zookeeper "${ports[zookeeper]}") processes[leader]=${processes[zookeeper]}
 
 for workload in write read mixed; do
-	load zookeeper "$workload" "$BENCH_WARMUP"
+	warm_up_row rate load zookeeper "$workload" "$BENCH_SECONDS"
 	load synod "$workload" 1
 	open_sessions zookeeper
 	open_sessions synod

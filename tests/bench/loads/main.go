@@ -1,4 +1,4 @@
-// One turn of tests/bench/loads.sh.  It prints the result, the CPU time of the members and that of this process:
+// One turn of tests/bench/loads.sh.  It prints the result, the CPU time of the members and that of the clients:
 // in milliseconds for a task, or as a rate with microseconds per operation.  The last number counts new TCP connections.
 package main
 
@@ -42,9 +42,10 @@ var (
 	duration  = flag.Duration("duration", 3*time.Second, "for which a rate is measured")
 	timeLimit = flag.Duration("limit", 2*time.Minute, "after which the turn fails")
 	pemFiles  = flag.String("tls", "", "the files of the CA, the certificate and the key, separated by commas")
-	profile   = flag.String("profile", "", "a file for this program's CPU profile")
+	profile   = flag.String("profile", "", "a file for the CPU profile of the first process")
+	isSecond  = flag.Bool("second", false, "set by the first process when it starts the second")
 
-	unique = strconv.FormatInt(time.Now().UnixMilli(), 36)
+	unique string // part of the names of this turn
 	isOver atomic.Bool
 
 	opened struct {
@@ -103,18 +104,24 @@ func open(number int) client {
 	return c
 }
 
+// openMany opens this process's share of count clients.
 func openMany(count int) []client {
-	clients := make([]client, count)
-	each(count, 50, func(i int) { clients[i] = open(i) })
+	clients := make([]client, share(count))
+	each(len(clients), share(50), func(i int) { clients[i] = open(numberOf(i)) })
 	return clients
 }
 
 // closeAll closes the latest clients first, so that followers leave before the instances that they follow.
 func closeAll() {
-	isOver.Store(true)
-	time.AfterFunc(10*time.Second, func() { os.Exit(0) })
-	all := opened.clients
-	each(len(all), 100, func(i int) { all[len(all)-1-i].close() })
+	closed, all := make(chan bool), opened.clients
+	go func() {
+		each(len(all), share(100), func(i int) { all[len(all)-1-i].close() })
+		close(closed)
+	}()
+	select {
+	case <-closed:
+	case <-time.After(10 * time.Second):
+	}
 }
 
 func cpuMillis(pid int) float64 {
@@ -142,7 +149,7 @@ func measure(task func()) (used usage) {
 		for _, pid := range strings.Fields(*members) {
 			used.members += float64(sign) * cpuMillis(must(strconv.Atoi(pid)))
 		}
-		used.own += float64(sign) * cpuMillis(os.Getpid())
+		used.own += float64(sign) * (cpuMillis(os.Getpid()) + cpuMillis(second.Process.Pid))
 		used.dials += sign * dials()
 	}
 	if *profile != "" {
@@ -157,33 +164,48 @@ func measure(task func()) (used usage) {
 	return used
 }
 
+// reportTime measures until task has returned in both processes.
 func reportTime(task func()) {
-	used := measure(task)
+	meet()
+	together := func() {
+		meet()
+		task()
+		meet()
+	}
+	if process > 0 {
+		together()
+		return
+	}
+	used := measure(together)
 	fmt.Printf("%.1f %.1f %.1f %d\n", used.millis, used.members, used.own, used.dials)
 }
 
-// reportRate repeats step in each worker, and counts the calls that return true.
+func measureRate() {
+	time.Sleep(300 * time.Millisecond)
+	shared.done.Store(0)
+	used := measure(func() { time.Sleep(*duration) })
+	count := float64(shared.done.Load())
+	if count == 0 {
+		log.Fatal("no operation was completed")
+	}
+	fmt.Printf("%.1f %.1f %.1f %d\n", count/used.millis*1e3, used.members*1e3/count, used.own*1e3/count, used.dials)
+	shared.isStopped.Store(true)
+}
+
+// reportRate repeats step in each worker of this process, and counts the calls of both processes that return true.
 func reportRate(workers int, step func(worker int) bool) {
-	var done atomic.Int64
-	var isStopped atomic.Bool
-	go func() {
-		time.Sleep(300 * time.Millisecond)
-		done.Store(0)
-		used := measure(func() { time.Sleep(*duration) })
-		count := float64(done.Load())
-		if count == 0 {
-			log.Fatal("no operation was completed")
-		}
-		fmt.Printf("%.1f %.1f %.1f %d\n", count/used.millis*1e3, used.members*1e3/count, used.own*1e3/count, used.dials)
-		isStopped.Store(true)
-	}()
+	meet()
+	if process == 0 {
+		go measureRate()
+	}
 	each(workers, workers, func(worker int) {
-		for !isStopped.Load() {
+		for !shared.isStopped.Load() {
 			if step(worker) {
-				done.Add(1)
+				shared.done.Add(1)
 			}
 		}
 	})
+	meet()
 }
 
 func main() {
@@ -192,6 +214,12 @@ func main() {
 	if workload == nil || dialers[*protocol] == nil {
 		log.Fatalf("unknown workload %q or client %q", flag.Arg(0), *protocol)
 	}
+	if *isSecond {
+		joinFirst()
+	} else {
+		startSecond()
+	}
+	unique = strconv.FormatInt(shared.beganMillis, 36)
 	debug.SetGCPercent(200)
 	debug.SetMaxThreads(100000) // each call that blocks in libsynod has one
 	// Recent kernels give a process on two cores 16 futex buckets, which makes waking one of thousands of threads slow.
@@ -199,6 +227,11 @@ func main() {
 	syscall.Syscall6(syscall.SYS_PRCTL, futexHash, setSlots, 1<<14, 0, 0, 0) // earlier kernels refuse it
 	limit := time.AfterFunc(*timeLimit, func() { log.Fatalf("not finished after %v", *timeLimit) })
 	workload()
+	isOver.Store(true) // or the end of the other's clients could fail this one's
+	meet()
 	limit.Stop()
 	closeAll()
+	if process == 0 {
+		link.Read([]byte{0}) // until the second has ended
+	}
 }

@@ -6,8 +6,7 @@ package main
 import (
 	"fmt"
 	"log"
-	"sync"
-	"sync/atomic"
+	"strconv"
 )
 
 type recipes interface {
@@ -18,29 +17,28 @@ type recipes interface {
 
 func additions() {
 	clients, path := openMany(*size), "/counter"+unique
-	var added atomic.Int64
 	reportRate(len(clients), func(worker int) bool {
 		clients[worker].(recipes).add(path, 1)
-		added.Add(1)
+		shared.added.Add(1)
 		return true
 	})
-	if sum := clients[0].(recipes).add(path, 0); sum != added.Load() {
-		log.Fatalf("the counter is %d after %d additions", sum, added.Load())
-	}
+	once(func() {
+		if sum := clients[0].(recipes).add(path, 0); sum != shared.added.Load() {
+			log.Fatalf("the counter is %d after %d additions", sum, shared.added.Load())
+		}
+	})
 }
 
 // In queueItems each client puts an item and then takes one.  So the queue stays short, which matters to the recipes
 // that read all of it for each item.
 func queueItems() {
 	clients, path := openMany(*size), "/queue"+unique
-	var numbers atomic.Int64
-	var queued sync.Map
 	reportRate(len(clients), func(worker int) bool {
-		item := fmt.Sprintf("%0256d", numbers.Add(1))
-		queued.Store(item, true)
-		clients[worker].(recipes).enqueue(path, item)
+		number := shared.added.Add(1)
+		shared.isQueued[number].Store(true)
+		clients[worker].(recipes).enqueue(path, fmt.Sprintf("%0256d", number))
 		// As many are taken as put, so a lost item makes a client wait until the turn fails.
-		if _, wasQueued := queued.LoadAndDelete(clients[worker].(recipes).dequeue(path)); !wasQueued {
+		if taken := must(strconv.Atoi(clients[worker].(recipes).dequeue(path))); !shared.isQueued[taken].Swap(false) {
 			log.Fatal("an item was delivered twice, or never put")
 		}
 		return true

@@ -1,7 +1,8 @@
 """Print the Markdown table of tests/bench/loads.sh.
 
 Each line of the input is one turn, with tabs between its fields: the title of the row, "time" or "rate", the system,
-the client, and either "failed" or the numbers that the load program has printed.
+the client, and either "failed" or the numbers that the load program has printed.  The system is a peer,
+"synod", "baseline" or "floor".
 """
 import math
 import statistics
@@ -14,18 +15,19 @@ CLIENTS = {"go": "Go", "c": "libsynod", "zookeeper": "ZooKeeper's protocol", "co
 # A compatible interface is compared with the system that it replaces.
 PEERS = {"zookeeper": ["zookeeper"], "consul": ["consul"], "stream": ["consul"], "curator": ["zookeeper"]}
 NATIVE_PEERS = ["zookeeper", "etcd"]
+BUILDS = {"synod": "", "baseline": ", baseline"}
 
 
 class Turn(NamedTuple):
     """A failed turn has the worst result, and infinite CPU times."""
     result: float
-    members_cpu: float
-    client_cpu: float
+    members_cpu: float = math.inf
+    client_cpu: float = math.inf
 
 
 def parse(text: str, is_rate: bool) -> Turn:
     if text == "failed":
-        return Turn(0 if is_rate else math.inf, math.inf, math.inf)
+        return Turn(0 if is_rate else math.inf)
     return Turn(*(float(word) for word in text.split()[:3]))
 
 
@@ -74,15 +76,17 @@ def main() -> None:
         title, kind, system, client, text = line.rstrip("\n").split("\t")
         is_rate = kind == "rate"
         rows.setdefault((title, is_rate), {}).setdefault((system, client), []).append(parse(text, is_rate))
-    print_row(["Load", "Synod's client", "Synod", *SYSTEMS.values(), "Ratio", "Members' CPU", "Clients' CPU"])
-    print("|---|---|" + "--:|" * (len(SYSTEMS) + 4))
+    print_row(["Load", "Synod's client", "Synod", *SYSTEMS.values(), "Floor", "Ratio", "Members' CPU", "Clients' CPU"])
+    print("|---|---|" + "--:|" * (len(SYSTEMS) + 5))
     for (title, is_rate), runs in rows.items():
         label = title + (", per second" if is_rate else ", ms")
-        for client in [client for system, client in runs if system == "synod"]:
+        for build, client in [key for key in runs if key[0] in BUILDS]:
             peers = {peer: better_placement(runs, peer, is_rate)
                      for peer in PEERS.get(client, NATIVE_PEERS) if peer in dict(runs.keys())}
-            own = runs["synod", client]
-            print_row([label, CLIENTS[client], summarize(own), *(summarize(peers.get(peer, [])) for peer in SYSTEMS),
+            own = runs[build, client]
+            print_row([label, CLIENTS[client] + BUILDS[build], summarize(own),
+                       *(summarize(peers.get(peer, [])) for peer in SYSTEMS),
+                       summarize(runs.get(("floor", "floor"), [])),
                        *compare(median(own), [median(turns) for turns in peers.values()], is_rate)])
             label = ""
 

@@ -9,12 +9,11 @@ import (
 	"os"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
 var workloads = map[string]func(){
-	"ready":         func() { each(3, 1, func(i int) { open(i).fill([]string{fmt.Sprint("/ready", unique, i)}, text(1)) }) },
+	"ready":         ready,
 	"storm":         storm,
 	"deploy":        deploy,
 	"push":          push,
@@ -87,18 +86,29 @@ func awaitAll(counters []counter, wantAll, wantFresh int) {
 	}
 }
 
+// ready writes at each member.
+func ready() {
+	for i, c := range openMany(3) {
+		c.fill([]string{fmt.Sprint("/ready", unique, numberOf(i))}, text(1))
+	}
+}
+
 // storm starts all clients at once.  Each joins a service of 20 instances, and follows another until that is complete.
 func storm() {
 	const instances = 20
-	services, first := (*size+instances-1)/instances, open(0)
-	counters := make([]counter, services*instances)
+	services := (*size + instances - 1) / instances
+	counters := make([]counter, share(services*instances))
 	name := func(i int) string { return fmt.Sprint("s", unique, "-", i%services) }
-	each(services, 20, func(i int) { first.mkdir(servicePath(name(i))) })
+	once(func() {
+		first := open(0)
+		each(services, 20, func(i int) { first.mkdir(servicePath(name(i))) })
+	})
 	reportTime(func() {
 		each(len(counters), len(counters), func(i int) {
-			c := open(i)
-			c.register(name(i), fmt.Sprint("new-", i))
-			counters[i] = c.follow(name(i + 1))
+			number := numberOf(i)
+			c := open(number)
+			c.register(name(number), fmt.Sprint("new-", number))
+			counters[i] = c.follow(name(number + 1))
 		})
 		awaitAll(counters, instances, instances)
 	})
@@ -107,16 +117,17 @@ func storm() {
 // deploy replaces the 200 instances of a service, 50 at a time, until all followers know the new ones.
 func deploy() {
 	const instances = 200
-	service, owners, deregister := "web"+unique, openMany(instances), make([]func(), instances)
-	owners[0].mkdir(servicePath(service))
-	each(instances, 10, func(i int) { deregister[i] = owners[i].register(service, fmt.Sprint("old-", i)) })
-	counters := make([]counter, *size)
-	each(len(counters), 20, func(i int) { counters[i] = open(i).follow(service) })
+	service, owners, deregister := "web"+unique, openMany(instances), make([]func(), share(instances))
+	once(func() { owners[0].mkdir(servicePath(service)) })
+	each(len(owners), share(10), func(i int) { deregister[i] = owners[i].register(service, fmt.Sprint("old-", numberOf(i))) })
+	meet()
+	counters := make([]counter, share(*size))
+	each(len(counters), share(20), func(i int) { counters[i] = open(numberOf(i)).follow(service) })
 	awaitAll(counters, instances, 0)
 	time.Sleep(200 * time.Millisecond)
 	reportTime(func() {
-		each(instances, 50, func(i int) {
-			owners[i].register(service, fmt.Sprint("new-", i))
+		each(len(owners), share(50), func(i int) {
+			owners[i].register(service, fmt.Sprint("new-", numberOf(i)))
 			deregister[i]()
 		})
 		awaitAll(counters, instances, instances)
@@ -125,45 +136,51 @@ func deploy() {
 
 // push writes one value of 300 KB, and waits until all watchers have it.
 func push() {
-	writer, path, value := open(0), "/config"+unique, text(300000)
-	writer.fill([]string{path}, text(10))
-	time.Sleep(200 * time.Millisecond) // some watchers read locally
+	var writer client
+	path, value := "/config"+unique, text(300000)
+	once(func() {
+		writer = open(0)
+		writer.fill([]string{path}, text(10))
+		time.Sleep(200 * time.Millisecond) // some watchers read locally
+	})
 	var waiting sync.WaitGroup
-	waiting.Add(*size)
-	each(*size, 50, func(i int) {
-		var once sync.Once
-		open(i).watch(path, func(received int) {
+	waiting.Add(share(*size))
+	each(share(*size), share(50), func(i int) {
+		var arrival sync.Once
+		open(numberOf(i)).watch(path, func(received int) {
 			if received >= len(value) {
-				once.Do(waiting.Done)
+				arrival.Do(waiting.Done)
 			}
 		})
 	})
 	time.Sleep(300 * time.Millisecond)
 	reportTime(func() {
-		writer.put(path, value)
+		if writer != nil {
+			writer.put(path, value)
+		}
 		waiting.Wait()
 	})
 }
 
 func newLocks() {
 	clients, root := openMany(64), "/locks"+unique
-	clients[0].mkdir(root)
+	once(func() { clients[0].mkdir(root) })
 	reportRate(len(clients), func(worker int) bool {
 		clients[worker].lock(fmt.Sprintf("%s/job-%016x", root, rand.Uint64()))()
 		return true
 	})
 	if c, isZooKeeper := clients[0].(*zookeeper); isZooKeeper { // it would remove the empty containers during later turns
-		c.deleteChildren(root)
+		once(func() { c.deleteChildren(root) })
 	}
 }
 
 // handOffs counts how often one lock passes to another client.
 func handOffs() {
 	clients, path := openMany(64), "/lock"+unique
-	var holder atomic.Int64
 	reportRate(len(clients), func(worker int) bool {
 		defer clients[worker].lock(path)()
-		return holder.Swap(int64(worker)) != int64(worker)
+		number := int64(numberOf(worker))
+		return shared.holder.Swap(number) != number
 	})
 }
 
@@ -175,15 +192,16 @@ func key(root string, perFolder, i int) string {
 
 func fill(root string, perFolder, valueSize int) {
 	const batch = 50
-	clients, value := openMany(16), text(valueSize)
-	each((*size+perFolder-1)/perFolder, 1, func(i int) { clients[0].mkdir(folder(root, i)) })
-	each(len(clients), len(clients), func(number int) {
-		for first := number * batch; first < *size; first += len(clients) * batch {
+	const writers = 16
+	clients, value := openMany(writers), text(valueSize)
+	once(func() { each((*size+perFolder-1)/perFolder, 1, func(i int) { clients[0].mkdir(folder(root, i)) }) })
+	each(len(clients), len(clients), func(writer int) {
+		for first := numberOf(writer) * batch; first < *size; first += writers * batch {
 			var paths []string
 			for i := first; i < first+batch && i < *size; i++ {
 				paths = append(paths, key(root, perFolder, i))
 			}
-			clients[number].fill(paths, value)
+			clients[writer].fill(paths, value)
 		}
 	})
 }
@@ -205,8 +223,12 @@ func children() {
 }
 
 func load() {
-	c := open(os.Getpid())
-	reportTime(func() { expectAll(c.load("/load")) })
+	task := func() {}
+	once(func() {
+		c := open(os.Getpid())
+		task = func() { expectAll(c.load("/load")) }
+	})
+	reportTime(task)
 }
 
 // isKey tells the nodes that fill has written from their folders.
@@ -214,7 +236,7 @@ func isKey(path string) bool { return strings.Contains(path, "/key-") }
 
 func scatteredWrites() {
 	clients, value := openMany(8), text(256)
-	reportRate(64, func(worker int) bool {
+	reportRate(share(64), func(worker int) bool {
 		clients[worker%len(clients)].put(key("/writes", folderSize, rand.Intn(*size)), value)
 		return true
 	})

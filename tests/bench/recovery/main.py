@@ -21,21 +21,24 @@ from typing import Callable, Iterator, NamedTuple
 
 from hosts import Host
 from network_faults import Network
-from systems import CURATOR, Etcd, Library, Synod, System, ZooKeeper
+from systems import CURATOR, Baseline, Etcd, Library, Synod, System, ZooKeeper
 from waiting import wait_until
 
 STAGGER_S = 1  # between the faults of the systems, so that their elections do not compete for the cores
 RENEWAL_S = 10 / 3  # of sessions; the runs spread the faults over this period
 SYNC_US = 1500000  # of a slow disk
 NOTICEABLE_S = 0.25
-SYSTEMS = [Synod, Etcd, ZooKeeper]
+PEERS = {"zookeeper": ZooKeeper, "etcd": Etcd}
+SYSTEMS = [Synod, *([Baseline] if os.environ.get("BASELINE") else []),
+           *(kind for name, kind in PEERS.items() if name in os.environ.get("BENCH_PEERS", name).split())]
 GROUPS = {False: "the other members", True: "the faulty member"}
 
 
 class Fault(NamedTuple):
     title: str
     apply: Callable[[subprocess.Popen, Network, Host], None]
-    seconds: int = 20  # at least a session's timeout
+    seconds: float = 20  # at least a session's timeout
+    is_at_leader: bool = True
 
 
 def slow_down_syncs(process: subprocess.Popen, network: Network, _: Host) -> None:
@@ -58,12 +61,14 @@ FAULTS = {
     "loss": Fault("40 % loss", lambda _, network, host: network.lose_packets(host, 40)),
     "congested": Fault("congested link", lambda _, network, host: network.congest(host, 2, 1)),
     "disk": Fault("slow disk", slow_down_syncs),
+    "follower-disk": Fault("slow disk at a follower", slow_down_syncs, is_at_leader=False),
 }
 
 
 class Outcome(NamedTuple):
     pause_s: float
     waited_s: float  # in all noticeable pauses
+    writes_per_s: float  # during the fault
     has_lost_lock: bool
     disconnections: int
 
@@ -95,7 +100,8 @@ class Client:
         assert self._times["kept"] or self._times["lost"], f"a client of {self.library.title} has failed"
         writes = self._times["wrote"]
         pauses = [end - start for start, end in zip(writes, writes[1:]) if end > began and start < ended]
-        return Outcome(max(pauses), sum(pause for pause in pauses if pause > NOTICEABLE_S), bool(self._times["lost"]),
+        return Outcome(max(pauses), sum(pause for pause in pauses if pause > NOTICEABLE_S),
+                       sum(began < at < ended for at in writes) / (ended - began), bool(self._times["lost"]),
                        sum(at > began for at in self._times["suspended"]))
 
     def _read(self) -> None:
@@ -130,19 +136,20 @@ def start_clients(system: System, number: int) -> list[Client]:
 
 def run_fault(system: System, clients: list[Client], fault: Fault) -> Iterator[tuple[str, bool, Outcome]]:
     leader, network = system.leader(), Network(system.members + system.client_hosts)
+    faulty = leader if fault.is_at_leader else next(member for member in system.members if member is not leader)
     for member, host in zip(system.members, system.client_hosts):
         assert member.address in {address for _, address, _ in host.connections()}, "the clients have moved"
     began = time.monotonic()
-    fault.apply(system.processes[leader], network, leader)
+    fault.apply(system.processes[faulty], network, faulty)
     time.sleep(fault.seconds)
     ended = time.monotonic()
     network.repair()
-    system.processes[leader].send_signal(signal.SIGCONT)
+    system.processes[faulty].send_signal(signal.SIGCONT)
     for client in clients:
-        yield client.library.title, client.member is leader, client.finish(began, ended)
+        yield client.library.title, client.member is faulty, client.finish(began, ended)
 
 
-def measure(kind: type[System], faults: list[str], runs: int, barrier: threading.Barrier) -> Outcomes:
+def measure(kind: type[System], faults: dict[str, Fault], runs: int, barrier: threading.Barrier) -> Outcomes:
     """The barrier keeps the start of processes away from the faults of the other systems."""
     system, outcomes = kind(), collections.defaultdict(list)
     for number, (run, name) in enumerate(itertools.product(range(runs), faults)):
@@ -150,7 +157,7 @@ def measure(kind: type[System], faults: list[str], runs: int, barrier: threading
         clients = start_clients(system, number)
         barrier.wait()
         time.sleep(0.5 + RENEWAL_S * run / runs + STAGGER_S * SYSTEMS.index(kind))
-        for library, is_faulty, outcome in run_fault(system, clients, FAULTS[name]):
+        for library, is_faulty, outcome in run_fault(system, clients, faults[name]):
             outcomes[name, library, is_faulty].append(outcome)
             print(f"{run + 1}, {name}, {library} at {GROUPS[is_faulty]}: {outcome.pause_s:.2f} s"
                   f"{', lock lost' * outcome.has_lost_lock}\n", end="", file=sys.stderr)
@@ -165,7 +172,7 @@ def format_cell(outcomes: list[Outcome]) -> str:
 
 
 def print_table(libraries: list[Library], faults: list[str], cell: Callable[[str, str], str]) -> None:
-    print("| Leader |", " | ".join(library.title for library in libraries), "|")
+    print("| Fault |", " | ".join(library.title for library in libraries), "|")
     print("|---|" + "--:|" * len(libraries))
     for name in faults:
         print(f"| {FAULTS[name].title} |", " | ".join(cell(name, library.title) for library in libraries), "|")
@@ -173,7 +180,7 @@ def print_table(libraries: list[Library], faults: list[str], cell: Callable[[str
 
 
 def print_tables(outcomes: Outcomes, faults: list[str], runs: int) -> None:
-    libraries = [library for kind in (Synod, ZooKeeper, Etcd) for library in kind.libraries]
+    libraries = [library for kind in SYSTEMS for library in kind.libraries]
     for is_faulty, group in GROUPS.items():
         print(f"\nClients of {group}: median / longest pause in seconds; locks lost of {runs * (2 - is_faulty)}\n")
         print_table(libraries, faults, lambda name, title: format_cell(outcomes[name, title, is_faulty]))
@@ -183,23 +190,34 @@ def print_tables(outcomes: Outcomes, faults: list[str], runs: int) -> None:
     print(f"\nAll clients: median sum of the pauses over {NOTICEABLE_S} s, in seconds\n")
     print_table(libraries, faults, lambda name, title: "{:.1f}".format(statistics.median(
         each.waited_s for is_faulty in GROUPS for each in outcomes[name, title, is_faulty])))
+    print("Median writes per second during the fault: a client of the faulty member / of the others\n")
+    print_table(libraries, faults, lambda name, title: " / ".join(
+        f"{statistics.median(each.writes_per_s for each in outcomes[name, title, is_faulty]):.1f}"
+        for is_faulty in (True, False)))
+
+
+def read_count(variable: str, default: int) -> int:
+    text = os.environ.get(variable) or str(default)
+    if not text.isdecimal() or int(text) == 0:
+        sys.exit(f"{variable} is '{text}', but must be a positive number")
+    return int(text)
 
 
 def main() -> None:
-    faults, runs = os.environ.get("BENCH_FAULTS", "").split() or list(FAULTS), os.environ.get("BENCH_RUNS") or "10"
+    faults = os.environ.get("BENCH_FAULTS", "").split() or list(FAULTS)
+    runs, percent = read_count("BENCH_RUNS", 10), read_count("BENCH_PERCENT", 100)
     if unknown := set(faults) - set(FAULTS):
         sys.exit(f"BENCH_FAULTS: there is no fault {min(unknown)}; choose from {' '.join(FAULTS)}")
-    if not runs.isdecimal() or int(runs) == 0:
-        sys.exit(f"BENCH_RUNS is '{runs}', but must be a positive number")
+    scaled = {name: FAULTS[name]._replace(seconds=FAULTS[name].seconds * percent / 100) for name in faults}
     barrier, outcomes = threading.Barrier(len(SYSTEMS)), Outcomes()
     with concurrent.futures.ThreadPoolExecutor(len(SYSTEMS)) as pool:
-        tasks = [pool.submit(measure, kind, faults, int(runs), barrier) for kind in SYSTEMS]
+        tasks = [pool.submit(measure, kind, scaled, runs, barrier) for kind in SYSTEMS]
         try:
             for task in concurrent.futures.as_completed(tasks):
                 outcomes |= task.result()
         finally:
             barrier.abort()
-    print_tables(outcomes, faults, int(runs))
+    print_tables(outcomes, faults, runs)
 
 
 if __name__ == "__main__":

@@ -15,9 +15,9 @@ import hosts
 from waiting import wait_until
 
 DIRECTORY = Path(os.environ["ENSEMBLE_DIR"])
-PROGRAMS = Path(os.environ["SYNOD_BIN"])
 JARS = os.environ["ZOOKEEPER_JARS"]
-CURATOR = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{DIRECTORY}:{JARS}", "Holder"]
+JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
+CURATOR = [*JAVA, "CuratorHolder"]
 
 
 class Library(NamedTuple):
@@ -73,21 +73,35 @@ class System:
         return wait_until(self.find_leader, f"all members of {type(self).__name__} serve", pause_s=0.2)
 
 
+def _libsynod_holder(programs: Path, checkout: Path) -> list[str]:
+    return ["env", f"SYNOD_LIBRARY={programs}/libsynod.so.1", f"PYTHONPATH={checkout}/client/python",
+            sys.executable, "-B", str(Path(__file__).with_name("holder.py"))]
+
+
 class Synod(System):
-    libraries = [Library("libsynod", 7400, [sys.executable, "-B", str(Path(__file__).with_name("holder.py"))]),
+    programs = Path(os.environ["SYNOD_BIN"])
+    libraries = [Library("libsynod", 7400, _libsynod_holder(programs, Path.cwd())),
                  Library("Synod, Go", 7400, ["recovery", "synod"]),
+                 Library("Synod, Java", 7400, [*JAVA, "SynodHolder"]),
+                 Library("Synod, TypeScript", 7400, ["node", str(DIRECTORY / "holder.mjs")]),
                  Library("Synod, Curator", 2181, CURATOR)]
 
     def command(self, member: hosts.Host, directory: Path) -> list[str]:
         peers = ",".join(f"m{number}={each.address}:7401" for number, each in enumerate(self.members))
-        return [str(PROGRAMS / "synodd"), "--name", f"m{self.members.index(member)}", "--data", str(directory),
+        return [str(self.programs / "synodd"), "--name", f"m{self.members.index(member)}", "--data", str(directory),
                 "--peers", peers, "--clients", f"{member.address}:7400", "--zookeeper", f"{member.address}:2181",
                 "--tls", "off"]
 
     def find_leader(self) -> hosts.Host | None:
-        status = subprocess.run([PROGRAMS / "synod", "-e", self.endpoints(7400), "status", "--wait", "10", "--json"],
-                                capture_output=True)
+        status = subprocess.run([self.programs / "synod", "-e", self.endpoints(7400), "status", "--wait", "10",
+                                 "--json"], capture_output=True)
         return self.members[int(json.loads(status.stdout)["leader"][1:])] if status.returncode == 0 else None
+
+
+class Baseline(Synod):
+    programs = Path(os.environ.get("BASELINE", "")).absolute()
+    libraries = [Library("baseline, libsynod", 7400, _libsynod_holder(programs, programs / "../..")),
+                 Library("baseline, Go", 7400, ["recovery-baseline", "synod"])]
 
 
 class ZooKeeper(System):

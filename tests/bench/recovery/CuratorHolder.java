@@ -6,12 +6,12 @@ import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.RetryForever;
 
-/** A client that holds a lock and writes, through Curator: Holder ENDPOINTS PATH. main.py describes its output. */
-public final class Holder {
+/** Holds a lock and writes, through Curator: CuratorHolder ENDPOINTS PATH. main.py describes its output. */
+public final class CuratorHolder {
     private static final int SESSION_MS = 10_000;
     private static final int PAUSE_MS = 40;
 
-    private Holder() {}
+    private CuratorHolder() {}
 
     private static void keepWriting(CuratorFramework curator, String path) {
         try {
