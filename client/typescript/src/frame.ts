@@ -42,10 +42,12 @@ export function encodeFrame(type: number, head: Uint8Array, rest?: Uint8Array): 
   return frame;
 }
 
+/** Joins the chunks of a frame. All readers share it: a new buffer would cost more than the copy. */
+let joined = Buffer.alloc(0);
+
 /** Splits a byte stream into verified messages, and skips those of unknown types. */
 export class FrameReader {
-  #joined: Buffer = Buffer.alloc(0);
-  #chunks: Buffer[] = [];
+  readonly #chunks: Buffer[] = [];
   #size = 0;
 
   push(chunk: Buffer): void {
@@ -54,27 +56,38 @@ export class FrameReader {
   }
 
   next(): Message | undefined {
-    while (this.#join(HEADER_BYTES)) {
-      const size = this.#joined.readUInt32BE(0);
-      if (this.#joined.readUIntBE(4, 3) !== MAGIC || size > MAX_BODY_BYTES) {
+    while (this.#size >= HEADER_BYTES) {
+      const header = this.#peek(HEADER_BYTES);
+      const size = header.readUInt32BE(0);
+      if (header.readUIntBE(4, 3) !== MAGIC || size > MAX_BODY_BYTES) {
         throw malformed("a header is not one of Synod's client protocol");
       }
-      if (!this.#join(HEADER_BYTES + size)) break;
-      const frame = this.#joined.subarray(0, HEADER_BYTES + size);
-      const body = frame.subarray(HEADER_BYTES);
+      if (this.#size < HEADER_BYTES + size) break;
+      const frame = this.#peek(HEADER_BYTES + size);
+      const body = frame.subarray(HEADER_BYTES, HEADER_BYTES + size);
       if (frame.readInt32BE(12) !== checksum(frame, body)) throw malformed('wrong checksum');
-      this.#joined = this.#joined.subarray(frame.length);
-      this.#size -= frame.length;
+      this.#drop(HEADER_BYTES + size);
       const type = frame.readUInt8(7);
       if (KNOWN_TYPES.has(type)) return { type, fields: unpack(body), size };
     }
     return undefined;
   }
 
-  /** Makes the first `size` bytes contiguous. It copies nothing until all of them have arrived. */
-  #join(size: number): boolean {
-    if (this.#size < size) return false;
-    if (this.#joined.length < size) this.#joined = Buffer.concat([this.#joined, ...this.#chunks.splice(0)]);
-    return true;
+  /** Returns a buffer that begins with the first `size` bytes. The next call of any reader may overwrite it. */
+  #peek(size: number): Buffer {
+    const first = this.#chunks[0]!;
+    if (first.length >= size) return first;
+    if (joined.length < size) joined = Buffer.allocUnsafeSlow(Math.min(2 * size, HEADER_BYTES + MAX_BODY_BYTES));
+    for (let at = 0, index = 0; at < size; index++) at += this.#chunks[index]!.copy(joined, at, 0, size - at);
+    return joined;
+  }
+
+  #drop(size: number): void {
+    const chunks = this.#chunks;
+    this.#size -= size;
+    let count = 0;
+    while (count < chunks.length && chunks[count]!.length <= size) size -= chunks[count++]!.length;
+    if (count > 0) chunks.splice(0, count);
+    if (size > 0) chunks[0] = chunks[0]!.subarray(size);
   }
 }

@@ -43,6 +43,15 @@ function scan(body: Buffer, at: number, depth: number): number {
   return at;
 }
 
+/** The decoder returns views of the body, which may be overwritten, and which a small value must not keep in memory. */
+function copyBinaryValues(items: unknown[]): void {
+  for (let index = 0; index < items.length; index++) {
+    const item = items[index];
+    if (Array.isArray(item)) copyBinaryValues(item);
+    else if (item && typeof item === 'object') items[index] = Buffer.from(item as Uint8Array);
+  }
+}
+
 export function unpack(body: Buffer): Fields {
   try {
     if (scan(body, 0, 0) !== body.length) throw malformed('the lengths do not match the body');
@@ -51,6 +60,7 @@ export function unpack(body: Buffer): Fields {
   }
   const items = decoder.decode(body);
   if (!Array.isArray(items)) throw malformed('the body is not an array');
+  copyBinaryValues(items);
   return new Fields(items);
 }
 
@@ -91,10 +101,9 @@ export class Fields {
     return typeof value === 'string' ? value : this.#fail('a string');
   }
 
-  /** Returns a copy, so that a small value does not keep its whole frame in memory. */
   bytes(): Buffer | null {
     const value = this.items[this.#index++] ?? null;
-    return value === null ? null : value instanceof Uint8Array ? Buffer.from(value) : this.#fail('binary data');
+    return value === null || Buffer.isBuffer(value) ? value : this.#fail('binary data');
   }
 
   array(): Fields {

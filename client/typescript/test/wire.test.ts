@@ -1,12 +1,13 @@
 // The codec against the vectors and tables of docs/internals/protocol.md.
 
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { test } from 'node:test';
 import { Call, decodeResponse, Op } from '../dist/call';
 import { isRetry, SynodError } from '../dist/errors';
-import { encodeFrame, Frame, FrameReader } from '../dist/frame';
-import { pack, unpack, type Value } from '../dist/pack';
+import { encodeFrame, Frame, FrameReader, MAX_BODY_BYTES } from '../dist/frame';
+import { type Fields, pack, unpack, type Value } from '../dist/pack';
 import { mutator } from './support';
 
 const page = fs.readFileSync('docs/internals/protocol.md', 'utf8');
@@ -57,6 +58,30 @@ test('long bodies have the checksums of the page', () => {
   for (const [line, checksum, size] of checksums) {
     const body = Buffer.alloc(Number(size!.replace(',', ''))).map((_, index) => index % 251);
     assert.equal(encodeFrame(Frame.REQUEST, body).toString('hex', 12, 16), checksum, line);
+  }
+});
+
+test('readers that take turns keep their values, wherever the chunks end', () => {
+  const values = [0, 5, 70_000, 3, MAX_BODY_BYTES - 6, 40].map((size) => randomBytes(size));
+  for (const step of [7, 1000, 65_536, 5_000_000]) {
+    const sides = [values, values.toReversed()].map((sent) => ({
+      sent,
+      stream: Buffer.concat(sent.map((value) => encodeFrame(Frame.EVENT, pack([value])))),
+      reader: new FrameReader(),
+      received: [] as Fields[],
+    }));
+    for (let at = 0; at < sides[0]!.stream.length; at += step) {
+      for (const { stream, reader, received } of sides) {
+        reader.push(stream.subarray(at, at + step));
+        for (let message; (message = reader.next());) received.push(message.fields);
+      }
+    }
+    for (const { sent, received } of sides) {
+      assert.ok(
+        sent.every((value, index) => received[index]?.bytes()?.equals(value)),
+        `chunks of ${step} bytes`,
+      );
+    }
   }
 });
 
