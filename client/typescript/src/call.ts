@@ -2,7 +2,7 @@
 
 import { Backoff, Stopwatch } from './clock';
 import type { Connection } from './connection';
-import { SynodError } from './errors';
+import { SynodError, withoutStack } from './errors';
 import { encodeFrame, Frame } from './frame';
 import { Fields, pack, type Value, wide } from './pack';
 import type { SessionState } from './session';
@@ -59,7 +59,8 @@ export function decodeResponse(fields: Fields): Response {
   const revision = fields.bigint();
   fields.skip(1);
   if (errno === 0) return { revision, error: undefined, result: fields.array() };
-  const error = new SynodError(errno, typeof fields.peek() === 'string' ? fields.text() : '');
+  const detail = typeof fields.peek() === 'string' ? fields.text() : '';
+  const error = withoutStack(errno, detail); // the public call adds its own
   if (revision) error.revision = revision;
   return { revision, error, result: fields.array() };
 }

@@ -90,9 +90,20 @@ export function plainBigints(object: object): object {
   return Object.fromEntries(entries.map(([key, value]) => [key, typeof value === 'bigint' ? String(value) : value]));
 }
 
+/** Creates an error whose stack nothing will read. Capturing a stack costs about as much as a request. */
+export function withoutStack(errno: number, detail: string, cause?: unknown): SynodError {
+  const limit = Error.stackTraceLimit;
+  Reflect.set(Error, 'stackTraceLimit', 0); // unlike an assignment, it does not throw under --frozen-intrinsics
+  try {
+    return new SynodError(errno, detail, cause);
+  } finally {
+    Reflect.set(Error, 'stackTraceLimit', limit);
+  }
+}
+
 /** Returns a copy of the error with another message, and with the caller's stack. */
 export function reword(error: SynodError, message: string): SynodError {
-  const copy = Object.assign(new SynodError(error.errno, '', error.cause), error, { message });
+  const copy = Object.assign(withoutStack(error.errno, '', error.cause), error, { message });
   Error.captureStackTrace(copy, reword);
   return copy;
 }

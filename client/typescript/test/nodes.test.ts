@@ -6,10 +6,11 @@ import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import vm from 'node:vm';
 import { Backlog } from '../dist/backlog';
-import { Call, Op } from '../dist/call';
+import { Call, decodeResponse, Op } from '../dist/call';
 import { close } from '../dist/close';
 import { Core } from '../dist/core';
 import { Client, type Condition } from '../dist/index';
+import { Fields } from '../dist/pack';
 import { Scope } from '../dist/scope';
 import { readSettings } from '../dist/settings';
 import { run, startMember, until, writeFile } from './support';
@@ -208,4 +209,15 @@ test('values of every size arrive intact', async (t) => {
     await client.put('/value', data.subarray(0, size));
     assert.ok((await client.get('/value')).data?.equals(data.subarray(0, size)), `${size} bytes`);
   }
+});
+
+test("a member's error captures one stack, which shows the caller", async (t) => {
+  const client = await (await startMember(t)).connect();
+  const limit = Error.stackTraceLimit;
+  async function readMissing() {
+    await client.get('/missing');
+  }
+  await assert.rejects(readMissing(), { stack: /^SynodError: get \/missing: no such node\n.*readMissing/s });
+  assert.equal(decodeResponse(new Fields([1])).error?.stack, 'SynodError: no such node');
+  assert.equal(Error.stackTraceLimit, limit);
 });
