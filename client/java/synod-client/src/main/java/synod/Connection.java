@@ -157,10 +157,11 @@ final class Connection implements AutoCloseable {
         try {
             core.threads.start(this::runWriter);
             InputStream input = notingArrivals(handshake.input);
+            Wire.ReusedArray array = new Wire.ReusedArray();
             while (!isClosed) {
-                Wire.Frame frame = Wire.read(input);
+                Wire.Frame frame = Wire.read(input, array);
                 Consumer<Fields> handler = handler(frame);
-                Fields fields = handler == null ? null : Fields.decode(frame.body());
+                Fields fields = handler == null ? null : frame.decode();
                 isPartial = frame.type() == Wire.EVENT && fields.flag(3);
                 core.locked(() -> {
                     if (core.connection == this && handler != null) {
@@ -219,7 +220,7 @@ final class Connection implements AutoCloseable {
     private Consumer<Fields> handler(Wire.Frame frame) {
         return switch (frame.type()) {
             case Wire.RESPONSE -> fields -> core.requests.onResponse(Response.decode(fields));
-            case Wire.EVENT -> fields -> Subscription.onEvent(core, fields, frame.body().length);
+            case Wire.EVENT -> fields -> Subscription.onEvent(core, fields, frame.size());
             case Wire.ALIVE -> core.keepalives::onAlive;
             case Wire.ENDED -> core.keepalives::onEnded;
             case Wire.PING -> fields -> send(Wire.PONG, fields.id(0));

@@ -23,8 +23,13 @@ final class Fields {
     }
 
     static Fields decode(byte[] body) {
-        try (MessageUnpacker unpacker = MessagePack.newDefaultUnpacker(body)) {
-            if (unpack(unpacker, body.length, 0) instanceof Fields fields && !unpacker.hasNext()) {
+        return decode(body, body.length);
+    }
+
+    /** Decodes the beginning of an array, and copies all values out of it. */
+    static Fields decode(byte[] body, int size) {
+        try (MessageUnpacker unpacker = MessagePack.newDefaultUnpacker(body, 0, size)) {
+            if (unpack(unpacker, size, 0) instanceof Fields fields && !unpacker.hasNext()) {
                 return fields;
             }
             throw malformed("the body is not one array");

@@ -158,11 +158,11 @@ final class Handshake {
         for (long deadline = Clock.monotonic() + timeout; Clock.monotonic() < deadline; ) {
             Wire.Frame frame = Wire.read(input);
             if (frame.type() == Wire.REFUSED) {
-                throw Fields.decode(frame.body()).refusal();
+                throw frame.decode().refusal();
             }
             if (frame.type() == wanted) {
                 socket.setSoTimeout(0);
-                return Fields.decode(frame.body());
+                return frame.decode();
             }
         }
         throw new SocketTimeoutException("the member does not respond");

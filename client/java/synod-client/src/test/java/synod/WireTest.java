@@ -3,15 +3,18 @@ package synod;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
+import java.io.FilterInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -20,6 +23,7 @@ import java.util.Random;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -158,6 +162,50 @@ class WireTest {
             Exception error = assertThrows(Exception.class, () -> read(flipped));
             assertTrue(error instanceof EOFException || SynodException.has(error, ErrorCode.BAD_MESSAGE));
         }
+    }
+
+    @Test
+    void theLargestBodyIsReadIntoOneArray() throws IOException {
+        var input = new ByteArrayInputStream(Wire.frame(Wire.EVENT, new byte[Wire.MAX_BODY]));
+        List<byte[]> targets = new ArrayList<>();
+        Wire.Frame frame = Wire.read(new FilterInputStream(input) {
+            @Override
+            public int read(byte[] target, int offset, int length) throws IOException {
+                targets.add(target);
+                return super.read(target, offset, Math.min(length, 100_000));
+            }
+        });
+        targets.removeFirst(); // the header
+        targets.forEach(target -> assertSame(frame.body(), target));
+    }
+
+    @Test
+    void aSmallerFrameReusesTheArrayAndLeavesEarlierValuesIntact() throws IOException {
+        var array = new Wire.ReusedArray();
+        List<byte[]> values = Stream.of("a longer value", "short", "")
+                .map(text -> text.getBytes(ISO_8859_1))
+                .toList();
+        List<Wire.Frame> frames = new ArrayList<>();
+        List<Fields> decoded = new ArrayList<>();
+        for (byte[] value : values) {
+            frames.add(Wire.read(new ByteArrayInputStream(Wire.frame(Wire.EVENT, Wire.encode(1, value))), array));
+            decoded.add(frames.getLast().decode());
+        }
+        for (int i = 0; i < values.size(); i++) {
+            assertSame(frames.getFirst().body(), frames.get(i).body());
+            assertArrayEquals(values.get(i), decoded.get(i).bytes(1));
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {Wire.MAX_BODY + 1, Integer.MAX_VALUE, -1})
+    void aSizeAboveTheLimitIsRefusedFromTheHeaderAlone(int size) {
+        byte[] header = ByteBuffer.wrap(Wire.frame(Wire.EVENT, new byte[0]))
+                .putInt(size)
+                .array();
+        assertEquals(
+                ErrorCode.BAD_MESSAGE,
+                assertThrows(SynodException.class, () -> read(header)).code());
     }
 
     @Test
