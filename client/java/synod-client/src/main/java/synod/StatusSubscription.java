@@ -4,7 +4,10 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.function.Consumer;
 
-/** Passes a client's status changes to one listener, in order. See {@link SynodClient#onStatusChange}. */
+/**
+ * Passes a client's status changes to one listener, in order. A listener that falls more than 1,024 changes behind misses
+ * the oldest. See {@link SynodClient#onStatusChange}.
+ */
 public final class StatusSubscription implements AutoCloseable {
     static final int MAX_BACKLOG = 1024;
 

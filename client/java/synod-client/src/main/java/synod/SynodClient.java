@@ -21,6 +21,7 @@ import java.util.function.Supplier;
  * <p>Every failure is a {@link SynodException}. Interrupting a blocked thread gives the call up, with CANCELLED or
  * UNKNOWN_OUTCOME, and the thread stays interrupted. Each method whose name ends in Async is the same call as a future.
  * Cancelling that, also by orTimeout, gives the call up in the same way. Dependent stages may block, and may call the client.
+ * At most 256 stages run at a time, and at most 100,000 calls can be unfinished.
  *
  * <p>The future of an event gets its result only when it is asked for it, or has a dependent stage or a waiting
  * thread. So a future that was dropped, for example after a get that timed out, swallows no event. Of
