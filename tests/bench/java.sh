@@ -15,3 +15,4 @@ start_systems zookeeper java -cp "$class_path" Load
 echo "$(java --version | sed -n 1p), $(compgen -G "$ZOOKEEPER_JARS" | grep -oE '(curator-recipes|zookeeper)-[0-9.]*[0-9]' | xargs)"
 compare writes curator
 compare locks curator
+compare reads curator

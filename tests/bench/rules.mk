@@ -26,7 +26,7 @@ bench-zookeeper: peer-zookeeper ## compare the ZooKeeper port with ZooKeeper (BE
 bench-python: peer-zookeeper deps-all shared-library ## compare the Python package with kazoo (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 bench-java: peer-zookeeper java-client ## compare the Java client with Curator on ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 bench-go: peer-etcd $(BENCH_TOOLS)/clients ## compare the Go client with etcd's on etcd (BENCH_SECONDS, BENCH_RUNS)
-bench-typescript: peer-etcd typescript-client ## compare the TypeScript client with etcd3 on etcd (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
+bench-typescript: peer-etcd typescript-client ## compare the TypeScript client with etcd3 and node-zookeeper-client (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 bench-slow-disk: peer-etcd ## compare failover on slow disks with etcd (BENCH_CASES, BENCH_RUNS, BENCH_SECONDS)
 bench-partial-faults: deps-all shared-library ## measure the longest wait of other clients beside a slow client or a faulty member (FAULTS)
 bench-wide-area: ## measure writes between distant members (BENCH_ROUND_TRIP_MS, BENCH_SECONDS)

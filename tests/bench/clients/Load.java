@@ -18,6 +18,7 @@ import synod.SynodClient;
 /** The load of tests/bench/java.sh. See turns.sh for its input and output. */
 public final class Load {
   private static final byte[] VALUE = new byte[256];
+  private static final byte[] LARGE = new byte[300_000];
   private static final int KEYS = 1024;
   private static final int IN_FLIGHT = 64;
   private static final int CONTENDERS = 8;
@@ -26,7 +27,9 @@ public final class Load {
   private volatile boolean isOver;
 
   private interface Client extends AutoCloseable {
-    void create(String path) throws Exception;
+    void create(String path, byte[] value) throws Exception;
+
+    byte[] read(String path) throws Exception;
 
     /** Calls done after a success. A failure ends the program. */
     void write(String path, Runnable done) throws Exception;
@@ -35,8 +38,12 @@ public final class Load {
   }
 
   private record Synod(SynodClient client) implements Client {
-    public void create(String path) {
-      client.put(path, VALUE);
+    public void create(String path, byte[] value) {
+      client.put(path, value);
+    }
+
+    public byte[] read(String path) {
+      return client.get(path).data();
     }
 
     public void write(String path, Runnable done) {
@@ -53,8 +60,12 @@ public final class Load {
   }
 
   private record Curator(CuratorFramework client, InterProcessMutex mutex) implements Client {
-    public void create(String path) throws Exception {
-      client.create().orSetData().forPath(path, VALUE);
+    public void create(String path, byte[] value) throws Exception {
+      client.create().orSetData().forPath(path, value);
+    }
+
+    public byte[] read(String path) throws Exception {
+      return client.getData().forPath(path);
     }
 
     public void write(String path, Runnable done) throws Exception {
@@ -106,7 +117,7 @@ public final class Load {
     String[] paths = new String[KEYS];
     for (int i = 0; i < KEYS; i++) {
       paths[i] = "/key-" + i;
-      client.create(paths[i]);
+      client.create(paths[i], VALUE);
     }
     Semaphore slots = new Semaphore(IN_FLIGHT);
     Runnable done =
@@ -120,6 +131,15 @@ public final class Load {
         client.write(paths[i % KEYS], done);
       }
       slots.acquire(IN_FLIGHT);
+    };
+  }
+
+  private Loop reads(Client client) throws Exception {
+    client.create("/large", LARGE);
+    return () -> {
+      while (!isOver) {
+        completed.add(client.read("/large").length / LARGE.length);
+      }
     };
   }
 
@@ -151,13 +171,18 @@ public final class Load {
     return Math.round(rate) + " " + Math.round(cpuTime().minus(cpu).toNanos() / 100.0 / count) / 10.0;
   }
 
-  private String turn(String library, String endpoints, boolean isWrites, long seconds) throws Exception {
+  private String turn(String library, String endpoints, String workload, long seconds) throws Exception {
     List<Client> clients = new ArrayList<>();
     List<Thread> threads = new ArrayList<>();
     AtomicInteger holder = new AtomicInteger();
-    for (int i = 0; i < (isWrites ? 1 : CONTENDERS); i++) {
+    for (int i = 0; i < (workload.equals("locks") ? CONTENDERS : 1); i++) {
       clients.add(connect(library, endpoints));
-      Loop loop = isWrites ? writes(clients.get(i)) : locks(clients.get(i), i, holder);
+      Loop loop =
+          switch (workload) {
+            case "writes" -> writes(clients.get(i));
+            case "reads" -> reads(clients.get(i));
+            default -> locks(clients.get(i), i, holder);
+          };
       threads.add(
           new Thread(
               () -> {
@@ -182,7 +207,7 @@ public final class Load {
     var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     for (String line; (line = input.readLine()) != null; ) {
       String[] words = line.split(" ");
-      System.out.println(new Load().turn(words[0], words[1], words[2].equals("writes"), Long.parseLong(words[3])));
+      System.out.println(new Load().turn(words[0], words[1], words[2], Long.parseLong(words[3])));
     }
   }
 }

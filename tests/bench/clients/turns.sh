@@ -7,7 +7,7 @@
 #   BENCH_WARMUP   seconds of each workload and library before the turns, for JIT compilers
 #   TMPDIR         where the members write: use a real disk
 #
-# One process runs all turns.  It reads lines of "LIBRARY ENDPOINTS writes|locks SECONDS", and responds to each with the operations
+# One process runs all turns.  It reads lines of "LIBRARY ENDPOINTS WORKLOAD SECONDS", and responds to each with the operations
 # per second and its own CPU time per operation in microseconds.
 # shellcheck shell=bash
 
@@ -34,24 +34,28 @@ start_systems() {
 	MEMBER_PID[load]=$!
 }
 
-# turn LIBRARY[@leader] WORKLOAD SECONDS
+# turn LIBRARY[@leader|@synod] WORKLOAD SECONDS: with @synod, a client of ZooKeeper uses Synod's ZooKeeper port.
 turn() {
 	local endpoints result
 	case $1 in
 	synod) endpoints=$ENDPOINTS ;;
+	*@synod) endpoints=$(ensemble_zookeeper) ;;
 	*@leader) endpoints=127.0.0.1:$(leader_port "$PEER" "$PEER_PORTS") ;;
 	*) endpoints=127.0.0.1:${PEER_PORTS//,/,127.0.0.1:} ;;
 	esac
 	settle
-	echo "${1%@leader} $endpoints $2 $3" >&"${LOAD[1]}"
+	echo "${1%@*} $endpoints $2 $3" >&"${LOAD[1]}"
 	read -r -t $(($3 + 120)) -u "${LOAD[0]}" result || fail "the load failed in $1 $2"
 	echo "$result"
 }
 
-# compare writes|locks PEER_LIBRARY...
+# compare writes|locks|reads|starts PEER_LIBRARY...
 compare() {
 	local workload=$1 round library libraries=(synod) rate cpu range own=
-	for library in "${@:2}"; do libraries+=("$library" "$library@leader"); done
+	for library in "${@:2}"; do
+		libraries+=("$library")
+		[[ $library == *@synod ]] || libraries+=("$library@leader")
+	done
 	for library in synod "${@:2}"; do turn "$library" "$workload" "$BENCH_WARMUP" >/dev/null; done
 	for ((round = 0; round < BENCH_RUNS; round++)); do
 		for library in "${libraries[@]}"; do turn "$library" "$workload" "$BENCH_SECONDS" >>"$ENSEMBLE_DIR/$workload.$library"; done
@@ -59,6 +63,8 @@ compare() {
 	case $workload in
 	writes) echo 'writes of 256 bytes to 1,024 keys, 64 in flight on one client' ;;
 	locks) echo 'lock hand-offs between 8 clients' ;;
+	reads) echo 'reads of 300 KB, one at a time' ;;
+	starts) echo 'processes that load the library, connect and read a small value' ;;
 	esac
 	for library in "${libraries[@]}"; do
 		read -r rate cpu range < <(median_and_range <"$ENSEMBLE_DIR/$workload.$library")
