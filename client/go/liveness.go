@@ -182,14 +182,15 @@ func (c *Client) dialDelays(now time.Duration) (usual, present time.Duration) {
 	if len(conn.inFlight) > 0 && conn.age.exceeds(usual) && conn.uploadXID == 0 && !conn.meter.isPartial.Load() {
 		present = min(usual, electionDelay+2*c.route.roundTrip)
 	}
-	return c.adapt(usual, remaining), c.adapt(present, remaining)
+	growth := lateFactor * float64(c.late) / float64(usual)
+	return c.adapt(usual, growth, remaining), c.adapt(present, growth, remaining)
 }
 
 // adapt prolongs a delay in a process whose timers are late, because that also reads responses late. The result is
 // at most a quarter of the time to a deadline, of which the elapsed time is the fourth part.
-func (c *Client) adapt(delay, remaining time.Duration) time.Duration {
+func (c *Client) adapt(delay time.Duration, growth float64, remaining time.Duration) time.Duration {
 	least := c.route.scale(delay)
-	return clamp(remaining/3, least, min(least+lateFactor*c.late, 8*delay))
+	return clamp(remaining/3, least, min(least+time.Duration(growth*float64(delay)), 8*delay))
 }
 
 // timeToDeadline returns the time until the session, a lease or a call expires.

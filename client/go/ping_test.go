@@ -58,7 +58,7 @@ func TestOnlyARequestOnASettledConnectionDialsAfterTheTimeOfAnElection(t *testin
 		"an upload":         {upload, full},
 		"an earlier upload": {func(c *Client) { upload(c); c.conn.onAnswer(c.conn.lastXID) }, early},
 		"a download":        {func(c *Client) { c.conn.meter.isPartial.Store(true) }, full},
-		"a busy process":    {func(c *Client) { c.late = 10 * time.Millisecond }, early + 320*time.Millisecond},
+		"a busy process":    {func(c *Client) { c.late = 50 * time.Millisecond }, early + 512*time.Millisecond},
 		"a recent move":     {func(c *Client) { c.route.slowDown() }, 2 * early},
 		"a distant member": {func(c *Client) {
 			c.conn.sendCall(&call{done: make(chan struct{})})

@@ -171,15 +171,16 @@ export class Monitor {
     let deadline = keepalive.nextExpiry(time);
     for (const call of connection.inFlight.values())
       if (call.deadline > time) deadline = Math.min(deadline, call.deadline);
-    return [this.#adapt(full, deadline - time), this.#adapt(present, deadline - time)];
+    const growth = (LATE_FACTOR * this.lateMs) / full;
+    return [this.#adapt(full, growth, deadline - time), this.#adapt(present, growth, deadline - time)];
   }
 
   /**
    * Prolongs a delay in a process whose timers are late, because that also reads responses late. The result is at most
    * a quarter of the time to a deadline, of which the elapsed time is the fourth part.
    */
-  #adapt(delay: number, remainingMs: number): number {
+  #adapt(delay: number, growth: number, remainingMs: number): number {
     const least = this.core.route.scale(delay);
-    return clamp(Math.min(least + LATE_FACTOR * this.lateMs, remainingMs / 3), least, 8 * delay);
+    return clamp(Math.min(least + growth * delay, remainingMs / 3), least, 8 * delay);
   }
 }

@@ -1133,6 +1133,19 @@ request_moves_unnoticed_after_the_time_of_an_election(void **state)
 }
 
 static void
+slightly_late_timers_add_little(void **state)
+{
+	uint64_t started_ms;
+
+	(void)state;
+	fake_world_set_late(setting->world, 10000);
+	cut(open_session(2000));
+	started_ms = fake_world_now_ms(setting->world);
+	assert_int_equal(put(60000), SYNOD_OK);
+	assert_in_range(fake_world_now_ms(setting->world) - started_ms, 400, 550);
+}
+
+static void
 short_pause_starts_no_dial(void **state)
 {
 	(void)state;
@@ -1173,9 +1186,11 @@ upload_waits_the_full_time(void **state)
 static void
 busy_process_waits_longer(void **state)
 {
+	unsigned own = open_session(2000);
+
 	(void)state;
-	fake_world_set_late(setting->world, 30000);
-	assert_int_equal(dials_in_pause(open_session(2000), 1200, 1), 0);
+	fake_world_set_late(setting->world, 100000);
+	assert_int_equal(dials_in_pause(own, 1200, 1), 0);
 }
 
 /* A member that is distant, or whose load keeps growing. */
@@ -1328,6 +1343,7 @@ main(void)
 		TEST(leaves_a_cut_off_member_as_quickly_after_the_deadline),
 		TEST(leaves_a_distant_member_that_responds_only_to_pings),
 		TEST(request_moves_unnoticed_after_the_time_of_an_election),
+		TEST(slightly_late_timers_add_little),
 		TEST(short_pause_starts_no_dial),
 		TEST(keepalive_waits_the_full_time),
 		TEST(new_connection_waits_the_full_time),

@@ -308,8 +308,9 @@ final class Connection implements AutoCloseable {
     void check(long now) {
         long base = Clock.clamp(core.settings.sessionTimeout, 4 * SECOND, 12 * SECOND) / 8;
         long remaining = nextDeadline(now) - now;
-        long usual = adapt(base, remaining);
-        long delay = adapt(dialDelay(base), remaining);
+        double growth = (double) Timers.LATE_FACTOR * core.timers.late / base;
+        long usual = adapt(base, growth, remaining);
+        long delay = adapt(dialDelay(base), growth, remaining);
         long late = usual * 8 / 3;
         if (inFlight.isEmpty()) {
             unanswered.stop();
@@ -406,9 +407,9 @@ final class Connection implements AutoCloseable {
     }
 
     /** Prolongs a delay if the timers are late, but to at most a quarter of the time to a deadline. */
-    private long adapt(long delay, long remaining) {
+    private long adapt(long delay, double growth, long remaining) {
         long least = core.route.scale(delay);
-        long most = Math.min(least + Timers.LATE_FACTOR * core.timers.late, 8 * delay);
+        long most = Math.min(least + (long) (growth * delay), 8 * delay);
         return Clock.clamp(remaining / 3, least, most); // the elapsed time is the fourth part
     }
 
