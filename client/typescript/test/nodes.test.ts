@@ -191,7 +191,7 @@ test('a log function that throws causes only a warning, with the message of an e
 
 test('a program that only reads loads one file, and none of the modules that are slow to load', async (t) => {
   const script = `
-    const { Client } = require(${JSON.stringify(require.resolve('synod-client'))});
+    const { Client } = require(${JSON.stringify(require.resolve('..'))});
     Client.connect({ endpoints: '${(await startMember(t)).endpoint}', credentialsFile: null }).then(async (client) => {
       await client.get('/');
       await client.close();

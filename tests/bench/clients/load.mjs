@@ -8,13 +8,13 @@ import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
-const load = createRequire(import.meta.url); // a start includes only its own library
+const require = createRequire(import.meta.url); // a start includes only its own library
 const value = Buffer.alloc(256, 'x');
 const large = Buffer.alloc(300_000, 'x');
 const keys = Array.from({ length: 1024 }, (_, i) => `/key-${i}`);
 
 function etcd(endpoints, acquire) {
-  const client = new (load('etcd3').Etcd3)({ hosts: endpoints });
+  const client = new (require('etcd3').Etcd3)({ hosts: endpoints });
   return {
     get: (key) => client.get(key).buffer(),
     put: (key, data) => client.put(key).value(data).exec(),
@@ -26,7 +26,7 @@ function etcd(endpoints, acquire) {
 // Each `lock` resolves to the function that releases it.
 const libraries = {
   async synod(endpoints) {
-    const client = await load('synod-client').Client.connect({ endpoints });
+    const client = await require('synod-client').Client.connect({ endpoints });
     return {
       get: async (key) => (await client.get(key)).data,
       put: (key, data) => client.put(key, data),
@@ -39,7 +39,7 @@ const libraries = {
   },
   // It writes only nodes that Synod's client has created in an earlier turn.
   async zookeeper(endpoints) {
-    const client = load('node-zookeeper-client').createClient(endpoints.join());
+    const client = require('node-zookeeper-client').createClient(endpoints.join());
     client.connect();
     await once(client, 'connected');
     const [get, put] = [client.getData, client.setData].map((method) => promisify(method).bind(client));
@@ -53,7 +53,7 @@ const libraries = {
           const lock = await client.lock('/lock').acquire();
           return () => lock.release();
         } catch (error) {
-          if (!(error instanceof load('etcd3').EtcdLockFailedError)) throw error;
+          if (!(error instanceof require('etcd3').EtcdLockFailedError)) throw error;
         }
       }
     }),
