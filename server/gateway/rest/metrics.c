@@ -362,6 +362,8 @@ write_metrics(const struct exchange *exchange, struct json_writer *json)
 		options->add_metrics(options->metrics_context, text);
 	add_client_expiry(text, options->tls);
 	metrics_add_quotas(synod, text);
+	if (own != NULL && level_has_op((unsigned)own->level, OP_SCOPES))
+		metrics_add_versions(synod, text);
 	buffer_append(text, "# EOF\n", 6);
 	synod_status_free(status);
 	return SYNOD_OK;

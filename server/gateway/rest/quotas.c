@@ -1,16 +1,12 @@
 /* /v1/quotas: lists, sets and removes quotas. */
-#include <math.h>
 #include <stdio.h>
 
 #include "client/json/quota.h"
-#include "client/record/json_access.h"
 #include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/protocol/mistakes.h"
 #include "shared/protocol/quota.h"
-
-#define EXACT_NUMBER_MAX 9007199254740991.0 /* 2^53 - 1: JSON parsers round larger integers */
 
 /* ---- listing ---- */
 
@@ -49,23 +45,6 @@ quotas_get(struct exchange *exchange)
 
 /* ---- changes ---- */
 
-/* Leave *NUMBER unchanged if BODY has no FIELD. */
-static bool
-read_number(const cJSON *body, const char *field, uint64_t *number, char why[BODY_WHY_SIZE])
-{
-	const cJSON *item = json_get(body, field);
-
-	if (item == NULL)
-		return true;
-	if (!cJSON_IsNumber(item) || item->valuedouble < 0 ||
-	    item->valuedouble > EXACT_NUMBER_MAX || floor(item->valuedouble) < item->valuedouble) {
-		snprintf(why, BODY_WHY_SIZE, "%s: must be an integer from 0 to 2^53 - 1", field);
-		return false;
-	}
-	*number = (uint64_t)item->valuedouble;
-	return true;
-}
-
 /* Return false after responding with an error.  The member validates the values. */
 static bool
 read_limits(struct exchange *exchange, struct quota_limits *limits)
@@ -73,9 +52,10 @@ read_limits(struct exchange *exchange, struct quota_limits *limits)
 	char why[BODY_WHY_SIZE] = "a limit is missing: give nodes_max, bytes_max or both";
 	cJSON *body =
 		request_body_parse(exchange, "nodes_max bytes_max soft_percent", why, sizeof why);
-	bool is_valid = body != NULL && read_number(body, "nodes_max", &limits->nodes, why) &&
-	                read_number(body, "bytes_max", &limits->bytes, why) &&
-	                read_number(body, "soft_percent", &limits->soft_percent, why) &&
+	bool is_valid = body != NULL &&
+	                request_body_number(body, "nodes_max", &limits->nodes, why) &&
+	                request_body_number(body, "bytes_max", &limits->bytes, why) &&
+	                request_body_number(body, "soft_percent", &limits->soft_percent, why) &&
 	                (limits->nodes != QUOTA_NONE || limits->bytes != QUOTA_NONE);
 
 	cJSON_Delete(body);

@@ -12,4 +12,8 @@
 cJSON *request_body_parse(const struct exchange *exchange, const char *fields, char *why,
                           size_t why_size);
 
+/* Read the integer FIELD of BODY, if it has one.  Return false with the reason in WHY. */
+bool request_body_number(const cJSON *body, const char *field, uint64_t *number,
+                         char why[BODY_WHY_SIZE]);
+
 #endif

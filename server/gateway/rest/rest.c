@@ -147,3 +147,15 @@ request_read_options(struct exchange *exchange, struct synod_read_options *optio
 	options->consistency = SYNOD_AT_LEAST;
 	return true;
 }
+
+bool
+request_past_options(struct exchange *exchange, struct synod_past_options *options)
+{
+	struct synod_read_options read = {};
+
+	if (!request_read_options(exchange, &read))
+		return false;
+	options->consistency = read.consistency;
+	options->at_least = read.at_least;
+	return true;
+}

@@ -37,6 +37,9 @@ const void *request_value(const struct exchange *exchange);
 /* Parse `consistency` and `min_revision`.  Return false after responding with an error. */
 bool request_read_options(struct exchange *exchange, struct synod_read_options *options);
 
+/* The same for a read of stored versions. */
+bool request_past_options(struct exchange *exchange, struct synod_past_options *options);
+
 /* Respond with ERROR.  If the path is invalid and MESSAGE is NULL, say what is wrong with it. */
 void request_fail(struct exchange *exchange, int error, const char *message);
 
@@ -51,6 +54,16 @@ bool request_check_short_path(struct exchange *exchange);
 
 /* Return true after refusing the request, if MISTAKE is not NULL and `force` is not given. */
 bool request_refuse_mistake(struct exchange *exchange, const char *mistake);
+
+/* Evaluate If-Match and If-None-Match in the order of RFC 9110, 13.2.2, for an existing resource
+ * with revision MODIFIED (0: it has no entity tag).  Return false after responding. */
+bool tree_check_preconditions(struct exchange *exchange, uint64_t modified);
+
+/* Respond with the data that NODE had at REVISION, unless a precondition fails. */
+void tree_send_node(struct exchange *exchange, const struct synod_node *node, uint64_t revision);
+
+/* The part of tree_get() for requests with `at`. */
+void tree_get_at(struct exchange *exchange);
 
 /* Write "rights": [...]. */
 void access_write_rights(struct json_writer *json, uint64_t rights);
@@ -79,6 +92,7 @@ int status_check_access(const struct exchange *exchange, struct synod_status *st
 void metrics_add_labelled(struct buffer *text, const char *name, const char *label,
                           const char *label_value, double value);
 void metrics_add_quotas(struct synod *synod, struct buffer *text);
+void metrics_add_versions(struct synod *synod, struct buffer *text);
 
 /* Serve the login instructions, or their style sheet, to a browser without a client certificate.
  * Return false for any other request. */

@@ -11,26 +11,8 @@
 #include "shared/base/error.h"
 #include "shared/base/utf8.h"
 
-/* The entity tag changes with the data, and a later node at the same path never reuses it. */
-static void
-add_node_headers(struct exchange *exchange, const struct synod_result *result)
-{
-	const struct synod_stat *stat = &result->node.stat;
-	char tag[40];
-
-	snprintf(tag, sizeof tag, "\"%llu\"", (unsigned long long)stat->modified);
-	exchange_field(exchange, "ETag", tag);
-	exchange_field_number(exchange, "Synod-Revision", result->revision);
-	exchange_field_number(exchange, "Synod-Version", stat->version);
-	exchange_field_number(exchange, "Synod-Modified", stat->modified);
-	exchange_field_number(exchange, "Synod-Children", stat->children);
-	exchange_field(exchange, "Cache-Control", "no-cache");
-}
-
-/* Evaluate If-Match and If-None-Match in the order of RFC 9110, 13.2.2, for an existing resource
- * with revision MODIFIED (0: it has no entity tag).  Return false after responding. */
-static bool
-check_preconditions(struct exchange *exchange, uint64_t modified)
+bool
+tree_check_preconditions(struct exchange *exchange, uint64_t modified)
 {
 	struct etags match, none;
 
@@ -45,17 +27,19 @@ check_preconditions(struct exchange *exchange, uint64_t modified)
 	return false;
 }
 
-static void
-on_node(void *context, const struct synod_result *result)
+/* The entity tag changes with the data, and a later node at the same path never reuses it. */
+void
+tree_send_node(struct exchange *exchange, const struct synod_node *node, uint64_t revision)
 {
-	struct exchange *exchange = context;
-	const struct synod_node *node = &result->node;
 	struct slice data = {node->data, node->size};
+	char tag[40];
 
-	if (request_has_failed(exchange, result))
-		return;
-	add_node_headers(exchange, result);
-	if (!check_preconditions(exchange, node->stat.modified))
+	snprintf(tag, sizeof tag, "\"%llu\"", (unsigned long long)node->stat.modified);
+	exchange_field(exchange, "ETag", tag);
+	exchange_field_number(exchange, "Synod-Revision", revision);
+	exchange_field_number(exchange, "Synod-Version", node->stat.version);
+	exchange_field_number(exchange, "Synod-Modified", node->stat.modified);
+	if (!tree_check_preconditions(exchange, node->stat.modified))
 		return;
 	if (node->data == NULL)
 		exchange_answer(exchange, 204, NULL, data);
@@ -67,12 +51,23 @@ on_node(void *context, const struct synod_result *result)
 }
 
 static void
+on_node(void *context, const struct synod_result *result)
+{
+	struct exchange *exchange = context;
+
+	if (request_has_failed(exchange, result))
+		return;
+	exchange_field_number(exchange, "Synod-Children", result->node.stat.children);
+	tree_send_node(exchange, &result->node, result->revision);
+}
+
+static void
 on_stat(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
 	struct json_writer json = {0};
 
-	if (request_has_failed(exchange, result) || !check_preconditions(exchange, 0))
+	if (request_has_failed(exchange, result) || !tree_check_preconditions(exchange, 0))
 		return;
 	json_open(&json, NULL, '{');
 	json_string(&json, "path", request_path(exchange));
@@ -91,7 +86,7 @@ on_children(void *context, const struct synod_result *result)
 	bool has_data = exchange_has(exchange, "data");
 	struct json_writer json = {0};
 
-	if (request_has_failed(exchange, result) || !check_preconditions(exchange, 0))
+	if (request_has_failed(exchange, result) || !tree_check_preconditions(exchange, 0))
 		return;
 	if (worker_is_needed(exchange, result->child_count)) {
 		worker_submit(exchange, list);
@@ -221,7 +216,7 @@ on_subtree_root(void *context, const struct synod_result *result)
 	struct subtree_response *response;
 	int error;
 
-	if (request_has_failed(exchange, result) || !check_preconditions(exchange, 0))
+	if (request_has_failed(exchange, result) || !tree_check_preconditions(exchange, 0))
 		return;
 	if (worker_is_needed(exchange, worker_count_nodes(result))) {
 		worker_submit(exchange, tree_get);
@@ -250,6 +245,10 @@ tree_get(struct exchange *exchange)
 	bool has_trailing_slash = size > 0 && exchange->path[size - 1] == '/';
 	int error;
 
+	if (exchange_has(exchange, "at")) {
+		tree_get_at(exchange);
+		return;
+	}
 	if (!request_read_options(exchange, &options) ||
 	    !exchange_number(exchange, "limit", LIST_LIMIT_DEFAULT, &options.limit))
 		return;

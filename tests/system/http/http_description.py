@@ -145,6 +145,7 @@ class Trial:
 
 ORDER = """grantLease keepLease takeLock getLock listLocks getOwned listSessions releaseLock endLease
     endSession putNode putNode getNode putAcl getAcl getLog watch runTransaction createNode deleteNode
+    keepVersions listVersions rollBack forgetVersions
     putRule listRules deleteRule putQuota listQuotas deleteQuota listUsers getPermissions
     registerInstance reportCheck listInventory getInventory listServices getService getTargets resolveService
     drainHost listHosts getHost undrainHost

@@ -12,6 +12,7 @@ import { nodePage } from "./pages/node.js";
 import { overviewPage } from "./pages/overview.js";
 import { permissionsPage } from "./pages/permissions.js";
 import { quotasPage } from "./pages/quotas.js";
+import { restorePage } from "./pages/restore.js";
 import { servicePage } from "./pages/service.js";
 import { servicesPage } from "./pages/services.js";
 import { sessionPage, sessionsPage } from "./pages/sessions.js";
@@ -31,6 +32,7 @@ const PAGES = [
   ["hosts", (route) => (route.parts.length > 0 ? hostPage : hostsPage)(route)],
   ["nodes", nodePage],
   ["history", historyPage],
+  ["restore", restorePage],
   ["changes", changesPage],
   ["locks", locksPage],
   ["sessions", (route) => (route.parts.length > 0 ? sessionPage : sessionsPage)(route)],

@@ -1,6 +1,8 @@
 // A line diff in linear space: Myers, "An O(ND) Difference Algorithm and Its Variations", section 4b.
 
 const STEPS_MAX = 1e7; // enough for about 4,000 changed lines
+const WORD_STEPS_MAX = 1e5; // for each pair of lines
+const WORD = /[\p{L}\p{M}\p{N}]+|[^](?:\p{M}|\p{EMod}|\u200d[^])*/gu;
 
 /** @typedef {[" " | "-" | "+", string]} Line */
 
@@ -67,16 +69,15 @@ function align(a, b, budget, signs) {
 }
 
 /**
- * Without `isMinimal` the search took too long, and some unchanged lines may be marked as removed and added.
- * @param {string} before
- * @param {string} after
+ * @param {string[]} a
+ * @param {string[]} b
+ * @param {number} steps
  * @returns {{lines: Line[], isMinimal: boolean}}
  */
-export function diffLines(before, after) {
-  const [a, b] = [before, after].map((text) => (text === "" ? [] : text.split("\n")));
+function diff(a, b, steps) {
   const numbers = new Map([...a, ...b].map((line, i) => [line, i]));
   const numbered = (/** @type {string[]} */ lines) => Int32Array.from(lines, (line) => numbers.get(line) ?? 0);
-  const budget = { steps: STEPS_MAX };
+  const budget = { steps };
   const signs = /** @type {Line[0][]} */ ([]);
   align(numbered(a), numbered(b), budget, signs);
   let [i, j] = [0, 0];
@@ -85,4 +86,30 @@ export function diffLines(before, after) {
     return /** @type {Line} */ ([sign, sign === "+" ? b[j++] : a[i++]]);
   });
   return { lines, isMinimal: budget.steps > 0 };
+}
+
+/**
+ * Without `isMinimal` the search took too long, and some unchanged lines may be marked as removed and added.
+ * @param {string} before
+ * @param {string} after
+ */
+export function diffLines(before, after) {
+  const [a, b] = [before, after].map((text) => (text === "" ? [] : text.split("\n")));
+  return diff(a, b, STEPS_MAX);
+}
+
+/**
+ * Compare two lines by words and single other characters.  Return runs of them, or null if no word is common.
+ * @param {string} before
+ * @param {string} after
+ */
+export function diffWords(before, after) {
+  const [a, b] = [before, after].map((text) => text.match(WORD) ?? []);
+  const runs = /** @type {Line[]} */ ([]);
+  for (const [sign, word] of diff(a, b, WORD_STEPS_MAX).lines) {
+    const last = runs.at(-1);
+    if (last?.[0] === sign) last[1] += word;
+    else runs.push([sign, word]);
+  }
+  return runs.some(([sign, run]) => sign === " " && /[\p{L}\p{N}]/u.test(run)) ? runs : null;
 }

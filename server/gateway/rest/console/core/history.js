@@ -16,7 +16,7 @@ export function historyReader(path) {
   let cached = /** @type {Change[]} */ ([]);
   return async (/** @type {number} */ offset, /** @type {number} */ count) => {
     const { changes: all, withheld } = /** @type {{changes: Change[], withheld?: string}} */ (
-      await read(url, { limit: 0 })
+      await read(url, { from: 0, limit: 0 })
     );
     const end = Math.max(0, all.length - offset);
     const start = Math.max(0, end - count);

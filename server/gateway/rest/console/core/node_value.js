@@ -8,10 +8,11 @@ import { apiUrl } from "./paths.js";
 
 /**
  * @param {string} path
+ * @param {import("./types.js").Id=} at  a past revision
  * @returns {Promise<Data>}
  */
-export async function loadData(path) {
-  const response = await request(apiUrl("/v1/tree", path), { query: consistency() });
+export async function loadData(path, at = undefined) {
+  const response = await request(apiUrl("/v1/tree", path), { query: { at, ...consistency() } });
   const bytes = await response
     .arrayBuffer()
     .catch(() => Promise.reject(new ApiError("NO_RESPONSE", "the response is incomplete", 0)));

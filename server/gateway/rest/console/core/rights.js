@@ -17,7 +17,7 @@ export const may = (right, path) =>
   grants()
     .filter((grant) => isWithin(path, grant.path))
     .at(-1)
-    ?.rights.includes(right) ?? false;
+    ?.rights.some((held) => held === right || (held === "admin" && right === "history")) ?? false;
 
 export const isAdministrator = () => may("admin", "/");
 

@@ -46,8 +46,10 @@
  */
 /**
  * @typedef {{revision: Id, kind: string, path: string, version: number, cause: string, previous_owner?: Id,
- *   ordinal: number, data?: string, data_base64?: string}} Change
+ *   ordinal: number, data?: string, data_base64?: string, time_ms?: number, user?: ?string, client_name?: string,
+ *   address?: string, previous?: Id, data_gone?: boolean}} Change
  */
+/** @typedef {{path: string, bytes: number, bytes_max: number, oldest_revision: Id}} Scope */
 /**
  * @typedef {Client & {contender: string, holds: boolean, mode: string, token: Id, session: Id, value?: ?string,
  *   value_base64?: string, granted_ms: ?number}} Contender

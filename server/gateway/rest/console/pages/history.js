@@ -1,77 +1,128 @@
-// The retained changes of a node, each as the difference to the version before it.
+// The history of a node or subtree, newest first: each change as the difference to the version before it.
+import { read } from "../core/connection.js";
 import { size, time } from "../core/format.js";
-import { historyReader, statIfExists, timeOfRevision } from "../core/history.js";
-import { diffView, plainView } from "../ui/data.js";
-import { badge, dim, make, remark, text } from "../ui/dom.js";
-import { Filters } from "../ui/filters.js";
-import { live, refreshPage } from "../ui/live.js";
+import { statIfExists, timeOfRevision } from "../core/history.js";
+import { apiUrl, isWithin, pageUrl } from "../core/paths.js";
+import { may } from "../core/rights.js";
+import { ValueCache } from "../core/versions.js";
+import { differenceView } from "../ui/difference.js";
+import { badge, dim, link, make, remark, text, toolbar } from "../ui/dom.js";
+import { Filters, pageButton } from "../ui/filters.js";
+import { live } from "../ui/live.js";
 import { nodeHeading } from "../ui/node_heading.js";
+import { restoreLink } from "./restore.js";
 
-const EAGER_SIZE_MAX = 65536; // larger versions are compared on request
+const LAST_MAX = 10000; // the API's limit
 
 /** @typedef {import("../core/types.js").Change} Change */
+/** @typedef {import("../core/types.js").Scope} Scope */
 
-/**
- * @param {Change} change
- * @param {Change | undefined} previous
- */
-function difference(change, previous) {
-  if (change.kind === "deleted" || change.kind === "granted") return null;
-  if (change.data_base64 !== undefined) return remark(`Binary data, ${size(atob(change.data_base64).length)}.`);
-  if (change.kind === "created") return diffView("", change.data ?? "");
-  if (previous && previous.kind !== "granted" && previous.data_base64 === undefined)
-    return diffView(previous.data ?? "", change.data ?? "");
-  return [
-    remark(previous ? "The version before it cannot be compared." : "The version before it is not in the history."),
-    change.data && plainView(change.data),
-  ];
+/** @param {Change} change */
+function author({ user, client_name: name, address }) {
+  if (!user) return null;
+  const client = [name, address].filter(Boolean).join(", ");
+  return [" by ", text(user === "*" ? "a member's access key" : user), client && dim(" (", text(client), ")")];
 }
 
 /**
  * @param {Change} change
  * @param {number} ms  0: unknown
- * @param {import("../ui/dom.js").Content} content
+ * @param {boolean} showsPath
  */
-const entry = (change, ms, content) =>
+const title = (change, ms, showsPath) =>
   make(
-    "article",
-    { class: "change", "data-key": `${change.revision} ${change.kind} ${change.version}` },
-    make(
-      "h2",
-      {},
-      `Revision ${change.revision} `,
-      badge(change.kind === "deleted" ? "bad" : "neutral", change.kind),
-      " ",
-      dim(`version ${change.version}`, change.cause !== "request" && `, ${change.cause}`, ms > 0 && `, ${time(ms)}`),
-    ),
-    content,
+    "h2",
+    {},
+    `Revision ${change.revision} `,
+    badge(change.kind === "deleted" ? "bad" : "neutral", change.kind),
+    showsPath && [" ", link(pageUrl("history", change.path), text(change.path))],
+    author(change),
+    " ",
+    dim(`version ${change.version}`, change.cause !== "request" && `, ${change.cause}`, ms > 0 && `, ${time(ms)}`),
   );
+
+/**
+ * Links to the state before CHANGE: of its node, and of the subtree at TOP unless that is "".
+ * @param {Change} change
+ * @param {string} top
+ */
+function restoreLinks(change, top) {
+  const mayRestore = (/** @type {string} */ path) => ["write", "create", "delete"].some((right) => may(right, path));
+  const to = Number(change.revision) - 1;
+  const links = [
+    mayRestore(change.path) && restoreLink("Restore the node", change.path, to, false),
+    top && mayRestore(top) && restoreLink("Restore the subtree", top, to, true),
+  ];
+  return change.time_ms !== undefined && links.some(Boolean) && toolbar(dim("To the state before this change:"), links);
+}
+
+/**
+ * @param {string} path
+ * @param {Scope | undefined} scope  the nearest one
+ */
+function reach(path, scope) {
+  if (!scope?.bytes_max) return remark("This path keeps no versions, so its changes disappear after a while.");
+  if (!may("history", path)) return remark("Authors and older versions need the permission history.");
+  return remark(
+    "Versions of ",
+    text(scope.path),
+    ` are kept from revision ${scope.oldest_revision} on: ${size(scope.bytes)} of ${size(scope.bytes_max)}.`,
+  );
+}
+
+/**
+ * @param {Filters} filters
+ * @param {boolean} hasOlder
+ */
+function pager(filters, hasOlder) {
+  const { offset, pageSize } = filters;
+  const turn = (/** @type {number} */ next) => filters.set("offset", next > 0 ? String(next) : "");
+  if (offset === 0 && !hasOlder) return null;
+  const bar = toolbar(
+    pageButton("Newer", offset > 0, () => turn(offset - pageSize)),
+    pageButton("Older", hasOlder && offset + pageSize < LAST_MAX, () => turn(offset + pageSize)),
+  );
+  bar.dataset.key = "pager";
+  return bar;
+}
 
 /** @param {import("../core/paths.js").Route} route */
 export function historyPage(route) {
+  const { path } = route;
   const filters = new Filters(route, 10);
-  const readHistory = historyReader(route.path);
+  const values = new ValueCache();
   const requested = new Set();
-  /** @type {(change: Change, previous?: Change) => import("../ui/dom.js").Content} */
-  const body = (change, previous) => {
-    const isLarge = Math.max(change.data?.length ?? 0, previous?.data?.length ?? 0) > EAGER_SIZE_MAX;
-    if (!isLarge || change.kind === "deleted" || requested.has(change.revision)) return difference(change, previous);
-    const request = () => {
-      requested.add(change.revision);
-      refreshPage();
-    };
-    return make("button", { onclick: request }, "Show the difference");
-  };
   const load = async () => {
-    const { changes, total, withheld } = await readHistory(filters.offset, filters.pageSize + 1);
-    const stat = await statIfExists(route.path);
+    const recurse = filters.get("descendants") === "1";
+    const last = Math.min(LAST_MAX, filters.offset + filters.pageSize);
+    const [log, stat, versions] = await Promise.all([
+      read(apiUrl("/v1/log", path), { recurse, last }),
+      statIfExists(path),
+      read(apiUrl("/v1/versions", path)).catch(() => null), // also before an upgrade is complete
+    ]);
+    const scope = /** @type {Scope[]} */ (versions?.scopes ?? []).filter((each) => isWithin(path, each.path)).at(-1);
+    const changes = /** @type {Change[]} */ (log.changes).reverse().slice(filters.offset);
+    const top = recurse && scope?.bytes_max && may("history", path) ? path : "";
+    values.begin(JSON.stringify([log.oldest_revision, versions?.scopes]));
+    const entries = changes.map(async (change) => {
+      const key = `${change.revision} ${change.ordinal} ${change.kind} ${change.path}`;
+      const ms = change.time_ms ?? (change.path === path ? timeOfRevision(change.revision, stat) : 0);
+      const hasValues = change.kind !== "granted" && (change.kind !== "deleted" || change.time_ms !== undefined);
+      return make(
+        "article",
+        { class: "change", "data-key": key },
+        title(change, ms, recurse),
+        hasValues && differenceView(await values.before(change), await values.after(change), requested, key),
+        restoreLinks(change, top),
+      );
+    });
     return [
-      total === 0 && remark("The retained history has no change of this node."),
-      changes
-        .slice(0, filters.pageSize)
-        .map((change, i) => entry(change, timeOfRevision(change.revision, stat), body(change, changes[i + 1]))),
-      filters.pager(total),
-      withheld && remark(text(withheld)),
+      toolbar(filters.toggle("descendants", "1", "Include descendants")),
+      changes.length === 0 && remark(`The retained history has no change of this ${recurse ? "subtree" : "node"}.`),
+      make("div", {}, await Promise.all(entries)),
+      pager(filters, log.more),
+      log.withheld && remark(text(log.withheld)),
+      versions && reach(path, scope),
     ];
   };
   return [nodeHeading(route), live(load, { intervalMs: 5000 })];

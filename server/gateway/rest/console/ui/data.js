@@ -1,5 +1,5 @@
 // Shows the data of nodes: as text, as formatted JSON, or as the difference between two versions.
-import { diffLines } from "../core/diff.js";
+import { diffLines, diffWords } from "../core/diff.js";
 import { plural } from "../core/format.js";
 import { indentedTokens, indentJson, isJson } from "../core/json.js";
 import { make, remark } from "./dom.js";
@@ -42,6 +42,41 @@ function comparable(a, b) {
 }
 
 /**
+ * Pair the removed lines of each change with its added ones, in order.  Return each one's partner by index.
+ * @param {import("../core/diff.js").Line[]} lines
+ */
+function partners(lines) {
+  /** @type {Map<number, string>} */
+  const found = new Map();
+  let [removed, added] = /** @type {number[][]} */ ([[], []]);
+  for (const [i, [sign]] of lines.entries()) {
+    if (sign === " ") {
+      [removed, added] = [[], []];
+      continue;
+    }
+    const [own, other] = sign === "-" ? [removed, added] : [added, removed];
+    const partner = other[own.push(i) - 1];
+    if (partner !== undefined) found.set(i, lines[partner][1]).set(partner, lines[i][1]);
+  }
+  return found;
+}
+
+/**
+ * A line of a difference, in which the words that its PARTNER lacks are marked.
+ * @param {import("../core/diff.js").Line} line
+ * @param {string | undefined} partner
+ */
+function lineView([sign, line], partner) {
+  const runs = partner !== undefined && (sign === "-" ? diffWords(line, partner) : diffWords(partner, line));
+  return make(
+    "div",
+    { class: sign === "+" ? "added" : sign === "-" ? "removed" : undefined },
+    `${sign} `,
+    runs ? runs.map(([kind, run]) => (kind === sign ? make("mark", {}, run) : kind === " " && run)) : line,
+  );
+}
+
+/**
  * @param {string} before
  * @param {string} after
  */
@@ -49,6 +84,7 @@ export function diffView(before, after) {
   if (before === after) return remark(after === "" ? "No data." : "The data is unchanged.");
   const [a, b] = comparable(before, after);
   const { lines, isMinimal } = diffLines(a, b);
+  const partnerOf = partners(lines);
   const shown = [];
   let skipped = 0;
   for (const [i, [sign, line]] of lines.entries()) {
@@ -61,9 +97,7 @@ export function diffView(before, after) {
     }
     if (skipped > 0) shown.push(make("div", { class: "dim" }, `  … ${plural(skipped, "unchanged line")}`));
     skipped = 0;
-    shown.push(
-      make("div", { class: sign === "+" ? "added" : sign === "-" ? "removed" : undefined }, `${sign} ${line}`),
-    );
+    shown.push(lineView([sign, line], partnerOf.get(i)));
   }
   const isCut = skipped > 0 && lines.slice(-skipped).some(([sign]) => sign !== " ");
   const count = (/** @type {string} */ wanted) => plural(lines.filter(([sign]) => sign === wanted).length, "line");

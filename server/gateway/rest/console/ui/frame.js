@@ -29,7 +29,7 @@ function pages() {
 }
 
 function navigation() {
-  const current = parseRoute(location.hash).page.replace("history", "nodes");
+  const current = parseRoute(location.hash).page.replace(/history|restore/, "nodes");
   return pages().map(
     ([title, href]) =>
       href &&
