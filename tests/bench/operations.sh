@@ -3,11 +3,13 @@
 #
 #   BENCH_PARTS    pause: the longest wait of small requests beside each load of `synod bench pause`
 #                  data: disk use, restart, backup and a new member with BENCH_NODES nodes (1000000)
+#                  versions (not by default): the longest write beside a listing, an old read and rollbacks of
+#                  BENCH_VERSIONED nodes (100000)
 #   BENCH_SECONDS  of each load (5)     BENCH_RUNS  (5)
 #   TMPDIR         where the members write: use a real disk
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
-: "${BENCH_PARTS:=pause data}" "${BENCH_SECONDS:=5}" "${BENCH_RUNS:=5}" "${BENCH_NODES:=1000000}"
+: "${BENCH_PARTS:=pause data}" "${BENCH_SECONDS:=5}" "${BENCH_RUNS:=5}" "${BENCH_NODES:=1000000}" "${BENCH_VERSIONED:=100000}"
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -79,6 +81,11 @@ part_data() {
 	done
 	echo "data directory: $(du -sm "$ENSEMBLE_DIR"/[abc] | cut -f 1 | median_and_range) MiB"
 	echo "backup file: $(du -m "$ENSEMBLE_DIR/backup" | cut -f 1) MiB"
+}
+
+part_versions() {
+	ensemble_leader >/dev/null
+	BENCH_RUNS=$BENCH_RUNS BENCH_VERSIONED=$BENCH_VERSIONED drive_with_library tests/bench/version_pauses.py
 }
 
 ulimit -n "$(ulimit -Hn)"

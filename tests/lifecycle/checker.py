@@ -73,6 +73,8 @@ class Checker:
             return  # below feature level 2
         if name.startswith("zookeeper_") and not self.model.acls:
             return  # the same
+        if name.startswith("versions_") and not self.model.versions:
+            return  # below feature level 9
         if name.startswith("access_") and not self.ensemble.pki:
             return
         try:
@@ -131,6 +133,12 @@ class Checker:
             changes = self.ensemble.cli_lines("log", "/app/probe", "--from", self.model.history[0][0], member=member)
             expect("history of /app/probe", [(change["revision"], json_data(change)) for change in changes],
                    self.model.history)
+
+    def versions_cli(self, member):
+        self.fixture.versions.check_reads(member)
+
+    def versions_rollback(self, member):
+        self.fixture.versions.check_rollback(member)
 
     def idempotency_http(self, member):
         for key, first in self.model.idempotent.items():
@@ -406,7 +414,8 @@ READS = ("nodes_cli", "nodes_library", "nodes_http", "nodes_watch", "history_cli
          "services_cli", "services_library", "services_http", "services_consul", "services_dns",
          "health_cli", "health_consul", "keys_consul", "sessions_consul",
          "access_rules", "access_cli", "access_library", "access_http", "access_consul",
-         "zookeeper_nodes", "zookeeper_administrator", "zookeeper_acls", "zookeeper_acls_cli", "zookeeper_acls_http")
+         "zookeeper_nodes", "zookeeper_administrator", "zookeeper_acls", "zookeeper_acls_cli", "zookeeper_acls_http",
+         "versions_cli")
 LOCAL_READS = ("nodes_library", "services_http", "services_dns", "keys_consul", "access_http")
 WRITES = ("counters", "quota_enforced", "fencing_sessions", "fencing_http", "renewal_http", "renewal_consul",
-          "health_changes", "health_session", "zookeeper_session")
+          "health_changes", "health_session", "zookeeper_session", "versions_rollback")

@@ -5,6 +5,7 @@
     /locks      locks, a semaphore and an election, held and awaited by sessions and by leases
     /kv         Consul keys, one of them locked by a Consul session
     /services   three services, registered through the library and through Consul's API
+    /config     stored versions: versions.py
     /zk         the nodes of a ZooKeeper client, some with ACLs: zookeeper_state.py
 
 The user ann (a certificate) owns most of it, and bob (a token) has a second session.  health.py adds the rest.
@@ -20,6 +21,7 @@ import synod
 from health import Health
 from interfaces import ADMIN, ANN, PATIENCE_S, Login, Mismatch, expect
 from model import Model, contender, instance
+from versions import StoredVersions
 from zookeeper_state import ZooKeeperState
 
 SESSION_TIMEOUT_S = 120
@@ -40,6 +42,7 @@ class Fixture:
         self.waiter = None
         self.health = Health(self)
         self.zookeeper = ZooKeeperState(self)
+        self.versions = StoredVersions(self)
         self.mirror = {}  # /app as the watch has reported it
         self.mirror_revision = 0
         self._state = {}

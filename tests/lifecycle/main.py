@@ -42,6 +42,9 @@ class Commands:
         os.environ["XDG_STATE_HOME"] = directory
         self.fixture.zookeeper.build_level_3(source)
 
+    def build_level_9_state(self) -> None:
+        self.fixture.versions.build()
+
     def delete_subtree(self):
         self.fixture.delete_subtree()
 

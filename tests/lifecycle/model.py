@@ -24,6 +24,7 @@ class Model:
         self.consul_sessions = {}  # id: name
         self.idempotent = {}  # Idempotency-Key: first response
         self.history = []  # (revision, data) of the writes to /app/probe that the change history must hold
+        self.versions = {}  # revision: the values of the subtree of versions.py
         self._pinned = {}
 
     def pin(self, what, value):

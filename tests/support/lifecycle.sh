@@ -237,6 +237,7 @@ lifecycle_start() {
 	state build_core
 	state build_gateway_state
 	state build_level_2_state
+	if level_is_current; then state build_level_9_state; fi
 	check
 }
 

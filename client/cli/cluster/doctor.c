@@ -14,6 +14,7 @@
 #include "client/cli/cluster/upgrade.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
+#include "client/cli/versions/scopes.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
 #include "shared/net/lookup.h"
@@ -181,6 +182,7 @@ command_doctor(struct cli *cli)
 			upgrade_diagnose_access(cli, &diagnosis, status);
 			role_check_run(cli, &diagnosis);
 			service_check_run(cli, &diagnosis);
+			scopes_diagnose(cli, &diagnosis);
 		}
 		look_at_credentials(cli, &diagnosis, asked.end_ms / 1000);
 		diagnose_here(&diagnosis, here);

@@ -5,10 +5,22 @@
 #include "client/cli/cli.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
+#include "client/json/history.h"
 
 #define PAGE_CHANGES   1000
 
 #define HISTORY_BEGINS "the history begins at revision %" PRIu64
+
+static int
+fail_before(const struct cli *cli, uint64_t oldest)
+{
+	char *hint = must_format(HISTORY_BEGINS, oldest);
+	int code = cli_fail(cli, cli->words[0], SYNOD_COMPACTED,
+	                    &(struct synod_result){.message = hint});
+
+	free(hint);
+	return code;
+}
 
 /* Report that FROM is no longer kept, and the first revision that is. */
 static int
@@ -18,29 +30,27 @@ fail_compacted(struct cli *cli, const struct synod_read_options *options,
 	struct synod_read_options first = {
 		.consistency = options->consistency, .at_least = options->at_least, .limit = 1};
 	struct synod_result *page = NULL;
-	char *hint = NULL;
 	int code;
 
 	if (synod_log(cli->synod, cli->words[0], &first, &page) == SYNOD_OK &&
 	    page->oldest_revision > options->from)
-		hint = must_format(HISTORY_BEGINS, page->oldest_revision);
-	code = cli_fail(cli, cli->words[0], SYNOD_COMPACTED,
-	                hint != NULL ? &(struct synod_result){.message = hint} : failure);
-	free(hint);
+		code = fail_before(cli, page->oldest_revision);
+	else
+		code = cli_fail(cli, cli->words[0], SYNOD_COMPACTED, failure);
 	synod_result_free(page);
 	return code;
 }
 
-/* Without changes in its FIRST page, the output would look like that of a node that never existed.
+/* Without any changes, the output would look like that of a node that never existed.
  */
 static int
-report_trimmed(const struct cli *cli, const struct synod_result *first)
+report_trimmed(const struct cli *cli, uint64_t oldest, bool has_changes)
 {
-	char *what = must_format(HISTORY_BEGINS "%s", first->oldest_revision,
-	                         first->change_count > 0 ? "" : ", after any changes of this path");
+	char *what = must_format(HISTORY_BEGINS "%s", oldest,
+	                         has_changes ? "" : ", after any changes of this path");
 	int code = 0;
 
-	if (first->change_count == 0)
+	if (!has_changes)
 		code = cli_refuse(cli->words[0], SYNOD_COMPACTED, what,
 		                  "`synod stat` shows a node's last change; to keep more, see "
 		                  "history_changes in synod.conf(5)");
@@ -50,39 +60,70 @@ report_trimmed(const struct cli *cli, const struct synod_result *first)
 	return code;
 }
 
+/* Say what the first PAGE lacks, and return the exit code.  FROM is that of the command line. */
+static int
+report_start(const struct cli *cli, uint64_t from, const struct history_page *page)
+{
+	const struct synod_result *log = page->log, *versions = page->versions;
+	const char *path = cli->words[0];
+	bool has_versions = versions != nullptr && versions->past != nullptr;
+	uint64_t stored_from = has_versions ? versions->oldest_revision + 1 : UINT64_MAX;
+
+	if (log->message != nullptr && page->count == 0)
+		return cli_refuse(path, SYNOD_COMPACTED, log->message,
+		                  "`synod stat` shows a node's last change");
+	if (stored_from < log->oldest_revision || (has_versions && log->message != nullptr)) {
+		if (from > 0 && from < stored_from && from < log->oldest_revision)
+			return fail_before(cli, stored_from);
+		if (from == 0 && page->count == 0)
+			return report_trimmed(cli, stored_from, false);
+		if (from < log->oldest_revision && !cli->quiet)
+			cli_warn(path,
+			         HISTORY_BEGINS "; before revision %" PRIu64
+			                        " it has only stored versions",
+			         stored_from, log->oldest_revision);
+		if (log->message != nullptr && !cli->quiet)
+			cli_warn(path, "except for stored versions, %s", log->message);
+		return 0;
+	}
+	if (has_versions && from > 0 && from < log->oldest_revision)
+		return fail_before(cli, log->oldest_revision);
+	if (log->message != nullptr)
+		cli_warn(path, "%s", log->message);
+	else if (from == 0 && log->oldest_revision > 1)
+		return report_trimmed(cli, log->oldest_revision, page->count > 0);
+	return 0;
+}
+
 /* Print one page and move OPTIONS past it.  *LEFT becomes 0 at the end.  Return the exit code. */
 static int
-log_page(struct cli *cli, struct synod_read_options *options, uint64_t *left)
+log_page(struct cli *cli, struct synod_read_options *options, bool is_first, uint64_t *left)
 {
-	struct synod_result *page = NULL;
+	struct history_page page;
 	const char *path = cli->words[0];
-	int code = 0, error;
+	int code = 0;
 
 	options->limit = *left < PAGE_CHANGES ? *left : PAGE_CHANGES;
-	error = synod_log(cli->synod, path, options, &page);
-	if (error) {
-		code = error == SYNOD_COMPACTED ? fail_compacted(cli, options, page)
-		                                : cli_fail(cli, path, error, page);
-		synod_result_free(page);
-		return code;
+	int error = history_read(cli->synod, path, options, &page);
+
+	if (error == SYNOD_COMPACTED)
+		code = fail_compacted(cli, options, page.failure);
+	else if (error != SYNOD_OK)
+		code = cli_fail(cli, path, error, page.failure);
+	else if (is_first)
+		code = report_start(cli, options->from, &page);
+	for (size_t i = 0; code == 0 && i<page.count && * left> 0; i++, --*left)
+		show_history_entry(cli, &page.entries[i]);
+	if (code == 0) {
+		*left = page.more ? *left : 0;
+		options->from = page.next_from;
+		options->from_ordinal = page.next_ordinal;
+		/* After a failover, a member that lags must not end the output inside a revision.
+		 */
+		options->consistency = SYNOD_AT_LEAST;
+		options->at_least = page.log->revision;
 	}
-	if (page->message && page->change_count == 0)
-		code = cli_refuse(path, SYNOD_COMPACTED, page->message,
-		                  "`synod stat` shows a node's last change");
-	else if (page->message)
-		cli_warn(path, "%s", page->message);
-	else if (options->from == 0 && page->oldest_revision > 1)
-		code = report_trimmed(cli, page);
-	for (size_t i = 0; i < page->change_count; i++) {
-		show_change(cli, &page->changes[i]);
-		options->from = page->changes[i].revision;
-		options->from_ordinal = page->changes[i].ordinal + 1;
-	}
-	*left = page->more ? *left - page->change_count : 0;
-	/* After a failover, a member that lags must not end the output inside a revision. */
-	options->consistency = SYNOD_AT_LEAST;
-	options->at_least = page->revision;
-	synod_result_free(page);
+	history_page_fini(&page);
 	return code;
 }
 
@@ -101,7 +142,7 @@ command_log(struct cli *cli)
 		left = cli->options.number[OPTION_LIMIT];
 	if (code == 0)
 		code = cli_open(cli);
-	while (code == 0 && left > 0)
-		code = log_page(cli, &options, &left);
+	for (bool is_first = true; code == 0 && left > 0; is_first = false)
+		code = log_page(cli, &options, is_first, &left);
 	return code;
 }

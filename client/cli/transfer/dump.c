@@ -7,16 +7,20 @@
 #include "client/cli/transfer/snapshot_acl.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
+#include "client/cli/versions/past.h"
 
 static void
-print_json(const struct snapshot_node *node)
+print_json(const struct snapshot_node *node, bool is_old)
 {
 	struct synod_node shown = {.stat = node->stat, .has_stat = true};
 	struct json_writer json = json_begin('{');
 
 	json_string(&json, "path", node->path);
 	json_data(&json, "data", node->data, node->size);
-	json_stat(&json, &shown);
+	if (is_old)
+		past_json_stat(&json, &node->stat);
+	else
+		json_stat(&json, &shown);
 	json_end(&json, '}');
 }
 
@@ -48,6 +52,8 @@ command_dump(struct cli *cli)
 	struct synod_read_options read = {0};
 	struct snapshot snapshot = {0};
 	bool is_raw = cli->options.given[OPTION_ZEROS];
+	bool is_old = cli->options.given[OPTION_AT];
+	const char *path = cli->word_count ? cli->words[0] : "/";
 	int code = cli_read_options(cli, &read);
 
 	if (code == 0 && is_raw && cli->json)
@@ -56,12 +62,13 @@ command_dump(struct cli *cli)
 		code = cli_open(cli);
 	if (code)
 		return code;
-	code = snapshot_take(cli, cli->word_count ? cli->words[0] : "/", &read, &snapshot);
+	code = is_old ? past_snapshot(cli, path, false, &snapshot)
+	              : snapshot_take(cli, path, &read, &snapshot);
 	for (size_t i = 0; i < snapshot.count && code == 0; i++) {
 		const struct snapshot_node *node = &snapshot.nodes[i];
 
 		if (cli->json)
-			print_json(node);
+			print_json(node, is_old);
 		else if (!node->data)
 			continue;
 		else if (is_raw)

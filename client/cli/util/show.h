@@ -25,5 +25,8 @@ const char *change_kind_name(enum synod_change_kind kind);
 
 /* One line, or with --json one object. */
 void show_change(const struct cli *cli, const struct synod_change *change);
+/* The same with the time and the author, if they are stored. */
+struct history_entry;
+void show_history_entry(const struct cli *cli, const struct history_entry *entry);
 
 #endif

@@ -108,6 +108,13 @@ json host remove 127.0.0.8
 json service remove jobs
 printed '{"service":"jobs"}'
 
+json versions keep /app
+json versions ls
+json put /app/versioned 1
+revision=$(field .revision)
+json diff /app --from "$revision"
+json rollback /app --to "$revision"
+json versions forget /app/versioned
 json quota set /app --nodes 100
 json quota ls
 json quota remove /app

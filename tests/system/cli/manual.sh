@@ -37,7 +37,7 @@ run_page() {
 
 for page in ${MANUAL_PAGES:-deployment git-to-nginx backup consul-migration security libraries certificates upgrades monitoring troubleshooting comparison \
 	getting-started service-discovery rolling-deployments leader-election locks configuration limits zookeeper \
-	zookeeper-migration rejoining older-releases python python-testing README}; do
+	zookeeper-migration rejoining rollback older-releases python python-testing README}; do
 	if [ "$page" = comparison ]; then
 		have_tool etcd etcd-server || continue
 		have_tool etcdctl etcd-client || continue

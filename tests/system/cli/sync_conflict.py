@@ -1,7 +1,7 @@
 """Run `synod import --sync ARGUMENT...`, and a shell COMMAND between its reads and its first transaction.
 
 Usage: sync_conflict.py SYNOD MEMBER COMMAND ARGUMENT...
-With RACE_AT, the command runs before the first request that contains that text.
+With RACE_AT, the command runs before the first request that contains that text.  RACE_IN replaces `import --sync`.
 """
 
 import os
@@ -21,5 +21,6 @@ def interfere(request: bytes) -> bytes:
 
 
 with Relay(MEMBER, edit=interfere) as relay:
-    status = subprocess.call([SYNOD, "-e", relay.address, "--timeout", "120", "import", "--sync", *ARGUMENTS])
+    words = os.environ.get("RACE_IN", "import --sync").split()
+    status = subprocess.call([SYNOD, "-e", relay.address, "--timeout", "120", *words, *ARGUMENTS])
 sys.exit(99 if commands else status)

@@ -59,4 +59,7 @@ synod -q access revoke reader /app/secret
 synod -q access grant reader read,watch /consul
 state detects /app/secret access_rules access_cli access_library access_http access_consul
 
+synod -q versions forget -r /config/shop
+state detects /config/shop versions_cli versions_rollback
+
 lifecycle_end

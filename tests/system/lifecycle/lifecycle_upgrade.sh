@@ -32,6 +32,7 @@ check a
 event "the upgrade of all members"
 upgrade l c
 until_true level_is_current
+[ "$OLD_LEVEL" -ge 9 ] || state build_level_9_state
 check
 
 event "a scheduled backup of level $CURRENT_LEVEL by the command of $OLD_VERSION, and its restore"
