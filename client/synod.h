@@ -605,10 +605,10 @@ struct synod_result {
 	size_t result_count;
 	struct synod_quota *quotas; /* quotas: by path */
 	size_t quota_count;
-	uint64_t permissions;        /* SYNOD_OP_ACCESS: a set of SYNOD_MAY_READ and so on */
-	const struct synod_acl *acl; /* get_acl */
-	uint64_t descendants;        /* count */
-	uint64_t deliveries;         /* queue_claim: claims of the item, including this one */
+	uint64_t permissions;          /* SYNOD_OP_ACCESS: a set of SYNOD_MAY_READ and so on */
+	const struct synod_acl *acl;   /* get_acl */
+	uint64_t descendants;          /* count */
+	uint64_t deliveries;           /* queue_claim: claims of the item, including this one */
 	const struct synod_past *past; /* the calls for stored versions; NULL after an error */
 	uintptr_t reserved[2 * 8 / sizeof(void *) - 1];
 };
@@ -861,8 +861,8 @@ struct synod_old_node {
 	const void *data; /* with with_data; NULL if absent */
 	size_t size;
 	uint64_t created, modified, version, modified_ms; /* as in struct synod_stat */
-	bool was_restricted; /* an ACL hid the node or an ancestor; ACLs themselves are not stored
-	                      */
+	bool was_restricted; /* an ACL hid the node or an ancestor, or the node was deleted with an
+	                      * ACL of any kind; ACLs themselves are not stored */
 	bool has_current;    /* there is a node at the path now, of any kind */
 	struct synod_stat current;
 	uint64_t reserved[4];

@@ -81,10 +81,10 @@ decide(struct rollback_step *step, bool ignores_acls)
 		decide_added(step);
 	else if (now != nullptr && now->kind != SYNOD_PERSISTENT && now->kind != SYNOD_LOCK)
 		refuse(step, SYNOD_CONFLICT, "a node that is not persistent has taken its place");
+	else if (node->was_restricted && now == nullptr && !ignores_acls)
+		refuse(step, SYNOD_DENIED, "an ACL protected it, and ACLs cannot be restored");
 	else if (node->was_restricted && node->data != nullptr && !is_hidden && !ignores_acls)
 		refuse(step, SYNOD_DENIED, "an ACL hid its old value, and it has no such ACL now");
-	else if (node->was_restricted && now == nullptr && !ignores_acls)
-		refuse(step, SYNOD_DENIED, "an ACL hid it, and ACLs cannot be restored");
 	else
 		step->action = now != nullptr ? ROLLBACK_UPDATE : ROLLBACK_CREATE;
 }

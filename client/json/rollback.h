@@ -56,7 +56,8 @@ struct rollback {
 
 /*
  * Plan the rollback of PATH from DIFFERENCES.  Both must outlive PLAN.  ACLs are not stored, so a
- * value that an ACL hid is restored only to a node that has such an ACL now, unless IGNORES_ACLS.
+ * node that had one is not recreated, and a value that an ACL hid is restored only to a node that
+ * has such an ACL now, unless IGNORES_ACLS.
  *
  * Returns SYNOD_OK, SYNOD_DENIED if a part of the subtree may be hidden from the user, or the error
  * of the first refused step.  PLAN then has its steps but no transaction.

@@ -62,7 +62,8 @@ pack_node(const struct walk *walk, struct slice path)
 	pack_u64(out, value.modified);
 	pack_u64(out, value.version);
 	pack_u64(out, value.modified_ms);
-	pack_bool(out, node->row.id != 0 && node->row.is_restricted);
+	pack_bool(out, node->row.id != 0 && (node->row.is_restricted ||
+	                                     (value.has_acl && node->live == nullptr)));
 	if (node->live != nullptr)
 		access_show_stat(walk->namespace, out, path, &node->live->stat);
 	else

@@ -51,6 +51,8 @@ encode_facts(struct namespace *namespace, const struct version_row *row)
 	pack_bool(out, row->is_forgotten);
 	pack_u64(out, row->data_hash.low);
 	pack_u64(out, row->data_hash.high);
+	if (row->replaced.has_acl)
+		pack_bool(out, true);
 	CHECK(!out->failed);
 	return buffer_slice(out);
 }
@@ -73,6 +75,7 @@ decode_facts(struct slice facts, struct version_row *row)
 	row->is_forgotten = cursor_bool(&cursor);
 	row->data_hash.low = cursor_u64(&cursor);
 	row->data_hash.high = cursor_u64(&cursor);
+	row->replaced.has_acl = cursor.at < cursor.end && cursor_bool(&cursor);
 	return cursor_finish(&cursor) == SYNOD_OK;
 }
 

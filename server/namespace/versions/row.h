@@ -22,7 +22,7 @@ struct version_author {
  */
 struct version_state {
 	uint64_t created, modified, version, modified_ms;
-	bool has_data;
+	bool has_data, has_acl;
 	struct slice data;
 };
 
@@ -34,6 +34,7 @@ version_state_of(const struct node_stat *stat, struct slice data)
 	                              .version = stat->version,
 	                              .modified_ms = stat->modified_ms,
 	                              .has_data = stat->has_data,
+	                              .has_acl = stat->acl != 0,
 	                              .data = data};
 }
 
