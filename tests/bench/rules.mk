@@ -34,7 +34,7 @@ bench-sessions: shared-library ## measure idle sessions, and their survival of a
 bench-memory: ## measure resident memory with 10,000 connections of each kind (BENCH_KINDS, BENCH_TLS, BENCH_FILL)
 bench-transfers: shared-library ## compare large transfers through a slow link, and a bystander, with the latest release (BENCH_POINTS, BENCH_RELEASES, BENCH_LIBRARY)
 bench-compare: ## compare this build with the programs in BASELINE=DIR (BENCH_SECONDS, BENCH_RUNS)
-bench-operations: ## measure pauses under heavy loads, restart, backup and a new member (BENCH_PARTS, BENCH_NODES)
+bench-operations: shared-library ## measure pauses under heavy loads, restart, backup and a new member (BENCH_PARTS, BENCH_NODES)
 bench-replay: ## measure small requests while a member catches up on large values (REPLAY_MB)
 
 NEEDS_peers := curl=curl strace=strace libnghttp2-dev=file:/usr/include/nghttp2/nghttp2.h

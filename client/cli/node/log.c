@@ -5,6 +5,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
+#include "client/cli/versions/scopes.h"
 #include "client/json/history.h"
 
 #define PAGE_CHANGES   1000
@@ -60,44 +61,66 @@ report_trimmed(const struct cli *cli, uint64_t oldest, bool has_changes)
 	return code;
 }
 
-/* Say what the first PAGE lacks, and return the exit code.  FROM is that of the command line. */
+/* Return true if versions are stored for all of the subtree, and not only for parts of it. */
+static bool
+is_all_versioned(const struct cli *cli)
+{
+	struct synod_result *result = nullptr;
+	const char *path = cli->words[0];
+	bool is_all = synod_version_scopes(cli->synod, path, nullptr, &result) == SYNOD_OK;
+	const struct synod_version_scope *nearest =
+		is_all ? scopes_nearest(result->past, path) : nullptr;
+
+	is_all = nearest != nullptr && nearest->bytes_max > 0;
+	for (size_t i = 0; is_all && i < result->past->scope_count; i++)
+		is_all = result->past->scopes[i].bytes_max > 0 ||
+		         &result->past->scopes[i] < nearest ||
+		         !cli->options.given[OPTION_RECURSIVE];
+	synod_result_free(result);
+	return is_all;
+}
+
+/* Say what PAGE lacks, which was read from the revision FROM, and return the exit code. */
 static int
 report_start(const struct cli *cli, uint64_t from, const struct history_page *page)
 {
 	const struct synod_result *log = page->log, *versions = page->versions;
 	const char *path = cli->words[0];
-	bool has_versions = versions != nullptr && versions->past != nullptr;
-	uint64_t stored_from = has_versions ? versions->oldest_revision + 1 : UINT64_MAX;
+	bool is_trimmed = from < log->oldest_revision && log->oldest_revision > 1;
 
 	if (log->message != nullptr && page->count == 0)
 		return cli_refuse(path, SYNOD_COMPACTED, log->message,
 		                  "`synod stat` shows a node's last change");
-	if (stored_from < log->oldest_revision || (has_versions && log->message != nullptr)) {
-		if (from > 0 && from < stored_from && from < log->oldest_revision)
-			return fail_before(cli, stored_from);
-		if (from == 0 && page->count == 0)
-			return report_trimmed(cli, stored_from, false);
-		if (from < log->oldest_revision && !cli->quiet)
-			cli_warn(path,
-			         HISTORY_BEGINS "; before revision %" PRIu64
-			                        " it has only stored versions",
-			         stored_from, log->oldest_revision);
-		if (log->message != nullptr && !cli->quiet)
-			cli_warn(path, "except for stored versions, %s", log->message);
+	if (!is_trimmed && log->message == nullptr)
 		return 0;
-	}
-	if (has_versions && from > 0 && from < log->oldest_revision)
-		return fail_before(cli, log->oldest_revision);
+	uint64_t stored_from = versions != nullptr && versions->past != nullptr
+	                               ? versions->oldest_revision + 1
+	                               : UINT64_MAX;
+	uint64_t oldest = stored_from < log->oldest_revision ? stored_from : log->oldest_revision;
+
+	/* A reader that continues from a revision must learn that it has missed changes. */
+	if (from > 0 && stored_from != UINT64_MAX && (from < stored_from || !is_all_versioned(cli)))
+		return log->message != nullptr
+		               ? cli_fail(cli, path, SYNOD_COMPACTED, log)
+		               : fail_before(cli,
+		                             is_all_versioned(cli) ? oldest : log->oldest_revision);
 	if (log->message != nullptr)
-		cli_warn(path, "%s", log->message);
-	else if (from == 0 && log->oldest_revision > 1)
-		return report_trimmed(cli, log->oldest_revision, page->count > 0);
+		cli_warn(path, "%s%s",
+		         stored_from != UINT64_MAX ? "except for stored versions, " : "",
+		         log->message);
+	else if (oldest == log->oldest_revision || (page->count == 0 && from == 0))
+		return report_trimmed(cli, oldest, page->count > 0);
+	else if (!cli->quiet)
+		cli_warn(path,
+		         HISTORY_BEGINS "; before revision %" PRIu64 " it has only stored versions",
+		         oldest, log->oldest_revision);
 	return 0;
 }
 
-/* Print one page and move OPTIONS past it.  *LEFT becomes 0 at the end.  Return the exit code. */
+/* Print one page and move OPTIONS past it.  *OLDEST is where the recent changes began at the last
+ * page, and *LEFT becomes 0 at the end.  Return the exit code. */
 static int
-log_page(struct cli *cli, struct synod_read_options *options, bool is_first, uint64_t *left)
+log_page(struct cli *cli, struct synod_read_options *options, uint64_t *oldest, uint64_t *left)
 {
 	struct history_page page;
 	const char *path = cli->words[0];
@@ -110,11 +133,12 @@ log_page(struct cli *cli, struct synod_read_options *options, bool is_first, uin
 		code = fail_compacted(cli, options, page.failure);
 	else if (error != SYNOD_OK)
 		code = cli_fail(cli, path, error, page.failure);
-	else if (is_first)
+	else if (*oldest != page.log->oldest_revision)
 		code = report_start(cli, options->from, &page);
 	for (size_t i = 0; code == 0 && i<page.count && * left> 0; i++, --*left)
 		show_history_entry(cli, &page.entries[i]);
 	if (code == 0) {
+		*oldest = page.log->oldest_revision;
 		*left = page.more ? *left : 0;
 		options->from = page.next_from;
 		options->from_ordinal = page.next_ordinal;
@@ -135,14 +159,14 @@ command_log(struct cli *cli)
 		.recursive = cli->options.given[OPTION_RECURSIVE],
 		.from = cli->options.number[OPTION_FROM],
 	};
-	uint64_t left = UINT64_MAX;
+	uint64_t left = UINT64_MAX, oldest = UINT64_MAX;
 	int code = cli_read_options(cli, &options);
 
 	if (cli->options.given[OPTION_LIMIT])
 		left = cli->options.number[OPTION_LIMIT];
 	if (code == 0)
 		code = cli_open(cli);
-	for (bool is_first = true; code == 0 && left > 0; is_first = false)
-		code = log_page(cli, &options, is_first, &left);
+	while (code == 0 && left > 0)
+		code = log_page(cli, &options, &oldest, &left);
 	return code;
 }

@@ -124,11 +124,27 @@ acls() {
 	is secret s3cret
 	synod -q delete "$top/secret"
 	stops 1 'hides a part of the subtree' as_user ann synod rollback "$top" --to "$good"
-	stops 1 'secret: an ACL hid' synod rollback "$top" --to "$good"
+	stops 1 'secret: an ACL protected' synod rollback "$top" --to "$good"
 	synod -q create "$top/secret" open
 	stops 1 'secret: an ACL hid' synod rollback "$top" --to "$good"
 	roll_back 0 --without-acls
 	is secret s3cret
+
+	# This ACL only forbids writing.  A large deletion stores its versions in another way.
+	top=$top-write
+	fill "$top/many" 600 v
+	synod -q create "$top/many/fixed" one --acl world:anyone:r
+	good=$(now)
+	synod -q put "$top/many/fixed" two
+	roll_back 0
+	for path in "$top/many/fixed" "$top/many"; do
+		good=$(now)
+		synod -q delete -r "$path"
+		stops 1 'fixed: an ACL protected' synod rollback "$top" --to "$good"
+		synod -q create -p "$top/many/fixed" other --acl world:anyone:r
+		roll_back 0
+		is many/fixed one
+	done
 }
 
 other_kinds() {
@@ -237,6 +253,8 @@ forgetting() {
 	[ "$(sort -u "$out/stored" | wc -l)" = $((10103 + 2 * 4001 + 2 * 10103)) ]
 	jq -c '[.revision, .path]' "$out/merged" | sort | cmp - "$out/stored"
 	[ "$(synod -q log -r "$top" --from "$good" -n 1 | cut -d ' ' -f 1)" = "$good" ]
+	says 1 synod log -r / --from "$good" # the versions are only a part of that history
+	said 'the history begins at revision'
 	synod -q put "$top/lives" x --ttl 1h
 	synod --json log -r "$top" | jq -se '.[-1] | (.path | endswith("/lives")) and (has("user") | not)'
 }

@@ -22,6 +22,10 @@ synod -q upgrade hold
 synod -q put -p /config/old/a one
 synod -q put /config/a one
 synod log /config/a >"$out/log"
+"$current/synod" log /config/a | cmp - "$out/log"
+synod -q put -p /config/older/a one
+"$current/synod" -q delete -r /config/older
+SYNOD_BIN=$current refuses 1 'need feature level 9' rollback /config --to 1
 member_kill a
 SYNOD_BIN=$current
 member_start a
