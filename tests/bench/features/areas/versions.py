@@ -23,8 +23,9 @@ def write_history(top: str, versions: int) -> list[str]:
 
 def measure_writes(run: Run, paths: list[str]) -> None:
     """The writes come in transactions of 100, so that the namespace's part of their cost shows."""
-    batches = itertools.cycle(itertools.batched([("put", path, VALUE) for path in paths[:NODES]], 100))
-    run.repeat(lambda: client().transact(list(next(batches))), 100)
+    writes = [("put", path, VALUE) for path in paths]
+    batches = itertools.cycle(writes[first:first + 100] for first in range(0, NODES, 100))
+    run.repeat(lambda: client().transact(next(batches)), 100)
 
 
 @job("write outside a scope", "versions", (1000, 10000, 100000), CONSTANT, through=["Python"])
