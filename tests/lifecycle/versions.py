@@ -27,6 +27,7 @@ class StoredVersions:
         self.secret_revision = self.ensemble.cli_json("put", "-p", SECRET, "leaked", login=ADMIN)["revision"]
         self.fixture.admin("put", SECRET, "replaced")
         self.fixture.admin("versions", "forget", SECRET)
+        self.fixture.model.history = []  # forgetting drops the recent changes of all paths
         self._change({"a": "one"}, "put", "-p", f"{TOP}/a", "one")
         self._change({"a": "one", "b": "two"}, "put", f"{TOP}/b", "two")
         self._change({"b": "two"}, "delete", f"{TOP}/a")
