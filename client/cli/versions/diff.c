@@ -27,10 +27,9 @@ differ(const struct synod_old_node *before, const struct synod_old_node *after)
 }
 
 static void
-show_node(const struct cli *cli, struct json_writer *json, const struct synod_old_node *before,
-          const struct synod_old_node *after)
+show_node(const struct cli *cli, struct json_writer *json, const char *path,
+          const struct synod_old_node *before, const struct synod_old_node *after)
 {
-	const char *path = before != nullptr ? before->path : after->path;
 	enum synod_change_kind kind = before == nullptr ? SYNOD_CREATED : SYNOD_MODIFIED;
 	struct slice old = value_of(before), new = value_of(after);
 
@@ -65,7 +64,8 @@ show_differences(const struct cli *cli, struct json_writer *json, const struct s
 
 		if (i < before->node_count && j < after->node_count)
 			order = path_compare(before->nodes[i].path, after->nodes[j].path);
-		show_node(cli, json, order <= 0 ? &before->nodes[i] : nullptr,
+		show_node(cli, json, order <= 0 ? before->nodes[i].path : after->nodes[j].path,
+		          order <= 0 ? &before->nodes[i] : nullptr,
 		          order >= 0 ? &after->nodes[j] : nullptr);
 		i += order <= 0;
 		j += order >= 0;
