@@ -215,3 +215,16 @@ json_history_entry(struct json_writer *json, const struct history_entry *entry)
 	json_number(json, "previous", stored->previous);
 	json_bool(json, "data_gone", stored->is_gone && entry->change.data == nullptr);
 }
+
+void
+json_version_scope(struct json_writer *json, const struct synod_version_scope *scope)
+{
+	json_open(json, nullptr, '{');
+	json_string(json, "path", scope->path);
+	json_number(json, "versions", scope->versions);
+	json_number(json, "bytes", scope->bytes);
+	json_number(json, "bytes_max", scope->bytes_max);
+	json_number(json, "oldest_revision", scope->oldest_revision);
+	json_number(json, "oldest_ms", scope->oldest_ms);
+	json_close(json, '}');
+}

@@ -49,4 +49,7 @@ void history_page_fini(struct history_page *page);
  * previous and data_gone, and client_name and address if the user may see them. */
 void json_history_entry(struct json_writer *json, const struct history_entry *entry);
 
+/* Write SCOPE as an element of an array. */
+void json_version_scope(struct json_writer *json, const struct synod_version_scope *scope);
+
 #endif

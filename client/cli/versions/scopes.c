@@ -10,6 +10,7 @@
 #include "client/cli/util/show.h"
 #include "client/cli/util/units.h"
 #include "client/cli/versions/past.h"
+#include "client/json/history.h"
 #include "shared/protocol/mistakes.h"
 #include "shared/protocol/path.h"
 
@@ -38,15 +39,7 @@ add_scope(struct json_writer *json, struct table *table, const struct synod_vers
 {
 	char text[UNIT_TEXT_SIZE];
 
-	json_open(json, nullptr, '{');
-	json_string(json, "path", scope->path);
-	json_number(json, "versions", scope->versions);
-	json_number(json, "bytes", scope->bytes);
-	json_number(json, "bytes_max", scope->bytes_max);
-	json_number(json, "oldest_revision", scope->oldest_revision);
-	json_number(json, "oldest_ms", scope->oldest_ms);
-	json_close(json, '}');
-
+	json_version_scope(json, scope);
 	table_add_text(table, scope->path);
 	table_add(table, "%s", format_count(text, scope->versions));
 	table_add(table, "%s", format_size(text, scope->bytes));

@@ -1,4 +1,5 @@
 /* /v1/versions: lists the subtrees that keep versions, sets their size, and forgets old values. */
+#include "client/json/history.h"
 #include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/protocol/mistakes.h"
@@ -14,18 +15,8 @@ on_scopes(void *context, const struct synod_result *result)
 	json_open(&json, nullptr, '{');
 	json_number(&json, "revision", result->revision);
 	json_open(&json, "scopes", '[');
-	for (size_t i = 0; i < result->past->scope_count; i++) {
-		const struct synod_version_scope *scope = &result->past->scopes[i];
-
-		json_open(&json, nullptr, '{');
-		json_string(&json, "path", scope->path);
-		json_number(&json, "bytes", scope->bytes);
-		json_number(&json, "bytes_max", scope->bytes_max);
-		json_number(&json, "versions", scope->versions);
-		json_number(&json, "oldest_revision", scope->oldest_revision);
-		json_number(&json, "oldest_ms", scope->oldest_ms);
-		json_close(&json, '}');
-	}
+	for (size_t i = 0; i < result->past->scope_count; i++)
+		json_version_scope(&json, &result->past->scopes[i]);
 	json_close(&json, ']');
 	json_close(&json, '}');
 	exchange_answer_json(exchange, 200, &json);
