@@ -60,13 +60,13 @@ enum command_type {
  * readdress.h.  It is only a command RECORD_HAS_HIDDEN  an ACL has hidden a node, see acl/table.h.
  * It is never a command
  */
-#define RECORD_LEVEL           (UINT64_C(1) << 32)
-#define RECORD_ENSEMBLE        (RECORD_LEVEL + 1)
-#define RECORD_RESTORED        (RECORD_LEVEL + 2)
-#define RECORD_CONFIGURATION   (RECORD_LEVEL + 3)
-#define RECORD_REVISION_OFFSET (RECORD_LEVEL + 8)
-#define RECORD_ADDRESSES       (RECORD_LEVEL + 16)
-#define RECORD_HAS_HIDDEN      (RECORD_LEVEL + 32)
+#define RECORD_LEVEL            (UINT64_C(1) << 32)
+#define RECORD_ENSEMBLE         (RECORD_LEVEL + 1)
+#define RECORD_RESTORED         (RECORD_LEVEL + 2)
+#define RECORD_CONFIGURATION    (RECORD_LEVEL + 3)
+#define RECORD_REVISION_OFFSET  (RECORD_LEVEL + 8)
+#define RECORD_ADDRESSES        (RECORD_LEVEL + 16)
+#define RECORD_HAS_HIDDEN       (RECORD_LEVEL + 32)
 
 #define ENSEMBLE_KEEPS_VERSIONS "versions"
 
