@@ -61,6 +61,8 @@ decide_added(struct rollback_step *step)
 
 	if (step->deleted_children == now->children && !step->is_needed) {
 		step->action = ROLLBACK_DELETE;
+		if (now->acl_summary != 0)
+			step->reason = "its ACL is lost, so an undo needs --without-acls";
 		return;
 	}
 	step->action = now->has_data ? ROLLBACK_UPDATE : ROLLBACK_KEEP;
@@ -69,13 +71,26 @@ decide_added(struct rollback_step *step)
 }
 
 static void
-decide(struct rollback_step *step, bool ignores_acls)
+skip_gone(struct rollback_step *step)
 {
+	step->action = ROLLBACK_KEEP;
+	step->reason = step->is_needed && !step->node->has_current
+	                       ? "its old state is no longer kept, so it returns without a value, "
+	                         "as a parent"
+	                       : "its old state is no longer kept, so it stays as it is";
+}
+
+static void
+decide(struct rollback_step *step, unsigned flags)
+{
+	bool ignores_acls = (flags & ROLLBACK_WITHOUT_ACLS) != 0;
 	const struct synod_old_node *node = step->node;
 	const struct synod_stat *now = node->has_current ? &node->current : nullptr;
 	bool is_hidden = now != nullptr && (now->acl_summary & SYNOD_ACL_READ) != 0;
 
-	if (node->state == SYNOD_OLD_GONE)
+	if (node->state == SYNOD_OLD_GONE && (flags & ROLLBACK_SKIP_GONE) != 0)
+		skip_gone(step);
+	else if (node->state == SYNOD_OLD_GONE)
 		refuse(step, SYNOD_COMPACTED, "its state at that revision is no longer kept");
 	else if (node->state == SYNOD_OLD_ABSENT)
 		decide_added(step);
@@ -134,7 +149,7 @@ is_present_sync_list(const struct synod_old_node *node)
 }
 
 static void
-decide_all(struct rollback *plan, const struct synod_past *past, bool ignores_acls)
+decide_all(struct rollback *plan, const struct synod_past *past, unsigned flags)
 {
 	plan->steps = check_calloc(past->node_count + 1, sizeof *plan->steps);
 	for (size_t i = 0; i < past->node_count; i++) {
@@ -145,7 +160,7 @@ decide_all(struct rollback *plan, const struct synod_past *past, bool ignores_ac
 	}
 	qsort(plan->steps, plan->count, sizeof *plan->steps, compare_steps);
 	for (size_t i = plan->count; i-- > 0;) {
-		decide(&plan->steps[i], ignores_acls);
+		decide(&plan->steps[i], flags);
 		inform_ancestors(plan, &plan->steps[i]);
 		plan->counts[plan->steps[i].action]++;
 	}
@@ -206,10 +221,10 @@ build(struct rollback *plan, const char *path, uint64_t revision)
 
 int
 rollback_plan(struct rollback *plan, const char *path, const struct synod_result *differences,
-              bool ignores_acls)
+              unsigned flags)
 {
 	*plan = (struct rollback){};
-	decide_all(plan, differences->past, ignores_acls);
+	decide_all(plan, differences->past, flags);
 	if (differences->past->is_partial) {
 		plan->refused_path = path;
 		plan->refusal = "a rule or an ACL hides a part of the subtree or of its history";

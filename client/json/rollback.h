@@ -2,7 +2,7 @@
  * Plans a rollback: the writes that make the versioned nodes of a subtree what they were.
  *
  *     synod_read_at(synod, path, revision, &ROLLBACK_READ, &differences);
- *     error = rollback_plan(&plan, path, differences, false);
+ *     error = rollback_plan(&plan, path, differences, 0);
  *     if (error == SYNOD_OK && plan.write_count > 0 && rollback_fits(&plan))
  *             error = synod_txn(synod, &plan.transaction, nullptr, &result);
  *     rollback_fini(&plan);
@@ -31,6 +31,12 @@ enum rollback_action {
 	ROLLBACK_ACTIONS,
 };
 
+enum rollback_flag {
+	ROLLBACK_WITHOUT_ACLS = 1,
+	ROLLBACK_SKIP_GONE =
+		2, /* keep the nodes whose old state is unknown, and restore the rest */
+};
+
 struct rollback_step {
 	const struct synod_old_node *node; /* its path, its old value and its present stat */
 	enum rollback_action action;
@@ -57,13 +63,13 @@ struct rollback {
 /*
  * Plan the rollback of PATH from DIFFERENCES.  Both must outlive PLAN.  ACLs are not stored, so a
  * node that had one is not recreated, and a value that an ACL hid is restored only to a node that
- * has such an ACL now, unless IGNORES_ACLS.
+ * has such an ACL now, unless FLAGS has ROLLBACK_WITHOUT_ACLS.
  *
  * Returns SYNOD_OK, SYNOD_DENIED if a part of the subtree may be hidden from the user, or the error
  * of the first refused step.  PLAN then has its steps but no transaction.
  */
 [[nodiscard]] int rollback_plan(struct rollback *plan, const char *path,
-                                const struct synod_result *differences, bool ignores_acls);
+                                const struct synod_result *differences, unsigned flags);
 void rollback_fini(struct rollback *plan);
 
 /* Return true if the plan is within the limits of one transaction. */

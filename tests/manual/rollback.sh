@@ -15,5 +15,7 @@ run '3. Roll back'
 printed '^to undo this, roll back with --to [0-9]'
 expect '^db1$' synod get /config/shop/db/host
 exits 3 synod get /config/shop/debug
+again '2. Find the change' 2 # db1 has now occurred twice
+printed '^db1$'
 run 'Erasing a leaked secret'
 exits 1 synod get /config/shop/db/host --at "$good"

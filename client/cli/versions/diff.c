@@ -6,6 +6,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/show.h"
 #include "client/cli/versions/past.h"
+#include "client/cli/versions/scopes.h"
 #include "client/cli/versions/when.h"
 #include "shared/protocol/path.h"
 
@@ -88,6 +89,7 @@ report(const struct cli *cli, uint64_t from, uint64_t to, const struct synod_res
 		json_end(&json, '}');
 	json_fini(&json);
 	fflush(stdout);
+	scopes_warn_excluded(cli, path, "is not compared");
 	past_warn_partial(path, before->past->is_partial ? before : after);
 	int code = past_report_gone(path, before);
 
@@ -111,6 +113,8 @@ command_diff(struct cli *cli)
 		to = before->revision;
 	if (code == 0)
 		code = past_read(cli, path, to, true, &after);
+	if (code == 0 && before->past->node_count == 0 && after->past->node_count == 0)
+		code = past_check_path(cli, path);
 	if (code == 0)
 		code = report(cli, from, to, before, after);
 	synod_result_free(before);

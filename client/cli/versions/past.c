@@ -22,18 +22,59 @@ past_options(const struct cli *cli, struct synod_past_options *options)
 	return code;
 }
 
+static int
+fail_compacted(const char *path, const char *message)
+{
+	const char *advice = "choose a later revision: " PAST_GONE_CAUSES;
+
+	if (strstr(message, "begin at revision") != nullptr)
+		advice = "you can use that revision or a later one";
+	else if (strstr(message, "begin after") != nullptr)
+		advice = "choose a later time";
+	else if (strstr(message, "versions keep") != nullptr)
+		advice = "only a backup can have older values";
+	char *hint = must_format("%s; `synod versions %s` shows how far back the history reaches",
+	                         advice, path);
+	int code = cli_refuse(path, SYNOD_COMPACTED, message, hint);
+
+	free(hint);
+	return code;
+}
+
 int
 past_fail(const struct cli *cli, const char *path, int error, const struct synod_result *result)
 {
 	if (error == SYNOD_COMPACTED && result != nullptr && result->message != nullptr)
-		return cli_refuse(path, error, result->message,
-		                  "`synod versions` shows how far back each history reaches; "
-		                  "`synod restore` copies older values from a backup");
+		return fail_compacted(path, result->message);
 	if (error == SYNOD_UNSUPPORTED)
 		return cli_fail(cli, path, error,
 		                &(struct synod_result){.message = "stored versions need feature "
 		                                                  "level 9 (synod 0.11.0)"});
 	return cli_fail(cli, path, error, result);
+}
+
+int
+past_check_path(const struct cli *cli, const char *path)
+{
+	struct synod_past_options options = {.recursive = true, .limit = 1};
+	struct synod_result *page = nullptr;
+	bool is_empty;
+
+	if (synod_stat(cli->synod, path, nullptr, nullptr) != SYNOD_NOT_FOUND)
+		return 0;
+	do {
+		struct synod_result *previous = page;
+
+		options.after = previous != nullptr ? previous->past->next : nullptr;
+		is_empty = synod_versions(cli->synod, path, &options, &page) == SYNOD_OK &&
+		           page->past->version_count == 0;
+		synod_result_free(previous);
+	} while (is_empty && page->more);
+	synod_result_free(page);
+	return is_empty ? cli_refuse(path, SYNOD_NOT_FOUND,
+	                             "there is no such node, and no versions at or below it",
+	                             "check the path")
+	                : 0;
 }
 
 static int
@@ -91,7 +132,8 @@ past_report_gone(const char *path, const struct synod_result *result)
 		return 0;
 	char *what = must_format("the old state of %zu node%s is unknown", count, plural(count));
 	int code = cli_refuse(path, SYNOD_COMPACTED, what,
-	                      "choose a later revision, or a subtree without such nodes");
+	                      PAST_GONE_CAUSES
+	                      "; choose a later revision, or a subtree without such nodes");
 
 	free(what);
 	return code;

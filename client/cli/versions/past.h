@@ -5,10 +5,17 @@
 #include "client/cli/transfer/snapshot.h"
 #include "shared/base/json_writer.h"
 
+#define PAST_GONE_CAUSES                                                                           \
+	"a node keeps only about its last 100 versions, whatever the subtree's size, and `synod "  \
+	"versions forget` erases values"
+
 /* Each function that returns an int returns 0, or an exit code after a message. */
 
 /* Set OPTIONS to the consistency that the command line asks for. */
 int past_options(const struct cli *cli, struct synod_past_options *options);
+
+/* Fail with SYNOD_NOT_FOUND if PATH is known to have no node, and no versions at or below it. */
+int past_check_path(const struct cli *cli, const char *path);
 
 /* Like cli_fail(), for the calls about stored versions. */
 int past_fail(const struct cli *cli, const char *path, int error,

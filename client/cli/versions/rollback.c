@@ -10,8 +10,8 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/units.h"
 #include "client/cli/versions/past.h"
+#include "client/cli/versions/scopes.h"
 #include "client/cli/versions/when.h"
-#include "shared/protocol/path.h"
 
 constexpr size_t REFUSED_NAMED_MAX = 10;
 
@@ -52,8 +52,8 @@ refuse_plan(const struct attempt *attempt, int error)
 		if (plan->steps[i].action == ROLLBACK_REFUSE && ++named <= REFUSED_NAMED_MAX)
 			cli_warn(plan->steps[i].node->path, "%s", plan->steps[i].reason);
 	if (error == SYNOD_COMPACTED)
-		hint = "choose a later revision or smaller subtrees, or use `synod restore` with a "
-		       "backup";
+		hint = PAST_GONE_CAUSES
+			"; choose a later revision, or add --skip-gone to restore all other nodes";
 	else if (error == SYNOD_DENIED)
 		hint = "create these nodes with their ACLs first, use `synod restore` with a "
 		       "backup, or add --without-acls";
@@ -164,10 +164,9 @@ print_step(const struct attempt *attempt, const struct rollback_step *step)
 	                 (struct slice){step->node->data, step->node->size});
 }
 
-/* Name the excluded parts of the subtree.  Return false if the rollback's own versions have pushed
- * out those that an undo needs. */
+/* Return false if the rollback's own versions have pushed out those that an undo needs. */
 static bool
-check_scopes(const struct attempt *attempt)
+is_undoable(const struct attempt *attempt)
 {
 	struct synod_result *result = nullptr;
 	bool can_undo = true;
@@ -175,12 +174,8 @@ check_scopes(const struct attempt *attempt)
 
 	for (size_t i = 0; error == SYNOD_OK && i < result->past->scope_count; i++) {
 		const struct synod_version_scope *scope = &result->past->scopes[i];
-		bool is_below = path_is_within(slice_of(scope->path), slice_of(attempt->path));
 
-		if (scope->bytes_max == 0 && is_below)
-			cli_warn(scope->path, "no versions are kept here, so this subtree stays as "
-			                      "it is");
-		else if (scope->oldest_revision > attempt->differences->revision)
+		if (scope->bytes_max > 0 && scope->oldest_revision > attempt->differences->revision)
 			can_undo = false;
 	}
 	synod_result_free(result);
@@ -192,9 +187,10 @@ report(const struct attempt *attempt)
 {
 	const struct cli *cli = attempt->cli;
 	const struct rollback *plan = &attempt->plan;
-	bool is_dry_run = cli->options.given[OPTION_DRY_RUN], can_undo = check_scopes(attempt);
+	bool is_dry_run = cli->options.given[OPTION_DRY_RUN], can_undo = is_undoable(attempt);
 	struct json_writer json = json_begin('{');
 
+	scopes_warn_excluded(cli, attempt->path, "stays as it is");
 	if (cli->json)
 		json_rollback(&json, plan, cli->options.given[OPTION_DIFF]);
 	for (size_t i = 0; i < plan->count && !cli->json; i++)
@@ -233,8 +229,15 @@ make_plan(struct attempt *attempt)
 	if (error != SYNOD_OK)
 		return past_fail(cli, attempt->path, error, attempt->differences);
 	attempt->revision = attempt->differences->revision;
-	error = rollback_plan(&attempt->plan, attempt->path, attempt->differences,
-	                      cli->options.given[OPTION_WITHOUT_ACLS]);
+	int code = attempt->differences->past->node_count == 0 ? past_check_path(cli, attempt->path)
+	                                                       : 0;
+
+	if (code != 0)
+		return code;
+	error = rollback_plan(
+		&attempt->plan, attempt->path, attempt->differences,
+		(cli->options.given[OPTION_WITHOUT_ACLS] ? ROLLBACK_WITHOUT_ACLS : 0) |
+			(cli->options.given[OPTION_SKIP_GONE] ? ROLLBACK_SKIP_GONE : 0));
 	if (error != SYNOD_OK)
 		return refuse_plan(attempt, error);
 	return cli->options.given[OPTION_DIFF] && !cli->json

@@ -13,8 +13,10 @@
 #include "client/json/history.h"
 #include "shared/protocol/mistakes.h"
 #include "shared/protocol/path.h"
+#include "shared/protocol/refusals.h"
 
 constexpr uint64_t DEFAULT_BYTES = 64 << 20;
+constexpr uint64_t SEARCH_PAGE_CHANGES = 1000;
 
 #define USUAL_SCOPE "/config"
 
@@ -25,6 +27,22 @@ scopes_nearest(const struct synod_past *past, const char *path)
 		if (path_is_within(slice_of(path), slice_of(past->scopes[i].path)))
 			return &past->scopes[i];
 	return nullptr;
+}
+
+void
+scopes_warn_excluded(const struct cli *cli, const char *path, const char *consequence)
+{
+	struct synod_result *result = nullptr;
+	int error = synod_version_scopes(cli->synod, path, nullptr, &result);
+
+	for (size_t i = 0; error == SYNOD_OK && i < result->past->scope_count; i++) {
+		const struct synod_version_scope *scope = &result->past->scopes[i];
+
+		if (scope->bytes_max == 0 && path_is_within(slice_of(scope->path), slice_of(path)))
+			cli_warn(scope->path, "no versions are kept here, so this subtree %s",
+			         consequence);
+	}
+	synod_result_free(result);
 }
 
 /* ---- listing ---- */
@@ -136,6 +154,73 @@ command_versions_keep(struct cli *cli)
 	return code;
 }
 
+/* Look for any change at or below PATH, and for a stored version below it.  Return false if the
+ * history cannot be read. */
+static bool
+search_history(const struct cli *cli, const char *path, bool *has_changes, bool *has_versions_below)
+{
+	struct synod_read_options options = {.recursive = true, .limit = SEARCH_PAGE_CHANGES};
+	bool is_read, more;
+
+	do {
+		struct history_page page = {};
+
+		is_read = history_read(cli->synod, path, &options, &page) == SYNOD_OK;
+		for (size_t i = 0; is_read && i < page.count; i++) {
+			*has_changes = true;
+			if (page.entries[i].stored != nullptr &&
+			    strcmp(page.entries[i].change.path, path) != 0)
+				*has_versions_below = true;
+		}
+		more = is_read && page.more && !*has_versions_below;
+		options.from = page.next_from;
+		options.from_ordinal = page.next_ordinal;
+		history_page_fini(&page);
+	} while (more);
+	return is_read;
+}
+
+/* With a wrong path, the secret would stay and the recent changes of all paths would be lost. */
+static int
+check_forget(const struct cli *cli, const char *path, bool is_absent)
+{
+	bool is_recursive = cli->options.given[OPTION_RECURSIVE];
+	bool has_changes = false, has_versions_below = false;
+
+	if (cli->options.given[OPTION_FORCE] || (is_recursive && !is_absent) ||
+	    !search_history(cli, path, &has_changes, &has_versions_below))
+		return 0;
+	if (is_absent && !has_changes)
+		return cli_refuse(path, SYNOD_NOT_FOUND,
+		                  "there is no such node, and no versions or changes at or below "
+		                  "it; nothing was erased",
+		                  "check the path");
+	if (has_versions_below && !is_recursive)
+		return cli_refuse(
+			path, SYNOD_BAD_ARGUMENT,
+			"nodes below it have versions, which would stay; nothing was erased",
+			"add -r to erase those too, or --force to erase only the values of this "
+			"node");
+	return 0;
+}
+
+static void
+report_forgotten(const struct cli *cli, const char *path, uint64_t count, bool has_value)
+{
+	struct json_writer json = json_begin('{');
+
+	json_string(&json, "path", path);
+	json_number(&json, "forgotten", count);
+	if (!confirm(cli, &json, "%" PRIu64 " old value%s erased", count, plural_of_report(count)))
+		return;
+	if (has_value)
+		puts("the present value stays");
+	else if (cli->options.given[OPTION_RECURSIVE])
+		puts("any present values below it stay");
+	puts("the recent history of all unversioned nodes was dropped too");
+	puts("journals, free pages of the databases and earlier backups can still hold old values");
+}
+
 int
 command_versions_forget(struct cli *cli)
 {
@@ -145,21 +230,27 @@ command_versions_forget(struct cli *cli)
 
 	if (code != 0)
 		return code;
-	int error = synod_forget_versions(cli->synod, path, cli->options.given[OPTION_RECURSIVE], 0,
-	                                  &result);
+	int error = synod_stat(cli->synod, path, nullptr, &result);
+	bool has_value = error == SYNOD_OK && result->node.stat.has_data;
 
-	if (error != SYNOD_OK) {
+	code = error == SYNOD_NO_QUORUM || error == SYNOD_TIMEOUT
+	               ? cli_fail(cli, path, error, result)
+	               : check_forget(cli, path, error == SYNOD_NOT_FOUND);
+	synod_result_free(result);
+	if (code != 0)
+		return code;
+	error = synod_forget_versions(cli->synod, path, cli->options.given[OPTION_RECURSIVE], 0,
+	                              &result);
+	if (error == SYNOD_OK)
+		report_forgotten(cli, path, result->deleted, has_value);
+	else if (result != nullptr && result->message != nullptr &&
+	         strstr(result->message, REFUSAL_NEEDS_ACCESS_KEY) != nullptr)
+		code = cli_refuse(
+			path, error,
+			"ACLs are in use, so erasing old values needs the member's access key",
+			"add --access-key");
+	else
 		code = past_fail(cli, path, error, result);
-	} else {
-		struct json_writer json = json_begin('{');
-
-		json_string(&json, "path", path);
-		json_number(&json, "forgotten", result->deleted);
-		if (confirm(cli, &json, "%" PRIu64 " old value%s erased", result->deleted,
-		            plural_of_report(result->deleted)))
-			puts("journals, free pages of the databases and earlier backups can still "
-			     "hold old values");
-	}
 	synod_result_free(result);
 	return code;
 }

@@ -8,6 +8,9 @@
 /* Return the scope of a result of synod_version_scopes() that decides about PATH, or NULL. */
 const struct synod_version_scope *scopes_nearest(const struct synod_past *past, const char *path);
 
+/* Name each excluded subtree at or below PATH, with the CONSEQUENCE for it. */
+void scopes_warn_excluded(const struct cli *cli, const char *path, const char *consequence);
+
 /* Add the findings of `synod doctor`: the size and reach of each history. */
 void scopes_diagnose(struct cli *cli, struct diagnosis *diagnosis);
 

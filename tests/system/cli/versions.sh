@@ -147,6 +147,43 @@ acls() {
 	done
 }
 
+added_acl() {
+	start added-acl
+	synod -q create "$top/fixed" one --acl world:anyone:r
+	stops 0 'fixed: its ACL is lost' synod rollback "$top" --to "$good" --dry-run
+	roll_back 0 -q
+	said 'fixed: its ACL is lost, so an undo needs --without-acls'
+}
+
+wrong_paths() {
+	start wrong
+	stops 3 NOT_FOUND synod rollback "$top/typo" --to "$good"
+	stops 3 NOT_FOUND synod diff "$top/typo" --from "$good"
+	synod -q put "$top/brief" x
+	synod -q delete "$top/brief"
+	says 0 synod rollback "$top/brief" --to "$good"
+	says 0 synod diff "$top/brief" --from "$good"
+
+	top=/late
+	synod -q put -p "$top/a" one
+	synod -q versions keep "$top"
+	stops 1 "you can use that revision.*synod versions $top" synod rollback "$top" --to "$good"
+	good=$(sed -n 's/.*begin at revision \([0-9]*\).*/\1/p' "$out/said")
+	roll_back 0
+}
+
+busy_node() {
+	start busy
+	for value in {1..250}; do synod -q put "$top/a" "$value"; done
+	synod -q put "$top/b" bad
+	stops 1 'last 100 versions.*--skip-gone' synod rollback "$top" --to "$good"
+	said "$top/a: its state"
+	roll_back 0 --skip-gone
+	said "^keep $top/a: "
+	is a 250
+	is b two
+}
+
 other_kinds() {
 	start kinds
 	synod -q put -p "$top/added/child" x --ttl 1h
@@ -158,6 +195,8 @@ other_kinds() {
 	synod -q delete "$top/a"
 	roll_back 0
 	said 'added: it has children that stay'
+	said 'cache: no versions are kept'
+	says 0 synod diff "$top" --from "$good"
 	said 'cache: no versions are kept'
 	is a one
 	is added ''
@@ -237,8 +276,14 @@ forgetting() {
 	synod -q put "$top/a" replaced
 	synod --json log -r /large >"$out/merged"
 	says 1 as_user ann synod versions forget "$top/a"
+	stops 3 'no such node' synod versions forget "$top/typo"
+	stops 3 'no such node' synod versions forget -r "$top/typo"
+	stops 2 'add -r' synod versions forget "$top"
+	says 0 synod log -r / --from "$good" -n 1 # the recent changes are still there
 	says 0 synod versions forget "$top/a"
 	said '^2 old values erased'
+	said 'present value stays'
+	said 'unversioned nodes was dropped'
 	stops 1 'a: its state at that revision is no longer kept' synod rollback "$top" --to "$good"
 	for command in get dump; do says 1 synod "$command" "$top/a" --at "$good"; done
 	says 1 synod diff "$top" --from "$good"
@@ -257,6 +302,13 @@ forgetting() {
 	said 'the history begins at revision'
 	synod -q put "$top/lives" x --ttl 1h
 	synod --json log -r "$top" | jq -se '.[-1] | (.path | endswith("/lives")) and (has("user") | not)'
+	says 0 synod versions forget --force "$top"
+	is db/host db1 --at "$good"
+
+	synod -q access disable
+	says 1 as_user ann synod versions forget "$top/a"
+	said 'erasing old values needs'
+	says 0 as_user ann synod --access-key "$ENSEMBLE_DIR/a/access.key" versions forget "$top/a"
 }
 
 doctor_reports() {
@@ -271,7 +323,7 @@ synod -q create /config
 ensemble_user ann read,write,create,delete,history /config
 ensemble_user writer read,write,create,delete,watch /config
 ensemble_user auditor read,history /config
-parts_start restores_and_undoes times_and_authors permissions acls other_kinds later_sync large_deletions exceeded_size doctor_reports
+parts_start restores_and_undoes times_and_authors permissions acls added_acl wrong_paths busy_node other_kinds later_sync large_deletions exceeded_size doctor_reports
 parts_wait
 parts=()
 parts_start forgetting
