@@ -198,6 +198,27 @@ history_page_fini(struct history_page *page)
 	*page = (struct history_page){};
 }
 
+bool
+history_lacks_path(struct synod *synod, const char *path)
+{
+	struct synod_past_options options = {.recursive = true, .limit = 1};
+	struct synod_result *page = nullptr;
+	bool is_empty;
+
+	if (synod_stat(synod, path, nullptr, nullptr) != SYNOD_NOT_FOUND)
+		return false;
+	do {
+		struct synod_result *previous = page;
+
+		options.after = previous != nullptr ? previous->past->next : nullptr;
+		is_empty = synod_versions(synod, path, &options, &page) == SYNOD_OK &&
+		           page->past->version_count == 0;
+		synod_result_free(previous);
+	} while (is_empty && page->more);
+	synod_result_free(page);
+	return is_empty;
+}
+
 void
 json_history_entry(struct json_writer *json, const struct history_entry *entry)
 {

@@ -45,6 +45,11 @@ void history_merge(struct history_page *page, const struct synod_result *log,
                                const struct synod_read_options *options, struct history_page *page);
 void history_page_fini(struct history_page *page);
 
+#define HISTORY_NO_SUCH_PATH "there is no such node, and no versions at or below it"
+
+/* Return true if that is certainly so for PATH, which is then probably mistyped.  This blocks. */
+bool history_lacks_path(struct synod *synod, const char *path);
+
 /* Write the fields of json_change() into the open object.  A stored version adds time_ms, user,
  * previous and data_gone, and client_name and address if the user may see them. */
 void json_history_entry(struct json_writer *json, const struct history_entry *entry);

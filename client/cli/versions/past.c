@@ -7,6 +7,7 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/units.h"
 #include "client/cli/versions/when.h"
+#include "client/json/history.h"
 #include "shared/protocol/path.h"
 
 constexpr size_t GONE_NAMED_MAX = 10;
@@ -56,25 +57,9 @@ past_fail(const struct cli *cli, const char *path, int error, const struct synod
 int
 past_check_path(const struct cli *cli, const char *path)
 {
-	struct synod_past_options options = {.recursive = true, .limit = 1};
-	struct synod_result *page = nullptr;
-	bool is_empty;
-
-	if (synod_stat(cli->synod, path, nullptr, nullptr) != SYNOD_NOT_FOUND)
-		return 0;
-	do {
-		struct synod_result *previous = page;
-
-		options.after = previous != nullptr ? previous->past->next : nullptr;
-		is_empty = synod_versions(cli->synod, path, &options, &page) == SYNOD_OK &&
-		           page->past->version_count == 0;
-		synod_result_free(previous);
-	} while (is_empty && page->more);
-	synod_result_free(page);
-	return is_empty ? cli_refuse(path, SYNOD_NOT_FOUND,
-	                             "there is no such node, and no versions at or below it",
-	                             "check the path")
-	                : 0;
+	return history_lacks_path(cli->synod, path)
+	               ? cli_refuse(path, SYNOD_NOT_FOUND, HISTORY_NO_SUCH_PATH, "check the path")
+	               : 0;
 }
 
 static int

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/json/history.h"
 #include "server/gateway/rest/moment.h"
 #include "server/gateway/rest/rest.h"
 
@@ -134,6 +135,8 @@ roll_back(struct request *request)
 
 		if (request->since > result->revision)
 			exchange_fail(exchange, SYNOD_BAD_ARGUMENT, "if_revision is in the future");
+		else if (past->node_count == 0 && history_lacks_path(request->synod, path))
+			exchange_fail(exchange, SYNOD_NOT_FOUND, HISTORY_NO_SUCH_PATH);
 		else
 			plan_and_execute(request, is_recursive ? result : &node);
 	}

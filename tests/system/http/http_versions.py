@@ -138,6 +138,7 @@ def a_rollback_does_what_its_preview_showed_or_nothing() -> None:
     assert [(step["action"], step.get("data")) for step in preview["changes"]] == [
         ("delete", None), ("update", "good"), ("create", "good")]
     roll_back(target, "cat", 403)
+    roll_back(f"config/mistyped?recurse&to={good}", status=404)
     put({"/config/app/same": "good"})
     roll_back(f"{target}&if_revision={preview['revision']}", status=412)
     assert values("config/app") == before
