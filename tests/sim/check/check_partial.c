@@ -4,11 +4,12 @@
  *
  *   1. The leader's links do that.  It must be replaced, although it is heard again each time.
  *   2. A minority is down, and all other links pause for up to two timeouts.  The leader must stay.
- *   3. A follower's disk is slow, and its link fails for 3 s of every 4.  It must not be ready
- * while it has not applied for 5 s what it knows to be chosen.
+ *   3. A follower waits for its slow journal, as before a backup, and its link fails for 3 s of
+ *      every 4.  It must not be ready while it has not applied for 5 s what it knows to be chosen.
  *   4. A member is stopped.  That takes at most 5 s, and no client loses its connection.
  */
 #include "client/api/handle.h"
+#include "server/executor/internal.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -139,6 +140,7 @@ expect_unready_if_behind(const struct check_partial *check)
 {
 	const struct member *member = check->victim->member;
 
+	member->executor->awaits_journal = check->victim->fixed_sync_us > 0;
 	if (member->watchdog.state == READINESS_OK &&
 	    paxos_behind_ms(member->paxos, member->now_ms) > WATCHDOG_MS)
 		world_fail(check->world, "partial", "%s is ready, although it applies nothing",
