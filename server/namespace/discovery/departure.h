@@ -7,6 +7,9 @@
  *
  *   the owner deletes with the condition OWNER    the cause is CLOSED
  *   any other request deletes                     a write in the same revision removes "leaving"
+ *
+ * A tombstone (tree/cut.h) visits no record, so it leaves that flag.  If a large service is deleted
+ * during a handover, a standby therefore registers again.
  */
 #ifndef SERVER_NAMESPACE_DISCOVERY_DEPARTURE_H
 #define SERVER_NAMESPACE_DISCOVERY_DEPARTURE_H
