@@ -6,7 +6,7 @@
  * marked command by its effect, and undoes it with NO_SPACE unless each executed operation is
  *
  *   a read or a condition;
- *   a removal       DELETE, RELEASE, or a SET that removes the data of a node;
+ *   a removal       DELETE, RELEASE, ACK, or a SET that removes the data of a node;
  *   a withdrawal    the record of an existing instance goes from in service to critical or
  *                   draining, or from one of these to both, or another of its checks fails;
  *   a new host      the first drain of a host creates its node record, from feature level 5 on;

@@ -171,7 +171,7 @@ enum condition_kind {
 	CONDITION_CHILDREN_VERSION = 7,
 	CONDITION_CHILDREN = 8, /* how many */
 	CONDITION_TOKEN =
-		9, /* relation EQUAL: a present holder of the lock has it.  FENCED if not */
+		9, /* EQUAL: a holder of the lock, or the item's claim, has it; or FENCED */
 	/* These two compare the low 32 bits, as ZooKeeper's clients need. */
 	CONDITION_VERSION_32 = 10,
 	CONDITION_ACL_VERSION = 11,
@@ -230,6 +230,10 @@ struct operation {
 	bool sets_kind;       /* an existing record gets KIND even if that is persistent */
 
 	uint64_t delta; /* of ADD, in two's complement */
+
+	/* Queues. */
+	uint64_t level; /* the feature level that a consumer needs; the leader checks it */
+	bool is_unseen; /* the program never got the item, so there is no pause */
 
 	/* Stored versions. */
 	uint64_t time_ms;    /* Unix time */

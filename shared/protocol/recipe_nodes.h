@@ -5,7 +5,8 @@
  *
  *     item-N         an item that was never claimed
  *     item+data-N    the same item from its first claim until it is acknowledged or taken
- *     item+claim-N   ephemeral: the current claim, whose token is the revision of its creation
+ *     item+claim-N   ephemeral: the current claim, whose token is the revision of its creation;
+ *                    with a TTL instead: the pause after a NACK
  *     item+count-N   empty: the counter of an item that has been claimed and has kept its name
  *
  * Items are in the order of their names.  So from feature level 9 on, a number of more than ten

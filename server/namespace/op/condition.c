@@ -3,6 +3,7 @@
 #include "server/namespace/access/permission.h"
 #include "server/namespace/lock/lock.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/recipes/claim.h"
 #include "server/namespace/state.h"
 #include "server/namespace/tree/cache.h"
 #include "server/namespace/tree/node.h"
@@ -71,8 +72,12 @@ holds(struct namespace *namespace, const struct condition *condition, struct sli
 	struct node *node;
 	int error;
 
-	if (condition->kind == CONDITION_TOKEN)
-		return lock_has_holder(namespace, path, condition->number, result);
+	if (condition->kind == CONDITION_TOKEN) {
+		error = lock_has_holder(namespace, path, condition->number, result);
+		if (error != SYNOD_OK || *result || !level_has(namespace->level, RULE_CLAIM_GUARDS))
+			return error;
+		return claim_is_current(namespace, path, condition->number, result);
+	}
 	error = node_find(namespace, path, &node);
 	if (error == SYNOD_OK)
 		*result = condition_holds(condition, node);

@@ -76,10 +76,10 @@ int
 operation_run_step(struct namespace *namespace, const struct operation *step, struct answer *answer)
 {
 	struct answer own = {.result = &namespace->results};
-	int error;
+	size_t size = own.result->size; /* of the results of a transaction around it */
+	int error = operation_run(namespace, step, &own);
 
-	buffer_clear(own.result);
-	error = operation_run(namespace, step, &own);
+	own.result->size = size;
 	if (own.error != SYNOD_OK)
 		answer_error(answer, own.error, own.why);
 	return error;
