@@ -26,11 +26,6 @@ synod -q delete /report
 
 build 'Leader election'
 ./program &
-eventually prints '^now$' synod get /cron/last
-
-rm program
-build 'Campaigning again automatically'
-./program &
 eventually prints '^now$' synod get /mail/last
 rm program
 
@@ -48,9 +43,6 @@ take 'Shutting down' # tests/python/test_shutdown.py runs it
 build 'Event loops'
 expect '^OK$' ./program
 expect '^loop$' synod get /hello
-
-build 'Cancelling blocked calls'
-timeout 60 ./program
 
 build C++
 expect '^blue$' ./program

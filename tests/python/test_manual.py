@@ -62,7 +62,7 @@ EXAMPLES = {
     "python-queue": ("python", "Queues", "print"),
     "python-service": ("python", "Registration", ""),
     "c-lock": ("libraries", "Locks", "synod_put"),
-    "c-election": ("libraries", "Campaigning again automatically", ""),
+    "c-election": ("libraries", "Leader election", ""),
     "c-queue": ("libraries", "Queues", "synod_queue_ack"),
     "c-service": ("libraries", "Registration", ""),
     "sh-lock": ("locks", "Timeouts and try-lock", ""),

@@ -239,7 +239,8 @@ def command_of_guide(page, directory, name, port, drain):
         return [sys.executable, "-W", "error", "-c", code.replace("drain=5", f"drain={drain}")]
     build, program = os.path.realpath(os.environ["SYNOD_BIN"]), directory / "program"
     subprocess.run(["env", "-u", "LD_PRELOAD", os.environ.get("CC", "cc"), "-Wall", "-Werror", "-pthread",
-                    *os.environ["EXAMPLE_CFLAGS"].split(), f"-I{build}/include", "-o", program, "-xc", "-", "-xnone",
+                    *os.environ["EXAMPLE_CFLAGS"].split(), f"-I{build}/include", "-o", program,
+                    "-include", "tests/python/shutdown_server.h", "-xc", "-", "-xnone",
                     f"{build}/libsynod.so.1", f"-Wl,-rpath,{build}"],
                    input=code.replace("5000", str(round(drain * 1000))), text=True, check=True)
     return [program]
