@@ -75,7 +75,7 @@ var codeTexts = map[Code]string{
 	ErrSessionEnded:   "the session has ended",
 	ErrNoChildren:     "a node owned by a session or lease cannot have children",
 	ErrNoLease:        "no such lease or session",
-	ErrFenced:         "the guard's lock is not held with this fencing token",
+	ErrFenced:         "the lock or claim is not held with this fencing token",
 	ErrNotHeld:        "the lock is not held",
 	ErrHeld:           "the lock has another holder",
 	ErrNotALock:       "the node is not a lock",

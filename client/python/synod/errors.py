@@ -95,7 +95,7 @@ class NoLease(Error):
 
 
 class Fenced(Error):
-    """The guard's lock is not held with this fencing token."""
+    """The lock or claim is not held with this fencing token."""
     code = 10
 
 

@@ -20,8 +20,8 @@ public enum ErrorCode {
     NO_CHILDREN(8, "a node owned by a session or lease cannot have children"),
     /** No such lease or session. */
     NO_LEASE(9, "no such lease or session"),
-    /** The guard's lock is not held with this fencing token. */
-    FENCED(10, "the guard's lock is not held with this fencing token"),
+    /** The lock or claim is not held with this fencing token. */
+    FENCED(10, "the lock or claim is not held with this fencing token"),
     /** The lock is not held. */
     NOT_HELD(11, "the lock is not held"),
     /** The lock has another holder. */
