@@ -1,4 +1,4 @@
-/* The web server that the program in "Shutting down" of docs/using/libraries.md starts and stops. */
+/* The web server of the program in "Shutting down" of docs/using/libraries.md. */
 #include <arpa/inet.h>
 #include <poll.h>
 #include <pthread.h>

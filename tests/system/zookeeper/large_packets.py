@@ -17,7 +17,7 @@ from waiting import wait_until
 from web import tls_context
 
 MIB = 1 << 20
-RESIDENT_MAX_MIB = 35 + 8 + 64 + 16 + 2 * 64 + 45  # the sizing in docs/reference/limits.md, for few connections
+RESIDENT_MAX_MIB = 35 + 8 + 64 + 16 + 2 * 64 + 45  # the sizing in docs/internals/member.md, for few connections
 CHECK, ADDRESS, LOG, PID = sys.argv[1:]
 TLS = tls_context("admin") if os.environ.get("ENSEMBLE_PKI") else None
 

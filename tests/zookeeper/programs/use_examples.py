@@ -15,7 +15,7 @@ from jvm import class_path, client_version
 from zookeeper_server import JAVA
 
 EXAMPLES = SOURCES.parents[2] / "examples" / "compatibility"
-JARS = ["curator-recipes", "curator-x-discovery", "jackson-core", "slf4j-nop"]  # as in docs/compatibility/zookeeper.md
+JARS = ["curator-recipes", "curator-x-discovery", "jackson-core", "slf4j-nop"]  # as in examples/README.md
 CLASS_PATH = class_path(debian_jars=JARS)
 ELECTION, LOCK = "/apps/shop/election", "/apps/shop/lock"
 
