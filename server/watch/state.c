@@ -63,7 +63,7 @@ watches_initial_size(struct watches *watches, struct namespace *namespace,
 	size_t hint;
 
 	if (watch_request_decode(body, &request, &why) != SYNOD_OK ||
-	    !(request.flags & WATCH_INITIAL))
+	    !(request.flags & WATCH_INITIAL) || request.scope == WATCH_QUEUE)
 		return 0;
 	estimate.with_data = (request.flags & WATCH_WITH_DATA) != 0;
 	if (request.scope != WATCH_OWNED)
@@ -246,7 +246,7 @@ state_gather(struct watches *watches, struct namespace *namespace, struct watch 
 	struct state *state = &watches->state;
 	uint64_t session = 0;
 	struct slice path = watch_path(watch, &session);
-	int failure;
+	int failure = SYNOD_OK;
 
 	CHECK(watch->spool == NULL);
 	buffer_clear(&state->pieces);
@@ -267,7 +267,7 @@ state_gather(struct watches *watches, struct namespace *namespace, struct watch 
 		failure = namespace_each_owned(namespace, session, gather_contender, state);
 	else if (watch->scope == WATCH_OWNED)
 		failure = namespace_each_owned(namespace, session, gather_item, state);
-	else
+	else if (watch->scope != WATCH_QUEUE)
 		failure = namespace_each_node(namespace, path, watch->scope, gather_item, state);
 	if (failure == SYNOD_OK)
 		failure = namespace_acl_fault(namespace);

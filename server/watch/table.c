@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/watch/turns.h"
 #include "shared/base/check.h"
 #include "shared/protocol/path.h"
 
@@ -62,6 +63,12 @@ find_spot(const struct watch_table *table, uint64_t hash, const uint8_t *key, si
 	return NULL;
 }
 
+struct spot *
+watch_table_spot(const struct watch_table *table, struct slice path)
+{
+	return find_spot(table, hash_key(path.bytes, path.size), path.bytes, path.size);
+}
+
 static struct spot *
 add_spot(struct watch_table *table, struct slice key)
 {
@@ -80,10 +87,8 @@ add_spot(struct watch_table *table, struct slice key)
 static void
 drop_spot_if_empty(struct watch_table *table, struct spot *spot)
 {
-	for (unsigned i = 0; i < WATCH_SUBTREE; i++) {
-		if (spot->watches[i])
-			return;
-	}
+	if (spot->watch_count > 0)
+		return;
 	hash_map_remove(&table->spots, &spot->by_key);
 	free(spot);
 }
@@ -155,13 +160,14 @@ watch_table_fini(struct watch_table *table)
 	CHECK(table->watches.count == 0);
 	CHECK(table->spots.count == 0);
 	CHECK(table->subscribers.count == 0);
+	deadlines_fini(&table->queue_checks);
 	hash_map_fini(&table->spots);
 	hash_map_fini(&table->watches);
 	hash_map_fini(&table->subscribers);
 }
 
 static void
-link_watch(struct watch_table *table, struct watch *watch)
+link_to_spot(struct watch *watch)
 {
 	unsigned list = watch->scope == WATCH_OWNED ? 0 : watch->scope - 1u;
 	struct watch **first = &watch->spot->watches[list];
@@ -171,6 +177,23 @@ link_watch(struct watch_table *table, struct watch *watch)
 	if (watch->next)
 		watch->next->link = &watch->next;
 	*first = watch;
+}
+
+static void
+unlink_from_spot(struct watch *watch)
+{
+	*watch->link = watch->next;
+	if (watch->next)
+		watch->next->link = watch->link;
+}
+
+static void
+link_watch(struct watch_table *table, struct watch *watch)
+{
+	if (watch->scope == WATCH_QUEUE)
+		turns_join(table, watch);
+	else
+		link_to_spot(watch);
 	watch->next_of = watch->subscriber->watches;
 	watch->link_of = &watch->subscriber->watches;
 	if (watch->next_of)
@@ -212,9 +235,10 @@ watch_table_remove(struct watch_table *table, struct watch *watch)
 {
 	CHECK(watch->queue == QUEUE_NONE);
 	hash_map_remove(&table->watches, &watch->by_number);
-	*watch->link = watch->next;
-	if (watch->next)
-		watch->next->link = watch->link;
+	if (watch->scope == WATCH_QUEUE)
+		turns_leave(table, watch);
+	else
+		unlink_from_spot(watch);
 	*watch->link_of = watch->next_of;
 	if (watch->next_of)
 		watch->next_of->link_of = watch->link_of;

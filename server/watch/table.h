@@ -5,8 +5,11 @@
 #ifndef SERVER_WATCH_TABLE_H
 #define SERVER_WATCH_TABLE_H
 
+#include <sys/queue.h>
+
 #include "server/watch/spool.h"
 #include "server/watch/watches.h"
+#include "shared/base/deadlines.h"
 #include "shared/base/hash_map.h"
 
 /* The next change to tell. */
@@ -35,7 +38,12 @@ enum watch_queue {
 struct watch {
 	struct subscriber *subscriber;
 	struct spot *spot;
-	struct watch *next, **link;             /* of the same spot and scope */
+	union {
+		struct {
+			struct watch *next, **link; /* of the same spot and scope */
+		};
+		TAILQ_ENTRY(watch) waiting; /* the same for WATCH_QUEUE */
+	};
 	struct watch *next_of, **link_of;       /* of the same connection */
 	struct hash_entry by_number;            /* by connection and number */
 	struct watch *queue_next, **queue_link; /* unless live */
@@ -53,6 +61,7 @@ struct watch {
 	bool takes_early_state; /* WATCH_EARLY_STATE, until its first state has been read */
 	bool is_of_locks;       /* WATCH_LOCKS */
 	bool is_paid_for;       /* it counts against the limit of watches */
+	bool had_turn;          /* WATCH_QUEUE */
 	bool owes_rest;         /* its last event said that more of the revision follows */
 	/* Changes that its user might not know of: of nodes that the ensemble uses itself, and of
 	 * others at or below a place (NULL: none). */
@@ -71,6 +80,7 @@ struct place {
 struct spot {
 	struct hash_entry by_key;
 	struct watch *watches[WATCH_SUBTREE]; /* by scope; of a session all in the first */
+	struct waiters *waiters;              /* those with WATCH_QUEUE, or NULL */
 	uint32_t watch_count;
 	uint16_t key_size;
 	uint8_t key[];
@@ -122,7 +132,9 @@ struct subscriber {
 
 struct watch_table {
 	struct hash_map spots, watches, subscribers;
-	struct subscriber *first; /* of all */
+	struct subscriber *first;      /* of all */
+	struct deadlines queue_checks; /* see turns.h */
+	size_t queue_count;            /* of spots with waiters */
 };
 
 void watch_table_fini(struct watch_table *table);
@@ -140,6 +152,9 @@ struct watch *watch_table_add(struct watch_table *table, struct subscriber *subs
                               const struct watch_request *request, uint64_t session);
 /* It is in no queue. */
 void watch_table_remove(struct watch_table *table, struct watch *watch);
+
+/* Return NULL if PATH is not watched. */
+struct spot *watch_table_spot(const struct watch_table *table, struct slice path);
 
 /* The watch's path; empty for what a session owns, and then *SESSION is which. */
 struct slice watch_path(const struct watch *watch, uint64_t *session);

@@ -7,6 +7,7 @@
 #include "server/namespace/revision.h"
 #include "server/watch/node_acls.h"
 #include "server/watch/table.h"
+#include "server/watch/turns.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -245,7 +246,7 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 				*error = refuse_state(watches->state.refusal, result);
 			return failure;
 		}
-	} else if (from <= applied && from <= *revision) {
+	} else if (from <= applied && from <= *revision && request.scope != WATCH_QUEUE) {
 		queue_add(watches, watch, (struct position){from, request.ordinal});
 		/* If nothing of the past is for it, only a mark tells how far it has come. */
 		if (watch->subscriber->marked >= from)
@@ -363,6 +364,7 @@ add_changes(struct watches *watches, const struct namespace *namespace, struct s
 		CHECK(change->revision == revision);
 		publication.change_told = change;
 		watch_table_match(&watches->table, change, hit_if_live, &publication);
+		turns_on_change(&watches->table, change);
 		publication.change++;
 	}
 }
@@ -389,6 +391,7 @@ mark_if_live(void *context, const struct change *change)
 
 	publication->change_told = change;
 	watch_table_match(&publication->watches->table, change, hit_if_live, publication);
+	turns_on_change(&publication->watches->table, change);
 	return true;
 }
 
@@ -460,7 +463,8 @@ apply_rules(struct watches *watches, const struct namespace *namespace, struct w
 		watch_deny(watches, namespace, watch);
 		return;
 	}
-	if (bypass_has_changed || watch_may_make_up(namespace, watch) ||
+	if (watch->scope == WATCH_QUEUE || bypass_has_changed ||
+	    watch_may_make_up(namespace, watch) ||
 	    watch_visibility(namespace, watch) != watch->visibility ||
 	    (watch->is_of_locks && watch_told_from(namespace, watch) > watches->told))
 		queue_for_state(watches, watch);

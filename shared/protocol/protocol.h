@@ -478,6 +478,7 @@ enum watch_scope {
 	WATCH_CHILDREN = 2, /* it and its children */
 	WATCH_SUBTREE = 3,  /* it and everything below */
 	WATCH_OWNED = 4,    /* what this connection's session owns or owned; the path is "/" */
+	WATCH_QUEUE = 5,    /* no changes, but turns to take an item of the queue at the path */
 };
 
 enum watch_flags {

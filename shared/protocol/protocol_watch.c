@@ -27,7 +27,7 @@ complaint(const struct watch_request *watch, int *error)
 	if (*error != SYNOD_OK)
 		return why;
 	*error = SYNOD_UNSUPPORTED;
-	if (watch->scope < WATCH_NODE || watch->scope > WATCH_OWNED)
+	if (watch->scope < WATCH_NODE || watch->scope > WATCH_QUEUE)
 		return "unknown scope of a watch";
 	if ((watch->flags & ~(uint32_t)WATCH_FLAGS_KNOWN) != 0)
 		return "unknown flag of a watch";

@@ -277,6 +277,17 @@ load_page(struct namespace *namespace, struct queue *queue)
 
 /* ---- finding ---- */
 
+/* The result is valid until the namespace is used again. */
+static struct slice
+stored_path(struct namespace *namespace, const struct queue *queue, const struct item *item)
+{
+	struct slice path = item_path(&namespace->name, buffer_slice(&queue->path),
+	                              item->has[ITEM_DATA] ? ITEM_DATA : ITEM_NEW, number_of(item));
+
+	CHECK(!namespace->name.failed);
+	return path;
+}
+
 /* Only a rule on an item can hide it, and the meter has charged for the rules below the queue. */
 static const struct item *
 first_readable(struct namespace *namespace, const struct queue *queue, const struct sorted_set *set)
@@ -285,12 +296,7 @@ first_readable(struct namespace *namespace, const struct queue *queue, const str
 	const struct item *item;
 
 	for (; (item = sorted_set_at(set, at)) != NULL; at = sorted_set_next(set, at)) {
-		struct slice path =
-			item_path(&namespace->name, buffer_slice(&queue->path),
-		                  item->has[ITEM_DATA] ? ITEM_DATA : ITEM_NEW, number_of(item));
-
-		CHECK(!namespace->name.failed);
-		if (access_permits(namespace, ACCESS_READ, path))
+		if (access_permits(namespace, ACCESS_READ, stored_path(namespace, queue, item)))
 			break;
 	}
 	return item;
@@ -325,4 +331,45 @@ queue_index_find(struct namespace *namespace, struct slice path, struct queue_fr
 		set_text(&front->number, number_of(first));
 	}
 	return SYNOD_OK;
+}
+
+/* ---- counting ---- */
+
+static void
+count_in(struct namespace *namespace, const struct queue *queue, const struct sorted_set *set,
+         const struct slice *user, size_t limit, struct queue_count *result)
+{
+	struct sorted_position at = {0};
+	const struct item *item;
+
+	for (; result->count < limit && (item = sorted_set_at(set, at)) != NULL;
+	     at = sorted_set_next(set, at)) {
+		if (user != NULL && !namespace_permits(namespace, *user, ACCESS_READ | ACCESS_WATCH,
+		                                       stored_path(namespace, queue, item)))
+			continue;
+		if (result->count++ == 0)
+			result->first = hash_bytes(key_of(item));
+	}
+}
+
+int
+queue_index_count(struct namespace *namespace, struct slice path, const struct slice *user,
+                  size_t limit, struct queue_count *result)
+{
+	struct queue *queue = find_queue(&namespace->queues, path);
+
+	if (queue == NULL)
+		queue = add_queue(&namespace->queues, path);
+	for (;;) {
+		int error;
+
+		*result = (struct queue_count){0};
+		count_in(namespace, queue, &queue->returned, user, limit, result);
+		count_in(namespace, queue, &queue->fresh, user, limit, result);
+		if (queue->is_complete || result->count == limit)
+			return SYNOD_OK;
+		error = load_page(namespace, queue);
+		if (error != SYNOD_OK)
+			return error;
+	}
 }

@@ -30,6 +30,15 @@ struct queue_front {
 /* Find the first unclaimed item at PATH that the user may read.  This invalidates node pointers. */
 int queue_index_find(struct namespace *namespace, struct slice path, struct queue_front *front);
 
+struct queue_count {
+	size_t count;
+	uint64_t first; /* a hash that identifies one of the first items */
+};
+
+/* Count up to LIMIT unclaimed items at PATH that USER may read and watch; with NULL, any items. */
+int queue_index_count(struct namespace *namespace, struct slice path, const struct slice *user,
+                      size_t limit, struct queue_count *result);
+
 /* The node CHANGED has been created, written or deleted. */
 void queue_index_on_change(struct hash_map *queues, const struct node *changed);
 

@@ -76,7 +76,7 @@ bad_requests_are_refused_with_a_reason(void **state)
 	bad = good;
 	bad.scope = 0;
 	assert_refused(bad, SYNOD_UNSUPPORTED);
-	bad.scope = WATCH_OWNED + 1;
+	bad.scope = WATCH_QUEUE + 1;
 	assert_refused(bad, SYNOD_UNSUPPORTED);
 	bad = good;
 	bad.flags = WATCH_FLAGS_KNOWN + 1;

@@ -1,0 +1,32 @@
+/*
+ * QUEUE watches: the consumers that wait for an item of a queue, and their turns.
+ *
+ * Such a watch is always live and gets no changes.  A turn is an empty STATE, because unlike
+ * CHANGES it may repeat a revision.  Turns follow from the present state: whatever may have freed
+ * an item only schedules a check, which counts the free items in the queue's index.
+ *
+ * A check gives one turn for each new free item, to the watches that have had none for longest and
+ * whose users may see a free item.  While any item is free, rounds repeat its turn.  If the same
+ * item stays first, each round reaches more watches, and once it reaches all, rounds become rarer.
+ */
+#ifndef SERVER_WATCH_TURNS_H
+#define SERVER_WATCH_TURNS_H
+
+#include "server/watch/table.h"
+
+/* WATCH is being added to TABLE, or removed from it. */
+void turns_join(struct watch_table *table, struct watch *watch);
+void turns_leave(struct watch_table *table, struct watch *watch);
+
+/* CHANGE has been applied. */
+void turns_on_change(struct watch_table *table, const struct change *change);
+
+/* Items or permissions of the queue of WATCH may have changed without turns_on_change(). */
+void turns_recheck(struct watch_table *table, const struct watch *watch);
+
+bool turns_are_due(const struct watches *watches);
+
+/* Make a bounded number of the checks that are due.  Returns SYNOD_OK, or a fault. */
+int turns_give(struct watches *watches, struct namespace *namespace);
+
+#endif
