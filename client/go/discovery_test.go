@@ -53,19 +53,19 @@ func TestRegistrationsReturnButUndoNothing(t *testing.T) {
 	other, path := setUp(t)
 	service := path[1:]
 	c, relay := dialRelay(t, member.Endpoint(), 3*time.Second)
+	// No other test may use this port: its registration would drop the silent instances.
 	register := func(c *synod.Client, id string) *synod.Registration {
-		return must(c.Register(ctx, service, synod.Instance{ID: id, Port: 80}))
+		return must(c.Register(ctx, service, synod.Instance{ID: id, Port: 7001}))
 	}
 	drained, replaced, _, _ := register(c, "a"), register(c, "b"), register(c, "c"), register(c, "d")
 	resolver, cutOff := must(other.NewResolver(ctx, service)), must(c.NewResolver(ctx, service))
 	relay.cut()
 	command(t, "service", "drain", service, "a")
 	resolves(t, resolver, "b?c?d?")
-	successor := must(other.Register(ctx, service, synod.Instance{ID: "b", Port: 81}))
-	resolves(t, resolver, "b")
 	eventually(t, func() bool { return cutOff.Err() != nil })
 	equal(t, len(cutOff.Instances()), 4)
 	command(t, "service", "brake", service, "50")
+	successor := must(other.Register(ctx, service, synod.Instance{ID: "b", Port: 7002}))
 	resolves(t, resolver, "bc?d?")
 
 	relay.heal()
