@@ -434,6 +434,20 @@ play_removal_during_handover(void)
 	delete_tree("/services/handed-over");
 }
 
+/* TOMBSTONES_END_HANDOVERS */
+static void
+play_large_removal_during_handover(void)
+{
+	struct client owner = open_session("");
+
+	send_for_children(OPERATION(PUT, "/services/large", .flags = OP_PARENTS), 550);
+	SEND(&owner, PUT, "/services/large/shared",
+	     VALUE("{\"port\":9,\"sharing\":{\"leaving\":true}}"), .kind = NODE_EPHEMERAL);
+	delete_tree("/services/large");
+	collect_after(0);
+	collect_after(0);
+}
+
 #define AGENT_FIELDS "\"format\":2,\"host\":\"5f0c0000-0000-0000-0000-000000000000 web1 10.0.0.1\""
 
 /* ATOMIC_HOST_DRAINS, DRAINS_PER_AGENT */
@@ -800,6 +814,7 @@ play_all(void)
 		play_recipes();
 	}
 	if (level >= 8) {
+		play_large_removal_during_handover();
 		play_lasting_recipes();
 		play_versions();
 	}

@@ -7,9 +7,6 @@
  *
  *   the owner deletes with the condition OWNER    the cause is CLOSED
  *   any other request deletes                     a write in the same revision removes "leaving"
- *
- * A tombstone (tree/cut.h) visits no record, so it leaves that flag.  If a large service is deleted
- * during a handover, a standby therefore registers again.
  */
 #ifndef SERVER_NAMESPACE_DISCOVERY_DEPARTURE_H
 #define SERVER_NAMESPACE_DISCOVERY_DEPARTURE_H
@@ -24,5 +21,8 @@ bool departure_is_deregistration(const struct namespace *namespace,
 
 /* NODE is about to be deleted.  Returns SYNOD_OK or a fault. */
 int departure_cancel(struct namespace *namespace, struct node *node);
+
+/* The same for the descendants of PATH, because a tombstone (tree/cut.h) visits none of them. */
+int departure_cancel_below(struct namespace *namespace, struct slice path);
 
 #endif

@@ -55,6 +55,12 @@ discovery_is_deregistration(const struct namespace *namespace, const struct oper
 	return departure_is_deregistration(namespace, operation, node);
 }
 
+int
+discovery_before_delete_below(struct namespace *namespace, struct slice path)
+{
+	return departure_cancel_below(namespace, path);
+}
+
 void
 discovery_before_write(struct namespace *namespace, struct slice path, struct slice old,
                        struct slice data)

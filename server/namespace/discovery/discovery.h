@@ -30,6 +30,8 @@ int discovery_prepare_takeover(struct namespace *namespace, const struct node *n
 /* Return true if OPERATION, a DELETE of NODE, has the cause CLOSED (departure.h). */
 bool discovery_is_deregistration(const struct namespace *namespace,
                                  const struct operation *operation, const struct node *node);
+/* The descendants of PATH are about to be deleted.  This may change them. */
+int discovery_before_delete_below(struct namespace *namespace, struct slice path);
 
 /* ---- for write.c ---- */
 

@@ -192,8 +192,11 @@ op_delete(struct namespace *namespace, const struct operation *operation, struct
 	previous = previous_of(namespace, operation, node);
 	namespace->cause =
 		discovery_is_deregistration(namespace, operation, node) ? CAUSE_CLOSED : cause;
-	if (node->stat.children > 0)
-		error = delete_descendants(namespace, operation->path, &count);
+	if (node->stat.children > 0) {
+		error = discovery_before_delete_below(namespace, operation->path);
+		if (error == SYNOD_OK)
+			error = delete_descendants(namespace, operation->path, &count);
+	}
 	if (error == SYNOD_OK)
 		error = delete_top(namespace, operation->path);
 	namespace->cause = cause;

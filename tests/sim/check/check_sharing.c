@@ -44,22 +44,6 @@ check_sharing_change(struct living *living, const struct chronicled *change,
 		note_removal(&living->clients[i], change);
 }
 
-/* A tombstone leaves the flag "leaving" in place: see server/namespace/discovery/departure.h. */
-static bool
-may_be_hidden_by_tombstone(const struct living *living, const struct chronicled *change)
-{
-	const struct chronicle *chronicle = living->chronicle;
-
-	for (const struct chronicled *later = change + 1;
-	     later < chronicle->changes + chronicle->count && later->revision == change->revision;
-	     later++) {
-		if (later->kind == SYNOD_DELETED &&
-		    path_is_within(slice_of(change->path), slice_of(later->path)))
-			return living->world->options.cut_nodes > 0;
-	}
-	return false;
-}
-
 static const char *
 fault_of_deletion(struct living *living, const struct chronicled *change,
                   const struct replayed *before, const struct commanded *command)
@@ -73,7 +57,9 @@ fault_of_deletion(struct living *living, const struct chronicled *change,
 	if (change->cause != SYNOD_CAUSE_REQUEST || strcmp(change->path, SHARED_PATH) != 0 ||
 	    !level_has((unsigned)command->level, RULE_DEREGISTRATION_CAUSE))
 		return NULL;
-	if (sharing_of(before).is_leaving && !may_be_hidden_by_tombstone(living, change))
+	if (sharing_of(before).is_leaving &&
+	    (living->world->options.cut_nodes == 0 ||
+	     level_has((unsigned)command->level, RULE_TOMBSTONES_END_HANDOVERS)))
 		return "a removal looks like a deregistration";
 	return living->services.removal_count-- == 0 ? "a deregistration looks like a removal"
 	                                             : NULL;

@@ -5,6 +5,7 @@
 #define PATH    "/services/web/a"
 #define PLAIN   "{\"port\":80}"
 #define LEAVING "{\"sharing\":{\"leaving\":true,\"own_drain\":true},\"port\":80}"
+#define STAYING "{\"port\":80,\"sharing\":{\"own_drain\":true}}"
 
 static struct party
 start(struct fixture *fixture, const char *path, const char *text)
@@ -75,7 +76,6 @@ static void
 a_removal_first_cancels_the_handover(void **state)
 {
 	static const char *const removed[] = {PATH, "/services/web"};
-	static const char expected[] = "{\"port\":80,\"sharing\":{\"own_drain\":true}}";
 	struct party other = join(*state, 1);
 
 	for (size_t i = 0; i < sizeof removed / sizeof removed[0]; i++) {
@@ -84,9 +84,41 @@ a_removal_first_cancels_the_handover(void **state)
 		delete_as(*state, &other, removed[i], 0);
 		assert_int_equal(last_change(*state, 0).kind, CHANGE_MODIFIED);
 		assert_int_equal(last_change(*state, 0).owner, owner.session);
-		assert_true(slice_equal(last_change(*state, 0).data, slice_of(expected)));
+		assert_true(slice_equal(last_change(*state, 0).data, slice_of(STAYING)));
 		assert_deleted(*state, 1, CAUSE_REQUEST);
 	}
+}
+
+static bool
+judge_first_change(void *is_cancelled, const struct change *change)
+{
+	*(bool *)is_cancelled =
+		change->kind == CHANGE_MODIFIED && slice_equal(change->data, slice_of(STAYING));
+	return false;
+}
+
+static void
+a_tombstone_first_cancels_the_handover(void **)
+{
+	static const char *const removed[] = {"/services/web", "/services"};
+	struct fixture fixture;
+	struct party owner;
+
+	fixture_open_with(&fixture, ":memory:", &(struct namespace_options){.cut_nodes = 1});
+	for (size_t i = 0; i < sizeof removed / sizeof removed[0]; i++) {
+		uint64_t registered;
+		bool is_cancelled = false;
+
+		owner = start(&fixture, PATH, LEAVING);
+		registered = namespace_revision(fixture.namespace);
+		delete_as(&fixture, &owner, removed[i], 0);
+		assert_int_equal(fixture.namespace->cuts.count, i + 1);
+		assert_int_equal(namespace_each_change(fixture.namespace, registered + 1,
+		                                       judge_first_change, &is_cancelled),
+		                 SYNOD_OK);
+		assert_true(is_cancelled);
+	}
+	fixture_close(&fixture);
 }
 
 static void
@@ -113,6 +145,7 @@ main(void)
 		TEST(a_deregistration_has_the_cause_closed),
 		TEST(other_deletions_have_the_cause_request),
 		TEST(a_removal_first_cancels_the_handover),
+		cmocka_unit_test(a_tombstone_first_cancels_the_handover),
 		cmocka_unit_test(both_look_alike_at_level_7),
 	};
 
