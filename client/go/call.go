@@ -20,6 +20,7 @@ const (
 	opTxn           = 14
 	opAcquire       = 16
 	opRelease       = 17
+	opAdd           = 18
 	opSessionOpen   = 20
 	opSessionAttach = 21
 	opSessionClose  = 22
@@ -30,6 +31,10 @@ const (
 	opAuthAdd       = 38
 	opWatch         = 40
 	opUnwatch       = 41
+	opTake          = 50
+	opClaim         = 51
+	opAck           = 59
+	opNack          = 60
 )
 
 const (
@@ -51,6 +56,8 @@ type call struct {
 	barrier        barrier
 	deadline       time.Time              // of the caller's context, if known
 	onFinish       func(*response, error) // runs with mu held
+	onLate         func(*response)        // likewise, if the write succeeds after it was given up
+	level          uint64                 // a member that supports only lower feature levels must not get this write
 
 	xid       uint64        // of the latest copy
 	sent      time.Duration // when, since processStart

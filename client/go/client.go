@@ -1,8 +1,8 @@
 // Package synod is a client of Synod, a coordination and discovery service.
 //
-// A [Client] reads, writes and watches nodes, holds locks, campaigns in elections, and registers
-// and finds the instances of services. One client is enough for a process. It and the objects that
-// it returns are safe for concurrent use.
+// A [Client] reads, writes and watches nodes, holds locks, campaigns in elections, shares out work
+// through queues, and registers and finds the instances of services. One client is enough for a
+// process. It and the objects that it returns are safe for concurrent use.
 //
 // # Failover
 //

@@ -2,6 +2,7 @@ package synod
 
 import (
 	"context"
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -18,7 +19,7 @@ const (
 //  2. It waits until the functions of [Client.WithLock] and [Client.Lead] have returned. They keep their
 //     locks and can use the client meanwhile. Each gets as long as a holder that is cut off: a tenth of the
 //     session timeout, from 100 ms to 5 s, plus its [WithDelay].
-//  3. It ends the session, which releases the locks and deletes the instances and ephemeral nodes.
+//  3. It ends the session, which releases the locks and claims, and deletes the instances and ephemeral nodes.
 //
 // If a function is still running after step 2, Close removes the instances, leaves the session to expire
 // with its locks, and returns [ErrTimeout]. It also returns an error if the ensemble does not confirm
@@ -70,12 +71,13 @@ func (c *Client) runClose() {
 	var keepsSession bool
 	c.locked(func() { keepsSession = overrun != nil || len(c.leftRecords) > 0 })
 	c.runDepartures(keepsSession)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	c.awaitLateItems(ctx)
 	var last *call
 	var err error
 	c.locked(func() { last = c.endAll(keepsSession) })
 	if last != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-		defer cancel()
 		if _, err = c.wait(ctx, last); isAny(err, ErrSessionEnded) ||
 			keepsSession && isAny(err, ErrNotFound, ErrConflict, ErrDenied) { // the filler changes nothing
 			err = nil
@@ -132,6 +134,20 @@ func (c *Client) runDepartures(keepsSession bool) {
 	})
 	for _, r := range leaving {
 		<-r.done
+	}
+}
+
+// awaitLateItems lets a TAKE that was given up put its item back. The response to a filler follows its own.
+func (c *Client) awaitLateItems(ctx context.Context) {
+	var last *call
+	c.locked(func() {
+		isLate := func(call *call) bool { return call.isFinished && call.onLate != nil }
+		if s := c.session; s != nil && slices.ContainsFunc(s.numbered, isLate) {
+			last = c.submit(filler.call(s))
+		}
+	})
+	if last != nil {
+		_, _ = c.wait(ctx, last)
 	}
 }
 

@@ -73,10 +73,10 @@ func IfData(path string, data []byte) Condition {
 	return comparison{path, fieldData, Equal, wire.Buffer{}.Bin(data)}
 }
 
-// A Guard is the [Condition] that a grant of a lock still lasts. Otherwise the write or the whole
+// A Guard is the [Condition] that a grant of a lock, or a [Claim], still lasts. Otherwise the write or the whole
 // transaction fails with [ErrFenced]. Any client can use it.
 type Guard struct {
-	Path  string // of the lock
+	Path  string // of the lock or the item
 	Token uint64 // the fencing token
 }
 

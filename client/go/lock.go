@@ -374,15 +374,19 @@ func (l *Lock) Context() context.Context { return l.hold }
 // Bind returns a context with the values of ctx that ends with ctx or with the lock's Context. The
 // caller must call cancel when its work is done.
 func (l *Lock) Bind(ctx context.Context) (bound context.Context, cancel context.CancelFunc) {
+	return l.hold.bind(ctx)
+}
+
+func (h *hold) bind(ctx context.Context) (context.Context, context.CancelFunc) {
 	both, cancel := context.WithCancel(ctx)
 	go func() {
 		select {
-		case <-l.hold.Done():
+		case <-h.Done():
 			cancel()
 		case <-both.Done():
 		}
 	}()
-	return boundContext{both, cancel, l.hold}, cancel
+	return boundContext{both, cancel, h}, cancel
 }
 
 // A boundContext checks the lock at each use, and so does not depend on the relaying goroutine.

@@ -53,7 +53,8 @@ type Stat struct {
 	TTL              time.Duration
 	Token            uint64 // of a contender that holds its lock
 
-	mode uint64
+	mode   uint64
+	hasACL bool
 }
 
 // A Node is the state of a node at one revision.
@@ -77,6 +78,7 @@ func decodeStat(f *wire.Fields) Stat {
 	s.Owner, s.Size, s.Children = f.Uint(), int(f.Uint()), int(f.Uint())
 	f.Skip(1)
 	s.Kind, s.TTL, s.Token, s.mode = Kind(f.Uint()), fromMillis(f.Uint()), f.Uint(), f.Uint()
+	s.hasACL = f.Uint() != 0
 	f.Leave(outer)
 	return s
 }

@@ -32,6 +32,7 @@ type session struct {
 	bytes        int
 	acknowledged uint64
 	unknown      uint64 // the highest number that was reported as ErrUnknownOutcome
+	unconfirmed  *call  // it follows the latest such write that was not given up
 	pausedBy     *call  // a write that waits for its retry
 }
 
@@ -46,17 +47,18 @@ type writeState struct {
 type barrier struct {
 	session *session
 	seq     uint64
+	last    *call
 }
 
 func (c *Client) barrier() barrier {
 	if c.session == nil {
 		return barrier{}
 	}
-	return barrier{c.session, c.session.unknown}
+	return barrier{c.session, c.session.unknown, c.session.unconfirmed}
 }
 
 func (b barrier) isPassed() bool {
-	return b.session == nil || b.session.err != nil || b.session.acknowledged >= b.seq
+	return b.session == nil || b.session.err != nil || b.session.acknowledged >= b.seq && (b.last == nil || b.last.isFinished)
 }
 
 // A Session owns a client's ephemeral nodes. The client opens one at its first write, and another
@@ -178,6 +180,10 @@ func (c *Client) sendWrites() {
 	for s.bound == c.conn && s.pausedBy == nil && (s.sent < len(s.numbered) || s.numberNext()) {
 		call := s.numbered[s.sent]
 		s.sent++
+		if call.level > c.conn.level { // that member would ignore an argument
+			call.write.rejection = errorf(ErrUnsupported, "it needs feature level %d: upgrade the ensemble", call.level)
+			call.op, call.body = filler.number, filler.body
+		}
 		if !call.write.isSettled {
 			call.a, call.b = call.write.seq, s.acknowledged
 			c.conn.sendCall(call)
@@ -244,6 +250,9 @@ func (c *Client) onWriteResponse(call *call, r response) {
 		if s.acknowledged == s.unknown {
 			c.wake.notify()
 		}
+	}
+	if err == nil && call.isFinished && call.onLate != nil {
+		call.onLate(&r)
 	}
 	call.finish(r, err)
 }

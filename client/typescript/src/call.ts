@@ -19,6 +19,7 @@ export const Op = {
   TXN: 14,
   ACQUIRE: 16,
   RELEASE: 17,
+  ADD: 18,
   SESSION_OPEN: 20,
   SESSION_ATTACH: 21,
   SESSION_CLOSE: 22,
@@ -29,6 +30,10 @@ export const Op = {
   AUTH_ADD: 38,
   WATCH: 40,
   UNWATCH: 41,
+  TAKE: 50,
+  CLAIM: 51,
+  ACK: 59,
+  NACK: 60,
 } as const;
 
 export const Flag = {
@@ -86,6 +91,10 @@ export class Call {
   isBlocked?: () => boolean;
   deadline = Infinity;
   onFinish?: (response: Response) => void;
+  /** Called if the write succeeds after it was given up. */
+  onLate?: (response: Response) => void;
+  /** A member that supports only lower feature levels must not get this write. */
+  level = 0;
   response?: Response;
 
   xid = 0;

@@ -5,6 +5,7 @@ import { type CacheOptions, TreeCache } from './cache';
 import { close } from './close';
 import { Contender, type Request } from './contender';
 import { Core } from './core';
+import { Counter } from './counter';
 import { type CampaignOptions, Candidates, lead, type Leader, type LeadOptions, Term, watchLeader } from './election';
 import { about, ignoring, is, succeeds, SynodError } from './errors';
 import { type InstanceFields, isName } from './instance';
@@ -12,6 +13,7 @@ import { currentSession, grant, Lease, type Session } from './lease';
 import { Lock, type LockOptions } from './lock';
 import { baseName, get, list, type Listing, type Node, type ReadOptions } from './node';
 import { Owner } from './owner';
+import { Queue } from './queue';
 import { type RegisterOptions, Registration } from './registration';
 import { type ResolveOptions, Resolver } from './resolver';
 import { type ClientOptions, readSettings } from './settings';
@@ -103,7 +105,7 @@ export class Client implements AsyncDisposable {
    * 2. It waits until the functions of `withLock` and `lead` have ended. They keep their locks and can use the client
    *    meanwhile. Each gets as long as a holder that is cut off: a tenth of the session timeout, from 100 ms to 5 s,
    *    plus its `delayMs`.
-   * 3. It ends the session, which releases the locks and deletes the instances and ephemeral nodes, but no lease.
+   * 3. It ends the session, which releases the locks and claims, and deletes instances and ephemeral nodes, but no lease.
    *
    * If a function is still running after step 2, it removes the instances, leaves the session to expire with its locks,
    * and fails with `TIMEOUT`. It also fails if the ensemble does not confirm step 3 within two seconds. Further calls
@@ -286,6 +288,16 @@ export class Client implements AsyncDisposable {
     return this.#core.run({ name: 'watch leader' }, path, options, async (scope) => {
       return watchLeader(await openBacklog(this.#core, scope, path, { ...options, scope: 'children', initial: true }));
     });
+  }
+
+  /** Returns the queue at this path, which its first `put` creates. It sends no request. */
+  queue(path: string): Queue {
+    return new Queue(this.#core, path);
+  }
+
+  /** Returns the counter at this path, which its first `add` creates. It sends no request. */
+  counter(path: string): Counter {
+    return new Counter(this.#core, path);
   }
 
   /**

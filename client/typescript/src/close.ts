@@ -1,8 +1,9 @@
 // The order in which a client shuts down.
 
 import { Call, FILLER, Op } from './call';
+import { now } from './clock';
 import type { Core } from './core';
-import { ignoring, SynodError } from './errors';
+import { ignoring, succeeds, SynodError } from './errors';
 import { awaitWork } from './work';
 
 const CONFIRM_TIMEOUT_MS = 2000;
@@ -22,7 +23,7 @@ function endAll(core: Core, keepsSession: boolean): Call | undefined {
   return core.submit(keepsSession ? Call.write(Op.DELETE, FILLER, session) : Call.write(Op.SESSION_CLOSE, [], session));
 }
 
-/** Without work or a standby to wait for, the client refuses further calls as soon as this function returns. */
+/** Without work, a standby or a late item to wait for, the client refuses further calls as soon as this function returns. */
 export async function close(core: Core): Promise<void> {
   core.enter('stopping');
   for (const contender of core.contenders) contender.onEnd(new SynodError('CLOSED'));
@@ -34,10 +35,16 @@ export async function close(core: Core): Promise<void> {
     (publisher) => publisher.isPublished && (overrun ?? publisher.observer.isShared),
   );
   if (leaving.length > 0) await Promise.all(leaving.map((publisher) => publisher.stop()));
+  const deadline = now() + CONFIRM_TIMEOUT_MS;
+  // A TAKE that was given up must put its item back. The response to a filler follows its own.
+  if (core.session?.numbered.some((call) => call.response && call.onLate)) {
+    const filler = core.submit(Call.write(Op.DELETE, FILLER, core.session));
+    await succeeds(core.confirm(filler, { timeoutMs: Infinity }, deadline));
+  }
   const last = endAll(core, overrun !== undefined);
   core.enter('closed');
   try {
-    const confirmed = last && core.confirm(last, { timeoutMs: CONFIRM_TIMEOUT_MS }, Infinity);
+    const confirmed = last && core.confirm(last, { timeoutMs: Infinity }, deadline);
     await confirmed?.catch(overrun ? () => {} : ignoring('SESSION_ENDED'));
     if (overrun) throw overrun;
   } finally {

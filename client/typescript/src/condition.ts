@@ -8,9 +8,9 @@ const FIELDS = { version: 2, created: 3, modified: 4, owner: 5, childrenVersion:
 const RELATIONS = { '==': 1, '!=': 2, '<': 3, '>': 4 };
 const [EXISTS, DATA, TOKEN, EQUAL] = [1, 6, 9, 1];
 
-/** The condition that a grant of a lock still lasts. Otherwise the write fails with `FENCED`. Any client can use it. */
+/** The condition that a lock's grant or a claim still lasts, or the write fails with `FENCED`. Any client can use it. */
 export interface Guard {
-  /** The path of the lock. */
+  /** The path of the lock or the item. */
   readonly path: string;
   readonly token: bigint;
 }

@@ -26,6 +26,8 @@ export class Connection {
   readonly ip: string;
   cluster = '';
   member = 0n;
+  /** The highest feature level that the member supports. */
+  level = 0;
   /** Why it was closed. */
   error?: Error;
 
@@ -205,8 +207,9 @@ export class Connection {
       if (oldest > 1 || newest < 1 || role !== 2) throw new SynodError('WRONG_PROTOCOL');
       this.cluster = hello.bytes()?.toString('hex') ?? '';
       this.member = hello.bigint();
+      this.level = hello.skip(4).number();
       // Such a member would ignore some arguments.
-      if (hello.skip(4).number() < LEVEL_MIN)
+      if (this.level < LEVEL_MIN)
         throw new SynodError('WRONG_PROTOCOL', 'the member is older than 0.8.0: upgrade the ensemble');
       const pong = (await this.#expect(scope, Frame.PONG)).skip(1);
       [this.awayMs, this.membership] = [pong.number(), pong.bigint()];

@@ -34,6 +34,8 @@ export class SessionState extends Owner {
   #acknowledged = 0;
   /** The highest number whose outcome was reported as unknown. */
   #unknown = 0;
+  /** It follows the latest such write that was not given up. */
+  unconfirmed?: Call;
   /** When a refused write may be sent again. */
   pausedUntil = 0;
 
@@ -43,8 +45,9 @@ export class SessionState extends Owner {
 
   /** Returns a test that holds a read back until the earlier writes with unknown outcomes can no longer be applied. */
   barrier(): (() => boolean) | undefined {
-    const seq = this.#unknown;
-    return seq > this.#acknowledged ? () => !this.error && this.#acknowledged < seq : undefined;
+    const [seq, last] = [this.#unknown, this.unconfirmed];
+    const isBlocked = () => !this.error && (this.#acknowledged < seq || (last !== undefined && !last.response));
+    return isBlocked() ? isBlocked : undefined;
   }
 
   sendWrites(connection: Connection): void {
@@ -60,6 +63,11 @@ export class SessionState extends Owner {
     for (const call of this.numbered.slice(this.#sent)) {
       call.a = call.seq;
       call.b = this.#acknowledged;
+      if (call.level > connection.level) {
+        // That member would ignore an argument.
+        call.rejection = new SynodError('UNSUPPORTED', `it needs feature level ${call.level}: upgrade the ensemble`);
+        call.becomeFiller();
+      }
       if (!call.isSettled) connection.sendCall(call);
     }
     this.#sent = this.numbered.length;
@@ -137,6 +145,7 @@ export class SessionState extends Owner {
       this.#sent = Math.max(this.#sent - 1, 0);
       if (++this.#acknowledged === this.#unknown) this.core.wake();
     }
+    if (!error && call.response) call.onLate?.(response);
     if (error && call.rejection) call.fail(call.rejection);
     else call.finish(response);
   }

@@ -10,7 +10,7 @@ import { type Fields, malformed, wide } from './pack';
 import type { SessionState } from './session';
 import type { Change, WatchEvent } from './watch';
 
-const SCOPES = { node: 1, children: 2, subtree: 3, owned: 4 };
+const SCOPES = { node: 1, children: 2, subtree: 3, owned: 4, queue: 5 };
 const [INITIAL, WITH_DATA, LOCKS, EARLY_STATE] = [1, 2, 8, 16];
 const [CHANGES, STATE, MARK, END] = [1, 2, 3, 4];
 const CHANGE_KINDS = ['other', 'created', 'modified', 'deleted', 'granted'] as const;

@@ -1,7 +1,7 @@
 // Writes and transactions.
 
 import { badArgument, type CallOptions, checkInteger, checkKeys, checkPath, type Data, toBytes } from './arguments';
-import { Call, Flag, Op } from './call';
+import { Call, Flag, Op, type Response } from './call';
 import { type Conditions, encodeConditions } from './condition';
 import type { Core } from './core';
 import { about, SynodError } from './errors';
@@ -145,7 +145,9 @@ function blame(error: unknown, branch: 'then' | 'else', index: number, path = ''
   return named;
 }
 
-function encodeBranch(transaction: Transaction, branch: 'then' | 'else'): [op: number, body: Value[]][] {
+type Branch = [op: number, body: Value[]][];
+
+export function encodeBranch(transaction: Transaction, branch: 'then' | 'else'): Branch {
   return (transaction[branch] ?? []).map((operation, index) => {
     try {
       if (!Object.hasOwn(OPERATIONS, operation.op)) throw badArgument(`unknown operation "${operation.op}"`);
@@ -165,7 +167,11 @@ export async function transact(core: Core, scope: Scope, transaction: Transactio
   checkKeys(transaction, ['if', 'then', 'else']);
   const branches = { then: encodeBranch(transaction, 'then'), else: encodeBranch(transaction, 'else') };
   const call = Call.write(Op.TXN, [encodeConditions(transaction.if), branches.then, branches.else]);
-  const { revision, result, error } = await core.exchange(scope, call);
+  return decodeTransaction(await core.exchange(scope, call), branches);
+}
+
+export function decodeTransaction(response: Response, branches: Record<'then' | 'else', Branch>): TransactionResult {
+  const { revision, result, error } = response;
   const branch = readResult(() => result.boolean()) ? 'then' : 'else';
   const index = result.peek();
   if (error && typeof index === 'number') {

@@ -1,6 +1,7 @@
 package synod;
 
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 
 /** A request that is sent until it has a final response. */
 final class Call {
@@ -20,6 +21,10 @@ final class Call {
     Connection connection;
     /** If set, the write fails instead of moving to a later session. */
     SessionState session;
+    /** If set, it is called if the write succeeds after it was given up. */
+    Consumer<Response> onLate;
+    /** A member that supports only lower feature levels must not get this write. */
+    int level;
 
     SessionState.Barrier barrier = SessionState.Barrier.NONE;
     Scope scope;

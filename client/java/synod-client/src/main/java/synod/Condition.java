@@ -77,7 +77,7 @@ public final class Condition extends WriteOption {
         return new Condition(DATA, Relation.EQUAL, path, data);
     }
 
-    /** Holds while this grant of a lock lasts. Otherwise the write or the whole transaction fails with FENCED. */
+    /** Holds while this lock's grant or this item's claim lasts. Otherwise the write or transaction fails with FENCED. */
     public static Condition guard(String lockPath, long token) {
         return new Condition(TOKEN, Relation.EQUAL, lockPath, token);
     }

@@ -41,6 +41,8 @@ final class Connection implements AutoCloseable {
     final Handshake handshake;
     String cluster;
     long member;
+    /** The highest feature level that the member supports. */
+    long level;
     long membership;
     /** How long the member has had no leader. */
     long away;

@@ -90,6 +90,7 @@ final class Handshake {
         checkHello(hello);
         connection.cluster = hello.bytes(3) == null ? "" : HexFormat.of().formatHex(hello.bytes(3));
         connection.member = hello.id(4);
+        connection.level = hello.number(9);
     }
 
     /** Separates mistakes from outages. Only its message tells an alert of the peer from a connection that broke. */

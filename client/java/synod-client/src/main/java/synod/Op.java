@@ -25,6 +25,14 @@ public final class Op {
         }
     }
 
+    /** Creates an operation whose body is encoded. */
+    Op(int number, String name, String path, byte[] body) {
+        this.number = number;
+        this.name = name;
+        this.path = path;
+        this.body = body;
+    }
+
     private byte[] encode(byte[] data, WriteOption[] options) {
         int flags = 0;
         List<Wire.Packed> conditions = new ArrayList<>();

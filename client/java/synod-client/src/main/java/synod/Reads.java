@@ -36,6 +36,12 @@ final class Reads {
                         Stat.decode(response.result().array(0))));
     }
 
+    /** Reads a node's data, whatever the options say about data. */
+    Step<byte[]> data(String path) {
+        options.hasData = true;
+        return get(path).map(Node::data);
+    }
+
     Step<Listing> list(String path) {
         List<Node> children = new ArrayList<>();
         return Step.repeat(() -> addPage(path, children));

@@ -9,11 +9,11 @@ import java.util.List;
 /** A session, with its window of unacknowledged writes. */
 final class SessionState extends Owner {
     /** Holds a read back until the earlier writes with unknown outcomes can no longer be applied. */
-    record Barrier(SessionState session, long seq) {
-        static final Barrier NONE = new Barrier(null, 0);
+    record Barrier(SessionState session, long seq, Call last) {
+        static final Barrier NONE = new Barrier(null, 0, null);
 
         boolean isPassed() {
-            return session == null || session.ended != null || session.acknowledged >= seq;
+            return session == null || session.ended != null || session.acknowledged >= seq && (last == null || last.isFinished);
         }
     }
 
@@ -32,6 +32,8 @@ final class SessionState extends Owner {
     long acknowledged;
     /** The highest number whose outcome was reported as unknown. */
     long unknown;
+    /** It follows the latest such write that was not given up; or null. */
+    Call unconfirmed;
     /** A write that waits for its retry. */
     Call pausedBy;
     /** Where SESSION_OPEN or SESSION_ATTACH was sent. */

@@ -12,7 +12,7 @@ final class Sessions {
     }
 
     SessionState.Barrier barrier() {
-        return current == null ? SessionState.Barrier.NONE : new SessionState.Barrier(current, current.unknown);
+        return current == null ? SessionState.Barrier.NONE : new SessionState.Barrier(current, current.unknown, current.unconfirmed);
     }
 
     private SessionState need() {
@@ -66,6 +66,10 @@ final class Sessions {
                 && session.pausedBy == null
                 && (session.sent < session.numbered.size() || session.numberNext())) {
             Call call = session.numbered.get(session.sent++);
+            if (call.level > core.connection.level) { // that member would ignore an argument
+                call.rejection = ErrorCode.UNSUPPORTED.error("it needs feature level " + call.level + ": upgrade the ensemble");
+                call.becomeFiller();
+            }
             if (!call.isSettled) {
                 call.a = call.seq;
                 call.b = session.acknowledged;
@@ -150,6 +154,9 @@ final class Sessions {
                 core.timers.wake(); // reads may wait for it
             }
             current.settle(call);
+            if (error == null && call.isFinished && call.onLate != null) {
+                call.onLate.accept(response);
+            }
             if (error != null && call.rejection != null) {
                 call.fail(call.rejection);
             } else {

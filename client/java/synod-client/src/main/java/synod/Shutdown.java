@@ -39,7 +39,8 @@ final class Shutdown {
         }
         hasBegun = true;
         stopWork()
-                .then(stopped -> core.works.isEmpty() ? closeSession() : leaveSession())
+                .then(stopped -> awaitLateItems())
+                .then(returned -> core.works.isEmpty() ? closeSession() : leaveSession())
                 .onDone((closed, error) -> {
                     core.stop();
                     done.complete(error);
@@ -60,6 +61,16 @@ final class Shutdown {
         core.works.forEach(work -> core.timers.at(began + work.grace(), core.changed::fire));
         return new Scope(core)
                 .until(core.changed, () -> core.works.stream().allMatch(work -> Clock.now() >= began + work.grace()));
+    }
+
+    /** Lets a TAKE that was given up put its item back. The response to a filler follows its own. */
+    private Step<Void> awaitLateItems() {
+        SessionState session = core.sessions.current;
+        if (session == null || session.numbered.stream().noneMatch(call -> call.isFinished && call.onLate != null)) {
+            return Step.of(null);
+        }
+        Call filler = core.requests.submit(Call.write(Call.FILLER.number, Call.FILLER.body(), session));
+        return new Scope(core).limit(CONFIRM_TIMEOUT).confirm(filler).handle((response, expected) -> Step.of(null));
     }
 
     /** A plain lock that the thread of running work has acquired counts as part of that work. */

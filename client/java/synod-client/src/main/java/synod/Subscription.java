@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 
 /** A watch of the protocol that resumes on every connection. */
 final class Subscription {
-    static final int NODE = 1, CHILDREN = 2, SUBTREE = 3, OWNED = 4;
+    static final int NODE = 1, CHILDREN = 2, SUBTREE = 3, OWNED = 4, QUEUE = 5;
     static final int INITIAL = 1, WITH_DATA = 2, LOCKS = 8;
     private static final int EARLY_STATE = 16;
     private static final int CHANGES = 1, STATE = 2, MARK = 3, END = 4;

@@ -435,6 +435,16 @@ public final class SynodClient implements AutoCloseable {
         return watchLeaderCall(path).ownedFuture();
     }
 
+    /** Returns the queue at this path, which its first put creates. It sends no request. */
+    public WorkQueue queue(String path) {
+        return new WorkQueue(core, Objects.requireNonNull(path));
+    }
+
+    /** Returns the counter at this path, which its first addition creates. It sends no request. */
+    public Counter counter(String path) {
+        return new Counter(core, Objects.requireNonNull(path));
+    }
+
     private Operation<Registration> registerCall(String service, Instance instance, List<RegisterOption> options) {
         return call("register", service, scope -> {
             Publisher publisher = new Publisher(core, service, instance, options);
@@ -493,7 +503,7 @@ public final class SynodClient implements AutoCloseable {
     }
 
     /**
-     * Ends the session and the client's threads. That releases its locks, and deletes its instances and ephemeral nodes,
+     * Ends the session and the client's threads. That releases its locks and claims, and deletes its instances and ephemeral nodes,
      * but revokes no lease. If the ensemble does not confirm it within two seconds, it throws, and they expire later.
      *
      * <p>It first tells all work under a lock or a term, such as that of {@link #withLock}, to stop, and waits for it.

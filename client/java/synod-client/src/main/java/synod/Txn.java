@@ -47,14 +47,21 @@ public final class Txn {
 
     /** Executes it in this session, or in any if that is null. */
     Step<Outcome> execute(Scope scope, SessionState session) {
-        Call call = Call.write(
+        Call call = toCall(session);
+        return outcomeOf(call, scope.send(call));
+    }
+
+    Call toCall(SessionState session) {
+        return Call.write(
                 Wire.TXN,
                 Wire.encode(conditions.stream().map(Condition::encode).toList(), encode(then), encode(otherwise)),
                 session);
-        return scope.send(call)
-                .handle((response, error) -> error != null
-                        ? Step.failed(blame(call.response, error))
-                        : Step.of(response.decodeWritten(result -> decode(response.revision(), result))));
+    }
+
+    Step<Outcome> outcomeOf(Call call, Step<Response> sent) {
+        return sent.handle((response, error) -> error != null
+                ? Step.failed(blame(call.response, error))
+                : Step.of(response.decodeWritten(result -> decode(response.revision(), result))));
     }
 
     private static List<?> encode(List<Op> ops) {
