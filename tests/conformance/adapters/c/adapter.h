@@ -21,6 +21,7 @@ enum kind {
 	KIND_RESOLVER,
 	KIND_NOTIFICATIONS,
 	KIND_CACHE,
+	KIND_CLAIM,
 };
 
 /* Objects are never freed, so callbacks and waiting threads can always use them. */
@@ -80,6 +81,7 @@ extern const struct operation node_operations[];
 extern const struct operation lock_operations[];
 extern const struct operation discovery_operations[];
 extern const struct operation cache_operations[];
+extern const struct operation queue_operations[];
 
 /* These return false, 0 or NULL for an argument that is absent or empty. */
 bool argument_flag(const struct request *request, const char *name);

@@ -31,6 +31,7 @@ func connect(ctx context.Context, r request) (_ fields, err error) {
 		"get": c.get, "put": c.put, "watch": c.watch, "lease": c.lease, "lock": c.lock, "campaign": c.campaign,
 		"observe": c.observe, "register": c.register, "resolve": c.resolve, "close": closer(c.Close),
 		"work": c.work, "notifications": c.notifications, "cache": c.cache, "services": c.services, "statistics": c.statistics,
+		"add": c.add, "enqueue": c.enqueue, "take": c.take, "claim": c.claim,
 		"state": func(context.Context, request) (fields, error) {
 			err := c.Status().Err
 			return state(err == nil, errors.Is(err, synod.ErrClosed), err), nil

@@ -19,7 +19,7 @@ type request struct {
 	ID, On, Port, Weight, Holders                        int
 	Op, Endpoints, Credentials, Path, Data, Scope, Lease string
 	Value, Service, Instance, Address, Tag, Zone, Check  string
-	Health, URL, CA, Journal                             string
+	Health, URL, CA, Journal, Delta                      string
 	Background, Ephemeral, Initial, Try, Shared, Detach  bool
 	After, Revision                                      uint64
 

@@ -46,6 +46,10 @@ final class Clients {
             case "campaign" -> Locks.campaign(client, next);
             case "work" -> Locks.work(client, next);
             case "observe" -> Locks.observe(client, next);
+            case "add" -> Queues.add(client, next);
+            case "enqueue" -> next.done(client.queue(next.text("path")).putAsync(next.bytes("data")));
+            case "take" -> Queues.take(client, next);
+            case "claim" -> Queues.claim(client, next);
             case "register" -> Discovery.register(client, next);
             case "resolve" -> Discovery.resolve(client, next);
             case "notifications" -> notifications(client, next);

@@ -28,6 +28,7 @@ class Request:
     def __init__(self, line: str) -> None:
         self.fields = json.loads(line)
         self.timeout = self.fields["timeout_ms"] / 1000
+        self.wait = 0 if self.fields.get("try") else self.timeout
         self.delay = self.fields.get("delay_ms", 0) / 1000 or None
 
     def __getattr__(self, name: str) -> Any:
@@ -77,6 +78,16 @@ class Client:
 
     def services(self, request: Request) -> Fields:
         return {"names": [service.name for service in self.client.services(request.timeout)]}
+
+    def add(self, request: Request) -> Fields:
+        return {"value": str(self.client.counter(request.path).add(int(request.delta), request.timeout))}
+
+    def enqueue(self, request: Request) -> None:
+        self.client.queue(request.path).put(request.data or "", request.timeout)
+
+    def take(self, request: Request) -> Fields:
+        item = self.client.queue(request.path).take(request.wait)
+        return {"path": item.path, "data": text(item.data)}
 
     def statistics(self, _: Request) -> Fields:
         raise synod.Unsupported("", "the package has other counts")
@@ -166,6 +177,24 @@ class Lock:
 
     def close(self, request: Request) -> None:
         self.lock.release(request.timeout)
+
+
+class Claim:
+    def __init__(self, client: synod.Client, request: Request) -> None:
+        self.client, self.claim = client, client.queue(request.path).claim(request.wait)
+        self.response = {"path": self.claim.path, "data": text(self.claim.data), "token": self.claim.token,
+                         "deliveries": self.claim.deliveries}
+
+    def ack(self, request: Request) -> None:
+        if request.path:
+            raise synod.Unsupported("", "TODO")
+        self.claim.ack(request.timeout)
+
+    def wait(self, _: Request) -> None:
+        raise synod.Unsupported("", "the package does not signal the loss of a claim")
+
+    def close(self, request: Request) -> None:
+        self.claim.release(request.timeout)
 
 
 def run_work(client: synod.Client, request: Request, grant: Union[synod.Lock, synod.Term]) -> None:
@@ -306,7 +335,7 @@ class Resolver:
 
 CONSTRUCTORS = {"watch": Watch, "lease": Lease, "lock": Lock, "campaign": Candidate, "observe": Observer,
                 "register": Registration, "resolve": Resolver, "work": Work, "notifications": Notifications,
-                "cache": Cache}
+                "cache": Cache, "claim": Claim}
 
 
 def execute(request: Request) -> Optional[Fields]:

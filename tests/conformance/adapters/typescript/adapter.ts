@@ -4,7 +4,7 @@ import { EventEmitter, once } from 'node:events';
 import fs from 'node:fs';
 import readline from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client, type Health, type Lock, SynodError, type Term, type TreeCache, type Watch } from 'synod-client';
+import { type Claim, Client, type Health, type Lock, SynodError, type Term, type TreeCache, type Watch } from 'synod-client';
 
 type Texts = 'op' | 'endpoints' | 'credentials' | 'path' | 'data' | 'lease' | 'value' | 'guard_path' | 'service';
 type MoreTexts = 'instance' | 'address' | 'tag' | 'zone' | 'check' | 'url' | 'ca' | 'journal' | 'prefer_zone';
@@ -19,6 +19,7 @@ interface Request extends Record<Texts | MoreTexts, string>, Record<Numbers, num
   session_timeout_ms: number;
   scope?: 'node' | 'children' | 'subtree';
   health: Health;
+  delta: string;
 }
 
 type Fields = object | void;
@@ -92,6 +93,18 @@ function lockHandlers(lock: Lock): Handlers {
     close: (_, limit) => lock.release(limit),
     async wait(_, { timeoutMs }) {
       if (!lock.signal.aborted) await within(timeoutMs, lock.signal, 'abort');
+    },
+  };
+}
+
+function claimHandlers(claim: Claim): Handlers {
+  return {
+    async ack({ path, data = '' }, limit) {
+      await claim.ack(path ? [{ op: 'create', path, data, parents: true }] : [], limit);
+    },
+    close: (_, limit) => claim.release(limit),
+    async wait(_, { timeoutMs }) {
+      if (!claim.signal.aborted) await within(timeoutMs, claim.signal, 'abort');
     },
   };
 }
@@ -211,6 +224,17 @@ function clientHandlers(client: Client): Handlers {
       const lock = await client[isTry ? 'tryLock' : 'lock'](path, { ...limit, value, shared, holders });
       objects.set(id, lockHandlers(lock));
       return { token: lock.token };
+    },
+    add: async ({ path, delta }, limit) => ({ value: String(await client.counter(path).add(BigInt(delta), limit)) }),
+    enqueue: async ({ path, data = '' }, limit) => void (await client.queue(path).put(data, limit)),
+    async take({ path, try: isTry }, limit) {
+      const item = await client.queue(path).take(isTry ? { timeoutMs: 0 } : limit);
+      return { path: item.path, data: text(item.data) };
+    },
+    async claim({ id, path, try: isTry }, limit) {
+      const claim = await client.queue(path).claim(isTry ? { timeoutMs: 0 } : limit);
+      objects.set(id, claimHandlers(claim));
+      return { path: claim.path, data: text(claim.data), token: claim.token, deliveries: claim.deliveries };
     },
     campaign: (request) => void objects.set(request.id, candidateHandlers(client, request)),
     work(request) {

@@ -1,0 +1,3 @@
+#!/usr/bin/env bash
+# Conformance of all clients: queues and counters.
+exec bash tests/conformance/run.sh tests/conformance/scenarios/test_queues.py
