@@ -12,7 +12,7 @@ const CODES = {
   SESSION_ENDED: [7, 'the session has ended'],
   NO_CHILDREN: [8, 'a node owned by a session or lease cannot have children'],
   NO_LEASE: [9, 'no such lease or session'],
-  FENCED: [10, "the lock or claim is not held with this fencing token"],
+  FENCED: [10, 'the lock or claim is not held with this fencing token'],
   NOT_HELD: [11, 'the lock is not held'],
   HELD: [12, 'the lock has another holder'],
   NOT_A_LOCK: [13, 'the node is not a lock'],

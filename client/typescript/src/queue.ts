@@ -140,7 +140,8 @@ export class Queue {
   async #requestClaim(scope: Scope): Promise<Delivery<Claim>> {
     const core = this.#core;
     const call = Call.write(Op.CLAIM, [this.path, 0, null, [], QUEUE_LEVEL]);
-    const release = ({ item }: Delivery) => item && nack(call.session!, { path: item.path, token: item.revision }, true);
+    const release = ({ item }: Delivery) =>
+      item && nack(call.session!, { path: item.path, token: item.revision }, true);
     call.level = QUEUE_LEVEL;
     call.onLate = (late) => release(decodeDelivery(late));
     const response = await core.exchange(scope, call);
@@ -168,7 +169,7 @@ export class Queue {
     return core.run({ name, waits }, path, waits ? options : { ...options, timeoutMs: undefined }, async (scope) => {
       checkPath(path);
       using turns = new QueueWatch();
-      for (const pauses = new Backoff(); ; ) {
+      for (const pauses = new Backoff(); ;) {
         const delivery = await request(scope).catch(async (error: unknown) => {
           if ((error as SynodError).code !== 'SESSION_ENDED') throw error;
           await scope.sleep(pauses.next());
