@@ -94,7 +94,7 @@ enum synod_error {
 	SYNOD_SESSION_ENDED = 7,
 	SYNOD_NO_CHILDREN = 8, /* ephemeral and leased nodes cannot have children */
 	SYNOD_NO_LEASE = 9,
-	SYNOD_FENCED = 10, /* the lock of the guard is not held with this token */
+	SYNOD_FENCED = 10, /* the guard's lock or claim is not held with this token */
 	SYNOD_NOT_HELD = 11,
 	SYNOD_HELD = 12, /* another client holds the lock */
 	SYNOD_NOT_A_LOCK = 13,
@@ -635,8 +635,8 @@ enum synod_condition_kind {
 	SYNOD_IF_DATA = 6,
 	SYNOD_IF_CHILDREN_VERSION = 7,
 	SYNOD_IF_CHILDREN = 8,
-	/* A guard: a current holder of the lock at PATH has the token NUMBER; otherwise the call or
-	 * the whole transaction fails with SYNOD_FENCED. */
+	/* A guard: a current holder of the lock at PATH, or the claim on the item there, has the
+	 * token NUMBER; otherwise the call or the whole transaction fails with SYNOD_FENCED. */
 	SYNOD_IF_TOKEN = 9,
 	SYNOD_IF_ACL_VERSION = 11, /* stat.access_version, modulo 2^32 */
 };
@@ -660,7 +660,8 @@ struct synod_condition {
 
 /* ---- writes ---- */
 
-/* A fencing guard: the write fails with SYNOD_FENCED unless LOCK is held with TOKEN. */
+/* A fencing guard: the write fails with SYNOD_FENCED unless LOCK is held with TOKEN.  LOCK may also
+ * be the path of a claimed item. */
 struct synod_guard {
 	const char *lock; /* NULL: no guard */
 	uint64_t token;
@@ -1003,6 +1004,9 @@ enum synod_op {
 	/* Fails with SYNOD_CONFLICT if a versioned node at or below the path has changed after the
 	 * revision read->from.  It does not see the transaction's own writes. */
 	SYNOD_OP_UNCHANGED = 56,
+	/* Acknowledges the claim with `token` on the item at the path, or fails with SYNOD_FENCED.
+	 * If the transaction fails for another reason, the item stays claimed. */
+	SYNOD_OP_ACK = 59,
 };
 
 struct synod_operation {
@@ -1012,7 +1016,8 @@ struct synod_operation {
 	size_t size;
 	const struct synod_write_options *write; /* its call is ignored; may be NULL */
 	const struct synod_read_options *read;
-	uint64_t reserved[2];
+	uint64_t token; /* SYNOD_OP_ACK */
+	uint64_t reserved[1];
 };
 
 struct synod_transaction {
@@ -1544,13 +1549,17 @@ SYNOD_API int synod_queue_take(struct synod *synod, const char *path, unsigned t
  * for the item's first claim.  TIMEOUT_MS is as for synod_queue_take().  After an error nothing
  * stays claimed.  It needs the permissions read, watch, create and delete, and room for one more
  * node in a quota; for two, if the item has an ACL or a lifetime.
+ *
+ * {node.path, token} is a struct synod_guard while *RESULT exists.  To store an item's result
+ * exactly once, write it in a transaction with SYNOD_OP_ACK.  Both need feature level 9.
  */
 SYNOD_API int synod_queue_claim(struct synod *synod, const char *path, unsigned timeout_ms,
                                 struct synod_result **result);
 
 /*
  * End the claim with TOKEN on the item whose path is ITEM.  synod_queue_ack() deletes the item, and
- * synod_queue_release() returns it to the queue.  Cancellation does not affect them.
+ * synod_queue_release() returns it to the queue: from its second delivery on after a pause, which
+ * doubles from 100 ms to a minute.  Cancellation does not affect them.
  *
  * They return SYNOD_OK, SYNOD_FENCED (the claim had ended; nothing was changed) or SYNOD_UNKNOWN
  * (no response within TIMEOUT_MS, where 0 is the handle's timeout; the library keeps trying).

@@ -39,6 +39,7 @@ struct extra_options {
 	bool may_restart;
 	bool reports_start;
 	bool is_shared;
+	bool is_of_queue;
 };
 
 static int
@@ -64,7 +65,8 @@ open_watch(struct synod *synod, const char *path, const struct synod_watch_optio
 		atomic_fetch_sub(&session->watches.count, 1);
 		return SYNOD_LIMIT;
 	}
-	watch = watch_new(session, path, scopes[options->scope], options);
+	watch = watch_new(session, path, extra.is_of_queue ? WATCH_QUEUE : scopes[options->scope],
+	                  options);
 	if (watch == NULL) {
 		atomic_fetch_sub(&session->watches.count, 1);
 		return SYNOD_NO_MEMORY;
@@ -98,6 +100,14 @@ watch_open_confirmed(struct synod *synod, const char *path,
                      const struct synod_watch_options *options, struct synod_watch **result)
 {
 	return open_watch(synod, path, options, (struct extra_options){.reports_start = true},
+	                  result);
+}
+
+int
+watch_open_queue(struct synod *synod, const char *path, const struct synod_watch_options *options,
+                 struct synod_watch **result)
+{
+	return open_watch(synod, path, options, (struct extra_options){.is_of_queue = true},
 	                  result);
 }
 

@@ -89,7 +89,7 @@ undo(struct provisional *provisional)
 	if (provisional->kind == KIND_BARRIER)
 		error = barrier_leave_start(synod, node->path, true, true, &options.call);
 	else if (provisional->kind == KIND_CLAIM)
-		error = queue_end_claim_start(synod, node->path, provisional->token, false,
+		error = queue_end_claim_start(synod, node->path, provisional->token, CLAIM_UNSEEN,
 		                              &options.call);
 	else
 		error = synod_create(synod, node->path, node->data, node->size, &options, NULL);
@@ -148,7 +148,7 @@ keep_item(struct provisional *provisional, const struct synod_result *result)
 		return true;
 	if (provisional->kind == KIND_CLAIM)
 		queue_end_claim_start(provisional->object.synod, result->node.path, result->token,
-		                      false, NULL);
+		                      CLAIM_UNSEEN, NULL);
 	return false;
 }
 
@@ -333,7 +333,7 @@ synod_binding_queue_put(uint64_t id, uint64_t client, const char *trace, const c
 
 int
 synod_binding_queue_end_claim(uint64_t id, uint64_t client, const char *trace, const char *path,
-                              uint64_t token, bool acknowledges, unsigned timeout_ms)
+                              uint64_t token, unsigned outcome, unsigned timeout_ms)
 {
 	struct synod_call how = {.timeout_ms = timeout_ms};
 	struct binding_call *call;
@@ -342,7 +342,7 @@ synod_binding_queue_end_claim(uint64_t id, uint64_t client, const char *trace, c
 	if (error != SYNOD_OK)
 		return error;
 	return binding_call_end(
-		call, queue_end_claim_start(call->object.synod, path, token, acknowledges, &how));
+		call, queue_end_claim_start(call->object.synod, path, token, outcome, &how));
 }
 
 int

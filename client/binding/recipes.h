@@ -20,8 +20,9 @@ SYNOD_API int synod_binding_queue_take(uint64_t id, uint64_t client, const char 
 /* Its payload is the result, and then the number of deliveries as a u64. */
 SYNOD_API int synod_binding_queue_claim(uint64_t id, uint64_t client, const char *trace,
                                         const char *path, unsigned timeout_ms);
+/* OUTCOME is an enum claim_outcome. */
 SYNOD_API int synod_binding_queue_end_claim(uint64_t id, uint64_t client, const char *trace,
-                                            const char *path, uint64_t token, bool acknowledges,
+                                            const char *path, uint64_t token, unsigned outcome,
                                             unsigned timeout_ms);
 SYNOD_API int synod_binding_barrier_enter(uint64_t id, uint64_t client, const char *trace,
                                           const char *path, unsigned count, bool try_only,

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "client.hpp"
 
@@ -35,6 +36,7 @@ public:
 	/* The same for every delivery of the item. */
 	std::string path() const { return item_->node.path; }
 	std::string_view data() const { return {static_cast<const char *>(item_->node.data), item_->node.size}; }
+	std::uint64_t token() const { return item_->token; }
 	/* How often the item has been claimed, including this time. */
 	std::uint64_t deliveries() const { return item_->deliveries; }
 
@@ -48,6 +50,39 @@ public:
 			check(code, item_->node.path);
 		owner_ = nullptr;
 		return code == SYNOD_OK;
+	}
+
+	/* Like ack(), but execute WRITES in the same transaction, so that they take effect exactly once.  Unless
+	 * it returns true, the end of the object still releases the item. */
+	bool ack_with(std::vector<synod_operation> writes, unsigned timeout_ms = 0)
+	{
+		synod_transaction transaction = {};
+		synod_write_options options = {};
+		synod_result *raw = nullptr;
+		synod_operation &last = writes.emplace_back();
+
+		last.op = SYNOD_OP_ACK;
+		last.path = item_->node.path;
+		last.token = item_->token;
+		transaction.then_operations = writes.data();
+		transaction.then_count = writes.size();
+		options.call.timeout_ms = timeout_ms;
+
+		const int code = synod_txn(owner_, &transaction, &options, &raw);
+		const result outcome(raw);
+
+		if (code == SYNOD_OK)
+			owner_ = nullptr;
+		else if (code != SYNOD_FENCED && code != SYNOD_UNKNOWN)
+			throw detail::error_of(code, path(), outcome ? outcome->message : nullptr);
+		return code == SYNOD_OK;
+	}
+
+	/* OPTIONS for a write that is refused once the claim has ended.  They are valid while this object is. */
+	synod_write_options fenced(synod_write_options options = {}) const
+	{
+		options.guard = {item_->node.path, item_->token};
+		return options;
 	}
 
 private:

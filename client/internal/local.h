@@ -64,7 +64,7 @@ void handle_use_trace(const struct trace *trace);
 /* For the CLI: renew the session ten times per timeout instead of three. */
 void handle_renew_often(struct synod *synod);
 
-/* For the CLI: like synod_txn(), with an encoded BODY, which may contain a SET_STAT. */
+/* Like synod_txn(), with an encoded BODY, which may contain a SET_STAT or a NACK. */
 int handle_txn(struct synod *synod, const void *body, size_t size, const struct synod_call *how,
                struct synod_result **result);
 

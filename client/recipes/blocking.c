@@ -27,7 +27,7 @@ keep_result(struct blocked *blocked, const struct synod_result *result)
 		blocked->error = SYNOD_NO_MEMORY;
 	if (*blocked->result == NULL && result->token != 0)
 		queue_end_claim_start(blocked->monitor.synod, result->node.path, result->token,
-		                      false, NULL);
+		                      CLAIM_UNSEEN, NULL);
 }
 
 static void
@@ -110,7 +110,7 @@ synod_queue_claim(struct synod *synod, const char *path, unsigned timeout_ms,
 }
 
 static int
-end_claim(struct synod *synod, const char *item, uint64_t token, bool acknowledges,
+end_claim(struct synod *synod, const char *item, uint64_t token, enum claim_outcome outcome,
           unsigned timeout_ms)
 {
 	struct blocked blocked = {0};
@@ -119,19 +119,19 @@ end_claim(struct synod *synod, const char *item, uint64_t token, bool acknowledg
 	if (error != SYNOD_OK)
 		return error;
 	return await_task(&blocked,
-	                  queue_end_claim_start(synod, item, token, acknowledges, &blocked.call));
+	                  queue_end_claim_start(synod, item, token, outcome, &blocked.call));
 }
 
 int
 synod_queue_ack(struct synod *synod, const char *item, uint64_t token, unsigned timeout_ms)
 {
-	return end_claim(synod, item, token, true, timeout_ms);
+	return end_claim(synod, item, token, CLAIM_ACKED, timeout_ms);
 }
 
 int
 synod_queue_release(struct synod *synod, const char *item, uint64_t token, unsigned timeout_ms)
 {
-	return end_claim(synod, item, token, false, timeout_ms);
+	return end_claim(synod, item, token, CLAIM_RELEASED, timeout_ms);
 }
 
 int

@@ -1,21 +1,13 @@
 /*
  * Queues: the member takes or claims the first free item, so consumers of a backlog do not compete.
  *
- * The takes of a handle that have found the queue empty share one watch, and ask again only while
- * its events show a free item.  Every idle handle sees that item, so one that has lost the race for
- * it pauses for a random time from then on, until it gets an item.  If the item goes during the
- * pause, the handle sends nothing.  No consumer relies on another, which may die at any time.
+ * The takes of a handle that have found the queue empty share one QUEUE watch.  For each turn that
+ * it gets, the first of them asks again.
  */
-#include "client/internal/local.h"
 #include "client/internal/recipe_support.h"
-#include "client/recipes/queue_arrivals.h"
 #include "client/recipes/task.h"
+#include "shared/protocol/level.h"
 #include "shared/protocol/recipe_nodes.h"
-
-/* An item can wait this long although consumers are idle, so a longer pause would save requests at
- * the cost of latency. */
-#define PAUSE_MIN_MS 8
-#define PAUSE_MAX_MS 64
 
 /* How long a claim waits for its response at least, so that a short wait can get an item. */
 #define CLAIM_PATIENCE_MS 1000
@@ -23,10 +15,10 @@
 struct queue {
 	struct task_group group;
 	struct task_list waiting;  /* takes without a request in flight */
-	struct task *paused;       /* the one of them whose timer ends the pause, or NULL */
-	size_t retries;            /* requests in flight for items that the watch has shown */
 	struct synod_watch *watch; /* NULL: no take has had to wait */
-	struct arrivals arrivals;
+	uint64_t empty_revision;   /* of the latest response without an item */
+	size_t turns;              /* that no take has used yet */
+	bool watches_children;
 	bool is_serving;
 };
 
@@ -36,11 +28,11 @@ struct take {
 	bool finishes_delete;
 	bool is_waiting;
 	bool is_retry; /* it has waited */
-	uint64_t gaps; /* for arrivals_on_empty() */
 };
 
 static void send_request(struct take *take);
 static void serve(struct queue *queue);
+static void open_watch(struct queue *queue);
 
 int
 queue_put_start(struct synod *synod, const char *path, const void *data, size_t size,
@@ -94,8 +86,6 @@ end_wait(struct task *task)
 
 	TAILQ_REMOVE(&queue->waiting, task, link);
 	take->is_waiting = false;
-	if (queue->paused == task)
-		queue->paused = NULL;
 	return take;
 }
 
@@ -104,9 +94,19 @@ fail_watch(struct queue *queue, int error)
 {
 	synod_watch_close(queue->watch);
 	queue->watch = NULL;
-	queue->arrivals.count = 0;
 	while (!TAILQ_EMPTY(&queue->waiting))
 		task_finish_with(&end_wait(TAILQ_FIRST(&queue->waiting))->task, error);
+}
+
+/* Members of 0.10.0 lack the scope.  Each event of a CHILDREN watch then counts as a turn. */
+static void
+watch_children(struct queue *queue)
+{
+	static_assert(LEVEL_FLOOR < 9, "remove watch_children()");
+	synod_watch_close(queue->watch);
+	queue->watch = NULL;
+	queue->watches_children = true;
+	open_watch(queue);
 }
 
 static void
@@ -116,22 +116,25 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 
 	(void)watch;
 	task_group_refer(&queue->group);
-	arrivals_on_event(&queue->arrivals, queue->group.path, event);
-	if (event->kind == SYNOD_EVENT_END)
+	if (event->kind != SYNOD_EVENT_END)
+		queue->turns++;
+	else if (event->error == SYNOD_UNSUPPORTED && !queue->watches_children)
+		watch_children(queue);
+	else
 		fail_watch(queue, event->error);
 	serve(queue);
 	task_group_unrefer(&queue->group);
 }
 
 static void
-watch_after(struct queue *queue, uint64_t revision)
+open_watch(struct queue *queue)
 {
 	const struct synod_watch_options options = {.scope = SYNOD_WATCH_CHILDREN,
-	                                            .from = revision + 1,
+	                                            .from = queue->empty_revision + 1,
 	                                            .on_event = on_event,
 	                                            .context = queue};
-	int error =
-		synod_watch_open(queue->group.synod, queue->group.path, &options, &queue->watch);
+	int error = (queue->watches_children ? synod_watch_open : watch_open_queue)(
+		queue->group.synod, queue->group.path, &options, &queue->watch);
 
 	if (error != SYNOD_OK)
 		fail_watch(queue, error);
@@ -147,7 +150,7 @@ return_item(void *context, const struct synod_result *result)
 	const struct synod_node *item = &result->node;
 
 	if (result->token != 0)
-		queue_end_claim_start(context, item->path, result->token, false, NULL);
+		queue_end_claim_start(context, item->path, result->token, CLAIM_UNSEEN, NULL);
 	else if (item->has_stat && item->stat.acl_summary == 0 &&
 	         item->stat.kind == SYNOD_PERSISTENT) /* a copy would lose an ACL or a lifetime */
 		synod_create(context, item->path, item->data, item->size, &options, NULL);
@@ -168,22 +171,19 @@ static void
 on_empty(struct take *take, const struct synod_result *result)
 {
 	struct queue *queue = queue_of(take);
-	struct task_hints *hints = queue->group.hints;
 
 	if (result->id == QUEUE_RETRY_NOW) {
 		retry_unless_interrupted(take);
 		return;
 	}
-	arrivals_on_empty(&queue->arrivals, result->revision, take->gaps,
-	                  result->id != QUEUE_RETRY_ON_ITEM);
-	hints->was_empty = true;
-	hints->has_lost |= take->is_retry;
+	queue->empty_revision = result->revision;
+	queue->group.hints->was_empty = true;
 	if (take->task.call.timeout_ms == 0)
 		task_finish_with(&take->task, SYNOD_NOT_FOUND);
 	else
 		wait_unless_interrupted(take);
 	if (queue->watch == NULL && !TAILQ_EMPTY(&queue->waiting))
-		watch_after(queue, result->revision);
+		open_watch(queue);
 }
 
 /* A claim with an unknown outcome is released or ends with its session, so it can be repeated. */
@@ -205,13 +205,13 @@ on_response(void *context, const struct synod_result *result)
 	struct queue *queue = queue_of(take);
 
 	task_group_refer(&queue->group);
-	queue->retries -= take->is_retry;
 	if (result->error != SYNOD_OK) {
+		queue->turns += take->is_retry; /* the next take inherits its turn */
 		on_failed(take, result);
 	} else if (!result->node.has_stat) {
 		on_empty(take, result);
 	} else {
-		*queue->group.hints = (struct task_hints){0};
+		queue->group.hints->was_empty = false;
 		task_finish(&take->task, result);
 	}
 	serve(queue);
@@ -222,7 +222,6 @@ on_response(void *context, const struct synod_result *result)
 static void
 send_request(struct take *take)
 {
-	struct queue *queue = queue_of(take);
 	const struct take_options options = {
 		.call = task_request(&take->task, on_response, TASK_TIMED | TASK_CANCELLABLE),
 		.claims = take->claims,
@@ -233,8 +232,6 @@ send_request(struct take *take)
 	struct synod_result *refusal = NULL;
 	int error;
 
-	queue->retries += take->is_retry;
-	take->gaps = queue->arrivals.gaps;
 	error = handle_take(take->task.synod, take->task.path, &options, &refusal);
 	task_requested(&options.call, error, refusal);
 }
@@ -264,40 +261,11 @@ look_for_item(struct take *take)
 	struct synod_result *refusal = NULL;
 	int error;
 
-	take->gaps = queue_of(take)->arrivals.gaps;
 	error = synod_list(take->task.synod, take->task.path, &options, &refusal);
 	task_requested(&options.call, error, refusal);
 }
 
 /* ---- serving the waiting takes ---- */
-
-static bool
-has_item_to_ask_for(const struct queue *queue)
-{
-	return !TAILQ_EMPTY(&queue->waiting) &&
-	       arrivals_count_free(&queue->arrivals) > queue->retries;
-}
-
-static void
-ask_for_item(struct task *task)
-{
-	struct take *take = end_wait(task);
-
-	take->is_retry = true;
-	send_request(take);
-}
-
-/* Half of the take's time remains for getting an item. */
-static void
-pause_take(struct queue *queue, struct task *task)
-{
-	unsigned delay_ms = PAUSE_MIN_MS + (unsigned)(handle_random(task->synod) %
-	                                              (PAUSE_MAX_MS - PAUSE_MIN_MS + 1));
-	unsigned most_ms = task_remaining_ms(task) / 2;
-
-	queue->paused = task;
-	task_wake_after(task, delay_ms < most_ms ? delay_ms : most_ms);
-}
 
 /* The caller holds a reference.  A refused request calls this again, from inside the loop. */
 static void
@@ -306,13 +274,17 @@ serve(struct queue *queue)
 	if (queue->is_serving)
 		return;
 	queue->is_serving = true;
-	while (!queue->group.hints->has_lost && has_item_to_ask_for(queue))
-		ask_for_item(TAILQ_FIRST(&queue->waiting));
+	while (queue->turns > 0 && !TAILQ_EMPTY(&queue->waiting)) {
+		struct take *take = end_wait(TAILQ_FIRST(&queue->waiting));
+
+		queue->turns--;
+		take->is_retry = true;
+		send_request(take);
+	}
+	/* A request in flight may miss the item of a turn, but one more request makes up for all.
+	 */
+	queue->turns = queue->turns > 0;
 	queue->is_serving = false;
-	if (!has_item_to_ask_for(queue))
-		queue->paused = NULL;
-	else if (queue->paused == NULL)
-		pause_take(queue, TAILQ_FIRST(&queue->waiting));
 }
 
 /* ---- the task ---- */
@@ -343,23 +315,11 @@ start_take(struct task *task)
 		send_request(take);
 }
 
-/* The timer of a pause that has been called off ends here too. */
 static void
 interrupt_take(struct task *task)
 {
-	struct take *take = (struct take *)task;
-	struct queue *queue = queue_of(take);
-	int error = task_interruption(task);
-
-	if (!take->is_waiting)
-		return;
-	task_group_refer(&queue->group);
-	if (error != SYNOD_OK)
-		task_finish_with(&end_wait(task)->task, error);
-	else if (queue->paused == task)
-		ask_for_item(task);
-	serve(queue);
-	task_group_unrefer(&queue->group);
+	if (((struct take *)task)->is_waiting)
+		task_finish_with(&end_wait(task)->task, task_interruption(task));
 }
 
 static int

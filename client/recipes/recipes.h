@@ -35,9 +35,15 @@ int queue_take_start(struct synod *synod, const char *path, bool finishes_delete
 /* Like a take, but claim the item.  result->token and ->deliveries are the claim's. */
 int queue_claim_start(struct synod *synod, const char *path, const struct synod_call *call);
 
+enum claim_outcome {
+	CLAIM_RELEASED,
+	CLAIM_ACKED,
+	CLAIM_UNSEEN, /* released without a pause, because the program has not handled the item */
+};
+
 /* Acknowledge or release the claimed item at PATH.  It cannot be cancelled.  CALL may be NULL. */
-int queue_end_claim_start(struct synod *synod, const char *path, uint64_t token, bool acknowledges,
-                          const struct synod_call *call);
+int queue_end_claim_start(struct synod *synod, const char *path, uint64_t token,
+                          enum claim_outcome outcome, const struct synod_call *call);
 
 /* With TRY_ONLY, these end with SYNOD_TIMEOUT instead of waiting for other participants.  With
  * FINISHES_DELETE, cancellation takes effect only after the participant has left. */

@@ -191,9 +191,7 @@ expire_first(struct scheduler *scheduler)
 
 	if (task == NULL)
 		return false;
-	task->is_expired = now_ms() >= task->end_ms;
-	if (!task->is_expired)
-		deadlines_set(&scheduler->deadlines, &task->deadline, task->end_ms);
+	task->is_expired = true;
 	task->type->interrupt(task);
 	return true;
 }
@@ -445,16 +443,6 @@ task_interruption(const struct task *task)
 	if (task->scheduler->is_closed)
 		return SYNOD_CLOSED;
 	return task->is_expired ? SYNOD_TIMEOUT : SYNOD_OK;
-}
-
-void
-task_wake_after(struct task *task, unsigned delay_ms)
-{
-	uint64_t due_ms = now_ms() + delay_ms;
-
-	deadlines_set(&task->scheduler->deadlines, &task->deadline,
-	              due_ms < task->end_ms ? due_ms : task->end_ms);
-	schedule_turn(task->scheduler);
 }
 
 unsigned

@@ -26,8 +26,7 @@ struct task_type {
 	size_t size; /* of a structure that starts with struct task */
 	/* Make the first request. */
 	void (*start)(struct task *task);
-	/* task_interruption() has an error now, or the time of task_wake_after() has passed.  A
-	 * request in flight ends by itself. */
+	/* task_interruption() has an error now.  A request in flight ends by itself. */
 	void (*interrupt)(struct task *task);
 	size_t group_size; /* of a structure that starts with struct task_group; 0: no groups */
 	void (*group_init)(struct task_group *group);
@@ -36,7 +35,6 @@ struct task_type {
 
 /* What the latest tasks of a type have learnt.  Only their cost may depend on it. */
 struct task_hints {
-	bool has_lost; /* a race for an item, since it last got one */
 	bool was_empty;
 };
 
@@ -89,9 +87,6 @@ void task_finish_with(struct task *task, int error);
 /* Return why TASK must not wait any longer (SYNOD_CANCELLED, CLOSED, TIMEOUT), or SYNOD_OK. */
 int task_interruption(const struct task *task);
 bool task_is_cancelled(const struct task *task);
-
-/* Have type->interrupt called in DELAY_MS, without expiring TASK. */
-void task_wake_after(struct task *task, unsigned delay_ms);
 
 /*
  * Make a request for TASK between these two functions:

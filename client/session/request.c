@@ -284,11 +284,11 @@ set_acl(struct operation *operation, const struct synod_acl *acl, struct buffer 
 }
 
 static int
-append_write(struct buffer *out, uint8_t op, const char *path, struct slice data,
+append_write(struct buffer *out, uint8_t op, const char *path, struct slice data, uint64_t token,
              const struct synod_write_options *options, const char **why)
 {
 	static const struct synod_write_options none;
-	struct operation operation = {.op = op, .data = data};
+	struct operation operation = {.op = op, .data = data, .token = token};
 	struct buffer acl = BUFFER_EMPTY;
 	int error = check_operation(path, data, why);
 
@@ -317,7 +317,7 @@ request_write(struct buffer *out, uint8_t op, const char *path, struct slice dat
               const struct synod_write_options *options, const char **why)
 {
 	size_t begin = out->size;
-	int error = append_write(out, op, path, data, options, why);
+	int error = append_write(out, op, path, data, 0, options, why);
 
 	return error != SYNOD_OK ? error : check_encoded(out, begin, op, why);
 }
@@ -381,6 +381,7 @@ append_branch(struct buffer *out, uint8_t op, const struct synod_operation *oper
 		                ? append_read_inside(out, operation, why)
 		                : append_write(out, (uint8_t)operation->op, operation->path,
 		                               request_data(operation->data, operation->size),
+		                               operation->op == SYNOD_OP_ACK ? operation->token : 0,
 		                               operation->write, why);
 		if (error != SYNOD_OK)
 			return error;

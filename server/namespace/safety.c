@@ -158,7 +158,8 @@ coordinates_checks(const struct operation *operation)
 static bool
 is_removal(const struct operation *operation)
 {
-	return operation->op == OP_DELETE || operation->op == OP_RELEASE || operation->op == OP_ACK;
+	return operation->op == OP_DELETE || operation->op == OP_RELEASE ||
+	       operation->op == OP_ACK || operation->op == OP_NACK;
 }
 
 static bool

@@ -112,11 +112,9 @@ def _acl(acl: Acl) -> _structures.Acl:
     return _structures.Acl((_structures.AclEntry * len(entries))(*entries), len(entries))
 
 
-def _guard(guard: Guard) -> _structures.Guard:
-    if hasattr(guard, "_guard_refusal"):
-        raise TypeError(getattr(guard, "_guard_refusal"))
+def guard_structure(guard: Guard) -> _structures.Guard:
     if not isinstance(guard, tuple) and not hasattr(guard, "path"):
-        raise wrong_type("guard", "a lock or a tuple (path, token)", guard)
+        raise wrong_type("guard", "a lock, a claim or a tuple (path, token)", guard)
     path, token = guard if isinstance(guard, tuple) else (guard.path, guard.token)
     return _structures.Guard(_arguments.text(path, "the guard's path"), integer(token, "the guard's token"))
 
@@ -150,7 +148,7 @@ def write_options(timeout: Optional[float] = None, when: Optional[When] = (), gu
         options.conditions = array = conditions(when)
         options.condition_count = len(array)
     if guard is not None:
-        options.guard = _guard(guard)
+        options.guard = guard_structure(guard)
     if kind != "persistent" or lease is not None or ttl is not None:
         _set_kind(options, kind, lease, ttl)
     if brake_percent != 0 or sequence_min != 0:

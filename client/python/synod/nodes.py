@@ -101,7 +101,7 @@ class NodesMixin(BlockingBase):
                       {"/other": {"exists": True}}, or a list of (path, field, value) or (path, field, relation, value)
                       in which the path None is PATH.  Fields: exists, version, created, modified, owner, data,
                       children, children_version, access_version, token.  Relations: ==, !=, <, >
-        guard         a lock, or (path, token), that must still be held, else Fenced
+        guard         a lock, a claim or (path, token), which must still be held, else Fenced
         parents       create missing parents
         kind          "ephemeral": deleted with the session; "container": deleted after its last child;
                       "service", with brake_percent: a container of service instances

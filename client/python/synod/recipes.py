@@ -22,12 +22,14 @@ __all__ = ["Barrier", "Claim", "Counter", "Queue"]
 _put = constructor("queue_put", c_char_p, c_char_p, c_size_t, c_uint)
 _take = constructor("queue_take", c_char_p, c_uint)
 _claim = constructor("queue_claim", c_char_p, c_uint)
-_end_claim = constructor("queue_end_claim", c_char_p, c_uint64, c_bool, c_uint)
+_end_claim = constructor("queue_end_claim", c_char_p, c_uint64, c_uint, c_uint)
 _enter = constructor("barrier_enter", c_char_p, c_uint, c_bool, c_uint)
 _leave = constructor("barrier_leave", c_char_p, c_bool, c_uint)
 _add = constructor("counter_add", c_char_p, c_int64, c_uint)
 _accept = function("accept", c_uint64, POINTER(c_bool))
 _undo = function("undo", c_uint64, c_uint64, c_bool, c_char_p, c_char_p, c_size_t)
+
+RELEASED, ACKED, UNSEEN = range(3)  # enum claim_outcome
 
 
 def _wait_ms(wait: Optional[float]) -> int:
@@ -90,27 +92,31 @@ class ClaimBase:
     data: Optional[bytes]
     """The item's data."""
     token: int
-    """A fencing token, which is larger for each delivery.  A claim is not a lock, so it cannot be a `guard`."""
+    """A fencing token, which is larger for each delivery."""
     deliveries: int
     """How often the item has been claimed, including this time."""
-
-    _guard_refusal = "a claim cannot be a guard, because it is not a lock: use its path to detect a repeated delivery"
 
     def __init__(self, client: ClientCore, item: Node, deliveries: int = 1) -> None:
         self.path, self.data, self.token, self.deliveries = item.path, item.data, item.revision, deliveries
         self._client = client
         self._is_ended = False
+        self._is_in_doubt = False  # a transaction that was to acknowledge it has not succeeded
+
+    @property
+    def guard(self) -> tuple[str, int]:
+        """The path and the fencing token, with which another process can guard a write or acknowledge the item."""
+        return self.path, self.token
 
     def __repr__(self) -> str:
         return "<Claim %r token=%d deliveries=%d>" % (self.path, self.token, self.deliveries)
 
-    def _end_request(self, acknowledges: bool, timeout: Optional[float]) -> Request[None]:
+    def _end_request(self, outcome: int, timeout: Optional[float]) -> Request[None]:
         def create(*arguments: object) -> int:
             code: int = _end_claim(*arguments)
             self._is_ended = True  # only now, so that the block still ends a claim whose ack() was interrupted
             return code
 
-        arguments = _arguments.text(self.path, "path"), self.token, acknowledges, _arguments.timeout_ms(timeout)
+        arguments = _arguments.text(self.path, "path"), self.token, outcome, _arguments.timeout_ms(timeout)
         return Request(create, arguments, self.path, lambda _: None, cancellable=False)
 
 
@@ -125,7 +131,7 @@ class ClaimAttempt(Attempt):
         if self._is_accepted.value:
             client = self.operation.client
             with contextlib.suppress(Error):
-                ClaimBase(client, self._node)._end_request(False, math.inf).start(Operation(client, self._node.path))
+                ClaimBase(client, self._node)._end_request(UNSEEN, math.inf).start(Operation(client, self._node.path))
         self.operation.release()
 
 
@@ -191,17 +197,19 @@ class CounterBase(_Recipe):
 class Claim(ClaimBase):
     """A claimed item.  The end of its block acknowledges it, and an exception releases it.
 
-    Without a block it lasts until ack(), release() or the end of the session."""
+    Without a block it lasts until ack(), release() or the end of the session.  A write with guard=claim raises Fenced
+    once it has ended.  The operation ("ack", claim) acknowledges it in a transaction; if that raises, the end of the
+    block releases the item even if the exception was caught."""
 
     _client: BlockingBase
 
     def ack(self, timeout: Optional[float] = None) -> None:
         """Delete the item.  Raises Fenced if the claim has ended.  After Unknown, the client keeps trying."""
-        self._client._run_request(self._end_request(True, timeout))
+        self._client._run_request(self._end_request(ACKED, timeout))
 
     def release(self, timeout: Optional[float] = None) -> None:
-        """Return the item to the queue.  It raises the errors of ack()."""
-        self._client._run_request(self._end_request(False, timeout))
+        """Return the item to the queue, after a growing pause if it has failed before.  It raises the errors of ack()."""
+        self._client._run_request(self._end_request(RELEASED, timeout))
 
     def __enter__(self) -> "Claim":
         return self
@@ -209,10 +217,10 @@ class Claim(ClaimBase):
     def __exit__(self, kind: object, *_: object) -> None:
         if self._is_ended:
             return
-        if kind is None:
-            self._client._run_at_exit(self._end_request(True, math.inf))
+        if kind is None and not self._is_in_doubt:
+            self._client._run_at_exit(self._end_request(ACKED, math.inf))
         else:
-            self._client._run_briefly(self._end_request(False, math.inf))
+            self._client._run_briefly(self._end_request(RELEASED, math.inf))
 
 
 class Queue(QueueBase):

@@ -2,7 +2,7 @@
 
 import ctypes
 from collections.abc import Iterable, Mapping, Sequence
-from ctypes import POINTER, c_char_p, c_size_t, c_uint
+from ctypes import POINTER, c_char_p, c_size_t, c_uint, c_uint64
 from typing import Callable, NamedTuple, Optional, cast
 
 from . import _arguments, _options
@@ -16,6 +16,7 @@ from ._options import Guard, When, read_options, write_options
 from ._results import Result, permission_names, read_result, staleness
 from ._structures import Condition, ReadOptions, WriteOptions, reserved
 from .errors import Error, NotFound, error_for
+from .recipes import ClaimBase
 from .values import AclEntry, Node
 
 __all__ = ["OperationResult", "Outcome"]
@@ -23,7 +24,7 @@ __all__ = ["OperationResult", "Outcome"]
 Operations = Iterable[Sequence[object]]
 
 _READ_ONLY_VERBS = {verb: number for verb, number in _options.VERBS.items() if verb not in _options.WRITE_VERBS}
-_TRANSACTION_VERBS = {verb: number for verb, number in _options.VERBS.items() if verb != "access"}
+_TRANSACTION_VERBS = {verb: number for verb, number in _options.VERBS.items() if verb != "access"} | {"ack": 59}
 _PAGE_OPTIONS = ("after", "limit", "data", "stat")
 
 
@@ -58,7 +59,7 @@ class Outcome(_OutcomeFields):
 class _Operation(ctypes.Structure):
     c_name = "synod_operation"
     _fields_ = [("op", c_uint), ("path", c_char_p), ("data", c_char_p), ("size", c_size_t),
-                ("write", POINTER(WriteOptions)), ("read", POINTER(ReadOptions)), reserved(2)]
+                ("write", POINTER(WriteOptions)), ("read", POINTER(ReadOptions)), ("token", c_uint64), reserved(1)]
 
 
 class _Transaction(ctypes.Structure):
@@ -85,6 +86,7 @@ class _Branch:
         self.array = (_Operation * len(rows))()
         self.names: "list[tuple[str, str]]" = []  # verb and path
         self.has_ephemeral = False
+        self.claims: list[ClaimBase] = []  # that it acknowledges
         for index, row in enumerate(rows):
             try:
                 self._fill(self.array[index], _arguments.items(row, "it"), verbs)
@@ -100,7 +102,14 @@ class _Branch:
         if len(fields) not in (2, 3):
             raise ValueError("expected (verb, path), optionally followed by data and by a dict of options")
         operation.op = _options.any_choice(verbs, fields[0], "verb")
-        operation.path = path = _options.any_text(fields[1], "path")
+        if fields[0] == "ack":
+            guard = _options.guard_structure(cast(Guard, fields[1]))
+            path, operation.token = guard.lock, guard.token
+            if isinstance(fields[1], ClaimBase):
+                self.claims.append(fields[1])
+        else:
+            path = _options.any_text(fields[1], "path")
+        operation.path = path
         self.names.append((str(fields[0]), path.decode("utf-8", "surrogateescape")))
         if len(fields) == 3:
             operation.data = data = _options.any_data(fields[2])
@@ -122,7 +131,7 @@ class _Branch:
     def result(self, index: int, result: Result, revision: int) -> OperationResult:
         verb, path = self.names[index]
         error = self.error(result.error, index, result.message) if result.error else None
-        node = None if error or verb in ("check", "access") else _at(result.node, revision)
+        node = None if error or verb in ("check", "access", "ack") else _at(result.node, revision)
         return OperationResult(
             verb, path, error, node, result.previous and _at(result.previous, revision),
             [_at(child, revision) for child in result.children], result.more, result.deleted, result.acl,
@@ -142,9 +151,16 @@ class _Plan:
         self.structure = _Transaction(conditions, len(conditions), self.then.array, len(self.then.array),
                                       self.otherwise.array, len(self.otherwise.array))
 
+    def set_in_doubt(self, is_in_doubt: bool) -> None:
+        for claim in self.then.claims + self.otherwise.claims:
+            claim._is_in_doubt = is_in_doubt
+
     def decode(self, record: Record) -> Outcome:
         whole = read_result(record)
         branch = self.then if whole.then_taken else self.otherwise
+        self.set_in_doubt(False)
+        for claim in branch.claims:
+            claim._is_ended = True
         outcome = Outcome(whole.then_taken, [_at(part.node, whole.revision) for part in whole.results], whole.revision)
         outcome.results = [branch.result(index, part, whole.revision) for index, part in enumerate(whole.results)]
         outcome.staleness = staleness(whole.stale_ms)
@@ -163,6 +179,7 @@ class _Plan:
 def transact_request(client: ClientCore, then: Operations, when: When, otherwise: Operations,
                      options: WriteOptions) -> Request[Outcome]:
     plan = _Plan(then, when, otherwise, _TRANSACTION_VERBS)
+    plan.set_in_doubt(True)
     if plan.then.has_ephemeral or plan.otherwise.has_ephemeral:
         client._owns_nodes = True
     return Request(_txn, (plan.structure, options), "transaction", plan.decode, plan.explain)
@@ -207,6 +224,8 @@ class TransactionsMixin(BlockingBase):
         put, delete, set_acl, get, stat, list (one page), get_acl, and check, which only tests its option "when".  The
         options are those of the method with that name, and for a write also "previous" and "stat".  WHEN is as for
         put(), with a path in each condition.
+
+        ("ack", claim) acknowledges a queue's item, or raises Fenced, so that the other writes happen exactly once.
 
         If an operation fails, nothing is changed, and the exception names the operation."""
         return self._run_request(transact_request(self, then, when, otherwise, write_options(timeout, (), guard)))

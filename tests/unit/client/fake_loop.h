@@ -17,6 +17,7 @@ struct synod_watch {
 	LIST_ENTRY(synod_watch) link;
 	struct synod_watch_options options;
 	uint64_t delivered;
+	bool is_of_queue; /* it gets only the turns that the test gives */
 };
 
 struct synod_hook {
@@ -83,7 +84,7 @@ loop_step(void)
 		nodes_complete(made);
 	} else if (loop.hook.delay_ms == 0) {
 		loop_fire_hook();
-	} else if (watch != NULL && watch->delivered < nodes.revision) {
+	} else if (watch != NULL && !watch->is_of_queue && watch->delivered < nodes.revision) {
 		/* One revision at a time, so that a listing has shown some of them already. */
 		loop_tell(watch, &(struct synod_event){.kind = SYNOD_EVENT_CHANGES,
 		                                       .revision = ++watch->delivered});
@@ -208,6 +209,19 @@ handle_take(struct synod *synod, const char *path, const struct take_options *op
 	return nodes_end(made, error, &options->call, result);
 }
 
+/* So are the ends of claims. */
+int
+handle_txn(struct synod *synod, const void *body, size_t size, const struct synod_call *how,
+           struct synod_result **result)
+{
+	(void)synod;
+	(void)body;
+	(void)size;
+	(void)how;
+	(void)result;
+	return SYNOD_UNSUPPORTED;
+}
+
 int
 synod_stat(struct synod *synod, const char *path, const struct synod_read_options *options,
            struct synod_result **result)
@@ -263,6 +277,16 @@ synod_watch_open(struct synod *synod, const char *path, const struct synod_watch
 	LIST_INSERT_HEAD(&loop.watches, *watch, link);
 	loop.watch_count++;
 	return SYNOD_OK;
+}
+
+int
+watch_open_queue(struct synod *synod, const char *path, const struct synod_watch_options *options,
+                 struct synod_watch **watch)
+{
+	int error = synod_watch_open(synod, path, options, watch);
+
+	(*watch)->is_of_queue = true;
+	return error;
 }
 
 void

@@ -7,7 +7,6 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "client/recipes/queue_arrivals.h"
 #include "shared/protocol/recipe_nodes.h"
 #include "tests/unit/client/fake_loop.h"
 
@@ -17,19 +16,12 @@ static char values[1000][16];
 static enum queue_retry retry;
 
 static void
-tell(enum synod_change_kind kind, const char *prefix, unsigned number)
+give_turn(void)
 {
-	char path[64];
-	const struct synod_change change = {
-		.revision = ++nodes.revision, .path = path, .kind = kind};
+	struct synod_watch *watch = LIST_FIRST(&loop.watches);
 
-	snprintf(path, sizeof path, "/q/%s%010u", prefix, number);
-	if (loop.watch_count > 0)
-		loop_tell(LIST_FIRST(&loop.watches),
-		          &(struct synod_event){.kind = SYNOD_EVENT_CHANGES,
-		                                .revision = change.revision,
-		                                .changes = &change,
-		                                .change_count = 1});
+	if (watch != NULL && watch->is_of_queue)
+		loop_tell(watch, &(struct synod_event){.kind = SYNOD_EVENT_STATE});
 }
 
 static void
@@ -37,7 +29,8 @@ put(const char *data)
 {
 	snprintf(values[back], sizeof values[0], "%s", data);
 	nodes_write("/q/item-listed", NULL);
-	tell(SYNOD_CREATED, "item-", back++);
+	back++;
+	give_turn();
 }
 
 static void
@@ -52,7 +45,8 @@ take_first(struct fake_result *made)
 		                                        .data = values[front],
 		                                        .size = strlen(values[front]),
 		                                        .has_stat = true};
-		tell(SYNOD_DELETED, "item-", front++);
+		front++;
+		nodes.revision++;
 	}
 }
 
@@ -254,208 +248,76 @@ the_end_of_the_watch_ends_all_waiting_takes(void **state)
 		assert_ended(&endings[i], SYNOD_DENIED);
 }
 
-/* What the watch shows when another consumer claims the first item. */
 static void
-claim_elsewhere(void)
-{
-	tell(SYNOD_CREATED, "item+claim-", front);
-	tell(SYNOD_DELETED, "item-", front);
-	tell(SYNOD_CREATED, "item+data-", front++);
-}
-
-static void
-take_it_first(const char *what, const char *path)
-{
-	(void)path;
-	if (strcmp(what, "take") == 0 && front < back)
-		tell(SYNOD_DELETED, "item-", front++);
-}
-
-static void
-lose_a_race(void)
-{
-	loop_settle();
-	nodes.meanwhile = take_it_first;
-	put("lost");
-	loop_settle();
-	nodes.meanwhile = NULL;
-	nodes.calls = 0;
-}
-
-static void
-await_calls(unsigned count)
-{
-	while (nodes.calls < count)
-		loop_fire_hook();
-	loop_settle();
-}
-
-/* The second take inherits the pause, so that a loop with short waits backs off too. */
-static void
-a_handle_that_lost_a_race_pauses_until_it_gets_an_item(void **state)
-{
-	struct ending loser, paused, prompt;
-	struct synod_cancel *cancel;
-
-	(void)state;
-	assert_int_equal(synod_cancel_new(&cancel), SYNOD_OK);
-	synod_cancel_use(cancel);
-	start_take(&loser, RECIPE_FOREVER);
-	synod_cancel_use(NULL);
-	lose_a_race();
-	synod_cancel(cancel);
-	synod_cancel_free(cancel);
-	loop_settle();
-	assert_ended(&loser, SYNOD_CANCELLED);
-
-	start_take(&paused, 3600000);
-	loop_settle();
-	nodes.calls = 0;
-	put("a");
-	assert_int_equal(nodes.calls, 0);
-	assert_in_range(loop.hook.delay_ms, 0, 64);
-	await_calls(1);
-	assert_ended(&paused, SYNOD_OK);
-
-	start_take(&prompt, RECIPE_FOREVER);
-	loop_settle();
-	put("b");
-	loop_settle();
-	assert_ended(&prompt, SYNOD_OK);
-}
-
-static void
-the_pause_stays_short_after_many_lost_races(void **state)
+a_take_asks_once_for_each_turn(void **state)
 {
 	struct ending ending;
 
 	(void)state;
 	start_take(&ending, RECIPE_FOREVER);
-	lose_a_race();
-	nodes.meanwhile = take_it_first;
-	for (unsigned i = 1; i <= 10; i++) {
-		put("lost");
-		assert_in_range(loop.hook.delay_ms, 0, 64);
-		await_calls(i);
-	}
+	loop_settle();
+	nodes.calls = 0;
+	give_turn();
+	loop_settle();
+	assert_int_equal(nodes.calls, 1);
+	for (unsigned i = 0; i < 16; i++)
+		give_turn();
+	loop_settle();
+	assert_int_equal(nodes.calls, 3);
 	assert_int_equal(ending.count, 0);
 	loop_close();
 }
 
 static void
-a_paused_take_asks_only_for_an_item_that_stays_free(void **state)
+a_turn_that_precedes_an_empty_response_is_used(void **state)
 {
 	struct ending ending;
 
 	(void)state;
 	start_take(&ending, RECIPE_FOREVER);
-	lose_a_race();
-	for (unsigned i = 0; i < 2 * ARRIVALS_MAX; i++) {
-		put("acknowledged");
-		claim_elsewhere();
-		tell(SYNOD_DELETED, "item+claim-", front - 1);
-		tell(SYNOD_DELETED, "item+data-", front - 1);
-		tell(SYNOD_CREATED, "other-", i);
-	}
-	put("abandoned");
-	claim_elsewhere();
-	while (loop.hook.delay_ms != UINT_MAX)
-		loop_fire_hook();
-	assert_int_equal(nodes.calls, 0);
-	tell(SYNOD_DELETED, "item+claim-", --front);
-	await_calls(1);
+	loop_settle();
+	give_turn();
+	put("a");
+	loop_settle();
 	assert_ended(&ending, SYNOD_OK);
-	assert_string_equal(ending.data, "abandoned");
 }
 
 static void
-a_take_asks_again_when_the_events_may_hide_an_item(void **state)
+the_next_take_inherits_the_turn_of_a_failed_one(void **state)
 {
-	struct ending ending;
+	struct ending failed, next;
 
 	(void)state;
-	start_take(&ending, RECIPE_FOREVER);
-	lose_a_race();
-	for (unsigned i = 0; i <= ARRIVALS_MAX; i++) {
-		put("in progress");
-		claim_elsewhere();
-	}
-	await_calls(1);
-	retry = QUEUE_RETRY_ON_CHANGE;
-	loop_tell(LIST_FIRST(&loop.watches), &(struct synod_event){.kind = SYNOD_EVENT_STATE});
-	assert_in_range(loop.hook.delay_ms, 0, 64);
-	await_calls(2);
-	tell(SYNOD_DELETED, "item+claim-", 1);
-	tell(SYNOD_DELETED, "item+data-", 1);
-	await_calls(3);
-	assert_int_equal(ending.count, 0);
-	loop_close();
-}
-
-static void
-an_item_whose_event_precedes_the_empty_response_is_taken(void **state)
-{
-	struct ending waiting, trying;
-
-	(void)state;
-	start_take(&waiting, RECIPE_FOREVER);
-	lose_a_race();
-	nodes_delete("/q/item-listed");
-	start_take(&trying, 0);
-	loop_fire_hook();
+	start_take(&failed, RECIPE_FOREVER);
+	start_take(&next, RECIPE_FOREVER);
+	loop_settle();
+	nodes.fail_with = SYNOD_NO_QUORUM;
 	put("a");
 	loop_settle();
-	assert_ended(&trying, SYNOD_NOT_FOUND);
-	await_calls(2);
-	assert_ended(&waiting, SYNOD_OK);
-}
-
-static void
-the_next_take_inherits_the_item_of_a_cancelled_one(void **state)
-{
-	struct ending cancelled, next;
-	struct synod_cancel *cancel;
-
-	(void)state;
-	assert_int_equal(synod_cancel_new(&cancel), SYNOD_OK);
-	synod_cancel_use(cancel);
-	start_take(&cancelled, RECIPE_FOREVER);
-	synod_cancel_use(NULL);
-	start_take(&next, RECIPE_FOREVER);
-	lose_a_race();
-	put("a");
-	synod_cancel(cancel);
-	synod_cancel_free(cancel);
-	await_calls(1);
-	assert_ended(&cancelled, SYNOD_CANCELLED);
+	assert_ended(&failed, SYNOD_NO_QUORUM);
 	assert_ended(&next, SYNOD_OK);
 }
 
 static void
-closing_ends_a_paused_take(void **state)
+takes_watch_the_children_if_a_member_lacks_the_scope(void **state)
 {
-	struct ending ending;
+	struct ending endings[3];
 
 	(void)state;
-	start_take(&ending, RECIPE_FOREVER);
-	lose_a_race();
-	tell(SYNOD_DELETED, "item+claim-", 7);
-	loop_close();
-	assert_ended(&ending, SYNOD_CLOSED);
-}
-
-static void
-a_take_still_expires_after_a_pause(void **state)
-{
-	struct ending ending;
-
-	(void)state;
-	start_take(&ending, 200);
-	lose_a_race();
-	tell(SYNOD_DELETED, "item+claim-", 7);
-	while (ending.count == 0)
-		synod_dispatch(&nodes.handle);
-	assert_ended(&ending, SYNOD_TIMEOUT);
+	for (unsigned i = 0; i < 3; i++)
+		start_take(&endings[i], RECIPE_FOREVER);
+	loop_settle();
+	back++; /* the refused watch misses an item */
+	nodes.revision++;
+	loop_tell(LIST_FIRST(&loop.watches),
+	          &(struct synod_event){.kind = SYNOD_EVENT_END, .error = SYNOD_UNSUPPORTED});
+	loop_settle();
+	assert_ended(&endings[0], SYNOD_OK);
+	put("a");
+	put("b");
+	loop_settle();
+	assert_ended(&endings[1], SYNOD_OK);
+	assert_ended(&endings[2], SYNOD_OK);
 }
 
 static void
@@ -496,14 +358,10 @@ main(void)
 		TEST(concurrent_takes_do_not_compete_for_an_item),
 		TEST(each_waiting_take_ends_for_its_own_reason),
 		TEST(the_end_of_the_watch_ends_all_waiting_takes),
-		TEST(a_handle_that_lost_a_race_pauses_until_it_gets_an_item),
-		TEST(the_pause_stays_short_after_many_lost_races),
-		TEST(a_paused_take_asks_only_for_an_item_that_stays_free),
-		TEST(a_take_asks_again_when_the_events_may_hide_an_item),
-		TEST(an_item_whose_event_precedes_the_empty_response_is_taken),
-		TEST(the_next_take_inherits_the_item_of_a_cancelled_one),
-		TEST(closing_ends_a_paused_take),
-		TEST(a_take_still_expires_after_a_pause),
+		TEST(a_take_asks_once_for_each_turn),
+		TEST(a_turn_that_precedes_an_empty_response_is_used),
+		TEST(the_next_take_inherits_the_turn_of_a_failed_one),
+		TEST(takes_watch_the_children_if_a_member_lacks_the_scope),
 		TEST(requests_carry_the_traceparent_of_the_caller),
 	};
 

@@ -4,7 +4,7 @@ import math
 from typing import Optional
 
 from .._arguments import Data, Text
-from ..recipes import Attempt, BarrierBase, ClaimAttempt, ClaimBase, CounterBase, QueueBase
+from ..recipes import ACKED, RELEASED, Attempt, BarrierBase, ClaimAttempt, ClaimBase, CounterBase, QueueBase
 from ..values import Node
 from ._base import AsyncBase
 from ._opening import Opening
@@ -15,17 +15,19 @@ __all__ = ["Barrier", "Claim", "Counter", "Queue"]
 class Claim(ClaimBase):
     """A claimed item.  The end of its block acknowledges it, and an exception releases it.
 
-    Without a block it lasts until ack(), release() or the end of the session."""
+    Without a block it lasts until ack(), release() or the end of the session.  A write with guard=claim raises Fenced
+    once it has ended.  The operation ("ack", claim) acknowledges it in a transaction; if that raises, the end of the
+    block releases the item even if the exception was caught."""
 
     _client: AsyncBase
 
     async def ack(self, timeout: Optional[float] = None) -> None:
         """Delete the item.  Raises Fenced if the claim has ended.  After Unknown, the client keeps trying."""
-        await self._client._run_request(self._end_request(True, timeout))
+        await self._client._run_request(self._end_request(ACKED, timeout))
 
     async def release(self, timeout: Optional[float] = None) -> None:
-        """Return the item to the queue.  It raises the errors of ack()."""
-        await self._client._run_request(self._end_request(False, timeout))
+        """Return the item to the queue, after a growing pause if it has failed before.  It raises the errors of ack()."""
+        await self._client._run_request(self._end_request(RELEASED, timeout))
 
     async def __aenter__(self) -> "Claim":
         return self
@@ -33,10 +35,10 @@ class Claim(ClaimBase):
     async def __aexit__(self, *details: object) -> None:
         if self._is_ended:
             return
-        if details[0] is None:
-            await self._client._run_at_exit(self._end_request(True, math.inf))
+        if details[0] is None and not self._is_in_doubt:
+            await self._client._run_at_exit(self._end_request(ACKED, math.inf))
         else:
-            await self._client._run_briefly(self._end_request(False, math.inf))
+            await self._client._run_briefly(self._end_request(RELEASED, math.inf))
 
 
 class Queue(QueueBase):
