@@ -186,10 +186,63 @@ def test_competing_clients_need_one_request_for_each_step(ensemble: Ensemble, cl
     assert requests(consumers) == 3 * len(paths)
 
 
-def test_a_claim_is_refused_as_a_guard(client: synod.Client, path: str) -> None:
-    client.queue(path).put("x")
-    with client.queue(path).claim() as claim, pytest.raises(TypeError, match="claim cannot be a guard"):
-        client.put(path, "x", guard=claim)
+def test_an_item_costs_idle_consumers_a_few_requests(ensemble: Ensemble, client: synod.Client, path: str) -> None:
+    consumers = [ensemble.client() for _ in range(100)]
+    with concurrent.futures.ThreadPoolExecutor(len(consumers)) as pool:
+        waiting = [pool.submit(consumer.queue(path).claim, 10 * WAIT) for consumer in consumers]
+        until(lambda: all(consumer.statistics().watches for consumer in consumers))
+        costs = []
+        for count in range(1, 21):
+            before = requests(consumers)
+            client.queue(path).put("x")
+            until(lambda: sum(claim.done() for claim in waiting) == count)
+            costs.append(requests(consumers) - before)
+        client.transact([("create", path + "/item-", "x", {"sequential": True})] * 1000)
+        assert len({claim.result().path for claim in waiting}) == len(waiting)
+    assert sorted(costs)[len(costs) // 2] <= len(ensemble.members), costs
+
+
+def test_a_failing_item_is_paused(client: synod.Client, path: str) -> None:
+    queue = client.queue(path)
+    queue.put("x")
+    queue.claim().release()
+    with client.watch(path, "children") as watch:
+        queue.claim(0).release()
+        assert queue.claim(WAIT).deliveries == 3
+        owners: list[int] = []
+        while len(owners) < 3:
+            owners += [change.owner for change in watch.next(WAIT).changes
+                       if change.kind == "created" and "claim" in change.path]
+    assert owners == [client.session, 0, client.session]
+
+
+def test_only_the_current_claim_stores_a_result(ensemble: Ensemble, client: synod.Client, path: str) -> None:
+    queue, result = client.queue(path), path + "/result"
+    queue.put("x")
+    with queue.claim() as stale:
+        client.put(result, "begun", guard=stale)
+        with pytest.raises(synod.Exists):
+            client.transact([("create", result), ("ack", stale)])
+    with queue.claim(WAIT) as claim:
+        with pytest.raises(synod.Fenced):
+            client.put(result, "stale", guard=stale)
+        with pytest.raises(synod.Fenced):
+            client.transact([("put", result, "stale"), ("ack", stale)])
+        ensemble.client().put(result, "elsewhere", guard=claim.guard)
+        client.transact([("put", result, "done"), ("ack", claim)])
+    assert client.get(result).data == b"done" and client.names(path) == ["result"]
+
+
+async def test_an_asyncio_transaction_acknowledges(aio_client: synod.aio.Client, path: str) -> None:
+    queue, result = aio_client.queue(path), path + "/result"
+    await queue.put("x")
+    async with queue.claim() as claim:
+        with pytest.raises(synod.NotFound):
+            await aio_client.transact([("set", result, "done"), ("ack", claim)])
+    async with queue.claim(WAIT) as claim:
+        await aio_client.put(result, "begun", guard=claim)
+        await aio_client.transact([("set", result, "done"), ("ack", claim)])
+    assert await aio_client.names(path) == ["result"]
 
 
 def test_a_full_node_quota_loses_no_item(ensemble: Ensemble, client: synod.Client, path: str) -> None:

@@ -554,6 +554,26 @@ an_item_stays_queued_until_it_is_acknowledged()
 }
 
 void
+only_the_current_claim_stores_a_result()
+{
+	const client admin;
+	const work_queue jobs(admin, "/results");
+	synod_operation store = {};
+
+	store.op = SYNOD_OP_SET;
+	store.path = "/results/last";
+	jobs.put("a");
+	auto stale = jobs.claim();
+	THROWS(SYNOD_NOT_FOUND, "/results", stale->ack_with({store}));
+	admin.put(store.path, "begun", stale->fenced());
+	check(synod_queue_release(admin.native(), stale->path().c_str(), stale->token(), 0), "release");
+	auto job = jobs.claim(WAIT_MS);
+	THROWS(SYNOD_FENCED, "/results", admin.put(store.path, "late", stale->fenced()));
+	EXPECT(!stale->ack_with({store}));
+	EXPECT(job->ack_with({store}) && admin.list("/results").size() == 1);
+}
+
+void
 a_path_is_not_cut_at_a_zero_byte()
 {
 	const client admin;
@@ -616,6 +636,7 @@ main(int count, char **arguments)
 	destruction_waits_for_a_running_callback_except_after_a_fork();
 	callbacks_may_destroy_their_objects();
 	an_item_stays_queued_until_it_is_acknowledged();
+	only_the_current_claim_stores_a_result();
 	a_path_is_not_cut_at_a_zero_byte();
 	destructors_return_during_an_outage(std::stoi(arguments[2]));
 }
