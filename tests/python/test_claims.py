@@ -94,6 +94,7 @@ def test_a_failing_item_goes_behind_the_others(ensemble: Ensemble, client: synod
                 claim.release()
             else:
                 ensemble.expire_session(consumer)
+        until(lambda: "item+claim-0000000000" not in client.names(path))  # the pause
         return claim.path, claim.deliveries
 
     credentials = ensemble.add_user(name, {path: "read,watch,create,delete"})
@@ -117,7 +118,7 @@ async def test_many_failing_items_block_neither_new_items_nor_each_other(aio_cli
         await asyncio.gather(*(claim.release() for claim in claims))
     missing = {*bad, await queue.put("good")}
     for _ in range(1000):
-        claim = await queue.claim(0)
+        claim = await queue.claim(WAIT)
         await claim.release()
         missing.discard(claim.path)
         if not missing:
