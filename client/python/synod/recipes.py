@@ -208,7 +208,7 @@ class Claim(ClaimBase):
         self._client._run_request(self._end_request(ACKED, timeout))
 
     def release(self, timeout: Optional[float] = None) -> None:
-        """Return the item to the queue, after a growing pause if it has failed before.  It raises the errors of ack()."""
+        """Return the item to the queue; after a pause if it has failed before.  It raises the errors of ack()."""
         self._client._run_request(self._end_request(RELEASED, timeout))
 
     def __enter__(self) -> "Claim":

@@ -26,7 +26,7 @@ class Claim(ClaimBase):
         await self._client._run_request(self._end_request(ACKED, timeout))
 
     async def release(self, timeout: Optional[float] = None) -> None:
-        """Return the item to the queue, after a growing pause if it has failed before.  It raises the errors of ack()."""
+        """Return the item to the queue; after a pause if it has failed before.  It raises the errors of ack()."""
         await self._client._run_request(self._end_request(RELEASED, timeout))
 
     async def __aenter__(self) -> "Claim":
