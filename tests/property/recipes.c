@@ -94,21 +94,74 @@ is_delivered(const struct driver *driver, uint8_t op, const struct item_view *be
 static void
 consume(struct driver *driver, uint8_t op)
 {
+	const struct operation request = {.op = op,
+	                                  .path = slice_of(QUEUE),
+	                                  .level = ONE_OF(driver->choice, 0, LEVEL_NEWEST)};
 	struct item_view before[ITEMS], after[ITEMS];
 	unsigned expected;
 	int error;
 
 	driver_open_session(driver);
 	inspect_items(driver, before);
-	error = driver_send_operation(driver,
-	                              &(struct operation){.op = op, .path = slice_of(QUEUE)})
-	                .error;
+	error = driver_send_operation(driver, &request).error;
 	inspect_items(driver, after);
 	expected = error == SYNOD_OK ? first_free(before) : ITEMS;
 	for (unsigned i = 0; i < ITEMS; i++)
 		if (is_delivered(driver, op, &before[i], &after[i]) != (i == expected))
 			property_fail("queue", "%s has %s item %u", op_name(op),
 			              i == expected ? "not delivered" : "delivered", i);
+}
+
+static bool
+has_ended(const struct operation *end, const struct item_view *before,
+          const struct item_view *after)
+{
+	const struct node_view *nodes = before->nodes, *pause = &after->nodes[ITEM_CLAIM];
+	enum item_node source = nodes[ITEM_DATA].exists ? ITEM_DATA : ITEM_NEW;
+
+	if (end->op == OP_ACK)
+		return !pause->exists && !after->nodes[source].exists &&
+		       (source == ITEM_DATA
+		                ? after->nodes[ITEM_NEW].exists == nodes[ITEM_NEW].exists
+		                : !after->nodes[ITEM_COUNT].exists);
+	return source_of(after)->created == source_of(before)->created &&
+	       (!pause->exists || (pause->kind == NODE_TTL && !end->is_unseen));
+}
+
+/* Send ACK or NACK, or a PUT with the claim as its guard. */
+static void
+use_claim(struct driver *driver, uint8_t op)
+{
+	struct item_view before[ITEMS], after[ITEMS];
+	unsigned number = choose(driver->choice, ITEMS);
+	struct operation operation = {.op = op, .is_unseen = one_in(driver->choice, 4)};
+	struct condition guard = {.kind = CONDITION_TOKEN, .relation = RELATION_EQUAL};
+	struct buffer body = BUFFER_EMPTY;
+	char path[PATH_SIZE];
+
+	driver_open_session(driver);
+	inspect_items(driver, before);
+	for (unsigned i = 0; i < ITEMS && !before[number].nodes[ITEM_CLAIM].exists; i++)
+		number = (number + 1) % ITEMS;
+	const struct node_view *claim = &before[number].nodes[ITEM_CLAIM];
+
+	guard.path = path_of(path, ITEM_NEW, number);
+	guard.number = operation.token = claim->created + one_in(driver->choice, 4);
+	operation.path = op == OP_PUT ? slice_of(QUEUE "/result") : guard.path;
+	operation.condition_count = op == OP_PUT;
+	operation_encode(&body, &operation, &guard);
+	int error = driver_send(driver, op, &body).error;
+	bool is_current = claim->exists && claim->kind == NODE_EPHEMERAL &&
+	                  claim->created == guard.number &&
+	                  level_has(driver->level, RULE_CLAIM_GUARDS);
+
+	inspect_items(driver, after);
+	if (is_current ? error == SYNOD_FENCED && op != OP_PUT : error == SYNOD_OK)
+		property_fail("queue", "%s has misjudged the claim on item %u", op_name(op),
+		              number);
+	if (error == SYNOD_OK && op != OP_PUT &&
+	    !has_ended(&operation, &before[number], &after[number]))
+		property_fail("queue", "%s has left wrong nodes of item %u", op_name(op), number);
 }
 
 static void
@@ -173,7 +226,7 @@ act_recipe(struct driver *driver, int64_t *sum)
 
 	driver->client = &driver->clients[one_in(choice, 4) ? choose(choice, CLIENTS) : 0];
 	driver->space = COMMAND_SPACE_AMPLE;
-	switch (choose(choice, 12)) {
+	switch (choose(choice, 14)) {
 	case 0: add(driver, sum); break;
 	case 1: consume(driver, OP_TAKE); break;
 	case 2:
@@ -182,6 +235,13 @@ act_recipe(struct driver *driver, int64_t *sum)
 	case 5:
 	case 6:
 	case 7: change_item(driver, OP_CREATE); break;
+	case 12:
+	case 13:
+		use_claim(driver,
+		          level_has_op(driver->level, OP_ACK)
+		                  ? (uint8_t)ONE_OF(choice, OP_PUT, OP_ACK, OP_NACK, OP_NACK)
+		                  : OP_PUT);
+		break;
 	default:
 		if (one_in(choice, 8))
 			delete_queue(driver, one_in(choice, 2));

@@ -745,6 +745,31 @@ play_lasting_recipes(void)
 	SEND(&admin, ADD, "/counters/echoed", .delta = 1);
 }
 
+/* CLAIM_GUARDS, and the other uses of a claim.  Only the leader looks at CLAIM's level. */
+static void
+play_claims(void)
+{
+	struct client client = open_session(ACCESS_ENSEMBLE);
+	struct condition guard = {.kind = CONDITION_TOKEN,
+	                          .relation = RELATION_EQUAL,
+	                          .path = slice_of("/tasks/item-1")};
+	struct buffer body = BUFFER_EMPTY;
+
+	put("/tasks/item-1", "first");
+	put("/tasks/item-2", "second");
+	guard.number = SEND(&client, CLAIM, "/tasks", .level = 9);
+	operation_encode(&body, OPERATION(PUT, "/tasks/result", .condition_count = 1), &guard);
+	send_body(&client, OP_PUT, &body);
+	send_transaction(&client, OPERATION(ACK, "/tasks/item-1", .token = guard.number), 1);
+	for (unsigned i = 0; i < 3; i++) {
+		struct client worker = open_session(ACCESS_ENSEMBLE);
+
+		SEND(&worker, NACK, "/tasks/item-2", .token = SEND(&client, CLAIM, "/tasks"));
+		collect_after(150);
+	}
+	delete_tree("/tasks");
+}
+
 /* DEFAULT_VERSIONS, and the writes of stored versions. */
 static void
 play_versions(void)
@@ -816,6 +841,7 @@ play_all(void)
 	if (level >= 8) {
 		play_large_removal_during_handover();
 		play_lasting_recipes();
+		play_claims();
 		play_versions();
 	}
 	play_raise();

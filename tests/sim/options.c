@@ -224,6 +224,14 @@ draw_versions(struct options *options, struct random *random)
 	options->l_versions = random_between(random, 5, 40);
 }
 
+/* A fifth of those work on a queue. */
+static void
+draw_queue(struct options *options, struct random *random)
+{
+	if (options->living > 0 && random_below(random, 5) == 0)
+		options->l_queue = random_between(random, 10, 60);
+}
+
 /* Half of those offer services.  In a third of these seeds many of them are gone at once, and for
  * longer than their sessions live: then the brake has to decide. */
 static void
@@ -729,6 +737,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_logins(options, &login_random);
 	draw_quotas(options, &quota_random);
 	draw_versions(options, &versions_random);
+	draw_queue(options, &versions_random);
 	draw_services(options, &service_random);
 	draw_sharing(options, &service_random);
 	draw_slowness(options, &slow_random);

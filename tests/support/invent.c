@@ -32,9 +32,9 @@ invent_op(struct choices *choices, enum op_class class)
 static struct slice
 invent_path(struct choices *choices)
 {
-	static const char *const paths[] = {"/a",          "/a/b",         "/a/b/c", "/b",
-	                                    "/b/c",        "/lock",        "/s",     "/services",
-	                                    "/services/a", "/services/a/a"};
+	static const char *const paths[] = {"/a",          "/a/b",          "/a/b/c",   "/b",
+	                                    "/b/c",        "/lock",         "/s",       "/services",
+	                                    "/services/a", "/services/a/a", "/a/item-1"};
 
 	return slice_of(paths[choose(choices, sizeof paths / sizeof paths[0])]);
 }

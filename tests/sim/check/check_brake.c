@@ -506,7 +506,7 @@ set_kind(struct known *node, const struct commanded *command, uint64_t owner, bo
 		node->is_explicit = command->level >= 3 ? command->brake_percent != 0
 		                                        : node->percent != BRAKE_PERCENT;
 	} else if (strncmp(node->path, "/idempotency/", strlen("/idempotency/")) == 0 ||
-	           strstr(node->path, "/" KV_DELAY) != NULL) {
+	           strstr(node->path, "/" KV_DELAY) != NULL || command->op == OP_NACK) {
 		node->kind = SYNOD_TTL;
 	} else if (is_new && owner != 0 && command->op == OP_KV_WRITE) {
 		node->kind = SYNOD_LEASED;

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "client/api/handle.h"
+#include "client/api/submit.h"
+#include "client/session/request.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/check/check_placement.h"
@@ -127,6 +129,22 @@ ask_made(struct ask *ask, int error)
 	free(ask);
 }
 
+void
+ask_send(struct ask *ask, const struct operation *operation)
+{
+	const struct synod_call how = ask_call(ask);
+	struct synod *handle = ask->client->host->handle;
+	const char *why = nullptr;
+	struct call *call;
+	int error = submit_begin(handle, &how, operation->op, nullptr, &call);
+
+	if (error == SYNOD_OK) {
+		error = request_read(&call->body, operation, &why);
+		error = submit(handle, call, &how, error, why, nullptr);
+	}
+	ask_made(ask, error);
+}
+
 size_t
 living_data(struct living_client *client, const char *text, char *data, size_t size)
 {
@@ -203,6 +221,7 @@ act(struct living_client *client)
 		{o->l_candidate, candidate_act},
 		{o->l_hosts, hosts_act},
 		{o->l_versions, versions_act},
+		{o->l_queue, queue_act},
 	};
 	uint64_t total = 0, drawn;
 
@@ -471,6 +490,7 @@ living_check(struct living *living)
 	check_login(living);
 	check_listings(living);
 	check_versions(living);
+	check_queue(living);
 	check_read_txns(living);
 	check_kv(living);
 	check_check_nodes(living);

@@ -15,6 +15,7 @@
 #include "tests/sim/host.h"
 #include "tests/sim/workload/living_cache.h"
 #include "tests/sim/workload/living_candidate.h"
+#include "tests/sim/workload/living_queue.h"
 #include "tests/sim/workload/living_service.h"
 #include "tests/sim/workload/living_versions.h"
 
@@ -33,6 +34,7 @@ struct watcher;
 struct hold;
 struct sighting;
 struct claim;
+struct operation;
 
 /* A lock, and how it is used: all contenders agree. */
 struct lock_kind {
@@ -169,6 +171,7 @@ struct living {
 	struct listed *listed;
 	size_t listed_count, listed_capacity;
 	struct old_reads old_reads;
+	struct job_claims job_claims;
 	struct key_listing *key_listings;
 	size_t key_listing_count, key_listing_capacity;
 	struct read_txn *read_txns;
@@ -215,6 +218,8 @@ struct ask *ask_new(struct living_client *client,
 struct synod_call ask_call(struct ask *ask);
 /* After the call was made: ERROR is what it returned. */
 void ask_made(struct ask *ask, int error);
+/* Make the call with an OPERATION that no public function sends as it is, or without blocking. */
+void ask_send(struct ask *ask, const struct operation *operation);
 
 /* Data that names its writer, with padding. */
 size_t living_data(struct living_client *client, const char *text, char *data, size_t size);

@@ -5,10 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/api/submit.h"
-#include "client/session/request.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 #include "tests/sim/workload/living.h"
 
 #define TOP LIVING_ROOT "/versions"
@@ -154,24 +153,6 @@ change_nodes(struct living_client *client)
 	ask_made(ask, synod_txn(client->host->handle, &transaction, &options, nullptr));
 }
 
-/* The public functions for KEEP and FORGET block. */
-static void
-send_write(struct living_client *client, const struct operation *operation)
-{
-	struct ask *ask = ask_new(client, nullptr);
-	const struct synod_call how = ask_call(ask);
-	struct synod *handle = client->host->handle;
-	const char *why = nullptr;
-	struct call *call;
-	int error = submit_begin(handle, &how, operation->op, nullptr, &call);
-
-	if (error == SYNOD_OK) {
-		error = request_read(&call->body, operation, &why);
-		error = submit(handle, call, &how, error, why, nullptr);
-	}
-	ask_made(ask, error);
-}
-
 static void
 keep(struct living_client *client)
 {
@@ -183,7 +164,7 @@ keep(struct living_client *client)
 
 	if (operation.size_bytes > 0 && random_below(&client->random, 8) == 0)
 		operation.path = slice_of(TOP "/b");
-	send_write(client, &operation);
+	ask_send(ask_new(client, nullptr), &operation);
 }
 
 static void
@@ -215,9 +196,9 @@ versions_act(struct living_client *client)
 	} else if (!all->is_kept || what < 5) {
 		keep(client);
 	} else if (what == 5 && client->living->world->options.history_changes > 0) {
-		send_write(client, &(struct operation){.op = OP_FORGET,
-		                                       .flags = OP_RECURSIVE,
-		                                       .path = slice_of(TOP "/a")});
+		ask_send(ask_new(client, nullptr), &(struct operation){.op = OP_FORGET,
+		                                                       .flags = OP_RECURSIVE,
+		                                                       .path = slice_of(TOP "/a")});
 	} else if (what < 65) {
 		change_nodes(client);
 	} else {

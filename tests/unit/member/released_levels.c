@@ -85,6 +85,40 @@ a_leader_admits_only_the_requests_of_its_level(void **state)
 	stage_free(stage);
 }
 
+static void
+a_claim_is_admitted_only_at_the_level_that_it_needs(void **)
+{
+	static const struct {
+		uint64_t needed;
+		const char *why;
+	} cases[] = {
+		{0, nullptr}, {8, nullptr}, {9, "feature level 9"}, {UINT64_MAX, "later release"}};
+	struct stage *stage = stage_new(1);
+	struct member *leader = stage->members[0].member;
+	char text[ADMISSION_TEXT_SIZE];
+
+	stage_run(stage, 10000);
+	levels_on_hold(leader, true);
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		const struct operation claim = {
+			.op = OP_CLAIM, .path = slice_of("/q"), .level = cases[i].needed};
+		struct buffer body = BUFFER_EMPTY;
+
+		operation_encode(&body, &claim, nullptr);
+		const struct request request = {.op = OP_CLAIM, .body = buffer_slice(&body)};
+
+		for (leader->level = 8; leader->level <= 9; leader->level++)
+			assert_int_equal(admit_write(leader, &request, &(int){}),
+			                 leader->level < claim.level ? SYNOD_UNSUPPORTED
+			                                             : SYNOD_OK);
+		if (cases[i].why != nullptr)
+			assert_non_null(strstr(admission_explain(&request, text), cases[i].why));
+		buffer_fini(&body);
+	}
+	leader->level = 9;
+	stage_free(stage);
+}
+
 /* Only UNSUPPORTED is a refusal: after another error, other arguments might pass. */
 static bool
 transaction_admits(unsigned level, uint8_t op)
@@ -122,6 +156,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_leader_admits_only_the_requests_of_its_level),
+		cmocka_unit_test(a_claim_is_admitted_only_at_the_level_that_it_needs),
 		cmocka_unit_test(a_transaction_admits_only_the_operations_of_its_level),
 	};
 

@@ -1,9 +1,11 @@
-/* ADD, TAKE and CLAIM: results, order, permissions, limits, and the index of a queue. */
+/* Counters and queues: results, order, permissions, limits, and the index of a queue. */
+#include "server/namespace/safety.h"
 #include "server/namespace/state.h"
 #include "shared/protocol/quota.h"
 #include "shared/protocol/recipe_nodes.h"
 #include "tests/unit/namespace/acls.h"
 #include "tests/unit/namespace/bulk.h"
+#include "tests/unit/namespace/living.h"
 #include "tests/unit/namespace/rules.h"
 
 #define BACKLOG 1000
@@ -475,7 +477,292 @@ claim_whose_name_would_be_too_long_is_refused(void **state)
 	memset(path + strlen(path), '0', PATH_SIZE_MAX - strlen(path));
 	assert_int_equal(put(fixture, path, ""), SYNOD_OK);
 	assert_int_equal(consume(fixture, OP_CLAIM), SYNOD_BAD_PATH);
+	assert_int_equal(write_node(fixture, OP_ACK, 0, path, NULL), SYNOD_FENCED);
 	assert_next(fixture, path, 0);
+}
+
+/* ---- the end of a claim ---- */
+
+#define ITEM  "/q/item-0000"
+#define CLAIM "/q/item+claim-0000"
+
+/* Return the token. */
+static uint64_t
+claim(struct fixture *fixture, uint64_t deliveries)
+{
+	assert_next(fixture, ITEM, deliveries);
+	return fixture->applied.revision;
+}
+
+static int
+end_claim(struct fixture *fixture, uint8_t op, uint64_t token)
+{
+	return write_operation(
+		fixture, &(struct operation){.op = op, .path = slice_of(ITEM), .token = token},
+		nullptr);
+}
+
+static int
+put_guarded(struct fixture *fixture, const char *item, uint64_t token)
+{
+	const struct condition guard = {.kind = CONDITION_TOKEN,
+	                                .relation = RELATION_EQUAL,
+	                                .path = slice_of(item),
+	                                .number = token};
+	const struct operation write = {
+		.op = OP_PUT, .path = slice_of("/progress"), .condition_count = 1};
+
+	return write_operation(fixture, &write, &guard);
+}
+
+/* The ACK stands between two writes, whose results it must not disturb. */
+static struct batch
+result_with_ack(uint64_t token)
+{
+	struct batch batch = {};
+
+	batch_add(&batch, THEN, OP_PUT, 0, "/result", "done");
+	batch_add_with(&batch, THEN,
+	               &(struct operation){.op = OP_ACK, .path = slice_of(ITEM), .token = token},
+	               nullptr);
+	batch_add(&batch, THEN, OP_PUT, 0, "/result", "done");
+	return batch;
+}
+
+static void
+assert_fenced(struct fixture *fixture, uint64_t token)
+{
+	struct batch batch = result_with_ack(token);
+
+	assert_int_equal(batch_run(fixture, &batch), SYNOD_FENCED);
+	assert_int_equal(batch_result(fixture).failed_index, 1);
+	assert_int_equal(end_claim(fixture, OP_ACK, token), SYNOD_FENCED);
+	assert_int_equal(end_claim(fixture, OP_NACK, token), SYNOD_FENCED);
+	assert_int_equal(put_guarded(fixture, ITEM, token), SYNOD_FENCED);
+}
+
+static void
+ack_deletes_the_item_wherever_it_is_stored(void **state)
+{
+	struct fixture *fixture = *state;
+
+	put(fixture, "/q", nullptr);
+	for (unsigned form = 0; form < 3; form++) {
+		if (form == 0)
+			put(fixture, ITEM, "x");
+		else if (form == 1)
+			create_with_acl(fixture, ITEM, "x", OPEN "," ONLY_ALICE);
+		else
+			create_ttl(fixture, ITEM, 5000);
+		assert_int_equal(end_claim(fixture, OP_ACK, claim(fixture, 1)), SYNOD_OK);
+		assert_int_equal(stat_of(fixture, "/q").children, 0);
+	}
+	assert_hash_is_true(fixture);
+}
+
+static void
+ack_accepts_a_vanished_item_and_spares_its_twin(void **state)
+{
+	struct fixture *fixture = *state;
+
+	put(fixture, "/q", nullptr);
+	create_ttl(fixture, ITEM, 5000);
+	uint64_t token = claim(fixture, 1);
+
+	assert_int_equal(collect_at(fixture, 5000), 1);
+	assert_int_equal(end_claim(fixture, OP_ACK, token), SYNOD_OK);
+	assert_int_equal(stat_of(fixture, "/q").children, 0);
+
+	put(fixture, ITEM, "first");
+	token = claim(fixture, 1);
+	put(fixture, ITEM, "restored");
+	assert_int_equal(end_claim(fixture, OP_ACK, token), SYNOD_OK);
+	assert_data(fixture, ITEM, "restored");
+	assert_int_equal(write_node(fixture, OP_ACK, 0, CLAIM, nullptr), SYNOD_BAD_ARGUMENT);
+}
+
+static void
+only_the_current_claim_writes(void **state)
+{
+	struct fixture *fixture = *state;
+
+	put_backlog(fixture, 1);
+	assert_fenced(fixture, 0);
+	uint64_t first = claim(fixture, 1);
+
+	assert_int_equal(put_guarded(fixture, ITEM, first), SYNOD_OK);
+	assert_int_equal(put_guarded(fixture, "/q/item-0001", first), SYNOD_FENCED);
+	assert_int_equal(put_guarded(fixture, "/", first), SYNOD_FENCED);
+	assert_int_equal(end_claim(fixture, OP_NACK, first), SYNOD_OK);
+	assert_fenced(fixture, first);
+	uint64_t second = claim(fixture, 2);
+
+	assert_fenced(fixture, first);
+	assert_int_equal(end_claim(fixture, OP_NACK, second), SYNOD_OK);
+	assert_fenced(fixture, stat_of(fixture, CLAIM).created);
+	assert_false(exists(fixture, "/result"));
+}
+
+static void
+result_and_ack_are_atomic_in_any_session(void **state)
+{
+	struct fixture *fixture = *state;
+	struct party other = join(fixture, 2);
+
+	put_backlog(fixture, 1);
+	uint64_t token = claim(fixture, 1);
+	struct batch batch = result_with_ack(token);
+
+	batch_add(&batch, THEN, OP_DELETE, 0, "/missing", nullptr);
+	assert_int_equal(batch_run(fixture, &batch), SYNOD_NOT_FOUND);
+	assert_false(exists(fixture, "/result"));
+	assert_empty(fixture, QUEUE_RETRY_ON_ITEM);
+	assert_int_equal(end_claim(fixture, OP_NACK, token), SYNOD_OK);
+	token = claim(fixture, 2);
+
+	act_as(fixture, &other);
+	batch = result_with_ack(token);
+	assert_int_equal(batch_run(fixture, &batch), SYNOD_OK);
+	assert_int_equal(batch_result(fixture).count, 3);
+	assert_true(slice_equal(batch_result(fixture).results[1], slice_of("\x90")));
+	assert_fenced(fixture, token);
+	assert_empty(fixture, QUEUE_RETRY_ON_ITEM);
+	assert_hash_is_true(fixture);
+}
+
+static void
+pause_doubles_up_to_a_minute(void **state)
+{
+	struct fixture *fixture = *state;
+
+	for (unsigned stays = 0; stays < 2; stays++) {
+		uint64_t pause_ms = 100;
+
+		put(fixture, "/q", nullptr);
+		write_kind(fixture, OP_CREATE, ITEM, stays ? NODE_CONTAINER : NODE_PERSISTENT, 0,
+		           0);
+		assert_int_equal(end_claim(fixture, OP_NACK, claim(fixture, 1)), SYNOD_OK);
+		for (unsigned deliveries = 2; deliveries < 70; deliveries++) {
+			assert_int_equal(end_claim(fixture, OP_NACK, claim(fixture, deliveries)),
+			                 SYNOD_OK);
+			commit(fixture);
+			crash(fixture);
+			assert_int_equal(collect_at(fixture, fixture->uptime_ms + pause_ms - 1), 0);
+			assert_empty(fixture, QUEUE_RETRY_ON_ITEM);
+			assert_int_equal(collect_at(fixture, fixture->uptime_ms + 1), 1);
+			pause_ms = pause_ms < 30000 ? 2 * pause_ms : 60000;
+		}
+		assert_int_equal(end_claim(fixture, OP_ACK, claim(fixture, 70)), SYNOD_OK);
+	}
+}
+
+static void
+unseen_item_has_no_pause_and_later_items_pass_one(void **state)
+{
+	struct fixture *fixture = *state;
+	struct operation unseen = {.op = OP_NACK, .path = slice_of(ITEM), .is_unseen = true};
+
+	put_backlog(fixture, 1);
+	for (unsigned deliveries = 1; deliveries <= 3; deliveries++) {
+		unseen.token = claim(fixture, deliveries);
+		assert_int_equal(write_operation(fixture, &unseen, nullptr), SYNOD_OK);
+	}
+	assert_int_equal(end_claim(fixture, OP_NACK, claim(fixture, 4)), SYNOD_OK);
+	put(fixture, "/q/item-0001", "");
+	assert_next(fixture, "/q/item-0001", 1);
+}
+
+static void
+claim_ends_above_a_quota_and_on_a_full_disk(void **state)
+{
+	struct fixture *fixture = *state;
+	struct buffer body = BUFFER_EMPTY;
+	struct batch batch = {};
+
+	put_backlog(fixture, 1);
+	end_claim(fixture, OP_NACK, claim(fixture, 1));
+	uint64_t token = claim(fixture, 2);
+
+	set_quota(fixture, "/q", 1, 0);
+	assert_int_equal(end_claim(fixture, OP_NACK, token), SYNOD_OK);
+	assert_int_equal(collect_at(fixture, 100), 1);
+	set_quota(fixture, "/q", 100, 100);
+	token = claim(fixture, 3);
+	set_quota(fixture, "/q", 1, 0);
+	batch_add_with(&batch, THEN,
+	               &(struct operation){.op = OP_ACK, .path = slice_of(ITEM), .token = token},
+	               nullptr);
+	batch_encode(&batch, &body);
+	assert_int_equal(safety_screen(OP_TXN, buffer_slice(&body)), SAFETY_ADMIT);
+	assert_int_equal(safety_screen(OP_ACK, absent()), SAFETY_ADMIT);
+	assert_int_equal(safety_screen(OP_NACK, absent()), SAFETY_ADMIT);
+	assert_int_equal(batch_run(fixture, &batch), SYNOD_OK);
+	assert_hash_is_true(fixture);
+	buffer_fini(&body);
+}
+
+static void
+claim_is_used_only_with_the_permissions_of_its_steps(void **state)
+{
+	struct fixture *fixture = *state;
+	struct person admin = {.name = "admin"}, ann = {.name = "ann"};
+	static const struct {
+		const char *rights, *hidden;
+		int guard, ack;
+	} cases[] = {
+		{"create,delete", nullptr, SYNOD_DENIED, SYNOD_DENIED},
+		{"lock,delete", nullptr, SYNOD_FENCED, SYNOD_DENIED},
+		{"read,delete", ITEM, SYNOD_DENIED, SYNOD_DENIED},
+		{"read,delete", CLAIM, SYNOD_FENCED, SYNOD_FENCED},
+		{"read,delete", "/q/item+data-0000", SYNOD_OK, SYNOD_DENIED},
+		{"read,create", nullptr, SYNOD_OK, SYNOD_DENIED},
+	};
+
+	close_ensemble(fixture, &admin);
+	ann.session = open_session_of(fixture, ann.name, 3);
+	put_backlog(fixture, 1);
+	grant(fixture, "/progress", "ann", "write,create");
+	end_claim(fixture, OP_NACK, claim(fixture, 1));
+	uint64_t token = claim(fixture, 2);
+
+	fixture->acknowledged = 0;
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		grant(fixture, "/q", "ann", cases[i].rights);
+		if (cases[i].hidden != nullptr)
+			grant(fixture, cases[i].hidden, "ann", "none");
+		become(fixture, &admin, &ann);
+		assert_int_equal(put_guarded(fixture, ITEM, token), cases[i].guard);
+		assert_int_equal(end_claim(fixture, OP_ACK, token), cases[i].ack);
+		become(fixture, &ann, &admin);
+		if (cases[i].hidden != nullptr)
+			ungrant(fixture, cases[i].hidden, "ann");
+	}
+	grant(fixture, "/q", "ann", "read,delete");
+	become(fixture, &admin, &ann);
+	assert_int_equal(end_claim(fixture, OP_NACK, token), SYNOD_OK);
+	become(fixture, &ann, &admin);
+	assert_false(exists(fixture, CLAIM));
+	grant(fixture, "/q", "ann", "read,create,delete");
+	become(fixture, &admin, &ann);
+	assert_int_equal(end_claim(fixture, OP_NACK, claim(fixture, 3)), SYNOD_OK);
+	assert_int_equal(collect_at(fixture, 200), 1);
+	assert_int_equal(end_claim(fixture, OP_ACK, claim(fixture, 4)), SYNOD_OK);
+}
+
+static void
+claim_of_level_8_guards_and_is_acknowledged_after_the_raise(void **state)
+{
+	struct fixture *fixture = *state;
+
+	put_backlog(fixture, 1);
+	uint64_t token = claim(fixture, 1);
+
+	assert_int_equal(put_guarded(fixture, ITEM, token), SYNOD_FENCED);
+	assert_int_equal(end_claim(fixture, OP_ACK, token), SYNOD_UNSUPPORTED);
+	fixture->seq--;
+	raise_level(fixture);
+	assert_int_equal(put_guarded(fixture, ITEM, token), SYNOD_OK);
+	assert_int_equal(end_claim(fixture, OP_ACK, token), SYNOD_OK);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
@@ -500,6 +787,15 @@ main(void)
 		TEST(acls_protect_the_counter_the_queue_and_its_items),
 		TEST(quota_refuses_the_whole_write),
 		TEST(claim_whose_name_would_be_too_long_is_refused),
+		TEST(ack_deletes_the_item_wherever_it_is_stored),
+		TEST(ack_accepts_a_vanished_item_and_spares_its_twin),
+		TEST(only_the_current_claim_writes),
+		TEST(result_and_ack_are_atomic_in_any_session),
+		TEST(pause_doubles_up_to_a_minute),
+		TEST(unseen_item_has_no_pause_and_later_items_pass_one),
+		TEST(claim_ends_above_a_quota_and_on_a_full_disk),
+		TEST(claim_is_used_only_with_the_permissions_of_its_steps),
+		TEST_AT_LEVEL(claim_of_level_8_guards_and_is_acknowledged_after_the_raise, 8),
 	};
 
 	alarm(120);
