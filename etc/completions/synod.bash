@@ -229,7 +229,7 @@ _synod_argument()
 		;;
 	"service 3") [[ ${arguments[0]} != report ]] || _synod_words passing warning critical ;;
 	"txn 0" | "backup 0" | "import 0" | "restore 0" | "export 1") _synod_files ;;
-	"import 1" | "restore 1" | "export 0" | "quota 1" | "versions 1") _synod_paths ;;
+	"import 1" | "restore 1" | "export 0" | "quota 1" | "queue 1" | "counter 1" | "versions 1") _synod_paths ;;
 	"follow "*) _synod_paths ;;
 	"status 0" | "top 0" | "doctor 0" | "version 0" | "services 0" | "run 0") ;;
 	*" 0") if [[ $typed != /* && $(_synod_subcommands) ]]; then _synod_offer _synod_subcommands; else _synod_paths; fi ;;

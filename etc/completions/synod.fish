@@ -103,7 +103,7 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
             test "$argv[3]" != report; or __synod_words passing warning critical
         case 'init 0' 'txn 0' 'backup 0' 'import 0' 'restore 0' 'export 1'
             __fish_complete_path $argv[5]
-        case 'import 1' 'restore 1' 'export 0' 'quota 1' 'versions 1' 'follow *'
+        case 'import 1' 'restore 1' 'export 0' 'quota 1' 'queue 1' 'counter 1' 'versions 1' 'follow *'
             __synod_paths $argv[5..-1]
         case 'status 0' 'top 0' 'doctor 0' 'version 0' 'services 0' 'run 0'
         case '* 0'

@@ -1,5 +1,4 @@
 /* The commands lock and elect: run a command while a lock is held. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -8,23 +7,14 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/node/holders.h"
-#include "client/cli/process/child.h"
 #include "client/cli/process/front.h"
-#include "client/cli/process/offspring.h"
+#include "client/cli/process/supervisor.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/signals.h"
-#include "client/internal/local.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
 #include "shared/protocol/protocol.h"
-
-#define SESSION_TIMEOUT_DEFAULT_MS 10000
-
-/* When to stop the command, as shares of the session's timeout: the library's own deadline is
- * already a tenth before the ensemble's. */
-#define TERM_SHARE      3 / 10
-#define KILL_SHARE      1 / 10
 
 #define RELEASE_MS      2000
 #define LOOK_MS         1000
@@ -35,14 +25,11 @@ struct hold {
 	struct cli *cli;
 	const char *path;
 	struct synod_lock *lock;
-	unsigned session_timeout_ms;
 	atomic_bool is_decided;
 	atomic_int error;
 	char message[512]; /* the ensemble's, of why we do not get it */
-	bool is_problem_told;
-	bool was_held; /* the ensemble has reported another holder */
-	struct child child;
-	uint64_t stopped_ns; /* when our front was seen to be stopped; 0: it runs */
+	bool was_held;     /* the ensemble has reported another holder */
+	struct supervisor supervisor;
 };
 
 static void
@@ -64,66 +51,15 @@ on_lost(void *context, struct synod_lock *lock)
 	signals_wake(); /* synod_lock_remaining_ms() says the rest */
 }
 
-/* For how long our front has been stopped while the command runs on. */
-static uint64_t
-stopped_ms(struct hold *hold)
-{
-	if (!front_is_stopped() || process_is_stopped(hold->child.pid))
-		hold->stopped_ns = 0;
-	else if (hold->stopped_ns == 0)
-		hold->stopped_ns = monotonic_ns();
-	return hold->stopped_ns ? (monotonic_ns() - hold->stopped_ns) / NANOSECONDS_PER_MS : 0;
-}
-
-/* Who stops us and not the command takes us for the holder, and waits for the session's end: so our
- * time runs down as that of a client that is silent.  A whole job that is stopped keeps the lock.
- */
 static unsigned
 remaining_ms(void *context)
 {
-	struct hold *hold = context;
-	unsigned remaining = synod_lock_remaining_ms(hold->lock);
-	uint64_t silent_ms = stopped_ms(hold);
-	uint64_t left_ms =
-		hold->session_timeout_ms > silent_ms ? hold->session_timeout_ms - silent_ms : 0;
+	const struct hold *hold = context;
 
-	return left_ms < remaining ? (unsigned)left_ms : remaining;
+	return synod_lock_remaining_ms(hold->lock);
 }
 
 /* ---- acquiring ---- */
-
-static int
-open_handle(struct hold *hold)
-{
-	struct cli *cli = hold->cli;
-	struct synod_options options = cli_synod_options(cli);
-	uint64_t timeout_ms = cli->options.number[OPTION_SESSION_TIMEOUT];
-	int code;
-
-	hold->session_timeout_ms = timeout_ms ? (unsigned)timeout_ms : SESSION_TIMEOUT_DEFAULT_MS;
-	options.session_timeout_ms = hold->session_timeout_ms;
-	code = cli_open_with(cli, &options);
-	/* Between a usual keepalive and TERM_SHARE, there would be no time to leave a faulty
-	 * member. */
-	if (code == 0)
-		handle_renew_often(cli->synod);
-	return code;
-}
-
-/* Once, when the ensemble itself is what keeps us waiting. */
-static void
-tell_problem(struct hold *hold)
-{
-	char problem[512] = "";
-
-	if (hold->is_problem_told || hold->cli->quiet)
-		return;
-	synod_problem(hold->cli->synod, problem, sizeof problem);
-	if (problem[0] == '\0')
-		return;
-	hold->is_problem_told = true;
-	cli_warn(hold->path, "waiting for the ensemble: %s", problem);
-}
 
 /* Wait for the lock, or for a signal that ends the waiting. */
 static int
@@ -134,7 +70,7 @@ await(struct hold *hold)
 
 		if (signal)
 			return 128 + signal;
-		tell_problem(hold);
+		supervisor_report_outage(&hold->supervisor, hold->path);
 	}
 	return 0;
 }
@@ -262,7 +198,7 @@ acquire(struct hold *hold)
 /* ---- holding ---- */
 
 static int
-start(struct hold *hold)
+run(struct hold *hold)
 {
 	char *variables[] = {
 		must_format("SYNOD_LOCK=%s", hold->path),
@@ -271,45 +207,15 @@ start(struct hold *hold)
 	                    clock_wall_ms(clock_real()) + synod_lock_remaining_ms(hold->lock)),
 		NULL,
 	};
-	int error = child_start(&hold->child, hold->cli, hold->cli->words + 1, variables, -1);
+	int code = supervisor_start(&hold->supervisor, variables, -1);
 
-	for (size_t i = 0; variables[i]; i++)
-		free(variables[i]);
-	return error;
-}
-
-static int
-run(struct hold *hold)
-{
-	const struct options *options = &hold->cli->options;
-	const struct child_limits limits = {
-		.remaining_ms = remaining_ms,
-		.context = hold,
-		.term_ms = hold->session_timeout_ms * TERM_SHARE,
-		.kill_ms = hold->session_timeout_ms * KILL_SHARE,
-		.kill_after_ms = options->given[OPTION_KILL_AFTER]
-	                                 ? (unsigned)options->number[OPTION_KILL_AFTER]
-	                                 : CHILD_KILL_AFTER_DEFAULT_MS,
-	};
-	int error = start(hold);
-	int code;
-
-	if (error) {
-		cli_fail_system(hold->cli->words[1], error);
-		return error == ENOENT ? 127 : 126;
-	}
-	code = child_wait_all(&hold->child, &limits);
-	if (!hold->child.is_late)
+	if (code)
+		return code;
+	code = supervisor_wait(&hold->supervisor);
+	if (!hold->supervisor.child.is_late)
 		return code;
 	cli_warn(hold->path, "the lock may have been lost: the command was stopped");
 	return error_exit_code(SYNOD_NOT_HELD);
-}
-
-static bool
-is_outside(const struct options *options, enum option_name option, uint64_t least, uint64_t most)
-{
-	return options->given[option] &&
-	       (options->number[option] < least || options->number[option] > most);
 }
 
 static int
@@ -319,18 +225,11 @@ check_options(struct cli *cli)
 
 	if (options->given[OPTION_SHARED] && options->given[OPTION_HOLDERS])
 		return cli_usage(cli, "--shared and --holders cannot be used together");
-	if (is_outside(options, OPTION_HOLDERS, 1, LOCK_LIMIT_MAX))
+	if (option_is_outside(options, OPTION_HOLDERS, 1, LOCK_LIMIT_MAX))
 		return cli_usage(cli, "--holders must be between 1 and %d", LOCK_LIMIT_MAX);
-	if (is_outside(options, OPTION_DELAY, 0, LOCK_DELAY_MAX_MS))
+	if (option_is_outside(options, OPTION_DELAY, 0, LOCK_DELAY_MAX_MS))
 		return cli_usage(cli, "--delay must be at most %d seconds",
 		                 LOCK_DELAY_MAX_MS / 1000);
-	if (is_outside(options, OPTION_KILL_AFTER, 0, CHILD_KILL_AFTER_MAX_MS))
-		return cli_usage(cli, "--kill-after must be at most %d seconds",
-		                 CHILD_KILL_AFTER_MAX_MS / 1000);
-	if (is_outside(options, OPTION_SESSION_TIMEOUT, SESSION_TIMEOUT_MIN_MS,
-	               SESSION_TIMEOUT_MAX_MS))
-		return cli_usage(cli, "--session-timeout must be between %d and %d seconds",
-		                 SESSION_TIMEOUT_MIN_MS / 1000, SESSION_TIMEOUT_MAX_MS / 1000);
 	return 0;
 }
 
@@ -342,9 +241,9 @@ hold_and_run(struct cli *cli)
 
 	if (code)
 		return code;
-	cli_synod_options(cli); /* prompts for a password while we are in the foreground */
-	child_prepare(CHILD_UNDER_LOCK);
-	code = open_handle(&hold);
+	hold.supervisor =
+		(struct supervisor){.cli = cli, .remaining_ms = remaining_ms, .context = &hold};
+	code = supervisor_open(&hold.supervisor, CHILD_UNDER_LOCK);
 	if (code == 0)
 		code = acquire(&hold);
 	if (code)
@@ -352,7 +251,7 @@ hold_and_run(struct cli *cli)
 	code = run(&hold);
 	/* Killed in the midst of its work: who wants a --delay wants it now.  The session expires.
 	 */
-	if (hold.child.abandoned_ns != 0 && cli->options.given[OPTION_DELAY])
+	if (hold.supervisor.child.abandoned_ns != 0 && cli->options.given[OPTION_DELAY])
 		_exit(code);
 	synod_lock_release(hold.lock, RELEASE_MS);
 	return code;

@@ -319,6 +319,8 @@ take_signal(struct child *child, unsigned wait_ms)
 		return;
 	}
 	child->signal = signal;
+	if (child->first_signal == 0)
+		child->first_signal = signal;
 	if (signal == SIGKILL) {
 		if (child->abandoned_ns == 0)
 			child->abandoned_ns = monotonic_ns();

@@ -35,6 +35,7 @@ struct child {
 	bool keeps_hangup; /* set by the caller: a SIGHUP that was sent only sets has_hangup */
 	bool has_hangup;
 	int signal;            /* the last stop signal; 0: none */
+	int first_signal;      /* the first one */
 	uint64_t abandoned_ns; /* when our front was killed; 0: it lives */
 };
 

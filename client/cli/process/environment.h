@@ -1,4 +1,4 @@
-/* The environment of a command that `synod run`, `lock`, `elect`, `watch` or `follow` starts. */
+/* The environment of a command that `synod run`, `synod lock` and the like start. */
 #ifndef CLIENT_CLI_ENVIRONMENT_H
 #define CLIENT_CLI_ENVIRONMENT_H
 

@@ -123,7 +123,7 @@ keep_promise(pid_t keeper)
 	kill(keeper, SIGKILL);
 	waitpid(keeper, NULL, 0);
 	end_command(command);
-	say("synod: the lock may have been lost: the command was stopped\n");
+	say("synod: the lock or claim may have been lost: the command was stopped\n");
 	_exit(error_exit_code(SYNOD_NOT_HELD));
 }
 

@@ -185,13 +185,22 @@ offspring_signal(pid_t group, int signal)
 	free(processes.list);
 }
 
+/* Without WEXITED, waitid() ignores the children that have exited. */
+static bool
+has_living_child(void)
+{
+	siginfo_t info;
+
+	return waitid(P_ALL, 0, &info, WCONTINUED | WNOHANG | WNOWAIT) == 0 || errno != ECHILD;
+}
+
 /* A child that exits during a scan can leave children that the scan missed, so it is repeated. */
 bool
 offspring_remain(enum offspring_which which, pid_t spared)
 {
 	bool is_running = false, has_collected = true;
 
-	while (has_collected && !is_running) {
+	while (has_collected && !is_running && has_living_child()) {
 		struct processes processes;
 
 		has_collected = false;

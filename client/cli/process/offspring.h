@@ -26,7 +26,7 @@ bool offspring_can_be_seen(void);
 /* Send SIGNAL to every process below this one that belongs to GROUP. */
 void offspring_signal(pid_t group, int signal);
 
-/* Return true if a child other than SPARED is running.  Collects the others that have exited. */
+/* Return true if a child other than SPARED is running.  May collect those that have exited. */
 bool offspring_remain(enum offspring_which which, pid_t spared);
 
 /*

@@ -12,7 +12,7 @@ export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
 
 # The output of these is that of another program, a text to read, or a benchmark's, which has its own tests.
-printf '%s\n' run lock elect help completion >"$out/covered"
+printf '%s\n' run lock elect 'queue work' help completion >"$out/covered"
 list_commands() {
 	sed -nE 's/^COMMAND\("([a-z]+)".*/\1/p; s/^SUBCOMMAND\("([a-z]+)", "([a-z]+)".*/\1 \2/p' client/cli/commands.def | grep -v '^bench '
 }
@@ -67,6 +67,11 @@ json import "$out/files" /imported
 json backup "$out/backup"
 json delete /app/a
 json restore "$out/backup" /app/a
+
+json counter add /counter -2
+json counter get /counter
+json queue put /queue item
+json queue show /queue
 
 json lease grant 600
 lease=$(field .id)

@@ -155,7 +155,9 @@ says_where_and_what_is_wrong(void **state)
 	assert_refused("\n\nfrob /a\n", 3,
 	               "unknown statement 'frob'; expected if, then, else, get, stat, list, check, "
 	               "create, "
-	               "set, put, delete");
+	               "set, put, delete, ack");
+	assert_refused("ack /queue/item-1", 1, "ack needs ITEM:TOKEN, as in $SYNOD_CLAIM");
+	assert_refused("ack", 1, "ack needs ITEM:TOKEN, as in $SYNOD_CLAIM");
 	assert_refused("put a 1", 1, "invalid path 'a': a path must start with '/'");
 	assert_refused("\nput /a two words", 2,
 	               "unexpected word 'words'; text that contains spaces must be quoted");
