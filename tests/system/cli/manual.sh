@@ -36,7 +36,7 @@ run_page() {
 }
 
 for page in ${MANUAL_PAGES:-deployment git-to-nginx backup consul-migration security libraries certificates upgrades monitoring troubleshooting comparison \
-	getting-started service-discovery rolling-deployments leader-election locks configuration limits zookeeper \
+	getting-started service-discovery rolling-deployments leader-election locks queues configuration limits zookeeper \
 	zookeeper-migration rejoining rollback older-releases python python-testing README}; do
 	if [ "$page" = comparison ]; then
 		have_tool etcd etcd-server || continue
