@@ -1,4 +1,6 @@
 /* All services at a glance, and what operators do to them. */
+#include "client/discovery/services.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,28 +14,44 @@
 /* What synod_services() hands out. */
 struct services_block {
 	struct synod_services services; /* first */
+	struct lookup_counts *lookups;  /* for each service */
 	struct arena arena;
 };
 
 /* ---- summaries ---- */
 
 static int
-summarise(struct synod_service_summary *summary, const struct synod_stat *service,
-          const struct synod_result *instances, struct service_tally *tally)
+summarise(struct synod_service_summary *summary, const struct synod_node *service,
+          const struct synod_result *instances, struct service_tally *tally,
+          struct lookup_counts *lookups)
 {
+	size_t *counts = lookups->by_status;
+
+	*lookups = (struct lookup_counts){0};
 	for (size_t i = 0; i < instances->child_count; i++) {
 		const struct synod_node *node = &instances->children[i];
 		struct decoded_record decoded;
 		bool has_memory = record_decode_node(node->path, node, &decoded);
 
-		if (has_memory)
-			service_tally_add(tally, node, &decoded);
+		if (has_memory && service_tally_add(tally, node, &decoded))
+			counts[lookup_status_of_node(service->path, node, &decoded, true)]++;
 		decoded_record_fini(&decoded);
 		if (!has_memory)
 			return SYNOD_NO_MEMORY;
 	}
-	service_tally_summarize(tally, service, summary);
+	/* This is known only when all records have been counted. */
+	if (!service_uses_kept(tally->counts, brake_setting_of(&service->stat))) {
+		counts[LOOKUP_SILENT] += counts[LOOKUP_RETURNED_SILENT];
+		counts[LOOKUP_RETURNED_SILENT] = 0;
+	}
+	service_tally_summarize(tally, &service->stat, summary);
 	return SYNOD_OK;
+}
+
+const struct lookup_counts *
+services_lookup_counts(const struct synod_services *services, size_t index)
+{
+	return &((const struct services_block *)services)->lookups[index];
 }
 
 /* ---- asking ---- */
@@ -96,7 +114,8 @@ finish_service(void *context, size_t index, int error, struct synod_result *inst
 	struct service_tally tally = {0};
 
 	if (error == SYNOD_OK)
-		error = summarise(&summary, &service->stat, instances, &tally);
+		error = summarise(&summary, service, instances, &tally,
+		                  &block->lookups[block->services.count]);
 	if (error == SYNOD_OK &&
 	    (record_name_is_valid(service->path) || tally.has_consul_instance)) {
 		summary.name = arena_copy(&block->arena, slice_of(service->path));
@@ -123,6 +142,8 @@ add_services(struct services_block *block, struct asking *asking,
 	asking->services = services->children;
 	block->services.services = arena_alloc(
 		&block->arena, (services->child_count + 1) * sizeof *block->services.services);
+	block->lookups =
+		arena_alloc(&block->arena, (services->child_count + 1) * sizeof *block->lookups);
 	if (!block->arena.has_failed)
 		multicall_run(asking->synod, &listings);
 	return block->arena.has_failed ? SYNOD_NO_MEMORY : asking->error;

@@ -41,10 +41,8 @@ json_instance_fields(struct json_writer *json, const struct synod_instance *inst
 }
 
 void
-json_instance(struct json_writer *json, const char *key, const struct synod_instance *instance)
+json_instance_details(struct json_writer *json, const struct synod_instance *instance)
 {
-	json_open(json, key, '{');
-	json_instance_fields(json, instance);
 	json_number(json, "owner", instance->owner);
 	json_number(json, "created", instance->created);
 	json_number(json, "modified", instance->modified);
@@ -53,5 +51,22 @@ json_instance(struct json_writer *json, const char *key, const struct synod_inst
 		write_check(json, &instance->checks[i]);
 	json_close(json, ']');
 	json_string(json, "maintenance", instance->maintenance);
+}
+
+void
+json_instance(struct json_writer *json, const char *key, const struct synod_instance *instance)
+{
+	json_open(json, key, '{');
+	json_instance_fields(json, instance);
+	json_instance_details(json, instance);
+	json_close(json, '}');
+}
+
+void
+json_lookup_counts(struct json_writer *json, const struct lookup_counts *counts)
+{
+	json_open(json, "lookup_counts", '{');
+	for (unsigned status = 0; status < LOOKUP_STATUSES; status++)
+		json_number(json, lookup_status_name(status), counts->by_status[status]);
 	json_close(json, '}');
 }

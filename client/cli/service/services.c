@@ -16,6 +16,7 @@
 #include "client/cli/util/denied.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/suggest.h"
+#include "client/discovery/services.h"
 #include "client/json/instance.h"
 #include "client/record/service_tally.h"
 #include "shared/protocol/protocol.h"
@@ -87,7 +88,7 @@ fail_missing(struct cli *cli, const char *service, const char *id)
 static const struct table_column service_columns[] = {
 	{"SERVICE", false},  {"INSTANCES", true}, {"PASSING", true},  {"WARNING", true},
 	{"STARTING", true},  {"CRITICAL", true},  {"DRAINING", true}, {"SILENT", true},
-	{"MALFORMED", true}, {"BRAKE", false},
+	{"MALFORMED", true}, {"BRAKE", false},    {"RETURNED", true},
 };
 
 #define SERVICE_COLUMN_COUNT (sizeof service_columns / sizeof service_columns[0])
@@ -139,6 +140,8 @@ print_services(const struct cli *cli, const struct synod_services *services)
 		                     (struct brake_setting){service->brake_percent,
 		                                            service_summary_has_brake(service)}),
 		          service_summary_keeps(service) ? ",keeping" : "");
+		table_add(&table, "%zu",
+		          lookup_counts_returned(services_lookup_counts(services, i)));
 	}
 	if (services->count > left_out)
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
@@ -172,6 +175,7 @@ print_services_json(const struct synod_services *services)
 		json_bool(&json, "brake_holds", service->brake_holds);
 		json_bool(&json, "brake_explicit", service_summary_has_brake(service));
 		json_bool(&json, "keeping", service_summary_keeps(service));
+		json_lookup_counts(&json, services_lookup_counts(services, i));
 		json_close(&json, '}');
 	}
 	json_end(&json, ']');
@@ -200,10 +204,15 @@ command_services(struct cli *cli)
 
 /* ---- one service ---- */
 
+struct row {
+	const struct synod_node *node;
+	struct decoded_record decoded;
+};
+
 struct view {
 	const char *service;
 	const struct synod_result *list;
-	struct decoded_record *records; /* those of the instances, and then the dormant ones */
+	struct row *rows; /* those of the instances, and then the dormant ones */
 	struct service_tally tally;
 	struct brake_setting brake;
 };
@@ -216,18 +225,17 @@ view_init(struct view *view, const char *service, const struct synod_result *lis
 	size_t end = list->child_count;
 
 	*view = (struct view){.service = service, .list = list, .brake = brake_setting_of(stat)};
-	view->records = must_calloc(end + 1, sizeof *view->records);
+	view->rows = must_calloc(end + 1, sizeof *view->rows);
 	for (size_t i = 0; i < list->child_count; i++) {
-		const struct synod_node *node = &list->children[i];
-		struct decoded_record decoded = must_decode(node);
+		struct row row = {&list->children[i], must_decode(&list->children[i])};
 
-		if (record_is_withheld(node))
-			snprintf(decoded.why, sizeof decoded.why,
+		if (record_is_withheld(row.node))
+			snprintf(row.decoded.why, sizeof row.decoded.why,
 			         "its ACL does not permit reading");
-		if (service_tally_add(&tally, node, &decoded))
-			view->records[tally.counts.instances - 1] = decoded;
+		if (service_tally_add(&tally, row.node, &row.decoded))
+			view->rows[tally.counts.instances - 1] = row;
 		else
-			view->records[--end] = decoded;
+			view->rows[--end] = row;
 	}
 	view->tally = tally;
 }
@@ -236,21 +244,32 @@ static void
 view_fini(struct view *view)
 {
 	for (size_t i = 0; i < view->list->child_count; i++)
-		decoded_record_fini(&view->records[i]);
-	free(view->records);
+		decoded_record_fini(&view->rows[i].decoded);
+	free(view->rows);
+}
+
+static const char *
+lookup_of(const struct view *view, const struct row *row)
+{
+	return lookup_status_name(
+		lookup_status_of_node(view->service, row->node, &row->decoded,
+	                              service_uses_kept(view->tally.counts, view->brake)));
 }
 
 static const struct table_column record_columns[] = {
-	{"ID", false},      {"ADDRESS", false},  {"HEALTH", false},    {"OWNER", true},
-	{"REVISION", true}, {"WEIGHT", true},    {"ZONE", false},      {"VERSION", false},
-	{"TAGS", false},    {"METADATA", false}, {"CONSUL_ID", false},
+	{"ID", false},      {"ADDRESS", false}, {"HEALTH", false},   {"LOOKUP", false},
+	{"OWNER", true},    {"REVISION", true}, {"WEIGHT", true},    {"ZONE", false},
+	{"VERSION", false}, {"TAGS", false},    {"METADATA", false}, {"CONSUL_ID", false},
 };
 
 #define RECORD_COLUMN_COUNT (sizeof record_columns / sizeof record_columns[0])
 
 static void
-add_owner(struct table *table, const struct synod_instance *instance)
+add_lookup_and_owner(struct table *table, const struct view *view, const struct row *row)
 {
+	const struct synod_instance *instance = &row->decoded.record->instance;
+
+	table_add(table, "%s", lookup_of(view, row));
 	if (instance->owner)
 		table_add(table, "%" PRIu64, instance->owner);
 	else
@@ -259,8 +278,9 @@ add_owner(struct table *table, const struct synod_instance *instance)
 }
 
 static void
-add_record(struct table *table, const struct decoded_record *decoded)
+add_record(struct table *table, const struct view *view, const struct row *row)
 {
+	const struct decoded_record *decoded = &row->decoded;
 	const struct synod_instance *instance = &decoded->record->instance;
 	struct table cells;
 	char *metadata;
@@ -268,8 +288,9 @@ add_record(struct table *table, const struct decoded_record *decoded)
 	if (!decoded->is_well_formed) {
 		table_add(table, "%s", instance->id);
 		table_add(table, "-");
-		table_add(table, "malformed%s", instance->is_suspect ? ",silent" : "");
-		add_owner(table, instance);
+		table_add(table, "%s%s", record_is_withheld(row->node) ? "unknown" : "malformed",
+		          instance->is_suspect ? ",silent" : "");
+		add_lookup_and_owner(table, view, row);
 		table_end_row(table, decoded->why);
 		return;
 	}
@@ -277,7 +298,7 @@ add_record(struct table *table, const struct decoded_record *decoded)
 	instance_row(&cells, instance);
 	for (size_t i = 0; i < INSTANCE_COLUMN_COUNT; i++) {
 		if (i == 3) /* after the health */
-			add_owner(table, instance);
+			add_lookup_and_owner(table, view, row);
 		table_add(table, "%s", cells.cells[i]);
 	}
 	table_fini(&cells);
@@ -295,8 +316,8 @@ print_checks(const struct cli *cli, const struct view *view)
 
 	check_table_init(&table);
 	for (size_t i = 0; i < view->tally.counts.instances; i++)
-		if (view->records[i].is_well_formed)
-			check_table_add(&table, &view->records[i].record->instance);
+		if (view->rows[i].decoded.is_well_formed)
+			check_table_add(&table, &view->rows[i].decoded.record->instance);
 	if (table.cell_count > 0) {
 		putchar('\n');
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
@@ -305,45 +326,20 @@ print_checks(const struct cli *cli, const struct view *view)
 	table_fini(&table);
 }
 
-/* Say which of the silent instances lookups return. */
-static void
-print_silent(const struct view *view)
-{
-	if (view->tally.counts.kept == 0 || !service_uses_kept(view->tally.counts, view->brake)) {
-		printf("lookups omit the silent instances%s\n",
-		       view->tally.counts.kept > 0 ? ", because a healthy one exists" : "");
-		return;
-	}
-	printf("lookups return the silent instances, because %s\n",
-	       view->tally.counts.healthy == 0 ? "none is healthy"
-	                                       : "the brake was set explicitly");
-	for (size_t i = 0; i < view->tally.counts.instances; i++) {
-		const struct synod_instance *instance = &view->records[i].record->instance;
-
-		if (!view->records[i].is_well_formed ||
-		    !status_is_silent(instance_status_of(instance)) ||
-		    instance_liveness(instance) == LIVENESS_KEPT)
-			continue;
-		fputs("  except ", stdout);
-		cli_print_name(instance->id);
-		putchar('\n');
-	}
-}
-
 static void
 print_notes(const struct view *view)
 {
 	for (size_t i = 0; i < view->tally.counts.instances; i++) {
-		if (!view->records[i].is_well_formed || view->records[i].is_valid)
+		if (!view->rows[i].decoded.is_well_formed || view->rows[i].decoded.is_valid)
 			continue;
 		printf("native lookups skip ");
-		cli_print_name(view->records[i].record->instance.id);
+		cli_print_name(view->rows[i].decoded.record->instance.id);
 		fputs(", because ", stdout);
-		cli_print_name(view->records[i].why);
+		cli_print_name(view->rows[i].decoded.why);
 		putchar('\n');
 	}
 	for (size_t i = view->list->child_count; i > view->tally.counts.instances; i--) {
-		cli_print_name(view->records[i - 1].record->instance.id);
+		cli_print_name(view->rows[i - 1].decoded.record->instance.id);
 		puts(" is deregistered, and returns if its check passes again");
 	}
 }
@@ -358,7 +354,7 @@ print_view(const struct cli *cli, const struct view *view)
 
 	table_init(&table, record_columns, RECORD_COLUMN_COUNT - !view->tally.has_consul_instance);
 	for (size_t i = 0; i < count; i++)
-		add_record(&table, &view->records[i]);
+		add_record(&table, view, &view->rows[i]);
 	if (count > 0)
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 	table_fini(&table);
@@ -371,27 +367,54 @@ print_view(const struct cli *cli, const struct view *view)
 		       view->brake.is_explicit ? "they are heard again or removed"
 		                               : "any instance becomes healthy, or their address "
 		                                 "and port are registered again");
-	if (silent > 0)
-		print_silent(view);
 	print_notes(view);
 	for (size_t i = 0; i < count; i++)
-		if (view->records[i].is_well_formed)
-			check_table_warn(&view->records[i].record->instance);
+		if (view->rows[i].decoded.is_well_formed)
+			check_table_warn(&view->rows[i].decoded.record->instance);
 }
 
 static void
-write_malformed_json(struct json_writer *json, const struct decoded_record *decoded)
+write_unread_json(struct json_writer *json, const struct decoded_record *decoded)
 {
 	const struct synod_instance *instance = &decoded->record->instance;
 
-	json_open(json, NULL, '{');
 	json_string(json, "id", instance->id);
 	json_bool(json, "suspect", instance->is_suspect);
 	json_number(json, "owner", instance->owner);
 	json_number(json, "created", instance->created);
 	json_number(json, "modified", instance->modified);
 	json_string(json, "reason", decoded->why);
-	json_close(json, '}');
+}
+
+/* Return the key of the array that has ROW in JSON. */
+static const char *
+array_of(const struct row *row)
+{
+	if (row->decoded.is_well_formed)
+		return "instances";
+	return record_is_withheld(row->node) ? "hidden" : "malformed";
+}
+
+static void
+write_array_json(struct json_writer *json, const struct view *view, const char *key)
+{
+	json_open(json, key, '[');
+	for (size_t i = 0; i < view->tally.counts.instances; i++) {
+		const struct row *row = &view->rows[i];
+
+		if (strcmp(array_of(row), key) != 0)
+			continue;
+		json_open(json, NULL, '{');
+		if (row->decoded.is_well_formed) {
+			json_instance_fields(json, &row->decoded.record->instance);
+			json_instance_details(json, &row->decoded.record->instance);
+		} else {
+			write_unread_json(json, &row->decoded);
+		}
+		json_string(json, "lookup", lookup_of(view, row));
+		json_close(json, '}');
+	}
+	json_close(json, ']');
 }
 
 static void
@@ -407,16 +430,9 @@ print_view_json(const struct view *view)
 	          brake_holds(view->tally.counts.suspects, view->tally.counts.instances,
 	                      view->brake.percent));
 	json_bool(&json, "keeping", service_tally_keeps(&view->tally, view->brake));
-	json_open(&json, "instances", '[');
-	for (size_t i = 0; i < view->tally.counts.instances; i++)
-		if (view->records[i].is_well_formed)
-			json_instance(&json, NULL, &view->records[i].record->instance);
-	json_close(&json, ']');
-	json_open(&json, "malformed", '[');
-	for (size_t i = 0; i < view->tally.counts.instances; i++)
-		if (!view->records[i].is_well_formed)
-			write_malformed_json(&json, &view->records[i]);
-	json_close(&json, ']');
+	write_array_json(&json, view, "instances");
+	write_array_json(&json, view, "malformed");
+	write_array_json(&json, view, "hidden");
 	json_end(&json, '}');
 }
 

@@ -121,3 +121,23 @@ catalog_is_usable(const struct catalog_view *view, const struct catalog_service 
 
 	return catalog_returns(view, service, &query, entry);
 }
+
+enum lookup_status
+catalog_lookup_status(const struct catalog_view *view, const struct catalog_service *service,
+                      const struct catalog_instance *entry)
+{
+	const struct catalog_instance *node = service != NULL && service->on_worse_node > 0
+	                                              ? catalog_node_record_of(view, entry)
+	                                              : NULL;
+	const struct lookup_record record = {
+		.service = entry->service,
+		.instance = &entry->instance,
+		.is_valid = entry->is_valid,
+		.is_well_formed = entry->is_well_formed,
+		.is_consul = entry->is_consul,
+		.liveness = catalog_liveness(entry, node),
+		.has_drained_node = node != NULL && node->instance.health == SYNOD_DRAINING,
+	};
+
+	return lookup_status_of(&record, catalog_valid_query(service, NULL).uses_kept);
+}

@@ -7,6 +7,7 @@
 #include "client/json/instance.h"
 #include "client/record/record.h"
 #include "server/gateway/catalog/hosts.h"
+#include "server/gateway/catalog/selection.h"
 #include "server/gateway/rest/rest.h"
 
 /* No resolver can ask for a service whose name is invalid, so only Consul's API may have one. */
@@ -117,6 +118,7 @@ void
 instance_state_write(struct json_writer *json, const char *key, const struct catalog_view *view,
                      const struct catalog_grant *grant, const struct catalog_instance *entry)
 {
+	const struct catalog_service *service = catalog_get_service(view, entry->service);
 	struct instance_status status = entry_status(entry);
 
 	json_open(json, key, '{');
@@ -136,6 +138,8 @@ instance_state_write(struct json_writer *json, const char *key, const struct cat
 		write_hosts(json, view, grant, entry);
 	}
 	json_string(json, "service", entry->service);
+	json_string(json, "lookup",
+	            lookup_status_name(catalog_lookup_status(view, service, entry)));
 	json_close(json, '}');
 }
 

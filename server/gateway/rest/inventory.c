@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/json/instance.h"
+#include "server/gateway/catalog/selection.h"
 #include "server/gateway/rest/inventory_query.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/array.h"
@@ -52,7 +54,10 @@ struct summary {
 	struct most_urgent worst, match;
 	size_t matching, failing;
 	bool is_protected;
-	struct names *tags, *zones; /* NULL: not wanted */
+	/* Only write_summary() wants these.  Otherwise the pointers are NULL. */
+	const struct catalog_service *service;
+	struct names *tags, *zones;
+	struct lookup_counts lookups;
 };
 
 static void
@@ -110,6 +115,9 @@ add_to_summary(void *context, const struct catalog_instance *entry)
 	instance_counts_add(&summary->counts, status);
 	summary->failing += entry_is_failing(entry);
 	keep_most_urgent(&summary->worst, entry, status);
+	if (summary->service != NULL)
+		summary->lookups.by_status[catalog_lookup_status(page->document.view,
+		                                                 summary->service, entry)]++;
 	if (summary->tags != NULL && entry->is_well_formed)
 		add_details(summary, &entry->instance, status);
 	if (page->name != NULL || !inventory_query_finds(&page->query, entry->service, entry))
@@ -135,7 +143,8 @@ write_summary(const struct inventory *inventory, const char *name, struct json_w
 	const struct catalog_service *service =
 		catalog_get_service(inventory->base.document.view, name);
 	struct names tags = {0}, zones = {0};
-	struct summary summary = {.inventory = inventory, .tags = &tags, .zones = &zones};
+	struct summary summary = {
+		.inventory = inventory, .service = service, .tags = &tags, .zones = &zones};
 
 	if (service != NULL) {
 		catalog_each_instance(inventory->base.document.view, name, add_to_summary,
@@ -148,6 +157,7 @@ write_summary(const struct inventory *inventory, const char *name, struct json_w
 	}
 	json_string(json, "name", name);
 	instance_counts_write(json, &summary.counts);
+	json_lookup_counts(json, &summary.lookups);
 	json_bool(json, "protected", summary.is_protected);
 	json_bool(json, "uses_silent",
 	          service != NULL && service->counts.kept > 0 && service->uses_kept);

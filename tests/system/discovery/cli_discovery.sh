@@ -370,15 +370,15 @@ operating() {
 	put operating b '[]'
 	synod service show operating >"$out/show"
 	has "$out/show" '; brake: default$'
-	synod services | grep -q '^operating .* default$'
+	synod services | grep -q '^operating .* default  *1$'
 	synod service brake operating 30% | grep -qx 'brake of operating: 30%'
 	synod service brake made 100 >/dev/null
-	synod services | grep -q '^made  *0 .* 100%$'
-	synod services | grep -q '^operating  *2  *1  *0  *0  *0  *0  *0  *1  30%$'
+	synod services | grep -q '^made  *0 .* 100%  *0$'
+	synod services | grep -q '^operating  *2  *1  *0  *0  *0  *0  *0  *1  30%  *1$'
 	synod services --json | grep -q '"service":"operating","instances":2,"passing":1,"warning":0,"starting":0,"critical":0,"draining":0,"suspect":0,"malformed":1,"brake_percent":30,"brake_holds":false'
 	synod service show operating >"$out/show"
-	has "$out/show" '^a *h:1 *passing  *- '
-	has "$out/show" '^b *- *malformed *- *[0-9]* *the record: '
+	has "$out/show" '^a *h:1 *passing  *returned  *- '
+	has "$out/show" '^b *- *malformed *malformed *- *[0-9]* *the record: '
 	has "$out/show" '^2 instances, 0 silent; brake: 30%$'
 	synod service show --json operating | grep -q '"malformed":\[{"id":"b","suspect":false,.*"reason":"the record'
 	synod service drain operating a >/dev/null
@@ -453,7 +453,7 @@ suspecting() {
 	until_true has "$out/watch" '^added    sound'
 	kill -KILL "${processes[@]}"
 	until_true has "$out/watch" '^held '
-	synod services | grep -q '^many  *4  *1 .* 3  *0  50%,keeping$'
+	synod services | grep -q '^many  *4  *1 .* 3  *0  50%,keeping  *4$'
 	synod service show many | grep -q '^silent instances are kept for an hour, unless they are heard'
 	[ "$(synod resolve many | grep -c ,silent)" = 3 ]
 	[ "$(synod resolve --all many | wc -l)" = 5 ]

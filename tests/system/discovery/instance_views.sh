@@ -17,7 +17,7 @@ add() { synod -q service add "$1" --id "$2" --address "127.0.0.$3" --port 80 "${
 # The columns of `services` that count an instance, and "keeping".
 columns_of() {
 	synod services | awk -v name="$1" 'NR == 1 { split(tolower($0), title) }
-		$1 == name { for (i = 3; i < NF; i++) if ($i > 0) print title[i]; if ($NF ~ /keeping/) print "keeping" }' | paste -sd ,
+		$1 == name { for (i = 3; i < NF - 1; i++) if ($i > 0) print title[i]; if ($i ~ /keeping/) print "keeping" }' | paste -sd ,
 }
 
 health_of() { synod resolve --all "$1" | awk '$1 == "one" { print $3 }'; }

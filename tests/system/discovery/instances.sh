@@ -81,7 +81,7 @@ protection_is_shown() {
 	synod service show guarded >"$out/guarded"
 	[ "$(grep -c ' critical,silent ' "$out/guarded")" = 4 ] # two instances and their checks
 	has "$out/guarded" '^3 instances, 2 silent; '
-	[ "$(sed '1,/^lookups return the silent/d' "$out/guarded")" = '  except b' ]
+	[ "$(awk '$2 ~ /^h:/ { print $4 }' "$out/guarded" | xargs)" = 'returned_silent silent critical' ]
 	[ "$(synod resolve --all guarded | grep -c ',silent ')" = 2 ]
 	[ "$(synod services | awk '$1 == "guarded" { print $2, $6, $8 }')" = '3 1 2' ]
 	synod services --json | jq -e '.[] | select(.service == "guarded") | .critical == 3 and .suspect == 0'
@@ -89,7 +89,6 @@ protection_is_shown() {
 	until_true grep -q '^added  *a h:1 critical,kept ' "$out/watched"
 	kill "$pid"
 	synod service remove guarded a
-	synod service show guarded | grep -x 'lookups omit the silent instances'
 	refuses 3 'there are 1 critical, 1 silent' resolve guarded
 	synod service drain guarded b
 	refuses 3 'there are 1 critical, 1 draining' resolve guarded

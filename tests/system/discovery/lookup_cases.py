@@ -2,6 +2,7 @@
 
 Instance N of case C has the id N, after its prefix, and the address 127.0.C.N.
 """
+import collections
 import contextlib
 import json
 import pathlib
@@ -123,6 +124,70 @@ def check_interfaces() -> None:
     for lookup in all_lookups:
         for interface, ask in interfaces.items():
             lookup.check(interface, ask(lookup))
+
+
+def lookup_fields(service: str) -> dict[str, str]:
+    """Return the field `lookup` by ID, after checking that all views of it agree."""
+    inventory = ADMIN.ok("GET", f"/v1/inventory/{service}")
+    fields = {row["id"]: row["lookup"] for row in inventory["records"]}
+    shown = json.loads(driver.synod("service", "show", service, "--json"))
+    assert {row["id"]: row["lookup"] for row in shown["instances"] + shown["malformed"]} == fields, shown
+    table = [line.split() for line in driver.synod("service", "show", service).splitlines()[1:len(fields) + 1]]
+    assert {row[0]: row[3] for row in table} == fields, table
+    counts = inventory["service"]["lookup_counts"]
+    assert +collections.Counter(counts) == collections.Counter(fields.values()), counts
+    summary, = (row for row in json.loads(driver.synod("services", "--json")) if row["service"] == service)
+    assert summary["lookup_counts"] == counts, summary
+    return fields
+
+
+@driver.case
+def check_the_field_lookup() -> None:
+    """check_interfaces() compares the same expectations with real lookups."""
+    for case in CASES:
+        fields = lookup_fields(case["name"])
+        assert "lookup" not in case or [fields[key] for key in sorted(fields)] == case["lookup"].split(), fields
+        returned = "".join(sorted(key[-1] for key, value in fields.items() if value.startswith("returned")))
+        assert returned == ids_in(ADMIN.ok("GET", f"/v1/services/{case['name']}")), (case, fields)
+
+
+@driver.case
+def check_the_field_lookup_during_drains() -> None:
+    def expect(value: str) -> None:
+        wait_until(lambda: [row["lookup"] for row in ADMIN.ok("GET", "/v1/inventory/own")["records"]] == [value], value)
+        assert lookup_fields("own") == {"one": value}
+        assert driver.synod("services").split("\nown ")[1].split("\n")[0].split()[-1] == str(int(value == "returned"))
+        lookup = Lookup("own", "", "", {"returns": "1" * (value == "returned")})
+        lookup.check("rest", ids_in(ADMIN.ok("GET", "/v1/services/own")))
+        lookup.check("dns", ask_dns(lookup))
+        lookup.check("resolver", ask_command(lookup))
+
+    with subprocess.Popen(["synod", "-q", "register", "own", "--id", "one", "--address", "127.0.254.1", "--port", "80",
+                           "--drain", "600"]) as program:
+        try:
+            expect("returned")
+            for value, group, *subject in (("draining", "service", "own", "one"),
+                                           ("host_drained", "host", "127.0.254.1")):
+                driver.synod(group, "drain", *subject)
+                expect(value)
+                driver.synod(group, "undrain", *subject)
+                expect("returned")
+            program.terminate()
+            expect("draining")
+        finally:
+            program.terminate()
+
+
+@driver.case
+def check_that_a_hidden_record_is_not_malformed() -> None:
+    reader = f"--credentials={driver.PKI}/reader/credentials"
+    ADMIN.ok("PUT", "/v1/services/veiled/one", {"address": "127.0.253.1", "port": 80})
+    driver.synod("acl", "set", "/services/veiled/one", "ip:192.0.2.1:r")
+    shown = json.loads(driver.synod(reader, "service", "show", "veiled", "--json"))
+    assert not shown["malformed"] and [row["lookup"] for row in shown["hidden"]] == ["hidden"], shown
+    assert re.search(r"\none +- +unknown +hidden ", driver.synod(reader, "service", "show", "veiled"))
+    summary, = (row for row in json.loads(driver.synod(reader, "services", "--json")) if row["service"] == "veiled")
+    assert (summary["malformed"], summary["lookup_counts"]["hidden"]) == (0, 1), summary
 
 
 @driver.case

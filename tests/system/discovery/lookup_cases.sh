@@ -10,6 +10,7 @@ ENSEMBLE_ZOOKEEPER=yes
 . tests/support/dns.sh
 
 ensemble_start a
+ensemble_user reader read /services
 programs=tests/system/discovery/programs
 flags=(-Wall -Wextra -Werror "${SANITIZER_FLAGS[@]}" -I. -I"$SYNOD_BIN/include" "$SYNOD_BIN/libsynod.so" "-Wl,-rpath,$SYNOD_BIN")
 "${CXX:-c++}" -std=c++23 -o "$ENSEMBLE_DIR/c++" "$programs/lookup.cc" "${flags[@]}"

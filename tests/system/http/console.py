@@ -253,9 +253,10 @@ def protection_says_what_lookups_return():
     show("#/services?search=cut&state=suspect", "none passing", "1 silent")
     show("#/services/cut?state=critical", "No instance matches")
     show("#/services/cut/silent", "This instance is silent")
-    show("#/services/cut", "Lookups still return them", "may be down", "1 silent", absent=("1 critical",))
+    show("#/services/cut", "Lookups still return them", "may be down", "1 silent", "returned_silent",
+         absent=("1 critical",))
     ADMIN.ok("PUT", "/v1/tree/services/cut/live", record)
-    browser.see("Lookups return only healthy instances", absent=("may be down",))
+    browser.see("Lookups return only healthy instances", "omitted (silent)", absent=("may be down",))
     picture("protection")
     synod("service", "drain", "cut", "silent")
     browser.see("1 draining", "Drained without a reason. (1 more reason)", absent=("1 silent",))

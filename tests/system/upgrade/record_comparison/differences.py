@@ -33,4 +33,16 @@ def curator_omits_suspects(difference: Difference) -> bool:
         for old, new in zip(olds, news))
 
 
-RULES: list[Callable[[Difference], bool]] = [hosts_with_only_a_record_are_unknown, curator_omits_suspects]
+def instances_say_whether_lookups_return_them(difference: Difference) -> bool:
+    """The new column replaces the lines about silent instances at the end of `synod service show`."""
+    old, new = difference.old, re.sub(r',"lookup":"\w+"|,"lookup_counts":\{.*?\}|,"hidden":\[\]', "", difference.new)
+    if difference.request == "synod services":
+        new = re.sub(r"(?m) +(RETURNED|\d+)$(?<!exit code \d)", "", new)
+    elif re.fullmatch(r"synod service show \S+", difference.request):
+        old = re.sub(r"(?m)^lookups (omit|return) the silent instances.*\n(  except .*\n)*", "", old)
+        new = re.sub(r"  \w+(?=  [-1]  0  )|  LOOKUP(?=  OWNER)", "", new)
+    return old == new or hosts_with_only_a_record_are_unknown(difference._replace(new=new))
+
+
+RULES: list[Callable[[Difference], bool]] = [
+    hosts_with_only_a_record_are_unknown, curator_omits_suspects, instances_say_whether_lookups_return_them]

@@ -8,6 +8,10 @@
 /** @typedef {Grant & {subject: string, malformed?: boolean}} Rule */
 
 /** @typedef {"critical" | "malformed" | "suspect" | "warning" | "starting" | "draining" | "passing"} State */
+/**
+ * @typedef {"returned" | "returned_silent" | "starting" | "critical" | "silent" | "draining" | "host_drained" |
+ *   "unresolvable" | "malformed"} Lookup
+ */
 /** @typedef {Record<State, number>} Counts */
 /** @typedef {{counts: Counts, silent_counts: Counts}} Counted */
 /**
@@ -21,11 +25,11 @@
 /**
  * @typedef {{service: string, id: string, state: State, instance?: Instance, error?: string, in_consul?: boolean,
  *   unresolvable?: string, host?: string, host_drain?: {host: string, reason: string}, consul_id?: string,
- *   silent?: boolean}} ServiceRecord
+ *   silent?: boolean, lookup: Lookup}} ServiceRecord
  */
 /**
- * @typedef {Counted & {name: string, protected: boolean, uses_silent: boolean, tags: string[], zones: string[],
- *   empty: boolean, worst?: ServiceRecord, matching?: number, match?: ServiceRecord}} Service
+ * @typedef {Counted & {name: string, protected: boolean, lookup_counts: Record<Lookup, number>, tags: string[],
+ *   zones: string[], empty: boolean, worst?: ServiceRecord, matching?: number, match?: ServiceRecord}} Service
  */
 /**
  * @typedef {Counted & {matching: number, total: number, found: Counted, failing: number, empty_services: string[],

@@ -8,10 +8,9 @@ import {
   countBadges,
   hasNoResult,
   hostLink,
-  mainReason,
   serviceLink,
   shownCounts,
-  shownState,
+  STATE_COLUMNS,
   stateBadge,
 } from "../ui/health.js";
 import { drainButton, hostBadges, hostReason, hostTone } from "../ui/host.js";
@@ -95,8 +94,7 @@ async function loadHost(name, filters) {
       table({ label: "Instances", rows: records, key: ({ service, id }) => `${service}/${id}`, empty: "None." }, [
         ["Service", ({ service }) => serviceLink(service)],
         ["Instance", ({ service, id }) => serviceLink(service, id)],
-        ["State", (record) => stateBadge(shownState(record)), "fixed"],
-        ["Reason", mainReason, "wide"],
+        ...STATE_COLUMNS,
         ["Address", ({ instance }) => instance && text(endpoint(instance))],
       ]),
       filters.pager(matching),

@@ -6,12 +6,10 @@ import { chips, dim, heading, link, text, toolbar } from "../ui/dom.js";
 import { Filters } from "../ui/filters.js";
 import {
   countOf,
-  mainReason,
   protectionNotice,
   serviceLink,
   shownCounts,
-  shownState,
-  stateBadge,
+  STATE_COLUMNS,
   stateQuery,
   stateToggles,
 } from "../ui/health.js";
@@ -52,8 +50,7 @@ async function load(name, filters) {
     protectionNotice(service),
     table({ label: "Instances", rows: records, key: (record) => record.id, empty }, [
       ["Instance", (record) => serviceLink(name, record.id)],
-      ["State", (record) => stateBadge(shownState(record)), "fixed"],
-      ["Reason", mainReason, "wide"],
+      ...STATE_COLUMNS,
       ["Address", ({ instance }) => instance && text(endpoint(instance))],
       ["Zone", ({ instance }) => instance && text(instance.zone)],
       ["Version", ({ instance }) => instance && text(instance.version)],

@@ -64,6 +64,19 @@ export const stateQuery = (state) =>
 /** @param {State} state */
 export const stateBadge = (state) => badge(toneOf(state), stateName(state));
 
+/** @param {ServiceRecord} record */
+export const isReturned = ({ lookup }) => lookup.startsWith("returned");
+
+/**
+ * The columns of a table of records.
+ * @type {import("./table.js").Column<ServiceRecord>[]}
+ */
+export const STATE_COLUMNS = [
+  ["State", (record) => stateBadge(shownState(record)), "fixed"],
+  ["Lookup", (record) => (isReturned(record) ? record.lookup : ["omitted ", dim(`(${record.lookup})`)]), "fixed"],
+  ["Reason", mainReason, "wide"],
+];
+
 /** @param {Counts} counts */
 export const countBadges = (counts) =>
   countOf(counts) === 0
@@ -206,5 +219,5 @@ export const protectionNotice = (service) =>
     mayBeDown(service) ? "bad" : "warn",
     mayBeDown(service) && "No instance is passing, so the service may be down. ",
     "Silent instances are kept, in case the cause is the network. " +
-      (service.uses_silent ? "Lookups still return them." : "Lookups return only healthy instances."),
+      (service.lookup_counts.returned_silent ? "Lookups still return them." : "Lookups return only healthy instances."),
   );
