@@ -2,7 +2,7 @@
 #include "server/namespace/revision.h"
 #include "server/watch/node_acls.h"
 #include "server/watch/table.h"
-#include "server/watch/turns.h"
+#include "server/watch/waiters.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -213,7 +213,7 @@ watches_catch_up(struct watches *watches, struct namespace *namespace)
 	int failure;
 
 	CHECK(namespace_applied_revision(namespace) == watches->told);
-	failure = turns_give(watches, namespace);
+	failure = waiters_check(watches, namespace);
 	if (failure != SYNOD_OK)
 		return failure;
 	while (first && watch_must_wait(watches, first)) {
@@ -241,5 +241,5 @@ watches_catch_up(struct watches *watches, struct namespace *namespace)
 bool
 watches_want_to_catch_up(const struct watches *watches, uint64_t applied)
 {
-	return (watches->queue != NULL || turns_are_due(watches)) && applied == watches->told;
+	return (watches->queue != NULL || waiters_need_check(watches)) && applied == watches->told;
 }

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/watch/turns.h"
+#include "server/watch/waiters.h"
 #include "shared/base/check.h"
 #include "shared/protocol/path.h"
 
@@ -191,7 +191,7 @@ static void
 link_watch(struct watch_table *table, struct watch *watch)
 {
 	if (watch->scope == WATCH_QUEUE)
-		turns_join(table, watch);
+		waiters_join(table, watch);
 	else
 		link_to_spot(watch);
 	watch->next_of = watch->subscriber->watches;
@@ -236,7 +236,7 @@ watch_table_remove(struct watch_table *table, struct watch *watch)
 	CHECK(watch->queue == QUEUE_NONE);
 	hash_map_remove(&table->watches, &watch->by_number);
 	if (watch->scope == WATCH_QUEUE)
-		turns_leave(table, watch);
+		waiters_leave(table, watch);
 	else
 		unlink_from_spot(watch);
 	*watch->link_of = watch->next_of;

@@ -133,7 +133,7 @@ struct subscriber {
 struct watch_table {
 	struct hash_map spots, watches, subscribers;
 	struct subscriber *first;      /* of all */
-	struct deadlines queue_checks; /* see turns.h */
+	struct deadlines queue_checks; /* see waiters.h */
 	size_t queue_count;            /* of spots with waiters */
 };
 

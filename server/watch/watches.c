@@ -7,7 +7,7 @@
 #include "server/namespace/revision.h"
 #include "server/watch/node_acls.h"
 #include "server/watch/table.h"
-#include "server/watch/turns.h"
+#include "server/watch/waiters.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -364,7 +364,7 @@ add_changes(struct watches *watches, const struct namespace *namespace, struct s
 		CHECK(change->revision == revision);
 		publication.change_told = change;
 		watch_table_match(&watches->table, change, hit_if_live, &publication);
-		turns_on_change(&watches->table, change);
+		waiters_on_change(&watches->table, change);
 		publication.change++;
 	}
 }
@@ -391,7 +391,7 @@ mark_if_live(void *context, const struct change *change)
 
 	publication->change_told = change;
 	watch_table_match(&publication->watches->table, change, hit_if_live, publication);
-	turns_on_change(&publication->watches->table, change);
+	waiters_on_change(&publication->watches->table, change);
 	return true;
 }
 

@@ -31,7 +31,7 @@
  * owns, owned before (deleted, or taken over), or loses, whoever caused it.  The
  * session is the one bound to the connection when the watch was asked for.
  *
- * A watch of a queue gets turns instead of changes: see turns.h.
+ * A watch of a queue gets turns instead of changes: see waiters.h.
  *
  * Cost.  Matching a change takes one look-up for its path and one for each
  * ancestor, whatever the number of watches; an event is encoded once for all

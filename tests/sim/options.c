@@ -230,6 +230,7 @@ draw_queue(struct options *options, struct random *random)
 {
 	if (options->living > 0 && random_below(random, 5) == 0)
 		options->l_queue = random_between(random, 10, 60);
+	options->l_turns = options->l_queue / 3;
 }
 
 /* Half of those offer services.  In a third of these seeds many of them are gone at once, and for

@@ -222,6 +222,7 @@ act(struct living_client *client)
 		{o->l_hosts, hosts_act},
 		{o->l_versions, versions_act},
 		{o->l_queue, queue_act},
+		{o->l_turns, waiting_act},
 	};
 	uint64_t total = 0, drawn;
 
@@ -349,6 +350,7 @@ living_on_crash(struct host *host)
 	service_on_crash(client);
 	cache_on_crash(client);
 	client->campaigner = (struct campaigner){0};
+	client->turn_watch = nullptr;
 	memset(client->leases, 0, sizeof client->leases);
 }
 
@@ -463,7 +465,7 @@ living_has_settled(struct living *living, const char **why)
 	}
 	return owner_has_settled(living, why) && suspects_are_judged(living, why) &&
 	       service_has_settled(living, why) && check_candidate_has_settled(living, why) &&
-	       check_cache_has_settled(living, why);
+	       check_cache_has_settled(living, why) && waiting_has_settled(living, why);
 }
 
 /* Clients poll only when they run, and one in login backoff may not have run since the stop. */

@@ -17,6 +17,7 @@
 #include "tests/sim/workload/living_candidate.h"
 #include "tests/sim/workload/living_queue.h"
 #include "tests/sim/workload/living_service.h"
+#include "tests/sim/workload/living_turns.h"
 #include "tests/sim/workload/living_versions.h"
 
 #define LIVING_ROOT   "/live"
@@ -95,6 +96,7 @@ struct living_client {
 	struct service_client services;
 	struct cache_user caches[CACHES_MAX];
 	struct campaigner campaigner;
+	struct synod_watch *turn_watch;
 	unsigned under_way;
 	unsigned turns; /* of what it does */
 	uint64_t seen_revision;

@@ -702,6 +702,27 @@ claim_ends_above_a_quota_and_on_a_full_disk(void **state)
 }
 
 static void
+nack_in_a_transaction_pauses_above_a_quota_and_on_a_full_disk(void **state)
+{
+	struct fixture *fixture = *state;
+	struct buffer body = BUFFER_EMPTY;
+	struct batch batch = {};
+
+	put_backlog(fixture, 1);
+	end_claim(fixture, OP_NACK, claim(fixture, 1));
+	const struct operation nack = {
+		.op = OP_NACK, .path = slice_of(ITEM), .token = claim(fixture, 2)};
+
+	set_quota(fixture, "/q", 1, 0);
+	batch_add_with(&batch, THEN, &nack, nullptr);
+	batch_encode(&batch, &body);
+	assert_int_equal(safety_screen(OP_TXN, buffer_slice(&body)), SAFETY_ADMIT);
+	assert_int_equal(batch_run(fixture, &batch), SYNOD_OK);
+	assert_int_equal(collect_at(fixture, 100), 1);
+	buffer_fini(&body);
+}
+
+static void
 claim_is_used_only_with_the_permissions_of_its_steps(void **state)
 {
 	struct fixture *fixture = *state;
@@ -794,6 +815,7 @@ main(void)
 		TEST(pause_doubles_up_to_a_minute),
 		TEST(unseen_item_has_no_pause_and_later_items_pass_one),
 		TEST(claim_ends_above_a_quota_and_on_a_full_disk),
+		TEST(nack_in_a_transaction_pauses_above_a_quota_and_on_a_full_disk),
 		TEST(claim_is_used_only_with_the_permissions_of_its_steps),
 		TEST_AT_LEVEL(claim_of_level_8_guards_and_is_acknowledged_after_the_raise, 8),
 	};

@@ -9,24 +9,24 @@
  * whose users may see a free item.  While any item is free, rounds repeat its turn.  If the same
  * item stays first, each round reaches more watches, and once it reaches all, rounds become rarer.
  */
-#ifndef SERVER_WATCH_TURNS_H
-#define SERVER_WATCH_TURNS_H
+#ifndef SERVER_WATCH_WAITERS_H
+#define SERVER_WATCH_WAITERS_H
 
 #include "server/watch/table.h"
 
 /* WATCH is being added to TABLE, or removed from it. */
-void turns_join(struct watch_table *table, struct watch *watch);
-void turns_leave(struct watch_table *table, struct watch *watch);
+void waiters_join(struct watch_table *table, struct watch *watch);
+void waiters_leave(struct watch_table *table, struct watch *watch);
 
 /* CHANGE has been applied. */
-void turns_on_change(struct watch_table *table, const struct change *change);
+void waiters_on_change(struct watch_table *table, const struct change *change);
 
-/* Items or permissions of the queue of WATCH may have changed without turns_on_change(). */
-void turns_recheck(struct watch_table *table, const struct watch *watch);
+/* Items or permissions of the queue of WATCH may have changed without waiters_on_change(). */
+void waiters_recheck(struct watch_table *table, const struct watch *watch);
 
-bool turns_are_due(const struct watches *watches);
+bool waiters_need_check(const struct watches *watches);
 
 /* Make a bounded number of the checks that are due.  Returns SYNOD_OK, or a fault. */
-int turns_give(struct watches *watches, struct namespace *namespace);
+int waiters_check(struct watches *watches, struct namespace *namespace);
 
 #endif

@@ -1,5 +1,5 @@
 /* Gives turns to the consumers that wait for items of a queue. */
-#include "server/watch/turns.h"
+#include "server/watch/waiters.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -47,7 +47,7 @@ schedule(struct watch_table *table, struct waiters *waiters, size_t owed)
 }
 
 void
-turns_join(struct watch_table *table, struct watch *watch)
+waiters_join(struct watch_table *table, struct watch *watch)
 {
 	struct waiters *waiters = watch->spot->waiters;
 
@@ -63,7 +63,7 @@ turns_join(struct watch_table *table, struct watch *watch)
 }
 
 void
-turns_leave(struct watch_table *table, struct watch *watch)
+waiters_leave(struct watch_table *table, struct watch *watch)
 {
 	struct waiters *waiters = watch->spot->waiters;
 
@@ -95,13 +95,13 @@ recheck(struct watch_table *table, struct waiters *waiters)
 }
 
 void
-turns_recheck(struct watch_table *table, const struct watch *watch)
+waiters_recheck(struct watch_table *table, const struct watch *watch)
 {
 	recheck(table, watch->spot->waiters);
 }
 
 void
-turns_on_change(struct watch_table *table, const struct change *change)
+waiters_on_change(struct watch_table *table, const struct change *change)
 {
 	struct waiters *waiters;
 	struct slice number;
@@ -124,7 +124,7 @@ turns_on_change(struct watch_table *table, const struct change *change)
 }
 
 bool
-turns_are_due(const struct watches *watches)
+waiters_need_check(const struct watches *watches)
 {
 	return deadlines_next(&watches->table.queue_checks) <= watches->now_ms;
 }
@@ -236,7 +236,7 @@ check_permissions(struct watches *watches, struct namespace *namespace, struct w
 
 		next = TAILQ_NEXT(watch, waiting);
 		if (fault != SYNOD_OK) {
-			turns_recheck(&watches->table, watch);
+			waiters_recheck(&watches->table, watch);
 			return fault;
 		}
 		if (!is_permitted)
@@ -246,11 +246,12 @@ check_permissions(struct watches *watches, struct namespace *namespace, struct w
 }
 
 int
-turns_give(struct watches *watches, struct namespace *namespace)
+waiters_check(struct watches *watches, struct namespace *namespace)
 {
 	int fault = SYNOD_OK;
 
-	for (unsigned i = 0; i < CHECKS_MAX && fault == SYNOD_OK && turns_are_due(watches); i++) {
+	for (unsigned i = 0; i < CHECKS_MAX && fault == SYNOD_OK && waiters_need_check(watches);
+	     i++) {
 		struct waiters *waiters = CONTAINER_OF(
 			deadlines_first(&watches->table.queue_checks), struct waiters, check);
 
