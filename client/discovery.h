@@ -267,10 +267,10 @@ SYNOD_API int synod_service_close(struct synod_service *service, unsigned drain_
                                   unsigned timeout_ms);
 
 /*
- * Call this when the program is failing, before it deregisters or closes its handle.  Unless an
- * operator has drained the instance, it does nothing and returns false.  Otherwise the record then
- * stays, so that the next process inherits the drain, and synod_close() leaves the session to
- * expire with its locks.  Never blocks.  Accepts NULL.
+ * Call this when the program is failing, before it deregisters or closes its handle, so that
+ * monitoring can tell the crash from an orderly stop.  Returns true if an operator has drained the
+ * instance.  The record then stays, so that the next process inherits the drain, and synod_close()
+ * leaves the session to expire with its locks.  Never blocks.  Accepts NULL.
  */
 SYNOD_API bool synod_service_keep_drain(struct synod_service *service);
 

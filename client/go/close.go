@@ -121,12 +121,12 @@ func (c *Client) runAwaitWork() error {
 }
 
 // runDepartures ends the registrations that the end of the session must not or will not remove: those that
-// may have a standby, or all if the session stays.
+// may have a standby or have failed, or all if the session stays.
 func (c *Client) runDepartures(keepsSession bool) {
 	var leaving []*Registration
 	c.locked(func() {
 		for _, r := range c.registered {
-			if (r.isShared || keepsSession) && r.stream != nil {
+			if (r.isShared || r.hasFailed || keepsSession) && r.stream != nil {
 				r.cancel()
 				leaving = append(leaving, r)
 			}

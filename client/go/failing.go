@@ -20,8 +20,9 @@ func isPanicking() bool {
 }
 
 // keepDrain makes the record outlast the registration and the client if an operator has drained it, so
-// that the successor of a failing program inherits the drain.
+// that the successor of a failing program inherits the drain. Any other record reports the failure.
 func (r *Registration) keepDrain() {
+	r.hasFailed = r.err == nil
 	if r.isOperatorDrained && r.err == nil {
 		r.leavesRecord, r.client.leftRecords[r.path] = true, true
 	}

@@ -21,6 +21,7 @@ func TestADrainOutlastsOnlyAPanic(t *testing.T) {
 	for _, test := range []struct{ isDrained, panics, deregisters, closes bool }{
 		{true, true, false, true}, {true, true, true, true}, {true, true, true, false},
 		{true, false, false, true}, {true, false, true, false}, {false, true, false, true},
+		{false, true, true, false}, {false, false, false, true},
 	} {
 		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
 			s, c := setUpShared(t), dial(t, member.Config())
@@ -40,6 +41,7 @@ func TestADrainOutlastsOnlyAPanic(t *testing.T) {
 			stays := test.isDrained && test.panics
 			equal(t, s.data() != "", stays)
 			equal(t, strings.Contains(s.data(), `"undrained_state":"critical"`), stays)
+			equal(t, must(s.operator.Get(ctx, "/services/"+s.service)).Token == 1, test.panics && !stays)
 			if test.closes {
 				c = dial(t, member.Config())
 			}

@@ -51,7 +51,7 @@ type Stat struct {
 	Children         int
 	Kind             Kind
 	TTL              time.Duration
-	Token            uint64 // of a contender that holds its lock
+	Token            uint64 // of a contender that holds its lock; 1 for a service whose last instance has failed
 
 	mode   uint64
 	hasACL bool

@@ -29,6 +29,7 @@ type Registration struct {
 	isSelfDrained     bool
 	isOperatorDrained bool
 	leavesRecord      bool // see keepDrain
+	hasFailed         bool
 	isStandby         bool // the record's latest owner was another process
 	isShared          bool // another process may stand by
 	known             observation
@@ -327,6 +328,11 @@ func (r *Registration) end(reason error) {
 	r.cancel()
 	if r.stream != nil {
 		r.stream.end(ErrClosed)
+	}
+	if r.hasFailed && !r.leavesRecord {
+		failed := r.wanted()
+		failed.sharing = sharing{IsLeaving: r.isShared, HasFailed: true}
+		r.submitIfOwner(func(isOwner Condition) Op { return OpSet(r.path, failed.encode(), isOwner) })
 	}
 	r.removal = r.submitIfOwner(func(isOwner Condition) Op {
 		if r.leavesRecord {

@@ -18,10 +18,11 @@ type sharing struct {
 	HasStandby bool `json:"standby,omitempty"`
 	IsLeaving  bool `json:"leaving,omitempty"`
 	IsOwnDrain bool `json:"own_drain,omitempty"`
+	HasFailed  bool `json:"failed,omitempty"` // written before the deletion of a crashing program's record, and never read
 }
 
 func decodeSharing(v *jsonValue) sharing {
-	return sharing{v.get("expected").isTrue(), v.get("standby").isTrue(), v.get("leaving").isTrue(), v.get("own_drain").isTrue()}
+	return sharing{v.get("expected").isTrue(), v.get("standby").isTrue(), v.get("leaving").isTrue(), v.get("own_drain").isTrue(), false}
 }
 
 type withoutStandby struct{}

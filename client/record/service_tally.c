@@ -1,6 +1,7 @@
 /* Counts the children of a service. */
 #include "client/record/service_tally.h"
 
+#include "shared/protocol/lost_service.h"
 #include "shared/protocol/outage.h"
 #include "shared/protocol/protocol.h"
 
@@ -43,6 +44,18 @@ service_tally_keeps(const struct service_tally *tally, struct brake_setting brak
 		       brake_holds(counts->suspects, counts->instances, brake.percent);
 	return counts->suspects > 0 &&
 	       outage_holds((struct outage_census){counts->healthy, counts->kept});
+}
+
+bool
+service_is_lost(const struct synod_stat *stat)
+{
+	return stat->token == SERVICE_LOST && stat->kind != SYNOD_CONTENDER;
+}
+
+bool
+service_is_down(struct service_counts counts, bool is_lost)
+{
+	return counts.instances > 0 ? counts.healthy == 0 : is_lost;
 }
 
 void

@@ -29,6 +29,13 @@ bool service_tally_add(struct service_tally *tally, const struct synod_node *nod
 /* Return true if silent instances are kept, or will be at the end of their grace period. */
 bool service_tally_keeps(const struct service_tally *tally, struct brake_setting brake);
 
+/* Return true if the last instance to leave the service with STAT had failed. */
+bool service_is_lost(const struct synod_stat *stat);
+
+/* Return true if a service has no healthy instance, and was not shut down in order.  Silent
+ * instances do not count even if lookups return them, because they may all be dead. */
+bool service_is_down(struct service_counts counts, bool is_lost);
+
 /* These are not part of the public interface, so they are kept in reserved fields. */
 static inline bool
 service_summary_has_brake(const struct synod_service_summary *summary)

@@ -32,10 +32,11 @@ sharing_read(struct slice text)
 static void
 print_value(struct sharing sharing, char value[VALUE_SIZE])
 {
-	snprintf(value, VALUE_SIZE, "%s%s%s%s}", sharing.is_expected ? ",\"expected\":true" : "",
+	snprintf(value, VALUE_SIZE, "%s%s%s%s%s}", sharing.is_expected ? ",\"expected\":true" : "",
 	         sharing.has_standby ? ",\"standby\":true" : "",
 	         sharing.is_leaving ? ",\"leaving\":true" : "",
-	         sharing.is_own_drain ? ",\"own_drain\":true" : "");
+	         sharing.is_own_drain ? ",\"own_drain\":true" : "",
+	         sharing.has_failed ? ",\"failed\":true" : "");
 	value[0] = value[0] == ',' ? '{' : '\0';
 }
 

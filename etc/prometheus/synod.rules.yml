@@ -1,8 +1,12 @@
 # Prometheus alerts for Synod.  Scrape the HTTP address of every member.  Use one job per ensemble,
-# with "synod" in the job name:
+# with "synod" in the job name, and for its services a second with "-service-metrics" appended:
 #
 #     scrape_configs:
 #       - job_name: synod
+#         static_configs:
+#           - targets: [10.0.0.1:7480, 10.0.0.2:7480, 10.0.0.3:7480]
+#       - job_name: synod-service-metrics
+#         metrics_path: /metrics/services
 #         static_configs:
 #           - targets: [10.0.0.1:7480, 10.0.0.2:7480, 10.0.0.3:7480]
 #     rule_files: [synod.rules.yml]
@@ -13,7 +17,7 @@ groups:
   - name: synod
     rules:
       - alert: SynodMemberDown
-        expr: up{job=~".*synod.*"} == 0 or synod_up == 0
+        expr: up{job=~".*synod.*", job!~".*-service-metrics"} == 0 or synod_up == 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -126,6 +130,32 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} waits {{ $value | humanizeDuration }} for a round trip to {{ $labels.member }}"
           next: "Check the network and the load on both members. If this latency is normal, raise heartbeat_ms and election_timeout_min_ms."
+
+      # Every member reports the same.  The range bridges the scrapes that fail during an election,
+      # and min() keeps the last sample of a stopped member from prolonging the alert.
+      - alert: SynodServiceDown
+        expr: min by (job, service) (last_over_time(synod_service_down[2m])) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "the service {{ $labels.service }} has no healthy instance"
+          next: "Run `synod service show` and start or repair its instances. If the service is gone for good, run `synod service remove`."
+
+      - alert: SynodServicesUnknown
+        expr: max by (job) (up{job=~".*synod.*-service-metrics"}) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "no member answers the scrapes of {{ $labels.job }}, so no service is monitored"
+          next: "Read the error on the targets page of Prometheus. These scrapes need a quorum, and the role from `synod role preset prometheus`."
+
+      - alert: SynodTooManyServices
+        expr: max by (job) (synod_services > 0.9 * synod_services_max)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} services are near or above the number that can be monitored"
+          next: "Run `synod services`, and delete those that are gone with `synod service remove`."
 
       - alert: SynodInstancesSuspect
         expr: max by (job, service) (synod_member_suspects) > 0

@@ -221,3 +221,92 @@ tests:
             exp_annotations:
               summary: "b tolerates only 0 more failures, although all members respond"
               next: "Run `synod doctor`, which names the link that is down or the voter that makes no progress. Stop no member."
+
+  # Services in normal operation: one is stopped in order and collected, one restarts its only instance,
+  # and one had a short outage whose end the stopped member b has missed.
+  - interval: 15s
+    input_series:
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="a", service="steady"}', values: '0x40'}
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="a", service="stopped"}', values: '0x4 1x2 0x4 stale'}
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="a", service="restarted"}', values: '0x4 1x6 0x30'}
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="a", service="missed"}', values: '0x4 1x4 0x30'}
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="b", service="missed"}', values: '0x4 1x4 stale'}
+    alert_rule_test:
+      - {eval_time: 2m45s, alertname: SynodServiceDown}
+      - {eval_time: 3m15s, alertname: SynodServiceDown}
+      - {eval_time: 4m, alertname: SynodServiceDown}
+      - {eval_time: 10m, alertname: SynodServiceDown}
+
+  # A crashed service raises one alert.  That outlasts an election in which no member answers and the
+  # loss of member b, and ends with a healthy instance.
+  - interval: 15s
+    input_series:
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="a", service="pay"}', values: '0x3 1x19 stale _x3 1x214 0x10'}
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="b", service="pay"}', values: '0x3 1x19 stale'}
+    alert_rule_test:
+      - {eval_time: 2m45s, alertname: SynodServiceDown}
+      - eval_time: 3m
+        alertname: SynodServiceDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-service-metrics, service: pay}
+            exp_annotations:
+              summary: the service pay has no healthy instance
+              next: "Run `synod service show` and start or repair its instances. If the service is gone for good, run `synod service remove`."
+      - eval_time: 6m45s
+        alertname: SynodServiceDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-service-metrics, service: pay}
+            exp_annotations:
+              summary: the service pay has no healthy instance
+              next: "Run `synod service show` and start or repair its instances. If the service is gone for good, run `synod service remove`."
+      - eval_time: 1h
+        alertname: SynodServiceDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-service-metrics, service: pay}
+            exp_annotations:
+              summary: the service pay has no healthy instance
+              next: "Run `synod service show` and start or repair its instances. If the service is gone for good, run `synod service remove`."
+      - {eval_time: 61m30s, alertname: SynodServiceDown}
+
+  # A new Prometheus finds a service that was lost earlier, until an operator removes it.
+  - interval: 15s
+    input_series:
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="a", service="pay"}', values: '1x20 stale'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: SynodServiceDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-service-metrics, service: pay}
+            exp_annotations:
+              summary: the service pay has no healthy instance
+              next: "Run `synod service show` and start or repair its instances. If the service is gone for good, run `synod service remove`."
+      - {eval_time: 7m15s, alertname: SynodServiceDown}
+
+  # Only if no member answers are the services unknown, and that is no failure of a member.
+  - interval: 15s
+    input_series:
+      - {series: 'up{job="synod-service-metrics", instance="a"}', values: '0x40'}
+      - {series: 'up{job="synod-service-metrics", instance="b"}', values: '0x40'}
+      - {series: 'up{job="synod-2-service-metrics", instance="y"}', values: '0x40'}
+      - {series: 'up{job="synod-2-service-metrics", instance="z"}', values: '1x40'}
+      - {series: 'synod_services{job="synod-2-service-metrics", instance="z"}', values: '19000x40'}
+      - {series: 'synod_services_max{job="synod-2-service-metrics", instance="z"}', values: '20000x40'}
+      - {series: 'synod_services{job="synod-3-service-metrics", instance="x"}', values: '10000x40'}
+      - {series: 'synod_services_max{job="synod-3-service-metrics", instance="x"}', values: '20000x40'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: SynodMemberDown}
+      - {eval_time: 4m, alertname: SynodServicesUnknown}
+      - eval_time: 10m
+        alertname: SynodServicesUnknown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-service-metrics}
+            exp_annotations:
+              summary: no member answers the scrapes of synod-service-metrics, so no service is monitored
+              next: "Read the error on the targets page of Prometheus. These scrapes need a quorum, and the role from `synod role preset prometheus`."
+      - eval_time: 10m
+        alertname: SynodTooManyServices
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-2-service-metrics}
+            exp_annotations:
+              summary: 19000 services are near or above the number that can be monitored
+              next: "Run `synod services`, and delete those that are gone with `synod service remove`."

@@ -1,6 +1,7 @@
 /* Decides what ends a node and when, and converts between persistent nodes and locks. */
 #include "server/namespace/lifetime.h"
 
+#include "server/namespace/discovery/loss.h"
 #include "server/namespace/state.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/kv_key.h"
@@ -137,10 +138,12 @@ lifetime_is_kept_by_content(const struct namespace *namespace, const struct node
 }
 
 static void
-set_linger(const struct namespace *namespace, struct node_stat *stat)
+set_linger(const struct namespace *namespace, struct node *node)
 {
+	struct node_stat *stat = &node->stat;
+
 	if (stat->children > 0 || stat->sequence == 0 ||
-	    lifetime_is_kept_by_content(namespace, stat))
+	    lifetime_is_kept_by_content(namespace, stat) || loss_is_marked(node_path(node), stat))
 		stat->expires_ms = 0;
 	else if (stat->expires_ms == 0)
 		stat->expires_ms = due_after(namespace->uptime_ms, linger_ms_of(namespace, stat));
@@ -163,16 +166,16 @@ node_set_due(struct namespace *namespace, struct node *node)
 	switch (stat->kind) {
 	case NODE_PERSISTENT:
 		if (stat->mode == NODE_IMPLICIT)
-			set_linger(namespace, stat);
+			set_linger(namespace, node);
 		break;
 	case NODE_TTL: set_ttl(namespace, stat); break;
 	case NODE_CONTAINER:
-	case NODE_SERVICE: set_linger(namespace, stat); break;
+	case NODE_SERVICE: set_linger(namespace, node); break;
 	case NODE_SUSPECT: break;
 	case NODE_LOCK:
 		if (stat->delay_ms == 0 &&
 		    (stat->children == 0 || !level_has(namespace->level, RULE_AUTOMATIC_LIFETIMES)))
-			set_linger(namespace, stat);
+			set_linger(namespace, node);
 		break;
 	default: return;
 	}

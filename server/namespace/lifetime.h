@@ -53,7 +53,7 @@ void lifetime_end_lock(struct node_stat *stat);
  *   lock       while its stat.delay_ms is not 0: the end of the delay after a holder expired,
  *              which lock.c sets together with it, and ends; with contenders: see lock_grant.c;
  *              else as a container
- * An automatic node with content has none.
+ * An automatic node with content has none, nor has a lost service (discovery/loss.h).
  * Recompute it after every relevant change to NODE, before node_end_change().
  */
 void node_set_due(struct namespace *namespace, struct node *node);

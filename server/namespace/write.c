@@ -67,9 +67,10 @@ create_with_parents(struct namespace *namespace, struct slice path, struct store
 int
 node_write(struct namespace *namespace, struct node *node, struct stored_data data)
 {
-	int error;
+	int error = discovery_before_rewrite(namespace, node, data.slice);
 
-	discovery_before_write(namespace, node_path(node), node_data(node), data.slice);
+	if (error != SYNOD_OK)
+		return error;
 	error = mutation_write(namespace, node, data.slice);
 	discovery_after_write(namespace, node);
 	return error;
@@ -96,7 +97,7 @@ node_delete(struct namespace *namespace, struct node *parent, struct node *node)
 	if (error == SYNOD_OK)
 		error = barrier_before_delete(namespace, parent, node);
 	if (error == SYNOD_OK)
-		error = discovery_before_delete(namespace, node);
+		error = discovery_before_delete(namespace, parent, node);
 	if (error != SYNOD_OK)
 		return error;
 	mutation_delete(namespace, parent, node,

@@ -770,6 +770,21 @@ play_claims(void)
 	delete_tree("/tasks");
 }
 
+/* LOST_SERVICES */
+static void
+play_lost_service(void)
+{
+	struct client client = open_session("");
+
+	SEND(&admin, PUT, "/services/lost", .flags = OP_PARENTS, .kind = NODE_SERVICE);
+	SEND(&client, PUT, "/services/lost/1", VALUE("{\"address\":\"192.0.2.10\",\"port\":9}"),
+	     .kind = NODE_EPHEMERAL);
+	expire(client.session);
+	collect_after(SUSPECT_MAX_MS);
+	collect_after(CONTAINER_LINGER_MS);
+	delete_tree("/services/lost");
+}
+
 /* DEFAULT_VERSIONS, and the writes of stored versions. */
 static void
 play_versions(void)
@@ -842,6 +857,7 @@ play_all(void)
 		play_large_removal_during_handover();
 		play_lasting_recipes();
 		play_claims();
+		play_lost_service();
 		play_versions();
 	}
 	play_raise();

@@ -1,4 +1,4 @@
-/* Finds drained hosts, drained instances and kept services. */
+/* Finds drained hosts, drained instances, and services that are down or kept. */
 #include "client/cli/cluster/service_check.h"
 
 #include <stdlib.h>
@@ -35,12 +35,38 @@ check_host(const struct host *host, struct diagnosis *diagnosis)
 		                     reason));
 }
 
+/* Instances that start or drain are no failure, because every restart has them. */
+static void
+check_down(const struct host_service *service, struct diagnosis *diagnosis)
+{
+	const struct service_tally *tally = &service->tally;
+	size_t starting = instance_counts_column(&tally->states, INSTANCE_STARTING);
+	size_t draining = instance_counts_column(&tally->states, INSTANCE_DRAINING);
+
+	if (service->has_hidden || !service_is_down(tally->counts, service->is_lost))
+		return;
+	if (tally->counts.instances == 0)
+		diagnosis_add(
+			diagnosis, service->name, "service",
+			"start it again, or use `synod service remove` if it is gone for good",
+			"the service is down: its last instance has crashed or expired");
+	else if (starting + draining < tally->counts.instances)
+		diagnosis_add(diagnosis, service->name, "service",
+		              "`synod service show` says what is wrong with each instance",
+		              "the service is down: no instance is healthy");
+	else if (starting > 0) /* drains have their own notes */
+		diagnosis_advise(diagnosis, service->name, "service",
+		                 "`synod service show` lists them",
+		                 "the service is down: no instance has finished starting");
+}
+
 static void
 check_service(const struct host_service *service, struct diagnosis *diagnosis)
 {
 	const struct service_tally *tally = &service->tally;
 	size_t draining = instance_counts_column(&tally->states, INSTANCE_DRAINING);
 
+	check_down(service, diagnosis);
 	/* A host's drain has a note of its own. */
 	if (tally->drained > 0)
 		add_note(

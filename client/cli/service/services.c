@@ -499,6 +499,35 @@ fail_change(struct cli *cli, const char *service, const char *id, int error, uns
 }
 
 /* The service itself, with the share of its brake: only without instances. */
+/* Delete the records below PATH if all are dormant.  No command lists those, so the user cannot. */
+static void
+remove_dormant(struct cli *cli, const char *path)
+{
+	const struct synod_read_options read = {.with_stat = true, .with_data = true};
+	struct service_tally tally = {0};
+	struct synod_result *list = NULL;
+	size_t count =
+		synod_list(cli->synod, path, &read, &list) == SYNOD_OK ? list->child_count : 0;
+
+	for (size_t i = 0; i < count; i++) {
+		struct decoded_record decoded = must_decode(&list->children[i]);
+
+		service_tally_add(&tally, &list->children[i], &decoded);
+		decoded_record_fini(&decoded);
+	}
+	for (size_t i = 0; i < count && tally.counts.instances == 0; i++) {
+		const struct synod_condition unchanged = {
+			.kind = SYNOD_IF_MODIFIED, .number = list->children[i].stat.modified};
+		const struct synod_write_options write = {.conditions = &unchanged,
+		                                          .condition_count = 1};
+		char *record = must_format("%s/%s", path, list->children[i].path);
+
+		(void)synod_delete(cli->synod, record, &write, NULL);
+		free(record);
+	}
+	synod_result_free(list);
+}
+
 static int
 remove_service(struct cli *cli, const char *service)
 {
@@ -508,6 +537,7 @@ remove_service(struct cli *cli, const char *service)
 	int error;
 
 	record_path(path, service, NULL);
+	remove_dormant(cli, path);
 	error = synod_delete(cli->synod, path, NULL, &result);
 	if (error == SYNOD_NOT_EMPTY)
 		code = cli_refuse(

@@ -274,9 +274,10 @@ static void
 enter_deleting(struct registration_machine *m)
 {
 	m->state = REGISTRATION_DELETING;
-	plan(m, m->leaves_record || (may_be_watched(m) && !m->record.lacks_address)
-	                ? RECORD_MARK
-	                : RECORD_DELETE);
+	plan(m,
+	     m->leaves_record || ((may_be_watched(m) || m->has_failed) && !m->record.lacks_address)
+	             ? RECORD_MARK
+	             : RECORD_DELETE);
 }
 
 /* STATUS is final. */
@@ -967,6 +968,8 @@ own_sharing(const struct registration_machine *m)
 		.has_standby = m->peers == PEERS_STANDING_BY && !was_refused(m, RECORD_MARK),
 		.is_leaving = may_be_watched(m) && (is_leaving || m->record.is_offered),
 		.is_own_drain = is_own_drain,
+		.has_failed = m->has_failed && m->state == REGISTRATION_DELETING &&
+	                      !m->leaves_record && !was_refused(m, RECORD_MARK),
 	};
 }
 

@@ -156,6 +156,7 @@ struct registration_machine {
 	unsigned drain_ms;
 	unsigned delete_timeout_ms;
 	bool has_offered;   /* the record to the standbys, for the program's current drain */
+	bool has_failed;    /* set by the shell: MARK reports the failure before the deletion */
 	bool leaves_record; /* set by the shell: no handover or drain, and DELETING ends after MARK
 	                     */
 

@@ -387,6 +387,7 @@ synod_service_keep_drain(struct synod_service *service)
 	machine = &service->machine;
 	is_drained = machine->record.is_drained && machine->state < REGISTRATION_DELETING;
 	machine->leaves_record |= is_drained;
+	machine->has_failed = true;
 	monitor_unlock(&service->monitor);
 	if (is_drained) {
 		handle_leave_record(service->synod);

@@ -278,6 +278,7 @@ static void
 on_close(void *context)
 {
 	struct synod_service *service = context, *each;
+	bool has_failed;
 
 	if (registration_may_wait()) {
 		/* All handovers of the handle begin now, so that the waits overlap. */
@@ -287,7 +288,11 @@ on_close(void *context)
 		}
 		registration_wait(service, has_handed_over);
 	}
-	if (handle_is_left_to_expire(service->synod)) { /* the record would stay until then */
+	monitor_lock(&service->monitor);
+	has_failed = service->machine.has_failed;
+	monitor_unlock(&service->monitor);
+	/* Otherwise the end of the session deletes the record at once, as in an orderly stop. */
+	if (has_failed || handle_is_left_to_expire(service->synod)) {
 		registration_dispatch(
 			service,
 			(struct registration_event){ON_DELETE, .timeout_ms = DELETE_AT_CLOSE_MS});

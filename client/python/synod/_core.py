@@ -88,7 +88,7 @@ def await_closed(id: int, is_green: bool = False) -> None:
 
 
 def keep_drain(handle: Handle) -> None:
-    """Let an operator's drain outlast a failing program.  This ignores all handles but those of drained instances."""
+    """Report a failing program, and let an operator's drain outlast it.  This ignores all but registrations."""
     if _keep_drain(handle.id) == 0:
         log.warning("%s stays drained, also if it is registered again within an hour; "
                     "end the drain with `synod service undrain`", handle.about)

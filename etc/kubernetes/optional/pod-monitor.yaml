@@ -20,3 +20,15 @@ spec:
       # A pod's address changes with every restart; its name does not.
       relabelings:
         - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
+    - port: https
+      scheme: https
+      path: /metrics/services
+      interval: 15s
+      tlsConfig:
+        serverName: synod-client.synod.svc
+        ca: {secret: {name: synod-prometheus, key: members.crt}}
+        cert: {secret: {name: synod-prometheus, key: prometheus.crt}}
+        keySecret: {name: synod-prometheus, key: prometheus.key}
+      relabelings:
+        - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
+        - {sourceLabels: [job], targetLabel: job, replacement: $1-service-metrics}

@@ -16,3 +16,18 @@ scrape_configs:
         regex: '(.+\.svc)\..+(:\d+)'
         replacement: $1$2
         target_label: __address__
+  - job_name: synod-service-metrics
+    metrics_path: /metrics/services
+    scrape_interval: 15s
+    scheme: https
+    tls_config:
+      ca_file: /etc/prometheus/synod/members.crt
+      cert_file: /etc/prometheus/synod/prometheus.crt
+      key_file: /etc/prometheus/synod/prometheus.key
+    dns_sd_configs:
+      - names: [_https._tcp.synod.synod.svc]
+    relabel_configs:
+      - source_labels: [__address__]
+        regex: '(.+\.svc)\..+(:\d+)'
+        replacement: $1$2
+        target_label: __address__

@@ -266,6 +266,14 @@ work(void *context)
 
 /* ---- on the HTTP server's thread ---- */
 
+static const char *
+content_type(const struct writing *job)
+{
+	const char *type = job->document->type->content_type;
+
+	return type != NULL ? type : JSON_TYPE;
+}
+
 /* Separate the job from its exchange, and free it here or on the worker. */
 static void
 end_job(struct writing *job)
@@ -374,7 +382,7 @@ begin_stream(struct writing *job)
 	job->is_chunked = !exchange->head.is_old;
 	if (job->is_chunked)
 		exchange_field(exchange, "Transfer-Encoding", "chunked");
-	exchange_begin(exchange, JSON_TYPE);
+	exchange_begin(exchange, content_type(job));
 	exchange->resume = on_chunk_sent;
 }
 
@@ -383,10 +391,11 @@ send_whole(struct writing *job)
 {
 	struct exchange *exchange = job->exchange;
 	struct buffer text = job->json.text;
+	const char *type = content_type(job);
 
 	job->json.text = BUFFER_EMPTY;
 	end_job(job);
-	exchange_answer_text(exchange, 200, JSON_TYPE, &text);
+	exchange_answer_text(exchange, 200, type, &text);
 }
 
 static void

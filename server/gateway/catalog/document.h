@@ -30,6 +30,7 @@ struct catalog_document_type {
 	 * `regroup` may replace the rows that are left. */
 	bool (*accepts)(const struct catalog_document *document, const void *row);
 	void (*regroup)(struct catalog_document *document);
+	const char *content_type; /* NULL: JSON.  Other formats use only the writer's text. */
 };
 
 /* The first member of a route's own structure.  Set the first three fields, and zero the rest. */

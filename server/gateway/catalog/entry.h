@@ -93,6 +93,7 @@ struct catalog_service {
 	size_t on_worse_node; /* instances whose liveness is lowered by their node */
 	unsigned brake_percent;
 	bool is_brake_set;
+	bool is_lost; /* it has the mark SERVICE_LOST; up to date only while it has no instances */
 	bool uses_kept, valid_uses_kept; /* service_uses_kept() of each of the counts */
 	/* The revision of the last change of the service, an instance or its node, deletions
 	 * included.  It is the same on every member. */

@@ -145,9 +145,10 @@ static void send_fetches(struct catalog_feed *feed);
 static void
 fetch_brake(struct catalog_feed *feed, const struct synod_change *change)
 {
-	const struct fetch *fetch = enqueue(feed, change->path);
+	struct fetch *fetch = enqueue(feed, change->path);
 
-	if (change->kind == SYNOD_MODIFIED && !feed->has_waited) {
+	*strchrnul(fetch->path + sizeof SERVICES_PATH, '/') = '\0'; /* an instance's service */
+	if (change->kind != SYNOD_CREATED && !feed->has_waited) {
 		feed->awaited = fetch;
 		feed->has_waited = true;
 	}

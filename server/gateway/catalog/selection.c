@@ -49,14 +49,18 @@ catalog_select(const struct catalog_view *view, const struct catalog_service *se
 	catalog_each_instance(view, service->name, select_instance, &search);
 }
 
+/* A lost service is never collected, so it must not hide one whose name differs only in case. */
 static bool
 find_permitted(void *context, const struct catalog_service *service)
 {
 	struct search *search = context;
+	bool is_lost = service->is_lost && service->counts.instances == 0;
 
-	if (catalog_permits(search->grant, search->rights, service->name, NULL))
+	if (!catalog_permits(search->grant, search->rights, service->name, NULL))
+		return true;
+	if (search->service == NULL || !is_lost)
 		search->service = service;
-	return search->service == NULL;
+	return is_lost;
 }
 
 const struct catalog_service *

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "client/record/service_tally.h"
 #include "server/gateway/catalog/hosts.h"
 #include "server/gateway/catalog/selection.h"
 #include "shared/base/check.h"
@@ -87,6 +88,7 @@ copy_service(const struct catalog_view *view, const char *name)
 		.on_worse_node = from->on_worse_node,
 		.brake_percent = from->brake_percent,
 		.is_brake_set = from->is_brake_set,
+		.is_lost = from->is_lost,
 		.revision = from->revision,
 		.tags = treap_retain(from->tags),
 	};
@@ -133,6 +135,7 @@ table_put_service(struct catalog_view *view, const char *name, uint64_t revision
 
 		service->brake_percent = brake.percent;
 		service->is_brake_set = brake.is_explicit;
+		service->is_lost = service_is_lost(stat);
 	}
 	store_service(view, service, revision);
 }

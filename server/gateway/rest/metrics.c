@@ -24,9 +24,8 @@
 
 /* ---- metrics without labels ---- */
 
-/* Append the TYPE and HELP lines, which precede the samples. */
-static void
-add_metadata(struct buffer *text, const char *name, const char *kind, const char *help)
+void
+metrics_add_metadata(struct buffer *text, const char *name, const char *kind, const char *help)
 {
 	char line[600];
 
@@ -35,15 +34,14 @@ add_metadata(struct buffer *text, const char *name, const char *kind, const char
 	buffer_append(text, line, strlen(line));
 }
 
-/* A VALUE of NAN omits the metric. */
-static void
-add_metric(struct buffer *text, const char *name, const char *kind, const char *help, double value)
+void
+metrics_add(struct buffer *text, const char *name, const char *kind, const char *help, double value)
 {
 	char line[120];
 
 	if (isnan(value))
 		return;
-	add_metadata(text, name, kind, help);
+	metrics_add_metadata(text, name, kind, help);
 	/* A revision can have 16 digits; with as many, a fraction would show rounding errors. */
 	snprintf(line, sizeof line, "synod_%s%s %.*g\n", name,
 	         strcmp(kind, "counter") == 0 ? "_total" : "", value < 1e15 ? 15 : 16, value);
@@ -193,7 +191,7 @@ typedef void add_lines(struct buffer *text, const struct gateway_counters *count
 static void
 add_tally(struct buffer *text, const char *name, const char *help, const struct tally *tally)
 {
-	add_metadata(text, name, "histogram", help);
+	metrics_add_metadata(text, name, "histogram", help);
 	add_histogram(text, name, "", tally);
 }
 
@@ -228,7 +226,7 @@ add_family(struct buffer *text, const struct gateway_options *options, const cha
 
 	zookeeper.name = "zookeeper";
 	zookeeper.tallies = options->tallies->zookeeper;
-	add_metadata(text, name, kind, help);
+	metrics_add_metadata(text, name, kind, help);
 	add_protocol(text, &native, add);
 	add_protocol(text, &zookeeper, add);
 	for (size_t i = 0; options->counters[i] != NULL; i++)
@@ -238,6 +236,22 @@ add_family(struct buffer *text, const struct gateway_options *options, const cha
 /* ---- metrics with one label ---- */
 
 void
+metrics_add_escaped(struct buffer *text, const char *value)
+{
+	for (;;) {
+		size_t size = strcspn(value, "\"\\\n");
+
+		buffer_append(text, value, size);
+		value += size;
+		if (*value == '\0')
+			return;
+		buffer_append(text, "\\", 1);
+		buffer_append(text, *value == '\n' ? "n" : value, 1);
+		value++;
+	}
+}
+
+void
 metrics_add_labelled(struct buffer *text, const char *name, const char *label,
                      const char *label_value, double value)
 {
@@ -245,11 +259,7 @@ metrics_add_labelled(struct buffer *text, const char *name, const char *label,
 
 	snprintf(part, sizeof part, "%s{%s=\"", name, label);
 	buffer_append(text, part, strlen(part));
-	for (; *label_value != '\0'; label_value++) {
-		if (*label_value == '"' || *label_value == '\\')
-			buffer_append(text, "\\", 1);
-		buffer_append(text, label_value, 1);
-	}
+	metrics_add_escaped(text, label_value);
 	snprintf(part, sizeof part, "\"} %.15g\n", value);
 	buffer_append(text, part, strlen(part));
 }
@@ -287,7 +297,7 @@ add_number(struct buffer *text, const char *field, const char *kind, const char 
 {
 	struct row row = row_of(field, description);
 
-	add_metric(text, row.name, kind, row.help, (double)number * row.unit);
+	metrics_add(text, row.name, kind, row.help, (double)number * row.unit);
 }
 
 static void
@@ -297,7 +307,7 @@ add_labelled_numbers(struct buffer *text, const char *field, const char *label,
 	struct row row = row_of(field, description);
 	char name[80];
 
-	add_metadata(text, row.name, "gauge", row.help);
+	metrics_add_metadata(text, row.name, "gauge", row.help);
 	snprintf(name, sizeof name, "synod_%s", row.name);
 	for (size_t i = 0; values != NULL && i < values->count; i++)
 		metrics_add_labelled(text, name, label, values->figures[i].name,
@@ -313,8 +323,9 @@ add_client_expiry(struct buffer *text, struct tls *tls)
 	if (tls == NULL)
 		return;
 	tls_clients_expiries(tls_clients_of(tls), &first);
-	add_metadata(text, "client_certificate_expiry_timestamp_seconds", "gauge",
-	             "Unix time at which the first certificate of a connected client expires.");
+	metrics_add_metadata(
+		text, "client_certificate_expiry_timestamp_seconds", "gauge",
+		"Unix time at which the first certificate of a connected client expires.");
 	if (first.count > 0)
 		metrics_add_labelled(text, "synod_client_certificate_expiry_timestamp_seconds",
 		                     "client", first.rows[0].name, (double)first.rows[0].end_s);
@@ -339,7 +350,7 @@ write_metrics(const struct exchange *exchange, struct json_writer *json)
 		return error;
 	own = status->members[0].error == SYNOD_OK ? &status->members[0] : NULL;
 #define IF_UP(value)                    (own != NULL ? (double)(value) : NAN)
-#define METRIC(name, kind, help, value) add_metric(text, #name, #kind, help, value);
+#define METRIC(name, kind, help, value) metrics_add(text, #name, #kind, help, value);
 #include "server/gateway/rest/metrics.def"
 	if (own != NULL) {
 #define STATUS_TEXT(field, text)
@@ -372,7 +383,5 @@ write_metrics(const struct exchange *exchange, struct json_writer *json)
 void
 metrics_get(struct exchange *exchange)
 {
-	worker_run_blocking(exchange, WORKER_BLOCKING, metrics_get,
-	                    "application/openmetrics-text; version=1.0.0; charset=utf-8",
-	                    write_metrics);
+	worker_run_blocking(exchange, WORKER_BLOCKING, metrics_get, METRICS_TYPE, write_metrics);
 }

@@ -88,6 +88,16 @@ bool status_needs_login(const struct exchange *exchange);
  * error. */
 int status_check_access(const struct exchange *exchange, struct synod_status *status);
 
+#define METRICS_TYPE "application/openmetrics-text; version=1.0.0; charset=utf-8"
+
+/* Append the TYPE and HELP lines of synod_NAME, which precede its samples. */
+void metrics_add_metadata(struct buffer *text, const char *name, const char *kind,
+                          const char *help);
+/* The same, followed by one sample without labels.  A VALUE of NAN omits the metric. */
+void metrics_add(struct buffer *text, const char *name, const char *kind, const char *help,
+                 double value);
+/* Append the VALUE of a label, without its quotes. */
+void metrics_add_escaped(struct buffer *text, const char *value);
 /* Append one sample of the metric NAME, with LABEL set to LABEL_VALUE. */
 void metrics_add_labelled(struct buffer *text, const char *name, const char *label,
                           const char *label_value, double value);

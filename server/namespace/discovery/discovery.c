@@ -5,6 +5,7 @@
 #include "server/namespace/discovery/departure.h"
 #include "server/namespace/discovery/drain.h"
 #include "server/namespace/discovery/host_drain.h"
+#include "server/namespace/discovery/loss.h"
 #include "server/namespace/discovery/outage.h"
 #include "server/namespace/discovery/program_drain.h"
 #include "server/namespace/kv/lifecycle.h"
@@ -76,8 +77,19 @@ discovery_after_write(struct namespace *namespace, const struct node *node)
 }
 
 int
-discovery_before_delete(struct namespace *namespace, struct node *node)
+discovery_before_rewrite(struct namespace *namespace, const struct node *node, struct slice data)
 {
+	discovery_before_write(namespace, node_path(node), node_data(node), data);
+	return loss_before_write(namespace, node, data);
+}
+
+int
+discovery_before_delete(struct namespace *namespace, struct node *parent, struct node *node)
+{
+	int error = loss_before_delete(namespace, parent, node);
+
+	if (error != SYNOD_OK)
+		return error;
 	check_tree_note_deletion(namespace, node);
 	drain_note_deletion(namespace, node);
 	return departure_cancel(namespace, node);

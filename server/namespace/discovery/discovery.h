@@ -40,7 +40,10 @@ void discovery_before_write(struct namespace *namespace, struct slice path, stru
                             struct slice data);
 /* NODE has new data, and has kept its kind. */
 void discovery_after_write(struct namespace *namespace, const struct node *node);
-int discovery_before_delete(struct namespace *namespace, struct node *node);
+/* NODE, which keeps its kind, is about to get DATA. */
+int discovery_before_rewrite(struct namespace *namespace, const struct node *node,
+                             struct slice data);
+int discovery_before_delete(struct namespace *namespace, struct node *parent, struct node *node);
 
 /* ---- for commands ---- */
 

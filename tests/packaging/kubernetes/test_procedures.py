@@ -167,9 +167,9 @@ def test_renewed_certificates_are_loaded_without_a_restart(site):
     assert Pod("synod-2").container == pod.container
 
 
-def scrape_as_pod_monitor(site, directory):
+def scrape_as_pod_monitor(site, directory, path="/metrics"):
     monitor = yaml.safe_load((site.directory / "optional/pod-monitor.yaml").read_text())["spec"]
-    (endpoint,) = monitor["podMetricsEndpoints"]
+    (endpoint,) = (each for each in monitor["podMetricsEndpoints"] if each["path"] == path)
     tls, options = endpoint["tlsConfig"], []
     for option, source in (("cacert", tls["ca"]["secret"]), ("cert", tls["cert"]["secret"]), ("key", tls["keySecret"])):
         secret = cluster.request("GET", f"{NAMESPACE}/secrets/{source['name']}")
@@ -186,6 +186,8 @@ def scrape_as_pod_monitor(site, directory):
 def test_prometheus_scrapes_every_member(site, tmp_path):
     site.follow("Monitoring")
     until(lambda: ["synod_up 1" in text for text in scrape_as_pod_monitor(site, tmp_path)] == [True] * 3)
+    services = list(scrape_as_pod_monitor(site, tmp_path, "/metrics/services"))
+    assert ["synod_services_max" in text for text in services] == [True] * 3
 
     def scraped():
         text = attempt("curl", "-fs", "http://127.0.0.1:9090/api/v1/query?query=synod_up").stdout

@@ -20,6 +20,9 @@
  *
  * From level 8 on, a suspect with an operator's drain waits for another hour instead of going, and
  * goes with the write that ends that drain.  The next process at its address and port inherits it.
+ *
+ * From level 9 on, a service is marked as lost exactly if the last instance to leave it has
+ * expired. It is then never collected.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -29,6 +32,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/kv_key.h"
+#include "shared/protocol/lost_service.h"
 #include "tests/sim/workload/living_kv.h"
 #include "tests/sim/workload/living_service.h"
 
@@ -48,6 +52,7 @@ struct known {
 	bool is_waiting; /* it is held only for its drain */
 	struct record_text record;
 	bool is_explicit; /* a service's share */
+	bool is_lost;     /* a service */
 	uint64_t loss_ms; /* when a service of three or more last lost a suspect */
 };
 
@@ -636,6 +641,21 @@ check_drain(struct check_brake *check, const struct chronicled *change, const st
 }
 
 static void
+take_deletion(struct check_brake *check, const struct chronicled *change, struct known *node)
+{
+	const struct known *service = service_of(check, node);
+	bool has_expired = change->cause == SYNOD_CAUSE_EXPIRED;
+
+	if (node->is_lost && has_expired)
+		fail(check, "a lost service was collected", node->path);
+	if (check->command->level >= 9 && service != NULL &&
+	    strncmp(service->path, CHRONICLE_SERVICES, strlen(CHRONICLE_SERVICES)) == 0 &&
+	    (service->kind == SYNOD_SERVICE || node->record.port != 0))
+		find(check, service->path)->is_lost = has_expired;
+	node->exists = false;
+}
+
+static void
 take_change(struct check_brake *check, const struct chronicled *change)
 {
 	struct known *node = find(check, change->path);
@@ -648,7 +668,7 @@ take_change(struct check_brake *check, const struct chronicled *change)
 		return;
 	if (change->kind == SYNOD_DELETED) {
 		if (node)
-			node->exists = false;
+			take_deletion(check, change, node);
 		return;
 	}
 	is_new = node == NULL;
@@ -797,6 +817,10 @@ check_row(void *context, const struct state_item *item)
 		           (int)item->stat.kind, (int)node->kind);
 	else if (node->kind == SYNOD_SERVICE && item->stat.mode != node->percent)
 		fail(check, "a service with another share", path);
+	else if (node->kind == SYNOD_SERVICE && node->is_lost != (item->stat.token == SERVICE_LOST))
+		fail(check,
+		     node->is_lost ? "a lost service has no mark" : "a service is marked as lost",
+		     path);
 	else if (node->kind == SYNOD_SUSPECT && item->stat.expires_ms != node->due_ms)
 		fail(check, "a suspect is due at another time", path);
 	check->found++;

@@ -26,7 +26,8 @@ start_member() {
 	export SYNOD_CREDENTIALS=$out/e/admin/credentials
 	synod status --wait 30 >"$out/status" || fail "$(cat "$out/status" "$out/log")"
 	exits 3 synod get /nothing # there are errors to count, too
-	ask >"$out/metrics"
+	synod service add web --address 192.0.2.1 --port 80 >/dev/null
+	{ ask && ask /services; } >"$out/metrics"
 }
 
 figures_exist() {
@@ -67,7 +68,7 @@ dashboard_as_rules() {
 
 ask() {
 	curl -fsS --max-time 60 --cacert "$out/e/admin/members.crt" --cert "$out/e/admin/admin.crt" \
-		--key "$out/e/admin/admin.key" "https://localhost:$http/metrics"
+		--key "$out/e/admin/admin.key" "https://localhost:$http/metrics${1:-}"
 }
 
 shows() {

@@ -283,7 +283,7 @@ free_document(struct catalog_document *document)
 #define TYPE(collect, compare, shape, write, accepts, regroup)                                     \
 	{                                                                                          \
 		collect, compare, begin_##shape, write, end_##shape, free_document, accepts,       \
-			regroup                                                                    \
+			regroup, NULL                                                              \
 	}
 #define KIND(subject, collect, compare, shape)                                                     \
 	{                                                                                          \

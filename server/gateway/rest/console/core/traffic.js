@@ -23,6 +23,7 @@ const MONITORING = new Set([
   "quota",
   "login",
   "GET /metrics",
+  "GET /metrics/services",
   "GET /v1/status",
   "GET /v1/members",
   "GET /v1/permissions",
