@@ -63,23 +63,43 @@ claim_open(struct request *request)
 }
 
 static int
-claim_ack(struct request *request)
-{
-	const struct synod_result *item = request->on->handle;
-
-	if (argument_text(request, "path") != nullptr)
-		return SYNOD_UNSUPPORTED;
-	return synod_queue_ack(request->on->synod, item->node.path, item->token,
-	                       request->timeout_ms);
-}
-
-static int
 claim_close(struct request *request)
 {
 	const struct synod_result *item = request->on->handle;
 
 	return synod_queue_release(request->on->synod, item->node.path, item->token,
 	                           request->timeout_ms);
+}
+
+/* A failed transaction leaves the item claimed. */
+static int
+store_result(struct request *request, const struct synod_result *item)
+{
+	const struct synod_operation operations[] = {
+		{.op = SYNOD_OP_ACK, .path = item->node.path, .token = item->token},
+		{.op = SYNOD_OP_CREATE,
+		 .path = argument_text(request, "path"),
+		 .data = argument_text(request, "data"),
+		 .size = argument_size(request, "data"),
+		 .write = &(struct synod_write_options){.make_parents = true}}};
+	const struct synod_transaction transaction = {.then_operations = operations, .then_count = 2};
+	const struct synod_write_options options = {.call.timeout_ms = request->timeout_ms};
+	int error = synod_txn(request->on->synod, &transaction, &options, nullptr);
+
+	if (error != SYNOD_OK)
+		claim_close(request);
+	return error;
+}
+
+static int
+claim_ack(struct request *request)
+{
+	const struct synod_result *item = request->on->handle;
+
+	if (argument_text(request, "path") != nullptr)
+		return store_result(request, item);
+	return synod_queue_ack(request->on->synod, item->node.path, item->token,
+	                       request->timeout_ms);
 }
 
 const struct operation queue_operations[] = {

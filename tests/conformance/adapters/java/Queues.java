@@ -27,13 +27,24 @@ final class Queues {
     static Map<String, Object> claim(SynodClient client, Adapter.Request request) {
         ClaimedItem item = client.queue(request.text("path")).claim(waitOf(request));
         request.define(next -> switch (next.text("op")) {
-            case "ack" -> next.done(next.text("path").isEmpty()
-                    ? item.ackAsync()
-                    : item.ackAsync(Op.create(next.text("path"), next.bytes("data"), WriteOption.parents())));
+            case "ack" ->
+                next.done(
+                        next.text("path").isEmpty()
+                                ? item.ackAsync()
+                                : item.ackAsync(
+                                        Op.create(next.text("path"), next.bytes("data"), WriteOption.parents())));
             case "wait" -> next.done(item.whenLost());
             case "close" -> next.done(item.closeAsync());
             default -> next.unknown();
         });
-        return Map.of("path", item.path(), "data", Adapter.text(item.data()), "token", item.token(), "deliveries", item.deliveries());
+        return Map.of(
+                "path",
+                item.path(),
+                "data",
+                Adapter.text(item.data()),
+                "token",
+                item.token(),
+                "deliveries",
+                item.deliveries());
     }
 }

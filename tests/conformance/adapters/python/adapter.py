@@ -186,9 +186,11 @@ class Claim:
                          "deliveries": self.claim.deliveries}
 
     def ack(self, request: Request) -> None:
-        if request.path:
-            raise synod.Unsupported("", "TODO")
-        self.claim.ack(request.timeout)
+        if not request.path:
+            return self.claim.ack(request.timeout)
+        with self.claim:
+            result = ("create", request.path, request.data or "", {"parents": True})
+            self.client.transact([("ack", self.claim), result], timeout=request.timeout)
 
     def wait(self, _: Request) -> None:
         raise synod.Unsupported("", "the package does not signal the loss of a claim")

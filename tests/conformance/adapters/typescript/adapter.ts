@@ -4,7 +4,16 @@ import { EventEmitter, once } from 'node:events';
 import fs from 'node:fs';
 import readline from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Claim, Client, type Health, type Lock, SynodError, type Term, type TreeCache, type Watch } from 'synod-client';
+import {
+  type Claim,
+  Client,
+  type Health,
+  type Lock,
+  SynodError,
+  type Term,
+  type TreeCache,
+  type Watch,
+} from 'synod-client';
 
 type Texts = 'op' | 'endpoints' | 'credentials' | 'path' | 'data' | 'lease' | 'value' | 'guard_path' | 'service';
 type MoreTexts = 'instance' | 'address' | 'tag' | 'zone' | 'check' | 'url' | 'ca' | 'journal' | 'prefer_zone';

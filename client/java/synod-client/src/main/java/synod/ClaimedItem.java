@@ -102,7 +102,8 @@ public final class ClaimedItem implements AutoCloseable {
         }
         Txn txn = Txn.when(guard()).then(ops).then(ack);
         Call call = txn.toCall(session);
-        return txn.outcomeOf(call, execute(scope, call)).map(outcome -> outcome.results().subList(0, ops.length));
+        return txn.outcomeOf(call, execute(scope, call))
+                .map(outcome -> outcome.results().subList(0, ops.length));
     }
 
     private Operation<List<Result>> ackCall(Op[] ops) {

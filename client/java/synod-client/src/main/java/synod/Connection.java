@@ -43,6 +43,7 @@ final class Connection implements AutoCloseable {
     long member;
     /** The highest feature level that the member supports. */
     long level;
+
     long membership;
     /** How long the member has had no leader. */
     long away;

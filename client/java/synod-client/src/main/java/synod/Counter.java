@@ -53,10 +53,14 @@ public final class Counter {
     }
 
     private Operation<Long> getCall(ReadOption... options) {
-        return new Operation<>(core, "get", path, scope -> new Reads(core, scope, options)
-                .data(path)
-                .ignore(ErrorCode.NOT_FOUND)
-                .map(Counter::parse));
+        return new Operation<>(
+                core,
+                "get",
+                path,
+                scope -> new Reads(core, scope, options)
+                        .data(path)
+                        .ignore(ErrorCode.NOT_FOUND)
+                        .map(Counter::parse));
     }
 
     /** Returns the value. It fails with BAD_ARGUMENT if the node's data is not a number. */

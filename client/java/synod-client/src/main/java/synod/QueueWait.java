@@ -33,7 +33,9 @@ final class QueueWait {
     /** Returns null if there was no free item. */
     private static Node itemOf(Response response) {
         String item = response.result().text(0);
-        return item.isEmpty() ? null : Node.decode(item, response.revision(), response.result().array(1), 0);
+        return item.isEmpty()
+                ? null
+                : Node.decode(item, response.revision(), response.result().array(1), 0);
     }
 
     Step<Node> take() {
@@ -52,7 +54,8 @@ final class QueueWait {
         Node item = itemOf(late);
         boolean hasAcl = late.result().array(1).array(0).number(ACL_SUMMARY) != 0;
         if (item != null && item.stat().kind() == Stat.Kind.PERSISTENT && !hasAcl) {
-            Call call = Call.write(Wire.CREATE, Op.create(item.path(), item.data()).body(), null);
+            Call call =
+                    Call.write(Wire.CREATE, Op.create(item.path(), item.data()).body(), null);
             core.requests.submit(call.asCleanup()).onFinish((_, error) -> {
                 if (error != null) {
                     core.threads.warn(error.named("put back", item.path()).getMessage());
@@ -82,7 +85,10 @@ final class QueueWait {
         return scope.await(core.changed, () -> {
                     core.checkOpen();
                     SynodException.throwIfAny(session.ended);
-                    return session.isSafe() ? new ClaimedItem(core, session, item, response.result().number(2)) : null;
+                    return session.isSafe()
+                            ? new ClaimedItem(
+                                    core, session, item, response.result().number(2))
+                            : null;
                 })
                 .onFailure(_ -> releaseUnseen(session, item));
     }

@@ -13,7 +13,9 @@ final class SessionState extends Owner {
         static final Barrier NONE = new Barrier(null, 0, null);
 
         boolean isPassed() {
-            return session == null || session.ended != null || session.acknowledged >= seq && (last == null || last.isFinished);
+            return session == null
+                    || session.ended != null
+                    || session.acknowledged >= seq && (last == null || last.isFinished);
         }
     }
 

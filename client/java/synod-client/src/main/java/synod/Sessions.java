@@ -12,7 +12,9 @@ final class Sessions {
     }
 
     SessionState.Barrier barrier() {
-        return current == null ? SessionState.Barrier.NONE : new SessionState.Barrier(current, current.unknown, current.unconfirmed);
+        return current == null
+                ? SessionState.Barrier.NONE
+                : new SessionState.Barrier(current, current.unknown, current.unconfirmed);
     }
 
     private SessionState need() {
@@ -67,7 +69,8 @@ final class Sessions {
                 && (session.sent < session.numbered.size() || session.numberNext())) {
             Call call = session.numbered.get(session.sent++);
             if (call.level > core.connection.level) { // that member would ignore an argument
-                call.rejection = ErrorCode.UNSUPPORTED.error("it needs feature level " + call.level + ": upgrade the ensemble");
+                call.rejection =
+                        ErrorCode.UNSUPPORTED.error("it needs feature level " + call.level + ": upgrade the ensemble");
                 call.becomeFiller();
             }
             if (!call.isSettled) {

@@ -22,11 +22,15 @@ public final class WorkQueue {
     public Op putOp(byte[] data, Condition... conditions) {
         String prefix = path.equals("/") || path.isEmpty() ? path : path + "/"; // the empty path must stay invalid
         Stream<WriteOption> flags = Stream.of(WriteOption.sequential(), WriteOption.parents());
-        return Op.create(prefix + "item-", data, Stream.concat(flags, Stream.of(conditions)).toArray(WriteOption[]::new));
+        return Op.create(
+                prefix + "item-",
+                data,
+                Stream.concat(flags, Stream.of(conditions)).toArray(WriteOption[]::new));
     }
 
     private Operation<String> putCall(Op op) {
-        return new Operation<>(core, "put", path, scope -> op.execute(scope, null).map(Result::path));
+        return new Operation<>(
+                core, "put", path, scope -> op.execute(scope, null).map(Result::path));
     }
 
     /** Appends an item if the conditions hold, and returns its path. */
