@@ -58,10 +58,11 @@ func (c *Claim) Ack(ctx context.Context, ops ...Op) ([]Result, error) {
 	}
 	r, err := c.acknowledge(ctx, &call{op: opTxn, body: body, isWrite: true, session: c.session})
 	result, blamed := txn.decode(r, err)
-	if _, isOfOp := blamed.(*TxnError); blamed != nil && !isOfOp {
-		return nil, ack.wrap(blamed)
-	} else if blamed != nil {
-		return nil, blamed
+	if failed, isOfOp := blamed.(*TxnError); isOfOp && failed.Index < len(ops) {
+		return nil, failed
+	}
+	if blamed != nil {
+		return nil, ack.wrap(firstError(err, blamed))
 	}
 	return result.Results[:len(ops)], nil
 }

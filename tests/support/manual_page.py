@@ -13,7 +13,7 @@ from typing import Callable, Iterator
 from waiting import wait_until
 
 USES = ["Registration", "Discovery", "Locks", "Leader election"]
-BODIES = USES + ["Nodes, transactions and leases", "Watches", "Tree caches", "Zones and retries"]
+BODIES = USES + ["Nodes, transactions and leases", "Watches", "Tree caches", "Zones and retries", "Queues"]
 
 
 class Page:
@@ -95,6 +95,11 @@ class Program:
             synod("service", "remove", "web", "127.0.0.1-8080")
             finish(registration, ".*")  # the library may log the removal
             assert synod("ls", "/services/web") == ""
+        with self.running("Queues"):
+            for word in "apple", "pear":
+                item = synod("create", "-s", "-p", "/jobs/item-", word)
+                wait_until(lambda: synod("get", "/results" + item, check=False) == word.upper(), "a result is stored")
+            assert synod("ls", "/jobs") == ""
         self.run("Locks")
         assert synod("get", "/report") == "done"
         synod("delete", "/report")

@@ -13,7 +13,7 @@ from zone_failures import FAULTS, FREEZE_IN_BODY, check_zone_failures
 MODULE, PROJECT = sys.argv[2:]
 SECTIONS = [*BODIES, "gRPC", "Zones and retries with gRPC", "Metrics", "Shutdown", "Status changes"]
 RUN = """package main
-import ("context"; "errors"; "fmt"; "io"; "log"; "net"; "net/http"; "os"; "os/signal"; "syscall"; "time")
+import ("bytes"; "context"; "errors"; "fmt"; "io"; "log"; "net"; "net/http"; "os"; "os/signal"; "syscall"; "time")
 import (synod "%(module)s"; "%(module)s/synodgrpc")
 import ("google.golang.org/grpc"; "google.golang.org/grpc/credentials/insecure"; "google.golang.org/grpc/health")
 import ("google.golang.org/grpc/keepalive")

@@ -191,8 +191,9 @@ add_object(const struct request *request, enum kind kind)
 static const struct operation *
 find_operation(const char *name, enum kind on)
 {
-	const struct operation *const tables[] = {node_operations, lock_operations,
-	                                          discovery_operations, cache_operations, queue_operations, NULL};
+	const struct operation *const tables[] = {node_operations,      lock_operations,
+	                                          discovery_operations, cache_operations,
+	                                          queue_operations,     NULL};
 
 	for (size_t i = 0; tables[i] != NULL && name != NULL; i++)
 		for (const struct operation *row = tables[i]; row->name != NULL; row++)

@@ -78,11 +78,12 @@ store_result(struct request *request, const struct synod_result *item)
 	const struct synod_operation operations[] = {
 		{.op = SYNOD_OP_ACK, .path = item->node.path, .token = item->token},
 		{.op = SYNOD_OP_CREATE,
-		 .path = argument_text(request, "path"),
-		 .data = argument_text(request, "data"),
-		 .size = argument_size(request, "data"),
-		 .write = &(struct synod_write_options){.make_parents = true}}};
-	const struct synod_transaction transaction = {.then_operations = operations, .then_count = 2};
+	         .path = argument_text(request, "path"),
+	         .data = argument_text(request, "data"),
+	         .size = argument_size(request, "data"),
+	         .write = &(struct synod_write_options){.make_parents = true}}};
+	const struct synod_transaction transaction = {.then_operations = operations,
+	                                              .then_count = 2};
 	const struct synod_write_options options = {.call.timeout_ms = request->timeout_ms};
 	int error = synod_txn(request->on->synod, &transaction, &options, nullptr);
 
