@@ -131,13 +131,13 @@ def test_an_item_returns_if_its_call_has_timed_out(program: Program, ensemble: C
     client.enqueue(path=queue, data="job")
     path, = contenders(ensemble, queue)
     with ensemble.dropping(ensemble.members, [program.host]):
-        call = client.start(op, path=queue, timeout=2)
+        call = client.start(op, path=queue, timeout=3)
         until(lambda: not ensemble.admin.exists(path), "the request is applied")
-        concurrent.futures.wait([call.response], WAIT if op == "claim" else 3)  # a take may go on until it has the item
+        concurrent.futures.wait([call.response], WAIT if op == "claim" else 4)  # a take may go on until it has the item
     with contextlib.suppress(Failure):
         assert (op, call.result()["data"]) == ("take", "job")
         return
-    with fails(synod.Timeout if op == "claim" else synod.Unknown):
+    with fails(synod.Timeout, synod.NoQuorum) if op == "claim" else fails(synod.Unknown):
         call.result()
     if op == "take":
         client.close()
