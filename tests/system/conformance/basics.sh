@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Conformance of all clients: the gate's selection from sessions.sh, rotation.sh, watches.sh, caches.sh, services.sh and links.sh.
+# Conformance of all clients: the gate's selection from sessions.sh, rotation.sh, watches.sh, caches.sh, services.sh, links.sh and queues.sh.
 # test: omit=asan,coverage
 scenarios=(
 	test_sessions.py::test_a_new_session_follows_one_that_was_ended
@@ -13,5 +13,8 @@ scenarios=(
 	test_balancing.py::test_a_shared_catalog_has_only_services_and_their_usable_instances
 	test_links.py::test_events_do_not_end_the_search_for_another_member
 	test_links.py::test_a_copy_is_current_only_once_it_has_what_it_missed
+	test_queues.py::test_a_counter_has_64_bits
+	test_queues.py::test_items_come_in_order_until_they_are_acknowledged
+	test_queues.py::test_a_failed_acknowledgement_returns_its_item
 )
 exec bash tests/conformance/run.sh -k 'not (-20000 or -state)' "${scenarios[@]/#/tests/conformance/scenarios/}"

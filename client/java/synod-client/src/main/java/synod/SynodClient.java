@@ -503,7 +503,7 @@ public final class SynodClient implements AutoCloseable {
     }
 
     /**
-     * Ends the session and the client's threads. That releases its locks and claims, and deletes its instances and ephemeral nodes,
+     * Ends the session and the client's threads. That releases its locks and claims, and deletes instances and ephemeral nodes,
      * but revokes no lease. If the ensemble does not confirm it within two seconds, it throws, and they expire later.
      *
      * <p>It first tells all work under a lock or a term, such as that of {@link #withLock}, to stop, and waits for it.
