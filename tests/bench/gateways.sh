@@ -88,7 +88,7 @@ measure_waiting() {
 
 measure_metrics() {
 	for _ in {1..21}; do
-		curl -fsS -o /dev/null -w '%{time_starttransfer} %{time_total} s, %{size_download} bytes\n' "http://127.0.0.1:$http/metrics"
+		curl -fsS -o /dev/null -w '%{time_starttransfer} %{time_total} s, %{size_download} bytes\n' "http://127.0.0.1:$http$1"
 	done | median_and_range
 }
 
@@ -139,7 +139,9 @@ for part in $BENCH_PARTS; do
 		;;
 	metrics)
 		register service 10000
-		echo "/metrics with 10,000 services: $(measure_metrics)"
+		for path in /metrics /metrics/services; do
+			echo "$path with 10,000 services: $(measure_metrics "$path")"
+		done
 		;;
 	flood)
 		echo "mixed calls of a native client: $(p99_beside sleep 60)"

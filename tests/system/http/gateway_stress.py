@@ -98,6 +98,7 @@ REQUESTS = {
     "quota_put": [("/unused", {"nodes_max": 9}), ("/unused/{n}", {"bytes_max": 9}), ("/unused", {})],
     "quota_delete": ["/unused", "/unused/{n}"],
     "status_get": [""], "members_get": [""], "openapi_get": [""], "metrics_get": [""], "livez_get": ["", "?verbose"],
+    "metrics_services_get": [""],
     "readyz_get": ["", "?verbose"], "page_get": [""], "script_get": [""], "style_get": [""],
     "module_get": ["/core/api.js", "/missing.js"],
     "consul_status_leader": [""],

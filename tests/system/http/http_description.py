@@ -149,7 +149,8 @@ ORDER = """grantLease keepLease takeLock getLock listLocks getOwned listSessions
     putRule listRules deleteRule putQuota listQuotas deleteQuota listUsers getPermissions
     registerInstance reportCheck listInventory getInventory listServices getService getTargets resolveService
     drainHost listHosts getHost undrainHost
-    drainInstance undrainInstance deregisterInstance getStatus getMembers getAccess getOpenapi getMetrics isAlive isReady""".split()
+    drainInstance undrainInstance deregisterInstance getStatus getMembers getAccess getOpenapi getMetrics
+    getServiceMetrics isAlive isReady""".split()
 
 
 def main():
