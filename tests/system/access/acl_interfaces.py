@@ -46,7 +46,7 @@ OTHERS = """
 /v1/tree/app/born /v1/tree/?recurse&data /v1/log/?recurse&data /v1/kv/?recurse /v1/acl/app/born /v1/services /v1/locks
 /v1/locks/app/lock /v1/catalog/services?filter=ServicePort==80 /v1/catalog/service/web?tag=s3cret /v1/sessions /metrics
 /v1/health/state/passing /v1/health/service/web?passing /v1/status /v1/permissions /v1/locks?below=/app /v1/quotas/app
-/v1/hosts/far /v1/hosts/a /v1/hosts?search=s3cret
+/v1/hosts/far /v1/hosts/a /v1/hosts?search=s3cret /metrics/services
 """.split()
 STREAMS = ["/v1/watch/app?recurse&data&initial", "/v1/watch/app?recurse&data&from={first}",
            "/v1/watch/app?children&data&initial", "/v1/resolve/web"]
