@@ -165,6 +165,24 @@ def follow(run):
     run.once(lambda: (client().put("/job/0", "new"), process.stdout.readline()))
 
 
+# ---- counters and queues ----
+
+def items(run):
+    for start in range(0, run.size, 1000):
+        client().transact([("create", "/job/item-", b"x" * 100, {"sequential": True})] * min(1000, run.size - start))
+
+
+rows("nodes", SIZES, CONSTANT, flat, "counter add /job -1; counter get /job")
+rows("items", (10, 10_000, 100_000), CONSTANT, items, "queue show /job",
+     "queue put /job item; queue work --once /job -- true")
+
+
+@job("one item in `queue work`", "items", (10, 100, 1000), CONSTANT, ["command"])
+def drain(run):
+    items(run)
+    run.once(lambda: command("queue", "work", "--wait", 0, "/job", "--", "true"), run.size)
+
+
 # ---- locks, sessions and leases ----
 
 def held_locks(run):

@@ -1,7 +1,7 @@
 """The calls and recipes of the Go, Java and TypeScript libraries, which do not use libsynod.
 
-programs/calls.go, Calls.java and calls.mjs have the same jobs by name.  The jobs that the area "libraries" also has
-are its siblings.
+programs/calls.go, Calls.java and calls.mjs have the same jobs by name.  The jobs that the areas "libraries" and
+"recipes" also have are siblings of those.
 """
 import functools
 import json
@@ -73,6 +73,10 @@ def candidates(run):
         client().contend(run.path + "/lock", VALUE, lease=run.enter_context(client().lease(600)))
 
 
+def items(run):
+    client().transact([("create", run.path + "/item-", VALUE, {"sequential": True})] * run.size)
+
+
 def add_instances(run, paths, address="10.0.0.1:80"):
     run.callback(remove, "/services")
     host, port = address.split(":")
@@ -134,6 +138,13 @@ call("pass a lock through all", "waiters", FEW, LINEAR)
 call("find the leader", "candidates", FEW, CONSTANT, candidates)
 call("observe the leader", "candidates", FEW, CONSTANT, candidates)
 call("proclaim to an observer", "candidates", FEW, CONSTANT, after=candidates)
+
+# Counters and queues
+call("add to a counter", "children", MANY, CONSTANT, children)
+call("put and take an item", "items", MANY, CONSTANT, items)
+call("put and claim an item", "items", MANY, CONSTANT, items)
+call("claim a large item", "bytes", (100, 50_000, 500_000), LINEAR)
+call("wait to claim from an empty queue", "clients", (2, 20, 200), CONSTANT)
 
 # Discovery
 call("register and deregister", "instances", MANY, CONSTANT, instances)

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Scanner;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import synod.*;
@@ -24,6 +25,7 @@ public final class Calls {
     private final SynodClient client = SynodClient.connect(Config.defaults().withRequestTimeout(Duration.ofMinutes(2)));
     private final int size;
     private final String path;
+    private List<SynodClient> others = List.of();
     private int count;
 
     private Calls(int size, String path) {
@@ -104,6 +106,51 @@ public final class Calls {
                 client.put(path + "/5/5", VALUE);
                 changed.join();
             };
+            default -> queueJob(name, large);
+        };
+    }
+
+    private Operation putAndClaim(byte[] data) {
+        return () -> {
+            client.queue(path).put(data);
+            client.queue(path).claim().ack();
+        };
+    }
+
+    /** Works on the queue with another client, until that is closed. */
+    private SynodClient consume(Semaphore done) {
+        SynodClient other = SynodClient.connect();
+        other.session();
+        Thread.startVirtualThread(() -> {
+            try {
+                while (true) {
+                    other.queue(path).claim().ack();
+                    done.release();
+                }
+            } catch (SynodException closed) {
+                return;
+            }
+        });
+        return other;
+    }
+
+    private Operation queueJob(String name, byte[] large) {
+        return switch (name) {
+            case "add-to-a-counter" -> () -> client.counter(path).add(1);
+            case "put-and-take-an-item" -> () -> {
+                client.queue(path).put(VALUE);
+                client.queue(path).take();
+            };
+            case "put-and-claim-an-item" -> putAndClaim(VALUE);
+            case "claim-a-large-item" -> putAndClaim(large);
+            case "wait-to-claim-from-an-empty-queue" -> {
+                Semaphore done = new Semaphore(0);
+                others = each(_ -> consume(done));
+                yield () -> {
+                    client.queue(path).put("item".getBytes(UTF_8));
+                    done.acquire();
+                };
+            }
             default -> lockJob(name, path + "/lock");
         };
     }
@@ -214,6 +261,7 @@ public final class Calls {
                     operation.run();
                 }
             } else {
+                job.others.forEach(SynodClient::close);
                 job.client.close();
             }
         }

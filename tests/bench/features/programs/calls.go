@@ -22,6 +22,7 @@ var (
 	ctx    = context.Background()
 	value  = bytes.Repeat([]byte("x"), 100)
 	client *synod.Client // of the current job
+	others []*synod.Client
 	path   string
 	size   int
 )
@@ -130,6 +131,47 @@ func watchJob(name string, large []byte) func() {
 		cache := must(client.NewCache(ctx, path))
 		return func() { changed := cache.Changed(); must(client.Put(ctx, path+"/5/5", value)); <-changed }
 	}
+	return queueJob(name, large)
+}
+
+// consume works on the queue with a client of its own, until the job is finished.
+func consume(done chan<- struct{}) {
+	other := must(synod.Dial(ctx, synod.Config{}))
+	must(other.Session(ctx))
+	others = append(others, other)
+	go func(queue *synod.Queue) {
+		for {
+			claim, err := queue.Claim(ctx)
+			if err != nil {
+				return
+			}
+			must(claim.Ack(ctx))
+			done <- struct{}{}
+		}
+	}(other.Queue(path))
+}
+
+func queueJob(name string, large []byte) func() {
+	queue := client.Queue(path)
+	putAndClaim := func(data []byte) func() {
+		return func() { must(queue.Put(ctx, data)); must(must(queue.Claim(ctx)).Ack(ctx)) }
+	}
+	switch name {
+	case "add-to-a-counter":
+		return func() { must(client.Counter(path).Add(ctx, 1)) }
+	case "put-and-take-an-item":
+		return func() { must(queue.Put(ctx, value)); must(queue.Take(ctx)) }
+	case "put-and-claim-an-item":
+		return putAndClaim(value)
+	case "claim-a-large-item":
+		return putAndClaim(large)
+	case "wait-to-claim-from-an-empty-queue":
+		done := make(chan struct{})
+		for range size {
+			consume(done)
+		}
+		return func() { must(queue.Put(ctx, []byte("item"))); <-done }
+	}
 	return lockJob(name)
 }
 
@@ -230,7 +272,10 @@ func main() {
 			}
 		default:
 			operation = nil
-			check(client.Close())
+			for _, each := range append(others, client) {
+				check(each.Close())
+			}
+			others = nil
 		}
 	}
 }

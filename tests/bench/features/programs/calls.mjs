@@ -1,10 +1,12 @@
 // The jobs of areas/native_clients.py in TypeScript's library, whose path is the argument. See Program in harness.py.
 import { Buffer } from 'node:buffer';
+import { EventEmitter, once } from 'node:events';
 import { argv, stdin, stdout } from 'node:process';
 import { createInterface } from 'node:readline';
 
 const { Client } = await import(argv[2]);
 const value = Buffer.alloc(100, 'x');
+const others = []; // further clients
 let client, path, size; // of the current job
 
 const child = (i) => `${path}/${i}`;
@@ -19,6 +21,23 @@ const watch = (options) => client.watch(path, { scope: 'subtree', ...options });
 const failToConnect = (resolver) => resolver.connect().catch(() => {});
 const putAndSee = (changes, data = value) => client.put(`${path}/new`, data).then(() => changes.next());
 const readFirst = (changes) => changes.next().then(() => changes.close());
+
+const putAndClaim = async (queue, data = value) => {
+  await queue.put(data);
+  await (await queue.claim()).ack();
+};
+
+/** Work on the queue with another client, until the job is finished. */
+async function consume(done) {
+  const other = await Client.connect();
+  await other.session();
+  others.push(other);
+  const queue = other.queue(path);
+  const work = async () => {
+    for (let claim; (claim = await queue.claim().catch(() => {})); done.emit('item')) await claim.ack();
+  };
+  void work();
+}
 
 /** Each job is an operation, or a pair: a function that opens something, and an operation on that and a count. */
 const JOBS = {
@@ -75,6 +94,15 @@ const JOBS = {
     ([term, leaders], number) => term.proclaim(`${number}`).then(() => leaders.next()),
   ],
 
+  'add-to-a-counter': () => client.counter(path).add(1n),
+  'put-and-take-an-item': [() => client.queue(path), (queue) => queue.put(value).then(() => queue.take())],
+  'put-and-claim-an-item': () => putAndClaim(client.queue(path)),
+  'claim-a-large-item': [() => Buffer.alloc(size, 'x'), (data) => putAndClaim(client.queue(path), data)],
+  'wait-to-claim-from-an-empty-queue': [
+    (done = new EventEmitter()) => together(() => consume(done)).then(() => done),
+    (done) => Promise.all([once(done, 'item'), client.queue(path).put('item')]),
+  ],
+
   'register-and-deregister': async () => (await register(0)).deregister(),
   'update-a-registration': [() => together(register), ([first], number) => first.update({ weight: 1 + (number % 2) })],
   'list-services': () => client.services(),
@@ -113,6 +141,7 @@ for await (const line of createInterface({ input: stdin })) {
   } else if (command === 'run') {
     for (let count = Number(words[0]); count > 0; count--) await operation();
   } else {
+    await Promise.all(others.splice(0).map((other) => other.close()));
     operation = await client.close();
   }
   stdout.write('ok\n');
