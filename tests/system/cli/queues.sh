@@ -166,3 +166,17 @@ parts_start counters items_arrive_unchanged_and_in_order a_failing_item_is_pause
 	a_command_that_cannot_start_ends_the_worker a_signal_ends_the_command_and_then_the_worker \
 	a_lost_claim_stops_the_command_but_not_the_worker a_command_may_acknowledge_its_item long_queues_are_counted_exactly
 parts_wait
+
+# In an outage the command is stopped before its session can expire, and the worker continues afterwards.
+out=$base
+synod queue put /outage a
+spawn log queue work --session-timeout 3 /outage -- sh -c 'echo $$ >"$0/command"; until [ -e "$0/go" ]; do sleep 0.05; done' "$out"
+until_true test -s "$out/command"
+kill -STOP "${MEMBER_PID[a]}"
+until_true is_gone "$(cat "$out/command")"
+touch "$out/go"
+kill -CONT "${MEMBER_PID[a]}"
+until_true has_depth /outage '0 0 0'
+kill "$pid"
+ends 143 "$pid"
+has "$out/log" 'claim may have been lost'
