@@ -206,7 +206,7 @@ help_examples() {
 	for command in $(synod --help | sed -n 's/^  \([a-z][a-z]*\) .*/\1/p'); do
 		synod "$command" --help | sed '1,/^examples:/d'
 	done | sed -n 's/^  \(.*synod .*\)/\1/p' | grep -v ' -e \|^curl\|synod bench' |
-		sed "s/\b10\.\([01]\.0\.\)/127.\1/g; s/zk1,zk2,zk3/127.0.0.1:$(free_port)/" >"$out/examples"
+		sed "s/\b10\.\([01]\.0\.\)/127.\1/g; s/--\(from\|to\) 104\([12]\)/--\1 \2/g; s/zk1,zk2,zk3/127.0.0.1:$(free_port)/" >"$out/examples"
 	[ "$(wc -l <"$out/examples")" -gt 40 ]
 	echo 'get /hello' >"$out/place/transaction.txt"
 	echo '{}' >"$out/place/config.json"
