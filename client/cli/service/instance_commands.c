@@ -169,7 +169,9 @@ command_service_undrain(struct cli *cli)
 	error = synod_instance_undrain(cli->synod, service, call.id, &call.options);
 	code = end_call(cli, &call, error, "undrained");
 	fflush(stdout);
-	if (code == 0)
+	if (code == 0 && !is_registered(cli, &call))
+		cli_warn(call.id, "its session had expired, so its record is now deleted");
+	else if (code == 0)
 		host_notice_once(cli, service, call.id);
 	return code;
 }

@@ -244,7 +244,7 @@ crashing() {
 	kill -KILL "$pid"
 	ends 137 "$pid"
 	until_true is draining,silent crashing a
-	synod service undrain -q crashing a
+	synod service undrain -q crashing a 2>&1 | grep 'its record is now deleted'
 	is - crashing a
 
 	rm "$out/child"

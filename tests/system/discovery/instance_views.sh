@@ -106,7 +106,7 @@ echo "A drained instance does not show a drain of its host that has ended."
 synod -q host drain 127.0.0.2
 synod service show hosted | grep 'host 127.0.0.2 is drained'
 synod -q service drain hosted one
-synod -q host undrain 127.0.0.2
+synod host undrain 127.0.0.2 2>&1 | grep 'hosted/one: it has a drain of its own'
 synod service show hosted >"$out/shown"
 exits 1 grep 'is drained' "$out/shown"
 [ "$(synod service undrain hosted one 2>&1)" = 'undrained hosted/one' ]

@@ -259,7 +259,7 @@ def protection_says_what_lookups_return():
     browser.see("Lookups return only healthy instances", "omitted (silent)", absent=("may be down",))
     picture("protection")
     synod("service", "drain", "cut", "silent")
-    browser.see("1 draining", "Drained without a reason. (1 more reason)", absent=("1 silent",))
+    browser.see("1 draining", "Draining; no reason is given. (1 more reason)", absent=("1 silent",))
     ADMIN.ok("DELETE", "/v1/tree/services/cut?recurse")
 
 

@@ -345,13 +345,13 @@ def long_lists_say_what_they_omit_and_keep_their_page() -> None:
     browser.see("Only the newest 200 of 300 changes")
     show("#/nodes/burst", "050")
     browser.press("Next")
-    browser.see("051")
+    browser.see("051", "Page 2")
     assert browser.value("document.querySelector('.children tbody tr').getBoundingClientRect().top") >= 0
     browser.load(browser.value("location.href"))
     browser.see("051", absent=("050",))
     with declining():
         browser.press("Delete node")
-    assert browser.question == "Delete /burst and all its descendants?"
+    assert browser.question == "Delete /burst with its 299 children and all below?"
 
 
 @case
@@ -370,7 +370,18 @@ def a_lock_delay_and_the_client_of_a_lease_are_shown() -> None:
         news("has ended")
         assert whose in browser.question, browser.question
         show("#/locks", "Lock delay: nobody gets it for " + delay)
+    ADMIN.ok("PUT", "/v1/tree/jobs/nightly?parents", "the stored value")
+    pod = "checkout-frontend-7c9f8d6b5-x2k4q.production.svc.cluster.local"
+    ADMIN.ok("PUT", f"/v1/locks/jobs/nightly?lease={ADMIN.ok('POST', '/v1/leases?ttl=3600&name=' + pod)['id']}", pod)
+    browser.see(pod)
     browser.save_pictures("lock-delay")
+    browser.resize(1280, 900)
+    assert browser.value("((e) => e.scrollWidth <= e.clientWidth)(document.querySelector('main .scroll'))")
+    for path, *texts in ("/jobs/nightly", "the stored value", "while it is locked"), ("/jobs", "nightly"):
+        show("#/nodes" + path, *texts)
+        with declining():
+            browser.press("Delete node")
+        assert f"lose their locks: /jobs/nightly ({pod})" in browser.question, browser.question
 
 
 @case
@@ -383,6 +394,102 @@ def the_lease_of_a_ttl_check_names_its_instance() -> None:
     with declining():
         browser.press("End lease")
     assert "fails the TTL check of cron/one" in browser.question
+
+
+@case
+def a_blocked_page_does_not_time_out() -> None:
+    assert browser.value("""import('./console/core/api.js').then(async (m) => {
+        const signal = m.timeout(1000), end = performance.now() + 1200;
+        while (performance.now() < end);
+        await new Promise((resolve) => setTimeout(resolve));
+        return !signal.aborted && await new Promise((resolve) => signal.onabort = () => resolve(true));
+    })""")
+    assert browser.value("import('./console/core/format.js').then((m) => m.duration(150e3))") == "2 min 30 s"
+
+
+@case
+def an_undrain_says_what_stays_out_of_service() -> None:
+    add_instance("twice/one", "10.0.6.1")
+    for target in "drains/twice/one", "host-drains/10.0.6.1":
+        ADMIN.ok("PUT", "/v1/" + target)
+    show("#/", "Lookups return no instance of")
+    assert browser.count(".notice a[href='#/services/twice']") == 1
+    browser.save_pictures("empty-service")
+    show("#/hosts/10.0.6.1", "omitted (draining)")
+    browser.save_pictures("lookup")
+    browser.press("Undrain")
+    news("Lookups still omit 1 instance on 10.0.6.1", tone="warn")
+    stopping, crashing = programs = [subprocess.Popen(
+        ["synod", "register", name, "--id", "one", "--address", "10.0.6.2", "--port", "80", "--drain", "600",
+         "--session-timeout", timeout], stderr=subprocess.DEVNULL)
+        for name, timeout in (("stopping", "60"), ("crashing", "3"))]
+    try:
+        show("#/services/stopping/one", "Lookups return it")
+        stopping.terminate()
+        browser.see("Its own program is draining it", "Lookups omit it", absent=("Undrain",))
+        show("#/services/crashing/one", "Lookups return it")
+        browser.press("Drain")
+        news("Drained.", tone="warn")
+        crashing.kill()
+        browser.see("This instance is silent")
+        browser.press("Undrain")
+        news("its record is now deleted", tone="warn")
+        assert "delete its record" in browser.question
+    finally:
+        for program in programs:
+            program.kill()
+            program.wait()
+
+
+@case
+def names_with_outer_spaces_are_refused_or_marked() -> None:
+    ADMIN.ok("PUT", "/v1/tree/spaces/%20?parents", "")
+    show("#/nodes/spaces?prefix=a%2Fb", "A name cannot contain")
+    show("#/nodes/spaces", "\u201c \u201d")
+    browser.fill("New child", "db_url ")
+    browser.key("Enter")
+    news("ends with a space", tone="bad")
+    show("#/permissions", "Set a rule")
+    browser.fill("User", "web ")
+    browser.key("Tab")
+    browser.ask("Input.insertText", text="/spaces")
+    browser.key("Enter")
+    browser.see("ends with a space")
+
+
+@case
+def edit_shows_the_current_value_and_a_failed_save_says_so() -> None:
+    edit("/again", "first", "first")
+    ADMIN.ok("PUT", "/v1/tree/again", "second")
+    browser.see("second")
+    browser.press("Edit")
+    browser.wait(f"{AREA}.value === 'second'")
+    browser.fill("Data", "third")
+    browser.value("""{
+        const send = fetch, body = '{"error": "NO_QUORUM", "message": "no quorum"}';
+        window.fetch = async (url, options) =>
+            options.method === "PUT" ? (window.fetch = send, new Response(body, {status: 503})) : send(url, options);
+    }""")
+    browser.press("Save")
+    news("may not have been saved", tone="bad")
+    browser.press("Save")
+    news("Saved.")
+
+
+@case
+def a_quoted_search_survives_the_link_to_a_service() -> None:
+    add_instance("fleet/one", "10.0.7.1", metadata={"owner": "Core fleet ops"})
+    show("#/services?search=owner%3D%22Core+fleet+ops%22", "fleet")
+    browser.press("fleet")
+    browser.see("10.0.7.1")
+
+
+@case
+def a_quota_that_cannot_be_read_is_not_denied() -> None:
+    synod("access", "grant", "carol", "read", "/lost/same")
+    browser.press("Log out")
+    log_in("carol")
+    show("#/quotas", "A quota above those paths", absent=("There are no quotas",))
 
 
 @case

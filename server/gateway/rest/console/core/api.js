@@ -2,6 +2,7 @@
 import { credentials } from "./credentials.js";
 
 const TIMEOUT_MS = 15000; // longer than the member's own, so that its error arrives first
+const TICK_MS = 250;
 
 /** @typedef {Record<string, string | number | boolean | undefined>} Query */
 /**
@@ -52,11 +53,15 @@ export function queryString(query) {
 }
 
 /**
- * A signal that aborts a request after MS.
+ * A signal that aborts a request after MS.  It counts ticks, so the time in a blocking dialog does not count.
  * @param {number} ms
- * @returns {AbortSignal}
  */
-export const timeout = (ms) => /** @type {any} */ (AbortSignal).timeout(ms);
+export function timeout(ms) {
+  const controller = new AbortController();
+  const tick = () => ((ms -= TICK_MS) > 0 ? setTimeout(tick, TICK_MS) : controller.abort());
+  setTimeout(tick, TICK_MS);
+  return controller.signal;
+}
 
 /** @param {string} method */
 const noResponse = (method) =>

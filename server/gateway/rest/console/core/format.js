@@ -53,6 +53,8 @@ export const clock = (ms) => new Date(ms).toLocaleTimeString();
 /** @param {number} ms */
 export function duration(ms) {
   if (ms < 120e3) return `${Math.round(ms / 1e3)} s`;
+  const seconds = Math.round(ms / 1e3);
+  if (seconds < 600 && seconds % 60 > 0) return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
   if (ms < 7200e3) return `${Math.round(ms / 60e3)} min`;
   return ms < 172800e3 ? `${Math.round(ms / 3600e3)} h` : `${Math.round(ms / 86400e3)} d`;
 }

@@ -1,9 +1,11 @@
 // One instance: why it is in its state, its checks with their last failures, its metadata and its past.
-import { request } from "../core/api.js";
+import { ignoring, request } from "../core/api.js";
 import { read } from "../core/connection.js";
 import { duration, endpoint, time } from "../core/format.js";
 import { historyReader, statIfExists, timeOfRevision } from "../core/history.js";
 import { instanceEvents } from "../core/instance_events.js";
+import { isJson } from "../core/json.js";
+import { loadData } from "../core/node_value.js";
 import { apiUrl, joinPath } from "../core/paths.js";
 import { may } from "../core/rights.js";
 import { dangerButton, drainToggle, succeeded } from "../ui/actions.js";
@@ -74,15 +76,30 @@ async function drainWarnings({ service: name, id }, isDrain, reason) {
       service.empty && `Lookups now return no instance of: ${name}.`,
       stored.length < reason.length && REASON_IS_CUT,
     ];
-  const host = records[0] && (await drainedHostOf(records[0]));
+  if (!records[0]) return ["Its session had expired, so its record is now deleted."];
+  const host = await drainedHostOf(records[0]);
   return [host && `Host ${host} is drained, so lookups still omit the instance.`];
+}
+
+/**
+ * Only an operator's drain stores "undrained_state" in a session's record.  Curator's drains can always be ended.
+ * @param {string} path
+ * @param {ServiceRecord} record
+ * @param {Stat | undefined} stat
+ */
+async function drainsItself(path, { instance }, stat) {
+  if (instance?.state !== "draining" || stat?.kind !== "ephemeral") return false;
+  const data = await loadData(joinPath("/services", path)).catch(ignoring("NOT_FOUND"));
+  const stored = data?.text && isJson(data.text) && JSON.parse(data.text);
+  return stored?.state === "draining" && !stored.undrained_state && !stored.serviceType;
 }
 
 /**
  * @param {string} path  /SERVICE/ID
  * @param {ServiceRecord} record
+ * @param {boolean} isStopping
  */
-function actions(path, record) {
+function actions(path, record, isStopping) {
   const { id, instance, consul_id } = record;
   const node = joinPath("/services", path);
   const isDraining = instance?.state === "draining";
@@ -94,8 +111,10 @@ function actions(path, record) {
   };
   const deregister = () => request(apiUrl("/v1/services", path), { method: "DELETE" }).then(() => "Deregistered.");
   const warning = " If a running agent registered it, it will return: drain it, or deregister it at that agent.";
+  const question =
+    record.state === "suspect" ? `The session of ${id} has expired. End the drain, and delete its record?` : undefined;
   return toolbar(
-    instance && may("write", node) && drainToggle(id, isDraining, changeDrain),
+    instance && !isStopping && may("write", node) && drainToggle(id, isDraining, changeDrain, question),
     may("delete", node) && dangerButton("Deregister", `Deregister ${id}?${consul_id ? warning : ""}`, deregister),
   );
 }
@@ -172,7 +191,8 @@ const eventTable = (events, stat) =>
  * @param {InstanceEvent[]} events
  * @param {Stat | undefined} stat
  */
-function describe(path, record, events, stat) {
+async function describe(path, record, events, stat) {
+  const isStopping = await drainsItself(path, record, stat);
   const { instance } = record;
   const metadata = Object.entries(instance?.metadata ?? {});
   return [
@@ -181,7 +201,9 @@ function describe(path, record, events, stat) {
       { class: "notice summary " + toneOf(shownState(record)) },
       make("strong", {}, `This instance is ${stateName(shownState(record))}`),
       make("p", {}, `Lookups ${isReturned(record) ? "return" : "omit"} it.`),
-      reasons(record).map((reason) => make("p", {}, reason)),
+      isStopping
+        ? make("p", {}, "Its own program is draining it, as during a shutdown.")
+        : reasons(record).map((reason) => make("p", {}, reason)),
     ),
     facts([
       ["Lookup", record.lookup],
@@ -196,7 +218,7 @@ function describe(path, record, events, stat) {
       ...nodeOwnerFacts(stat),
       ["Record", nodeLink(joinPath("/services", path))],
     ]),
-    actions(path, record),
+    actions(path, record, isStopping),
     instance && section("Health checks", checkTable(ownChecks(record), events)),
     metadata.length > 0 &&
       section(
@@ -222,7 +244,7 @@ export function instancePage({ parts: [name, ...rest], path }) {
     const stat = await statIfExists(joinPath("/services", path));
     return [
       protectionNotice(service),
-      record ? describe(path, record, events, stat) : notice("neutral", "This instance is not registered."),
+      record ? await describe(path, record, events, stat) : notice("neutral", "This instance is not registered."),
       section(
         "Status changes",
         eventTable(events, stat),

@@ -1,11 +1,11 @@
 // One node of the tree: its metadata, its data and its children.
-import { hasCode, request } from "../core/api.js";
+import { ApiError, hasCode, request, requestJson } from "../core/api.js";
 import { read } from "../core/connection.js";
-import { capitalized, duration, number, size, time } from "../core/format.js";
+import { capitalized, duration, number, plural, size, someOf, time } from "../core/format.js";
 import { apiUrl, isWithin, joinPath, pageUrl, parentOf } from "../core/paths.js";
 import { may } from "../core/rights.js";
 import { actionForm, dangerButton, field, input, pathInput } from "../ui/actions.js";
-import { facts, make, notice, section, text, toolbar } from "../ui/dom.js";
+import { facts, make, notice, remark, section, text, toolbar } from "../ui/dom.js";
 import { editorSlot } from "../ui/editor.js";
 import { Filters } from "../ui/filters.js";
 import { grantTable } from "../ui/grants.js";
@@ -45,9 +45,29 @@ const describe = (stat) =>
  * @param {string} path
  * @param {Stat} stat
  */
+async function deleteQuestion(path, stat) {
+  const below = stat.children > 0 ? ` with its ${plural(stat.children, "child", "children")} and all below` : "";
+  const isContender = stat.kind === "contender";
+  /** @type {?import("../core/types.js").Lock[]} */
+  const locks = await requestJson("/v1/locks", { query: { below: isContender ? parentOf(path) : path } }).catch(
+    () => null,
+  );
+  if (!locks) return `Delete ${path}${below}? Its locks could not be checked: their holders would lose them.`;
+  const holders = locks.flatMap(({ lock, contenders }) =>
+    contenders
+      .filter(({ holds, session }) => holds && (!isContender || session === stat.owner))
+      .map(({ client_name: name, session }) => `${lock} (${name || `session ${session}`})`),
+  );
+  return `Delete ${path}${below}?` + (holders.length > 0 ? ` These holders lose their locks: ${someOf(holders)}.` : "");
+}
+
+/**
+ * @param {string} path
+ * @param {Stat} stat
+ */
 function deleteButton(path, stat) {
-  const below = stat.children > 0 ? " and all its descendants" : "";
-  return dangerButton("Delete node", `Delete ${path}${below}?`, async () => {
+  const question = () => deleteQuestion(path, stat);
+  return dangerButton("Delete node", question, async () => {
     await request(apiUrl("/v1/tree", path), { method: "DELETE", query: { recurse: stat.children > 0 } });
     location.hash = pageUrl("nodes", parentOf(path));
     return "Deleted.";
@@ -61,6 +81,10 @@ function createForm(path) {
     "Create child",
     async () => {
       const child = joinPath(path, name.value);
+      // This route refuses the names that rules refuse, such as one that ends with a space.
+      await request(apiUrl("/v1/access", joinPath(name.value))).catch(
+        (error) => error instanceof ApiError && error.status === 400 && Promise.reject(error),
+      );
       await request(apiUrl("/v1/tree", child), {
         method: "PUT",
         body: "",
@@ -126,7 +150,9 @@ export function nodePage(route) {
       const stat = await loadStat();
       const content = !isRoot && [
         describe(stat),
-        stat.kind === "lock" ? await loadLock(path, filters) : await data.load(stat, mayChange("write", path)),
+        stat.kind === "lock" && (await loadLock(path, filters)),
+        await data.load(stat, stat.kind !== "lock" && mayChange("write", path)),
+        stat.kind === "lock" && stat.has_data && remark("The console does not edit a node while it is locked."),
       ];
       children.hidden = !canHaveChildren(stat);
       create.hidden = children.hidden || !mayChange("create", path);

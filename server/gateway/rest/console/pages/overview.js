@@ -1,20 +1,21 @@
 // The landing page: health, load and what needs attention.  A user who cannot read the root first sees their own paths.
 import { ignoring, requestText } from "../core/api.js";
 import { connection, read } from "../core/connection.js";
-import { latency, number, plural, rounded, someOf } from "../core/format.js";
+import { latency, number, plural, rounded } from "../core/format.js";
 import { isAnonymous, may, mayReadServices, rootsWith } from "../core/rights.js";
 import { parseReading, sampleBetween } from "../core/traffic.js";
 import { chart } from "../ui/chart.js";
 import { heading, link, make, notice, remark, section, text } from "../ui/dom.js";
 import { ensembleSummary, loadStatus } from "../ui/ensemble.js";
 import { grantTable } from "../ui/grants.js";
-import { countOf } from "../ui/health.js";
+import { countOf, serviceLink } from "../ui/health.js";
 import { live } from "../ui/live.js";
 import { isNearlyFull, loadQuotas, QUOTA_COLUMNS } from "../ui/quota.js";
 import { serviceTable } from "../ui/service_table.js";
 import { table } from "../ui/table.js";
 
 const ROWS_SHOWN = 5;
+const EMPTY_LISTED = 50; // the API's limit
 const NOTABLE_STATES = "critical,malformed,suspect,warning,starting"; // a drain is no failure
 const WINDOW_MS = 120000; // of the charts
 
@@ -124,7 +125,12 @@ async function loadServices(state) {
       verdict(list),
     ),
     list.empty_services.length > 0 &&
-      notice("warn", "Lookups return no instance of: ", text(someOf(list.empty_services)), "."),
+      notice(
+        "warn",
+        "Lookups return no instance of: ",
+        list.empty_services.map((name, i) => [i > 0 && ", ", serviceLink(name)]),
+        list.empty_services.length === EMPTY_LISTED ? ", and perhaps others." : ".",
+      ),
     serviceTable(list.services, ""),
     list.matching > ROWS_SHOWN && remark(link("#/services", `${number(list.matching - ROWS_SHOWN)} more`)),
   );
@@ -163,11 +169,11 @@ export const overviewPage = () =>
     : [
         heading("Overview"),
         live(loadEnsemble, { needsQuorum: false }),
+        live(async () => [mayReadServices() && (await loadServices(NOTABLE_STATES)), await loadFullQuotas()]),
         make(
           "section",
           {},
           make("h2", {}, "Load on member ", text(connection.identity?.member ?? "")),
           live(loadTraffic, { needsQuorum: false }),
         ),
-        live(async () => [mayReadServices() && (await loadServices(NOTABLE_STATES)), await loadFullQuotas()]),
       ];

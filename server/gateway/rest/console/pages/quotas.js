@@ -29,7 +29,7 @@ async function load(filters) {
         label: "Quotas",
         rows,
         key: (quota) => quota.path,
-        empty: quotas.length === 0 ? "There are no quotas." : "No quota matches.",
+        empty: quotas.length > 0 ? "No quota matches." : isAdministrator() && "There are no quotas.",
       },
       [...QUOTA_COLUMNS, ["Action", removeButton, "fixed"]],
     ),
@@ -39,6 +39,7 @@ async function load(filters) {
         more
           ? `Only the quotas in your first ${roots.length} paths are listed.`
           : "Only the quotas at paths that you may read are listed.",
+        " A quota above those paths also limits your writes.",
       ),
   ];
 }

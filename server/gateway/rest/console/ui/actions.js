@@ -62,10 +62,10 @@ export const actionButton = (label, work, key = label) =>
  * @param {string} subject
  * @param {boolean} isDrained
  * @param {(options: import("../core/api.js").Options, reason: string) => ReturnType<Work>} send
+ * @param {string} question  before the drain is ended
  */
-export function drainToggle(subject, isDrained, send) {
-  const undrain = async () =>
-    confirm(visible(`Return ${subject} to service?`)) ? send({ method: "DELETE" }, "") : undefined;
+export function drainToggle(subject, isDrained, send, question = `Return ${subject} to service?`) {
+  const undrain = async () => (confirm(visible(question)) ? send({ method: "DELETE" }, "") : undefined);
   const drain = async () => {
     const reason = prompt(visible(`Lookups will no longer return ${subject}. Reason for the drain:`), unusedReason);
     if (reason === null) return undefined;
@@ -88,7 +88,7 @@ export const succeeded = (message, ...warnings) =>
 /**
  * A button that first asks QUESTION.
  * @param {string} label
- * @param {string} question
+ * @param {string | (() => Promise<string>)} question
  * @param {Work} work
  */
 export const dangerButton = (label, question, work) =>
@@ -98,7 +98,9 @@ export const dangerButton = (label, question, work) =>
       type: "button",
       class: "danger",
       "data-key": label,
-      onclick: handlerFor(async () => (confirm(visible(question)) ? work() : undefined)),
+      onclick: handlerFor(async () =>
+        confirm(visible(typeof question === "string" ? question : await question())) ? work() : undefined,
+      ),
     },
     label,
   );

@@ -1,5 +1,5 @@
 // The editor of a node's data.  An editor with unsaved text outlives its page and its user's login.
-import { hasCode, ignoring } from "../core/api.js";
+import { ApiError, hasCode, ignoring } from "../core/api.js";
 import { connection } from "../core/connection.js";
 import { fromEditor, toEditor } from "../core/editable.js";
 import { isJson } from "../core/json.js";
@@ -80,7 +80,8 @@ class Editor {
     } catch (error) {
       if (!hasCode(error, "CONFLICT", "NOT_FOUND", "EXISTS")) {
         this.#unconfirmed.add(text);
-        throw error;
+        if (!(error instanceof ApiError) || error.status < 500) throw error;
+        throw new Error(`Your text may not have been saved; it is safe to save again. Cause: ${error.message}`);
       }
       const current = await loadData(this.path).catch(ignoring("NOT_FOUND"));
       if (!current || !(current.text === text || this.#unconfirmed.delete(current.text)))
@@ -134,7 +135,9 @@ export function editorSlot(path) {
  * @param {Data} data
  */
 export function openEditor(path, data) {
-  const editor = editorOf(path) ?? new Editor(path, data);
+  const old = editorOf(path);
+  const editor = old?.isUnsaved ? old : new Editor(path, data);
+  if (old) editors.delete(old);
   editors.add(editor);
   setChildren(slot, editor.element);
   slot.querySelector("textarea")?.focus();

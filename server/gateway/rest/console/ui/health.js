@@ -190,7 +190,7 @@ export function reasons(record) {
   return [
     state === "suspect" && "Its session or lease has expired: the process has died or cannot reach the ensemble.",
     instance.state === "draining" &&
-      (instance.maintenance ? ["Drained: ", excerpt(instance.maintenance, 240)] : "Drained without a reason."),
+      (instance.maintenance ? ["Drained: ", excerpt(instance.maintenance, 240)] : "Draining; no reason is given."),
     host_drain && hostDrainReason(host_drain),
     ...checkReasons(ownChecks(record), host_drain ? "draining" : instance.state, instance.owner),
     unresolvable && dim("Native lookups skip it, because ", text(unresolvable), "."),

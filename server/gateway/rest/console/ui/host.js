@@ -1,6 +1,7 @@
 // The state of a host, and the buttons that drain it.
 import { requestJson } from "../core/api.js";
-import { someOf } from "../core/format.js";
+import { read } from "../core/connection.js";
+import { plural, someOf } from "../core/format.js";
 import { may } from "../core/rights.js";
 import { drainToggle, succeeded } from "./actions.js";
 import { badge, excerpt } from "./dom.js";
@@ -42,13 +43,27 @@ export function hostReason(host) {
 }
 
 /**
+ * Warn of the instances that stay out of service after the drain of the host NAME has ended.
+ * @param {string} name
+ */
+async function ownDrains(name) {
+  /** @type {import("../core/types.js").HostRecords} */
+  const { host } = await read("/v1/hosts/" + encodeURIComponent(name), { limit: 1 });
+  const count = host?.counts.draining ?? 0;
+  return count > 0 && `Lookups still omit ${plural(count, "instance")} on ${name} with a separate drain.`;
+}
+
+/**
  * @param {Host} host
  * @param {import("../core/api.js").Options} options
  */
 async function changeDrain({ host, counts }, options) {
   /** @type {{hosts: string[], empty_services: string[], reason_truncated?: boolean}} */
   const result = await requestJson("/v1/host-drains/" + encodeURIComponent(host), options);
-  if (options.method === "DELETE") return `Undrained ${someOf(result.hosts)}.`;
+  if (options.method === "DELETE") {
+    const warnings = result.hosts.map((name) => ownDrains(name).catch(() => "Its effect could not be checked."));
+    return succeeded(`Undrained ${someOf(result.hosts)}.`, ...(await Promise.all(warnings)));
+  }
   return succeeded(
     `Drained ${someOf(result.hosts)}.`,
     result.empty_services.length > 0 && `Lookups now return no instance of: ${someOf(result.empty_services)}.`,

@@ -1,7 +1,7 @@
 // The holders and the queue of locks.
 import { duration, time } from "../core/format.js";
-import { badge, dim, excerpt, nodeLink } from "./dom.js";
-import { contenderOwner, ownerColumns } from "./owner.js";
+import { badge, dim, excerpt, make, nodeLink, text } from "./dom.js";
+import { ownerLink } from "./owner.js";
 import { table } from "./table.js";
 
 /** @typedef {import("../core/types.js").Lock} Lock */
@@ -45,18 +45,31 @@ function mode({ lock, contender }) {
   return contender?.mode === "semaphore" ? `semaphore of ${lock.holders_max}` : contender?.mode;
 }
 
+/** @param {import("./dom.js").Content} content */
+const note = (content) => content && make("div", { class: "dim" }, content);
+
+/** @param {LockRow} row */
+const value = ({ contender }) => (contender?.value_base64 ? dim("binary") : excerpt(contender?.value ?? "", 200));
+
+/** @param {LockRow} row */
+const client = ({ contender }) =>
+  contender && [
+    text(contender.client_name ?? ""),
+    note(text([contender.user, contender.address].filter(Boolean).join(", "))),
+  ];
+
 /**
  * @param {LockRow[]} rows
  * @param {string} empty
  */
 export const lockTable = (rows, empty) =>
   table({ label: "Holders and waiters", rows, key: (row) => `${row.contender?.session} ${row.lock.lock}`, empty }, [
-    ["Lock", (row) => nodeLink(row.lock.lock)],
+    ["Lock", (row) => [nodeLink(row.lock.lock), note(delay(row))], "name"],
     ["State", state, "fixed"],
-    ["Reason", delay, "name"],
-    ["Since", ({ contender }) => time(contender?.granted_ms ?? 0)],
-    ["Value", ({ contender }) => (contender?.value_base64 ? dim("binary") : excerpt(contender?.value ?? "", 200))],
+    ["Since", ({ contender }) => time(contender?.granted_ms ?? 0), "name"],
+    ["Value", value, "name"],
     ["Mode", mode, "fixed"],
     ["Token", ({ contender }) => contender?.token || null, "number"],
-    ...ownerColumns("Owner", (/** @type {LockRow} */ { contender }) => contender && contenderOwner(contender)),
+    ["Owner", ({ contender }) => contender && ownerLink(contender.session), "number"],
+    ["Client", client, "name"],
   ]);

@@ -3,12 +3,18 @@ import { ignoring } from "../core/api.js";
 import { read } from "../core/connection.js";
 import { number, size, time } from "../core/format.js";
 import { apiUrl, joinPath, pageUrl, splitPath } from "../core/paths.js";
-import { link, text, toolbar } from "./dom.js";
+import { dim, link, remark, text, toolbar } from "./dom.js";
 import { pageButton } from "./filters.js";
 import { ownerLink } from "./owner.js";
 import { table } from "./table.js";
 
 /** @typedef {{name: string, stat: import("../core/types.js").Stat}} Child */
+
+/**
+ * Make white space at either end of NAME visible.
+ * @param {string} name
+ */
+const quoted = (name) => (name === name.trim() ? name : `“${name}”`);
 
 /**
  * @param {string} path
@@ -17,7 +23,7 @@ import { table } from "./table.js";
  */
 const childTable = (path, rows, empty) =>
   table({ label: "Children", rows, key: (child) => child.name, empty }, [
-    ["Name", ({ name }) => link(pageUrl("nodes", joinPath(path, name)), text(name)), "wide"],
+    ["Name", ({ name }) => link(pageUrl("nodes", joinPath(path, name)), text(quoted(name))), "wide"],
     ["Children", ({ stat }) => stat.children > 0 && number(stat.children), "number"],
     ["Size", ({ stat }) => stat.has_data && size(stat.data_size), "number"],
     ["Version", ({ stat }) => stat.version, "number"],
@@ -33,7 +39,7 @@ const childTable = (path, rows, empty) =>
  * @returns {Promise<Child[]>}
  */
 async function exactChild(path, name) {
-  if (name.includes("/") || /^\.{0,2}$/.test(name)) return [];
+  if (/^\.{0,2}$/.test(name)) return [];
   const found = await read(apiUrl("/v1/tree", joinPath(path, name)), { stat: true }).catch(
     ignoring("NOT_FOUND", "DENIED", "BAD_PATH"),
   );
@@ -49,6 +55,7 @@ export function childrenLoader(path, filters) {
   const turnTo = (/** @type {string[]} */ cursors) => filters.set("after", cursors.join("/"));
   return async () => {
     const prefix = filters.get("prefix");
+    if (prefix.includes("/")) return remark("A name cannot contain “/”. Use “Go to path” for a deeper node.");
     const earlier = splitPath(filters.get("after")); // the last name of each earlier page
     const first = earlier.length === 0 ? await exactChild(path, prefix) : [];
     const page = /** @type {{children: Child[], more: boolean}} */ (
@@ -69,6 +76,7 @@ export function childrenLoader(path, filters) {
         toolbar(
           pageButton("Previous", earlier.length > 0, () => turnTo(earlier.slice(0, -1))),
           pageButton("Next", hasMore, () => turnTo([...earlier, last ?? ""])),
+          dim(`Page ${number(earlier.length + 1)}`),
         ),
     ];
   };

@@ -17,7 +17,9 @@ const TAGS_SHOWN = 5;
  * @param {Filter} filter
  */
 function queryWithin({ name }, { search = "", state }) {
-  const words = search.split(" ").filter((word) => !name.toLowerCase().includes(word.toLowerCase()));
+  const words = (search.match(/[^ =]*="[^"]*"|[^ ]+/g) ?? []).filter(
+    (word) => !name.toLowerCase().includes(word.toLowerCase()),
+  );
   return queryString({ search: words.join(" "), state });
 }
 
