@@ -82,7 +82,7 @@ def inventory_searches_and_filters():
 @case
 def malformed_records_have_a_reason_and_no_health():
     records = get("admin", "/v1/inventory/web?state=malformed")["records"]
-    assert [set(record) for record in records] == [{"service", "id", "state", "error", "in_consul"}] * 2
+    assert [set(record) for record in records] == [{"service", "id", "state", "lookup", "error", "in_consul"}] * 2
     assert "JSON" in records[0]["error"] and "port" in records[1]["error"], records
     for path, data, reason in (("odd/large", " " * 200000, "64 KiB"),
                                ("not%20valid/one", '{"address": "10.0.0.1", "port": 80}', "name of the service")):

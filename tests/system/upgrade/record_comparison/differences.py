@@ -44,5 +44,11 @@ def instances_say_whether_lookups_return_them(difference: Difference) -> bool:
     return old == new or hosts_with_only_a_record_are_unknown(difference._replace(new=new))
 
 
+def an_undrain_warns_of_what_stays_out_of_service(difference: Difference) -> bool:
+    warning = r"(?m)^synod: .*: (it has a drain of its own|its session had expired), so .*\n"
+    return " undrain " in difference.request and re.sub(warning, "", difference.new) == difference.old
+
+
 RULES: list[Callable[[Difference], bool]] = [
-    hosts_with_only_a_record_are_unknown, curator_omits_suspects, instances_say_whether_lookups_return_them]
+    hosts_with_only_a_record_are_unknown, curator_omits_suspects, instances_say_whether_lookups_return_them,
+    an_undrain_warns_of_what_stays_out_of_service]
