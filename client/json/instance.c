@@ -67,6 +67,7 @@ json_lookup_counts(struct json_writer *json, const struct lookup_counts *counts)
 {
 	json_open(json, "lookup_counts", '{');
 	for (unsigned status = 0; status < LOOKUP_STATUSES; status++)
-		json_number(json, lookup_status_name(status), counts->by_status[status]);
+		if (status != LOOKUP_HIDDEN || counts->by_status[status] > 0)
+			json_number(json, lookup_status_name(status), counts->by_status[status]);
 	json_close(json, '}');
 }

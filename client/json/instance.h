@@ -14,7 +14,7 @@ void json_instance_fields(struct json_writer *json, const struct synod_instance 
 /* Write the other fields of json_instance(), into an open object. */
 void json_instance_details(struct json_writer *json, const struct synod_instance *instance);
 
-/* Write "lookup_counts": {STATUS: COUNT, ...}. */
+/* Write "lookup_counts": {STATUS: COUNT, ...}, with "hidden" only if there are such records. */
 void json_lookup_counts(struct json_writer *json, const struct lookup_counts *counts);
 
 #endif
