@@ -48,6 +48,9 @@ responds 403 "$follower" web GET /v1/tree/secret
 has "$out/body" "user 'web' lacks the read permission on /secret"
 as_user web refuses 1 "user 'web' lacks the admin permission on /app" access check ann /app
 as_user web refuses 1 "user 'web' lacks the delete permission on /services/db/one" service remove db one
+synod access grant web read,create,delete /queue
+as_user web refuses 1 "user 'web' lacks the watch permission on /queue" queue work /queue -- true
+synod access revoke web /queue
 as_user nobody refuses 1 "user 'nobody' lacks .* which a lease needs" lease grant 60
 
 synod access grant bob read /elsewhere 2>&1 | exits 1 has - 'no such user' # bob has only a certificate
