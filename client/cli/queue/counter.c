@@ -48,10 +48,12 @@ add(struct cli *cli, int64_t delta)
 int
 command_counter_add(struct cli *cli)
 {
+	const char *number = cli->words[1];
+	bool has_plus = number[0] == '+' && number[1] != '-';
 	int64_t delta;
 
-	if (!counter_parse(slice_of(cli->words[1]), &delta))
-		return cli_usage(cli, "'%s' is not a signed 64-bit whole number", cli->words[1]);
+	if (!counter_parse(slice_of(number + has_plus), &delta))
+		return cli_usage(cli, "'%s' is not a signed 64-bit whole number", number);
 	return add(cli, delta);
 }
 

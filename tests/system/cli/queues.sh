@@ -26,13 +26,14 @@ counters() {
 	same "$(synod counter get /n)" 0
 	same "$(synod counter add /n 0)" 0
 	exits 3 synod stat /n
-	same "$(synod counter add /n 5)" 5
+	same "$(synod counter add /n +5)" 5
 	same "$(synod counter add /n -12)" -7
 	same "$(synod counter add /n -10 --json)" '{"path":"/n","value":-17}'
 	same "$(synod counter add -- /n -3)" -20
 	same "$(synod counter add /least -9223372036854775808)" -9223372036854775808
 	exits 2 synod counter add /least -1
 	refuses 2 'not a signed 64-bit' counter add /n -1x
+	refuses 2 'not a signed 64-bit' counter add /n +-1
 	refuses 2 'not a signed 64-bit' counter add /n ''
 	refuses 2 "unknown option '-2'" counter add /n -1 -2
 	refuses 2 "unexpected argument '-1'" counter get /n -1
