@@ -12,8 +12,9 @@
 struct wrap {
 	FILE *out;
 	size_t width;
-	size_t column; /* where the next character goes */
-	size_t hang;   /* where the line goes on when it is broken */
+	size_t column;  /* where the next character goes */
+	size_t hang;    /* where the line goes on when it is broken */
+	bool is_joined; /* a blank precedes the next word, unless the line is broken there */
 };
 
 static bool
@@ -45,12 +46,17 @@ put_words(struct wrap *wrap, const char *line, size_t length)
 		size_t blanks = strspn(line, " ");
 		size_t size = strcspn(line + blanks, " \n");
 
-		if (wrap->column > wrap->hang && wrap->column + blanks + size > wrap->width) {
+		if (wrap->column > wrap->hang &&
+		    wrap->column + wrap->is_joined + blanks + size > wrap->width) {
 			fprintf(wrap->out, "\n%*s", (int)wrap->hang, "");
 			wrap->column = wrap->hang;
 			line += blanks;
 			blanks = 0;
+		} else if (wrap->is_joined) {
+			fputc(' ', wrap->out);
+			wrap->column++;
 		}
+		wrap->is_joined = false;
 		fwrite(line, 1, blanks + size, wrap->out);
 		wrap->column += blanks + size;
 		line += blanks + size;
@@ -80,10 +86,8 @@ wrap_print(FILE *out, const char *text, size_t width)
 		if (wrap.column == 0)
 			wrap.hang = hang_of(text, length);
 		put_words(&wrap, text, length);
-		if (goes_on(text, length)) {
-			fputc(' ', out);
-			wrap.column++;
-		} else if (text[length]) {
+		wrap.is_joined = goes_on(text, length);
+		if (!wrap.is_joined && text[length]) {
 			fputc('\n', out);
 			wrap.column = 0;
 		}

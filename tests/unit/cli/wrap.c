@@ -54,6 +54,19 @@ a_paragraph_is_filled_anew(void **state)
 		"  but here\n");
 }
 
+static void
+no_line_ends_with_a_blank(void **state)
+{
+	(void)state;
+	assert_wrapped(
+		"Seventy characters and more of a text that was broken where its line ended,\n"
+		"and goes on with more than seventy characters, for which this line has no room.\n",
+		75,
+		"Seventy characters and more of a text that was broken where its line ended,\n"
+		"and goes on with more than seventy characters, for which this line has no\n"
+		"room.\n");
+}
+
 int
 main(void)
 {
@@ -61,6 +74,7 @@ main(void)
 		cmocka_unit_test(what_fits_stays_as_it_is),
 		cmocka_unit_test(an_explanation_goes_on_in_its_column),
 		cmocka_unit_test(a_paragraph_is_filled_anew),
+		cmocka_unit_test(no_line_ends_with_a_blank),
 	};
 
 	alarm(120);
