@@ -16,5 +16,9 @@ printed 'delivery 3: the item is released'
 expect '^waiting: 0$' synod queue show /queues/words
 expect '^not a word$' synod queue work --once /queues/failed -- cat
 
+synod queue put /queues/stuck bad
+synod queue work --once /queues/stuck -- false || true
+expect '^bad$' synod get /queues/stuck/item+data-0000000000
+
 run 'Counters'
 printed '^7$'
