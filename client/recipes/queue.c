@@ -90,12 +90,14 @@ end_wait(struct task *task)
 }
 
 static void
-fail_watch(struct queue *queue, int error)
+fail_watch(struct queue *queue, int error, const char *message)
 {
+	const struct synod_result result = {.error = error, .message = message, .failed_index = -1};
+
 	synod_watch_close(queue->watch);
 	queue->watch = NULL;
 	while (!TAILQ_EMPTY(&queue->waiting))
-		task_finish_with(&end_wait(TAILQ_FIRST(&queue->waiting))->task, error);
+		task_finish(&end_wait(TAILQ_FIRST(&queue->waiting))->task, &result);
 }
 
 /* Members of 0.10.0 lack the scope.  Each event of a CHILDREN watch then counts as a turn. */
@@ -121,7 +123,7 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 	else if (event->error == SYNOD_UNSUPPORTED && !queue->watches_children)
 		watch_children(queue);
 	else
-		fail_watch(queue, event->error);
+		fail_watch(queue, event->error, event->message);
 	serve(queue);
 	task_group_unrefer(&queue->group);
 }
@@ -137,7 +139,7 @@ open_watch(struct queue *queue)
 		queue->group.synod, queue->group.path, &options, &queue->watch);
 
 	if (error != SYNOD_OK)
-		fail_watch(queue, error);
+		fail_watch(queue, error, NULL);
 }
 
 /* ---- requests ---- */

@@ -10,7 +10,6 @@
 #include "client/cli/process/supervisor.h"
 #include "client/cli/queue/claim.h"
 #include "client/cli/queue/depth.h"
-#include "client/cli/util/denied.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/signals.h"
@@ -213,18 +212,6 @@ end_idle(const struct worker *worker)
 	return EXIT_CONFLICT;
 }
 
-/* Return the exit code for a claim without an item.  A refused watch comes without a message. */
-static int
-end_unclaimed(const struct worker *worker, const struct synod_result *result)
-{
-	if (result->error == SYNOD_NOT_FOUND || result->error == SYNOD_TIMEOUT)
-		return end_idle(worker);
-	if (result->message == nullptr || result->message[0] == '\0')
-		return denied_fail(worker->cli, worker->queue, result->error, ACCESS_WATCH,
-		                   worker->queue);
-	return cli_fail(worker->cli, worker->queue, result->error, result);
-}
-
 static int
 work_on_next(struct worker *worker)
 {
@@ -247,7 +234,9 @@ work_on_next(struct worker *worker)
 		claim_free(worker->claim);
 	} else if (item->error != SYNOD_SESSION_ENDED) {
 		worker->has_ended = true;
-		code = end_unclaimed(worker, item);
+		code = item->error == SYNOD_NOT_FOUND || item->error == SYNOD_TIMEOUT
+		               ? end_idle(worker)
+		               : cli_fail(worker->cli, worker->queue, item->error, item);
 	}
 	synod_result_free(item);
 	return code;
