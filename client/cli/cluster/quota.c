@@ -89,7 +89,7 @@ print_quotas(const struct cli *cli, const struct synod_result *result, const cha
 	else if (table.cell_count > 0)
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 	else if (!cli->quiet)
-		puts("no quotas");
+		puts("no quotas that you may read");
 	json_fini(&json);
 	table_fini(&table);
 }

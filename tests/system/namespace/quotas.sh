@@ -27,7 +27,7 @@ all_have_warned() {
 
 until_true synod quota set /early --nodes 1 # every member has to know what it means
 synod quota remove /early
-[ "$(synod quota)" = 'no quotas' ] || fail "a quota is left"
+[ "$(synod quota)" = 'no quotas that you may read' ] || fail "a quota is left"
 
 # What was there before counts.
 synod put -p /team/web/one 12345 >/dev/null
