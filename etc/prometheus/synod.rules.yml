@@ -131,15 +131,26 @@ groups:
           summary: "{{ $labels.instance }} waits {{ $value | humanizeDuration }} for a round trip to {{ $labels.member }}"
           next: "Check the network and the load on both members. If this latency is normal, raise heartbeat_ms and election_timeout_min_ms."
 
-      # Every member reports the same.  The range bridges the scrapes that fail during an election,
-      # and min() keeps the last sample of a stopped member from prolonging the alert.
+      # Every member reports the same.  The range bridges the scrapes that fail during an election.
+      # It applies only then, because the last sample of a stopped member would delay the alert.
       - alert: SynodServiceDown
-        expr: min by (job, service) (last_over_time(synod_service_down[2m])) == 1
+        expr: >-
+          (min by (job, service) (synod_service_down)
+          or min by (job, service) (last_over_time(synod_service_down[2m]))) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "the service {{ $labels.service }} has no healthy instance"
           next: "Run `synod service show` and start or repair its instances. If the service is gone for good, run `synod service remove`."
+
+      # A program that crashes soon after each start is never down for long enough for SynodServiceDown.
+      - alert: SynodServiceFlapping
+        expr: max by (job, service) (changes(synod_service_down[10m])) > 4
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the service {{ $labels.service }} keeps losing its last healthy instance"
+          next: "Read the log of its program, which may crash after each start. `synod service show` has the reason of a failed check."
 
       - alert: SynodServicesUnknown
         expr: max by (job) (up{job=~".*synod.*-service-metrics"}) == 0

@@ -268,6 +268,37 @@ tests:
               next: "Run `synod service show` and start or repair its instances. If the service is gone for good, run `synod service remove`."
       - {eval_time: 61m30s, alertname: SynodServiceDown}
 
+  # A host fails with member b and the only instance of a service.  The last sample of b does not delay the alert.
+  - interval: 15s
+    input_series:
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="a", service="pay"}', values: '0x3 1x30'}
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="b", service="pay"}', values: '0x3 stale'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SynodServiceDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: synod-service-metrics, service: pay}
+            exp_annotations:
+              summary: the service pay has no healthy instance
+              next: "Run `synod service show` and start or repair its instances. If the service is gone for good, run `synod service remove`."
+
+  # A program that crashes after each start raises an alert.  Two deployments of a single instance do not.
+  - interval: 15s
+    input_series:
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="a", service="pay"}', values: '0 1x6 0 1x6 0 1x6 0 1x6 0 1x6 0 1x6 0 1x6 0 1x6 0 1x6 0 1x6 0 1x6 0x50'}
+      - {series: 'synod_service_down{job="synod-service-metrics", instance="a", service="deployed"}', values: '0 1 0 1 0x24 1 0 1 0x100'}
+    alert_rule_test:
+      - {eval_time: 15m30s, alertname: SynodServiceDown}
+      - {eval_time: 16m, alertname: SynodServiceFlapping}
+      - eval_time: 22m
+        alertname: SynodServiceFlapping
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod-service-metrics, service: pay}
+            exp_annotations:
+              summary: the service pay keeps losing its last healthy instance
+              next: "Read the log of its program, which may crash after each start. `synod service show` has the reason of a failed check."
+      - {eval_time: 32m, alertname: SynodServiceFlapping}
+
   # A new Prometheus finds a service that was lost earlier, until an operator removes it.
   - interval: 15s
     input_series:
