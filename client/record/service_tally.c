@@ -53,6 +53,12 @@ service_is_lost(const struct synod_stat *stat)
 }
 
 bool
+service_tally_is_lost(const struct service_tally *tally, const struct synod_stat *stat)
+{
+	return tally->counts.instances == 0 && stat != nullptr && service_is_lost(stat);
+}
+
+bool
 service_is_down(struct service_counts counts, bool is_lost)
 {
 	return counts.instances > 0 ? counts.healthy == 0 : is_lost;
@@ -74,4 +80,5 @@ service_tally_summarize(const struct service_tally *tally, const struct synod_st
 	                                   summary->brake_percent);
 	summary->reserved[0] = brake_setting_of(stat).is_explicit;
 	summary->reserved[1] = service_tally_keeps(tally, brake_setting_of(stat));
+	summary->reserved[7] = service_tally_is_lost(tally, stat);
 }

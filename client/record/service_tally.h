@@ -32,6 +32,9 @@ bool service_tally_keeps(const struct service_tally *tally, struct brake_setting
 /* Return true if the last instance to leave the service with STAT had failed. */
 bool service_is_lost(const struct synod_stat *stat);
 
+/* Return true if that is so, and the service is still empty.  STAT may be NULL. */
+bool service_tally_is_lost(const struct service_tally *tally, const struct synod_stat *stat);
+
 /* Return true if a service has no healthy instance, and was not shut down in order.  Silent
  * instances do not count even if lookups return them, because they may all be dead. */
 bool service_is_down(struct service_counts counts, bool is_lost);
@@ -47,6 +50,12 @@ static inline bool
 service_summary_keeps(const struct synod_service_summary *summary)
 {
 	return summary->reserved[1] != 0;
+}
+
+static inline bool
+service_summary_is_lost(const struct synod_service_summary *summary)
+{
+	return summary->reserved[7] != 0;
 }
 
 /* Return how many of the instances with HEALTH are silent. */

@@ -50,6 +50,11 @@ check_down(const struct host_service *service, struct diagnosis *diagnosis)
 			diagnosis, service->name, "service",
 			"start it again, or use `synod service remove` if it is gone for good",
 			"the service is down: its last instance has crashed or expired");
+	else if (tally->states.all[INSTANCE_MALFORMED] == tally->counts.instances)
+		diagnosis_advise(diagnosis, service->name, "service",
+		                 "`synod service show` says why; ignore this if the nodes hold "
+		                 "other data",
+		                 "none of its nodes is a valid record of an instance");
 	else if (starting + draining < tally->counts.instances)
 		diagnosis_add(diagnosis, service->name, "service",
 		              "`synod service show` says what is wrong with each instance",

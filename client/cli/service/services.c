@@ -106,7 +106,13 @@ brake_text(char text[BRAKE_TEXT_SIZE], struct brake_setting brake)
 static bool
 is_shown(const struct synod_service_summary *service)
 {
-	return service->instances > 0 || !isatty(STDOUT_FILENO);
+	return service->instances > 0 || service_summary_is_lost(service) || !isatty(STDOUT_FILENO);
+}
+
+static void
+warn_lost(const char *service)
+{
+	cli_warn(service, "the service is lost: its last instance has crashed or expired");
 }
 
 static void
@@ -152,6 +158,10 @@ print_services(const struct cli *cli, const struct synod_services *services)
 		       "remove NAME` removes one\n",
 		       left_out);
 	table_fini(&table);
+	fflush(stdout);
+	for (size_t i = 0; i < services->count && !cli->quiet; i++)
+		if (service_summary_is_lost(&services->services[i]))
+			warn_lost(services->services[i].name);
 }
 
 static void
@@ -175,6 +185,7 @@ print_services_json(const struct synod_services *services)
 		json_bool(&json, "brake_holds", service->brake_holds);
 		json_bool(&json, "brake_explicit", service_summary_has_brake(service));
 		json_bool(&json, "keeping", service_summary_keeps(service));
+		json_bool(&json, "lost", service_summary_is_lost(service));
 		json_lookup_counts(&json, services_lookup_counts(services, i));
 		json_close(&json, '}');
 	}
@@ -215,6 +226,7 @@ struct view {
 	struct row *rows; /* those of the instances, and then the dormant ones */
 	struct service_tally tally;
 	struct brake_setting brake;
+	bool is_lost;
 };
 
 static void
@@ -238,6 +250,7 @@ view_init(struct view *view, const char *service, const struct synod_result *lis
 			view->rows[--end] = row;
 	}
 	view->tally = tally;
+	view->is_lost = service_tally_is_lost(&tally, stat);
 }
 
 static void
@@ -368,6 +381,10 @@ print_view(const struct cli *cli, const struct view *view)
 		                               : "any instance becomes healthy, or their address "
 		                                 "and port are registered again");
 	print_notes(view);
+	if (view->is_lost) {
+		fflush(stdout);
+		warn_lost(view->service);
+	}
 	for (size_t i = 0; i < count; i++)
 		if (view->rows[i].decoded.is_well_formed)
 			check_table_warn(&view->rows[i].decoded.record->instance);
@@ -430,6 +447,7 @@ print_view_json(const struct view *view)
 	          brake_holds(view->tally.counts.suspects, view->tally.counts.instances,
 	                      view->brake.percent));
 	json_bool(&json, "keeping", service_tally_keeps(&view->tally, view->brake));
+	json_bool(&json, "lost", view->is_lost);
 	write_array_json(&json, view, "instances");
 	write_array_json(&json, view, "malformed");
 	write_array_json(&json, view, "hidden");

@@ -135,6 +135,33 @@ def consuls_deregistration_is_orderly_even_if_a_check_has_just_failed() -> None:
 
 
 @case
+def commands_tell_a_lost_service_from_a_stopped_one() -> None:
+    def in_terminal(command: str) -> str:
+        return subprocess.check_output(["script", "-qec", f'"$SYNOD_BIN"/{command}', "/dev/null"],
+                                       stdin=subprocess.DEVNULL, text=True)
+
+    synod("run", "--address", "192.0.2.1", "--port", "80", "--service", "finished", "--", "true")
+    listed = {each["service"]: each["lost"] for each in json.loads(synod("services", "--json"))}
+    table = in_terminal("synod services")
+    for service, is_lost in (("crashed", True), ("dormant", True), ("finished", False)):
+        warning = f"{service}: the service is lost"
+        assert listed[service] == json.loads(synod("service", "show", service, "--json"))["lost"] == is_lost
+        assert (f"\n{service} " in table) == (warning in table) == is_lost, table
+        assert (warning in in_terminal(f"synod service show {service}")) == is_lost
+    add("raised", "1")
+    assert not json.loads(synod("service", "show", "raised", "--json"))["lost"]
+    synod("service", "remove", "raised", "1")
+    synod("run", "--address", "192.0.2.1", "--port", "80", "--service", "raised", "--", "false", code=1)
+
+
+@case
+def other_data_below_services_does_not_fail_doctor() -> None:
+    synod("put", "-p", "/services/settings/leader", "")
+    assert findings()["settings"] is False
+    synod("delete", "-r", "/services/settings")
+
+
+@case
 def doctor_fails_until_an_operator_removes_the_service() -> None:
     down = ("crashed", "raised", "curator", "leased", "kept", "refused", "dormant")
     assert findings() == dict.fromkeys(down, True)

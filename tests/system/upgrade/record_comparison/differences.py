@@ -35,7 +35,8 @@ def curator_omits_suspects(difference: Difference) -> bool:
 
 def instances_say_whether_lookups_return_them(difference: Difference) -> bool:
     """The new column replaces the lines about silent instances at the end of `synod service show`."""
-    old, new = difference.old, re.sub(r',"lookup":"\w+"|,"lookup_counts":\{.*?\}|,"hidden":\[\]', "", difference.new)
+    added = r',"lookup":"\w+"|,"lookup_counts":\{.*?\}|,"hidden":\[\]|,"lost":\w+|synod: .*: the service is lost.*\n'
+    old, new = difference.old, re.sub(added, "", difference.new)
     if difference.request == "synod services":
         new = re.sub(r"(?m) +(RETURNED|\d+)$(?<!exit code \d)", "", new)
     elif re.fullmatch(r"synod service show \S+", difference.request):
