@@ -1,7 +1,7 @@
 /* Decides what ends a node and when, and converts between persistent nodes and locks. */
 #include "server/namespace/lifetime.h"
 
-#include "server/namespace/discovery/loss.h"
+#include "server/namespace/discovery/discovery.h"
 #include "server/namespace/state.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/kv_key.h"
@@ -143,7 +143,8 @@ set_linger(const struct namespace *namespace, struct node *node)
 	struct node_stat *stat = &node->stat;
 
 	if (stat->children > 0 || stat->sequence == 0 ||
-	    lifetime_is_kept_by_content(namespace, stat) || loss_is_marked(node_path(node), stat))
+	    lifetime_is_kept_by_content(namespace, stat) ||
+	    discovery_is_lost(node_path(node), stat))
 		stat->expires_ms = 0;
 	else if (stat->expires_ms == 0)
 		stat->expires_ms = due_after(namespace->uptime_ms, linger_ms_of(namespace, stat));

@@ -152,3 +152,9 @@ discovery_expire(struct namespace *namespace, struct slice path)
 	namespace->cause = cause;
 	return error;
 }
+
+bool
+discovery_is_lost(struct slice path, const struct node_stat *stat)
+{
+	return loss_is_marked(path, stat);
+}

@@ -57,6 +57,9 @@ void discovery_fini(struct namespace *namespace);
 /* Delete the record at PATH, which has no children, with the cause EXPIRED. */
 int discovery_expire(struct namespace *namespace, struct slice path);
 
+/* Return true if the node at PATH is a service whose last instance has failed (loss.h). */
+bool discovery_is_lost(struct slice path, const struct node_stat *stat);
+
 /* ---- for quotas ---- */
 
 /* Delete one kept suspect or silent checked instance below QUOTA_PATH, of a service in which this
