@@ -140,6 +140,7 @@ grep -oE '\bsynod_[a-z0-9_]+' etc/prometheus/synod.rules.yml | sort -u >"$out/na
 [ "$(wc -l <"$out/names")" -ge 15 ]
 has_all_samples() {
 	member_curl a prometheus /metrics -f -o "$out/metrics" || return
+	member_curl a prometheus /metrics/services -f >>"$out/metrics" || return
 	sed -n 's/^\(synod_[a-z0-9_]*\)[{ ].*/\1/p' "$out/metrics" | sort -u | comm -13 - "$out/names" >"$out/missing"
 	[ ! -s "$out/missing" ] && has "$out/metrics" '^synod_member_suspects{service="/services/lost"} [1-4]'
 }

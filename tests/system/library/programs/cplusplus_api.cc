@@ -571,6 +571,7 @@ only_the_current_claim_stores_a_result()
 	THROWS(SYNOD_FENCED, "/results", admin.put(store.path, "late", stale->fenced()));
 	EXPECT(!stale->ack_with({store}));
 	EXPECT(job->ack_with({store}) && admin.list("/results").size() == 1);
+	admin.remove(store.path); /* for the next compiler's run */
 }
 
 void
