@@ -58,6 +58,10 @@ REQUESTS = {
                 ("/services/other{n}", {"acl": [{"scheme": "world", "id": "anyone", "permissions": "cdrwa"}]}),
                 ("/stress/a", {"acl": []}), ("/stress/a", "{")],
     "changes_get": ["/stress/a", "/stress?recurse"],
+    "versions_get": ["/", "/stress/a"],
+    "versions_put": [("/stress?force", {"bytes_max": 4194304}), ("/unused", {"bytes_max": 0}), ("/stress", "{")],
+    "versions_delete": ["/stress/large", "/unused?recurse"],
+    "rollback_post": ["/stress/a?to={index}", "/stress?recurse&data&dry_run&to={index}", "/stress/a?to=1", "/stress/a"],
     "watch_get": ["/stress/a?initial", "/stress?recurse&data", "/stress/many?children&initial",
                   "/stress?recurse&initial&data", "/stress?recurse&from=1", "/missing", "/stress/a?from=99999999"],
     "txn_post": [("", {"then": [{"op": "put", "path": "/stress/a", "data": "x"}, {"op": "list", "path": "/stress"}]}),
@@ -183,6 +187,7 @@ class Fixture:
 
     def __init__(self, clients):
         admin = clients[0]
+        admin.ok("PUT", "/v1/versions/stress", {"bytes_max": 4194304})
         admin.ok("PUT", "/v1/tree/stress/a?parents", "x")
         admin.ok("PUT", "/v1/tree/stress/large", "x" * 600000)
         for client in clients:
