@@ -73,13 +73,6 @@ has_failed(const struct namespace *namespace, struct slice record)
 	                   slice_of("true"));
 }
 
-static bool
-is_dormant(struct slice record)
-{
-	return slice_equal(record_scan_literal(record, CHECK_FIELD_DEPTH, "dormant"),
-	                   slice_of("true"));
-}
-
 /* ---- the mark ---- */
 
 static bool
@@ -115,8 +108,8 @@ loss_before_write(struct namespace *namespace, const struct node *node, struct s
 	int error;
 
 	if (!level_has(namespace->level, RULE_LOST_SERVICES) ||
-	    !check_is_record_path(node_path(node)) || !is_dormant(data) ||
-	    is_dormant(node_data(node)))
+	    !check_is_record_path(node_path(node)) || !record_scan_is_dormant(data) ||
+	    record_scan_is_dormant(node_data(node)))
 		return SYNOD_OK;
 	error = node_find(namespace, path_parent(node_path(node)), &parent);
 	if (error != SYNOD_OK || !is_instance(namespace, parent, node))
@@ -128,7 +121,7 @@ int
 loss_before_delete(struct namespace *namespace, struct node *parent, const struct node *node)
 {
 	if (!level_has(namespace->level, RULE_LOST_SERVICES) ||
-	    !is_instance(namespace, parent, node) || is_dormant(node_data(node)))
+	    !is_instance(namespace, parent, node) || record_scan_is_dormant(node_data(node)))
 		return SYNOD_OK;
 	return set_mark(namespace, parent,
 	                namespace->cause == CAUSE_EXPIRED ||

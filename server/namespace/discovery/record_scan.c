@@ -128,3 +128,10 @@ record_scan_is_silent(struct slice record)
 	       (slice_equal(record_scan_field(record, 1, "state"), slice_of("critical")) &&
 	        record_scan_literal(record, CHECK_FIELD_DEPTH, "silent_since_ms").bytes != NULL);
 }
+
+bool
+record_scan_is_dormant(struct slice record)
+{
+	return slice_equal(record_scan_literal(record, CHECK_FIELD_DEPTH, "dormant"),
+	                   slice_of("true"));
+}

@@ -37,4 +37,7 @@ bool record_scan_is_protected(struct slice record);
 /* Return whether a check of RECORD is silent, whether its instance is kept or dropped. */
 bool record_scan_is_silent(struct slice record);
 
+/* Return true if a check of RECORD is dormant. */
+bool record_scan_is_dormant(struct slice record);
+
 #endif

@@ -25,8 +25,7 @@ count_instance(void *context, const struct state_item *item)
 			census->brake_percent = stat->brake_percent;
 		return true;
 	}
-	if (slice_equal(record_scan_literal(item->data, CHECK_FIELD_DEPTH, "dormant"),
-	                slice_of("true")))
+	if (record_scan_is_dormant(item->data))
 		return true;
 	census->instances++;
 	if (stat->kind == NODE_SUSPECT)

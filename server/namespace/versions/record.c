@@ -37,7 +37,7 @@ struct version_note {
 
 /* ---- notes ---- */
 
-/* Does the ACL of an existing node at or above PATH withhold READ from anybody? */
+/* Return true if the ACL of an existing node at or above PATH denies READ to some user. */
 static bool
 is_hidden_by_acl(struct namespace *namespace, struct slice path)
 {
