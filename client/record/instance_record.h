@@ -49,6 +49,7 @@ struct instance_record {
 	bool is_malformed;        /* the node exists, but does not hold a record */
 	bool is_registered;       /* the node's owner becomes `lease` */
 	bool is_deregistered;
+	bool has_failed;     /* it is written with "failed" before its deletion */
 	bool has_new_checks; /* the set of checks or a definition may have changed */
 	bool needs_room;     /* it has grown, and must leave room for status changes */
 	uint64_t lease;
@@ -195,5 +196,9 @@ int instance_record_undrain(struct instance_record *record, char *why);
 
 /* Remove the instance, also if its record is malformed. */
 int instance_record_deregister(struct instance_record *record, char *why);
+
+/* Remove the instance because of a check.  Unless it is draining, that can leave its service lost:
+ * see server/namespace/discovery/loss.h. */
+int instance_record_deregister_failed(struct instance_record *record, char *why);
 
 #endif

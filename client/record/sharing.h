@@ -33,7 +33,7 @@ struct sharing {
 	bool has_standby;  /* "standby": the instance has, or has had, several processes */
 	bool is_leaving;   /* "leaving": the owner is deregistering, or about to drain */
 	bool is_own_drain; /* "own_drain": the owner, and no operator, has set draining */
-	bool has_failed;   /* "failed": the owner deregisters because it has crashed; never read */
+	bool has_failed;   /* "failed": it is deregistered because of a failure; never read */
 };
 
 /* Read the field of the record TEXT.  A missing or malformed field is all false. */

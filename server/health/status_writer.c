@@ -176,7 +176,7 @@ edit(void *context, struct instance_record *record, char *why)
 		return instance_record_expire(record, write->id, write->expected.lease,
 		                              write->failure == FAILURE_PROTECTED, why);
 	case CHECK_ACTION_MAKE_DORMANT: return instance_record_make_dormant(record, write->id, why);
-	case CHECK_ACTION_DEREGISTER: return instance_record_deregister(record, why);
+	case CHECK_ACTION_DEREGISTER: return instance_record_deregister_failed(record, why);
 	default:
 		return instance_record_protect(record, write->id,
 		                               write->action == CHECK_ACTION_PROTECT, why);

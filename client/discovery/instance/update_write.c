@@ -234,11 +234,29 @@ send_record(struct update *update)
 static int
 send_delete(struct update *update)
 {
-	struct synod_write_options options = write_options(update);
+	const struct update_attempt *attempt = &update->attempt;
+	const struct synod_write_options options = {
+		.call = update_call(update, on_written, update),
+		.conditions = update->conditions,
+		.condition_count = 1 + update->options.condition_count,
+	};
+	const struct synod_write_options mark = {.conditions = options.conditions,
+	                                         .condition_count = options.condition_count};
+	const struct synod_operation operations[] = {
+		{.op = SYNOD_OP_SET,
+	         .path = update->path,
+	         .data = attempt->after.bytes,
+	         .size = attempt->after.size,
+	         .write = &mark},
+		{.op = SYNOD_OP_DELETE, .path = update->path},
+	};
+	const struct synod_transaction transaction = {.then_operations = operations,
+	                                              .then_count = 2};
 
-	options.kind = SYNOD_PERSISTENT;
-	options.lease = 0;
-	return synod_delete(update->synod, update->path, &options, NULL);
+	if (!attempt->record->has_failed)
+		return synod_delete(update->synod, update->path, &options, NULL);
+	return synod_txn(update->synod, &transaction,
+	                 &(struct synod_write_options){.call = options.call}, NULL);
 }
 
 /* ---- results ---- */
@@ -269,6 +287,12 @@ on_written(void *context, const struct synod_result *result)
 		error = send_with_service(update);
 		if (error != SYNOD_OK)
 			update_finish(update, error, NULL);
+		return;
+	}
+	/* A full disk may refuse the mark, but must not keep a failed instance. */
+	if (update->attempt.record->has_failed && error == SYNOD_NO_SPACE) {
+		update->attempt.record->has_failed = false;
+		update_write(update);
 		return;
 	}
 	if (should_retry(update, error)) {
@@ -307,6 +331,9 @@ update_write(struct update *update)
 	update->why[0] = '\0';
 	if (attempt->record->exists)
 		error = instance_record_encode(attempt->record, &attempt->after, update->why);
+	else if (attempt->record->has_failed)
+		attempt->record->has_failed =
+			instance_record_encode(attempt->record, &attempt->after, NULL) == SYNOD_OK;
 	if (error != SYNOD_OK || is_unchanged(update)) {
 		update_finish(update, error, update->why);
 		return;

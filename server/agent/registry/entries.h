@@ -71,6 +71,7 @@ struct entry {
 	unsigned refusal;  /* the status of a member's last response, if that was an error */
 	struct entry_listing {
 		bool exists, is_deregistered;
+		bool has_failed; /* a service that is deregistered because of a check */
 		enum synod_health status;
 	} listed; /* what the last reconcile() found */
 };

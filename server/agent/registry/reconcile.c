@@ -105,7 +105,7 @@ mark_deregistered(const struct entries *stored, uint64_t now_ms)
 
 		entry->listed.is_deregistered |= entry->is_released && !entry->listed.exists;
 		if (service != NULL && has_failed_too_long(entry, now_ms))
-			service->listed.is_deregistered = true;
+			service->listed.is_deregistered = service->listed.has_failed = true;
 	}
 	ENTRIES_EACH (entry, stored) {
 		const struct entry *service =

@@ -11,10 +11,6 @@
 #include "shared/protocol/lost_service.h"
 #include "shared/protocol/path.h"
 
-/* The shortest period after which an agent deregisters a critical instance.  It keeps the real one
- * to itself. */
-static constexpr uint64_t AGENT_PERIOD_MS = 60'000;
-
 /* ZooKeeper's clients create a service as a container or as a persistent node. */
 static bool
 is_service(struct slice path, const struct node_stat *stat)
@@ -31,49 +27,12 @@ loss_is_marked(struct slice path, const struct node_stat *stat)
 	return stat->token == SERVICE_LOST && is_service(path, stat);
 }
 
-/* ---- records ---- */
-
-/* Return the member NAME of OBJECT, or 0 unless it is a natural number of at most 18 digits. */
-static uint64_t
-number_of(struct slice object, const char *name)
-{
-	struct slice text = json_span_member(object, name);
-	uint64_t number = 0;
-
-	for (size_t i = 0; i < text.size; i++) {
-		if (i == 18 || text.bytes[i] < '0' || text.bytes[i] > '9')
-			return 0;
-		number = number * 10 + (text.bytes[i] - '0');
-	}
-	return number;
-}
-
-/* A quarter of the period is left as a margin, because "since_ms" is from another clock. */
 static bool
-has_long_failed(const struct namespace *namespace, struct slice check)
+has_failed(struct slice record)
 {
-	uint64_t period_ms = number_of(check, "deregister_after_ms");
-
-	if (period_ms == 0 || period_ms > AGENT_PERIOD_MS)
-		period_ms = AGENT_PERIOD_MS;
-	return json_span_has(check, "status", "critical") &&
-	       !json_span_has(check, "id", HOST_CHECK_ID) &&
-	       number_of(check, "since_ms") + period_ms / 4 * 3 <= namespace->wall_ms;
-}
-
-static bool
-has_failed(const struct namespace *namespace, struct slice record)
-{
-	struct json_items checks = json_items_of(json_span_member(record, "checks"), '[');
-
-	while (json_items_next(&checks))
-		if (has_long_failed(namespace, checks.value))
-			return !record_scan_is_draining(record); /* it was stopped on purpose */
 	return slice_equal(json_span_member(json_span_member(record, "sharing"), "failed"),
 	                   slice_of("true"));
 }
-
-/* ---- the mark ---- */
 
 static bool
 is_instance(const struct namespace *namespace, const struct node *parent, const struct node *node)
@@ -124,6 +83,5 @@ loss_before_delete(struct namespace *namespace, struct node *parent, const struc
 	    !is_instance(namespace, parent, node) || record_scan_is_dormant(node_data(node)))
 		return SYNOD_OK;
 	return set_mark(namespace, parent,
-	                namespace->cause == CAUSE_EXPIRED ||
-	                        has_failed(namespace, node_data(node)));
+	                namespace->cause == CAUSE_EXPIRED || has_failed(node_data(node)));
 }

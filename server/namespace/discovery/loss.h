@@ -6,12 +6,12 @@
  * departures set the mark, and all other deletions clear it:
  *
  *   the record expires
- *   it is deleted with "failed" in "sharing"     its program has crashed, but could deregister
- *   it is deleted after a check has long failed  the checker or an agent has given up on it
- *   it becomes dormant                           its later deletion then changes nothing
+ *   it is deleted with "failed" in "sharing"  its program has crashed but could deregister, or the
+ *                                             checker or an agent has given up on it
+ *   it becomes dormant                        its later deletion then changes nothing
  *
- * A check that has only just failed does not count, because programs fail theirs on purpose before
- * an orderly stop.  Functions that return int return SYNOD_OK or a fault.
+ * A critical check does not count, because programs fail theirs on purpose before an orderly stop.
+ * Functions that return int return SYNOD_OK or a fault.
  */
 #ifndef SERVER_NAMESPACE_DISCOVERY_LOSS_H
 #define SERVER_NAMESPACE_DISCOVERY_LOSS_H

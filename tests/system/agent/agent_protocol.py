@@ -231,6 +231,17 @@ def agent_runs_the_checks() -> Iterator[None]:
 
 
 @case
+def only_a_failed_removal_loses_a_service() -> Iterator[None]:
+    agent = Agent("giving-up").join()
+    for name in "failed", "removed":
+        agent.register(name, Check={**PROBE, "Status": "critical"})
+    assert agent.sync(RemoveServices=["failed", "removed"], FailedServices=["failed"])["Services"] == []
+    metrics = get("/metrics/services")
+    assert 'down{service="failed"} 1' in metrics and 'down{service="removed"} 1' not in metrics, metrics
+    yield
+
+
+@case
 def identity_grants_nothing() -> Iterator[None]:
     agent = Agent("guarded").join()
     agent.register("guarded", Check={**PROBE, "Status": "passing"})

@@ -125,6 +125,22 @@ def automatic_deregistration_loses_a_service() -> None:
 
 
 @case
+def automatic_deregistration_passes_a_full_quota() -> None:
+    add("full", "1", "--check", "external", "--initial-status", "passing", "--deregister-after", "1s")
+    synod("quota", "set", "/services/full", "--bytes", "1")
+    synod("service", "report", "full", "1", "critical")
+    reaches("full", LOST)
+
+
+@case
+def removal_of_a_long_failed_instance_is_orderly() -> None:
+    put("abandoned/1", state="critical", checks=[{"id": "old", "kind": "external", "status": "critical", "since_ms": 1}])
+    reaches("abandoned", LOST | {"critical": 1})
+    synod("service", "remove", "abandoned", "1")
+    reaches("abandoned", STOPPED)
+
+
+@case
 def consuls_deregistration_is_orderly_even_if_a_check_has_just_failed() -> None:
     API.put("agent/service/register", {"Name": "portless", "Check": {"TTL": "1h", "Status": "passing"}})
     assert series("portless") == STOPPED | {"unresolvable": 1}
@@ -163,7 +179,7 @@ def other_data_below_services_does_not_fail_doctor() -> None:
 
 @case
 def doctor_fails_until_an_operator_removes_the_service() -> None:
-    down = ("crashed", "raised", "curator", "leased", "kept", "refused", "dormant")
+    down = ("crashed", "raised", "curator", "leased", "kept", "refused", "full", "dormant")
     assert findings() == dict.fromkeys(down, True)
     for service in ("curator", "dormant"):
         synod("service", "remove", service)
@@ -212,6 +228,25 @@ def a_loss_outlasts_restarts_and_ends_with_a_healthy_instance() -> None:
     assert series("crashed", "a") == series("crashed", "c") == LOST
     add("crashed", "1")
     assert series("crashed", "c") == HEALTHY
+
+
+@case("restarted")
+def prepare_for_a_full_disk() -> None:
+    add("no-space", "1", "--check", "external", "--initial-status", "passing", "--deregister-after", "1s")
+    put("no-space/filler", state="critical")
+
+
+@case("full-disk")
+def automatic_deregistration_needs_no_space() -> None:
+    def rewrite(size: int) -> bool:
+        record = ENDPOINT | {"state": "critical", "filler": "x" * size}
+        return bool(API.ask("PUT", "tree/services/no-space/filler", record)[0] == 200)
+
+    wait_until(lambda: API.ask("PUT", "tree/new", {})[0] == 507, "the disk counts as full")
+    for size in 3900, 0:  # use up the reserve for repeatable writes
+        assert not all(rewrite(size) for _ in range(1000))
+    synod("service", "report", "no-space", "1", "critical")
+    wait_until(lambda: synod("ls", "/services/no-space").split() == ["filler"], "the instance is deregistered")
 
 
 run(in_order=True)

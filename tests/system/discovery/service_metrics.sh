@@ -19,3 +19,10 @@ member_stop b
 drive_with_library $driver no-quorum
 member_start a
 drive_with_library $driver restarted
+member_stop a
+member_stop c
+MEMBER_OPTIONS=(--space-reserve-bytes 1024G)
+member_start a
+member_start c
+member_curl a admin "/readyz?read" -f --retry 120 --retry-delay 1 --retry-connrefused >/dev/null
+drive_with_library $driver full-disk

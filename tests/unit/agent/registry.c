@@ -326,7 +326,7 @@ a_service_that_stays_critical_is_deregistered(void **state)
 	list(HAS_WEB("critical"));
 	assert_non_null(check());
 	list(HAS_WEB("critical"));
-	assert_has(sent.body, "'RemoveServices':['web']");
+	assert_has(sent.body, "'FailedServices':['web'],'RemoveServices':['web']");
 }
 
 static void
@@ -663,7 +663,7 @@ a_files_old_check_stays_until_the_new_definition_is_accepted(void **state)
 	respond(REGISTER, 200, "");
 	assert_has(sent.body, "'RemoveChecks':['c']");
 	restart("{}");
-	assert_has(sent.body, "'RemoveServices':['web']");
+	assert_has(sent.body, "'FailedServices':[],'RemoveServices':['web']");
 }
 
 static void

@@ -88,31 +88,19 @@ static void
 a_deleted_record_tells_whether_it_has_failed(void **state)
 {
 	static const struct {
-		const char *before, *after; /* the time at which the check failed */
-		uint64_t age_ms;
+		const char *text;
 		bool is_lost;
 	} cases[] = {
-		{"\"sharing\":{\"failed\":true},\"x\":", "", 0, true},
-		{"\"sharing\":{\"leaving\":true},\"x\":", "", 0, false},
-		{"\"checks\":[{\"status\":\"critical\",\"since_ms\":", "}]", 45'000, true},
-		{"\"checks\":[{\"status\":\"critical\",\"since_ms\":", "}]", 30'000, false},
-		{"\"checks\":[{\"status\":\"passing\",\"since_ms\":", "}]", 90'000, false},
-		{"\"checks\":[{\"status\":\"critical\",\"since_ms\":", ",\"id\":\"_host\"}]",
-	         90'000, false},
-		{"\"checks\":[{\"status\":\"critical\",\"since_ms\":", "}],\"state\":\"draining\"",
-	         90'000, false},
-		{"\"checks\":[{},{\"status\":\"critical\",\"since_ms\":",
-	         ",\"deregister_after_ms\":2000}]", 2000, true},
+		{"{" FIELDS ",\"sharing\":{\"failed\":true}}", true},
+		{"{" FIELDS ",\"sharing\":{\"leaving\":true}}", false},
+		{CHECKED("\"since_ms\":1,\"deregister_after_ms\":2000"), false},
 	};
 	struct fixture *fixture = *state;
-	char text[300];
 
 	fixture->wall_ms = BRAKE_MS;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
 		store(fixture, SERVICE, NODE_SERVICE, nullptr);
-		snprintf(text, sizeof text, "{" FIELDS ",%s%llu%s}", cases[i].before,
-		         (unsigned long long)(fixture->wall_ms - cases[i].age_ms), cases[i].after);
-		store(fixture, SERVICE "/a", NODE_PERSISTENT, text);
+		store(fixture, SERVICE "/a", NODE_PERSISTENT, cases[i].text);
 		erase(fixture, SERVICE "/a");
 		assert_lost(fixture, cases[i].is_lost);
 	}

@@ -40,10 +40,26 @@ remove_if_same_host(struct agent_request *request, const struct agent_step *step
 	                                               : SYNOD_OK;
 }
 
+static int
+remove_failed_if_same_host(struct agent_request *, const struct agent_step *step,
+                           struct instance_record *record, char *why)
+{
+	return agent_record_has_host(record, step->id)
+	               ? instance_record_deregister_failed(record, why)
+	               : SYNOD_OK;
+}
+
 void
 agent_plan_privileged_removal(struct agent_request *request, const struct catalog_instance *entry)
 {
 	agent_add_step_on(request, entry, remove_if_same_host, entry->host)->is_privileged = true;
+}
+
+void
+agent_plan_failed_removal(struct agent_request *request, const struct catalog_instance *entry)
+{
+	agent_add_step_on(request, entry, remove_failed_if_same_host, entry->host)->is_privileged =
+		true;
 }
 
 void

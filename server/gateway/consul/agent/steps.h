@@ -14,6 +14,9 @@ void agent_plan_removal(struct agent_request *request, const struct catalog_inst
 void agent_plan_privileged_removal(struct agent_request *request,
                                    const struct catalog_instance *entry);
 
+/* The same, for an instance whose check has been critical for too long. */
+void agent_plan_failed_removal(struct agent_request *request, const struct catalog_instance *entry);
+
 /* Remove the check step->id. */
 agent_edit agent_edit_check_removal;
 
