@@ -50,7 +50,7 @@ type call struct {
 	body           []byte
 	isWrite        bool
 	isLinearizable bool
-	isCleanup      bool     // it outlasts a refused login, because the session may do so too
+	isCleanup      bool     // it outlasts a refused login and a full journal, as the session may
 	conn           *conn    // if set, the call is dropped with this connection
 	session        *session // if set, the write fails instead of moving to a later session
 	barrier        barrier

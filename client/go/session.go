@@ -227,11 +227,17 @@ func (c *Client) onWriteResponse(call *call, r response) {
 		}
 		c.endSession(err)
 		return
+	case r.revision == 0 && r.code == ErrNoSpace && call.isCleanup:
+		c.retry(call, err) // a full journal would refuse the filler too
+		return
 	case r.revision == 0:
 		// The number is still unused, unless an earlier copy was executed. The filler then gets
 		// that copy's response, and only the original write can have succeeded.
 		if call.write.rejection == nil {
 			call.write.rejection = err
+		}
+		if call.copies == 1 {
+			call.fail(call.write.rejection)
 		}
 		call.op, call.body = filler.number, filler.body
 		c.retry(call, err)

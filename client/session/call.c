@@ -99,6 +99,7 @@ call_free(struct call_pool *pool, struct call *call)
 	bool is_kept = false;
 
 	pages_free(call->pages);
+	outcome_free(call->refusal);
 	free(call->one_shot); /* the session has never seen it */
 	if (body.capacity > BODY_SIZE_KEPT)
 		buffer_fini(&body);

@@ -72,6 +72,7 @@ struct call {
 	struct pages *pages;       /* a LIST or LOG; else NULL */
 	struct one_shot *one_shot; /* the watch that a read leaves; else NULL */
 	struct outcome *outcome;   /* while it is kept: outcomes_keep() */
+	struct outcome *refusal;   /* of a resent write, which is then sent as a filler */
 	synod_done *done;          /* the outcome goes to a callback, */
 	void *context;
 	struct waiter *waiter; /* or to a thread */

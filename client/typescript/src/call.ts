@@ -81,7 +81,7 @@ export class Call {
   b: number | bigint = 0;
   isWrite = false;
   isLinearizable = false;
-  /** It outlasts a refused login, because the session may do so too. */
+  /** It outlasts a refused login and a full journal, because the session may do so too. */
   isCleanup = false;
   /** If set, the call is dropped with this connection. */
   connection?: Connection;

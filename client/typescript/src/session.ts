@@ -133,9 +133,12 @@ export class SessionState extends Owner {
       return this.end(error);
     }
     if (error && !revision) {
+      // A full journal would refuse the filler too.
+      if (error.code === 'NO_SPACE' && call.isCleanup) return this.core.retry(call, error);
       // The number is still unused, unless an earlier copy was executed. The filler then gets that copy's
       // response, and only the original write can have succeeded.
       call.rejection ??= error;
+      if (call.copies === 1) call.fail(call.rejection);
       call.becomeFiller();
       return this.core.retry(call, error);
     }

@@ -384,6 +384,54 @@ a_number_is_used_up_in_the_end(void **state)
 	assert_written(2, "PUT /b");
 }
 
+/* FIRST is the fate of the first copy of a write, whose further copies are all refused. */
+static int
+resend_a_refused_write(enum fake_action first, struct reply *reply)
+{
+	struct reply later;
+
+	open_with_session();
+	fault(0, (struct fake_fault){.op = OP_PUT, .count = 1, .action = first});
+	fault(0, (struct fake_fault){.op = OP_PUT,
+	                             .count = 1,
+	                             .action = FAKE_ANSWER,
+	                             .error = SYNOD_UNSUPPORTED,
+	                             .text = "too new"});
+	setting_put(setting, "/a", 0, reply);
+	setting_await(setting, reply, 10000);
+	assert_int_equal(fake_member_requests(setting->members[0], OP_PUT), 3);
+	setting_put(setting, "/b", 0, &later);
+	assert_int_equal(setting_await(setting, &later, 1000), SYNOD_OK);
+	assert_int_equal(reply->done_count, 1);
+	return reply->error;
+}
+
+static void
+a_refused_copy_of_an_executed_write_gets_its_result(void **state)
+{
+	struct reply reply;
+
+	(void)state;
+	assert_int_equal(resend_a_refused_write(FAKE_EXECUTE_DROP, &reply), SYNOD_OK);
+	assert_int_equal(reply.version, 2);
+	assert_written(1, "PUT /a");
+}
+
+static void
+a_refused_copy_of_a_lost_write_gets_the_refusal(void **state)
+{
+	struct reply reply;
+
+	(void)state;
+	fault(0, (struct fake_fault){.op = OP_DELETE,
+	                             .count = 1,
+	                             .action = FAKE_REFUSE_IN_LOG,
+	                             .error = SYNOD_NOT_FOUND});
+	assert_int_equal(resend_a_refused_write(FAKE_DROP, &reply), SYNOD_UNSUPPORTED);
+	assert_string_equal(reply.message, "too new");
+	assert_written(1, "PUT /b");
+}
+
 static int
 release_on_a_full_disk(unsigned timeout_ms)
 {
@@ -850,6 +898,8 @@ main(void)
 		TEST(results_that_waited_are_told_when_the_handle_is_closed),
 		TEST(uses_up_the_number_of_a_write_that_was_refused_before_the_log),
 		TEST(a_number_is_used_up_in_the_end),
+		TEST(a_refused_copy_of_an_executed_write_gets_its_result),
+		TEST(a_refused_copy_of_a_lost_write_gets_the_refusal),
 		TEST(a_release_without_a_timeout_waits_for_space),
 		TEST(a_release_with_a_timeout_reports_a_full_disk),
 		TEST(does_not_repeat_a_write_whose_time_ran_out_but_keeps_the_order),

@@ -15,7 +15,7 @@ final class Call {
     byte[] body;
     boolean isWrite;
     boolean isLinearizable;
-    /** It outlasts a refused login, because the session may do so too. */
+    /** It outlasts a refused login and a full journal, because the session may do so too. */
     boolean isCleanup;
     /** If set, the call is dropped with this connection. */
     Connection connection;

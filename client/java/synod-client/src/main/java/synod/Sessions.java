@@ -146,10 +146,15 @@ final class Sessions {
                 call.fail(error);
             }
             end(error);
+        } else if (call.isCleanup && SynodException.has(error, ErrorCode.NO_SPACE) && response.revision() == 0) {
+            core.requests.retry(call, error); // a full journal would refuse the filler too
         } else if (error != null && response.revision() == 0) {
             // The number is still unused, unless an earlier copy was executed. The filler then gets that copy's
             // response, and only the original write can have succeeded.
             call.rejection = SynodException.first(call.rejection, error);
+            if (call.copies == 1) {
+                call.fail(call.rejection);
+            }
             call.becomeFiller();
             core.requests.retry(call, error);
         } else {
