@@ -156,14 +156,25 @@ synod_barrier_leave(struct synod *synod, const char *path, unsigned timeout_ms)
 	return await_task(&blocked, barrier_leave_start(synod, path, false, false, &blocked.call));
 }
 
-int
-synod_counter_add(struct synod *synod, const char *path, int64_t delta, int64_t *value)
+static int
+await_addition(struct blocked *blocked, struct synod *synod, const char *path, int64_t delta)
 {
-	struct blocked blocked = {0};
-	int error = begin(&blocked, synod, path, 0);
+	int error = begin(blocked, synod, path, 0);
 
 	if (error != SYNOD_OK)
 		return error;
-	blocked.sum = value;
-	return await_task(&blocked, counter_add_start(synod, path, delta, &blocked.call));
+	return await_task(blocked, counter_add_start(synod, path, delta, &blocked->call));
+}
+
+int
+counter_add(struct synod *synod, const char *path, int64_t delta, struct synod_result **result)
+{
+	*result = NULL;
+	return await_addition(&(struct blocked){.result = result}, synod, path, delta);
+}
+
+int
+synod_counter_add(struct synod *synod, const char *path, int64_t delta, int64_t *value)
+{
+	return await_addition(&(struct blocked){.sum = value}, synod, path, delta);
 }

@@ -56,4 +56,8 @@ int barrier_leave_start(struct synod *synod, const char *path, bool try_only, bo
 int counter_add_start(struct synod *synod, const char *path, int64_t delta,
                       const struct synod_call *call);
 
+/* Wait for counter_add_start().  Unlike synod_counter_add(), this gives an error's message.  Free
+ * *RESULT, which may be NULL after an error, with synod_result_free(). */
+int counter_add(struct synod *synod, const char *path, int64_t delta, struct synod_result **result);
+
 #endif
