@@ -135,7 +135,7 @@ def test_end_of_service_reaches_every_process(ensemble, client, name, caplog, st
 
 
 ENDING_PROGRAM = """
-    import asyncio, atexit, sys, synod, synod.aio
+    import asyncio, atexit, contextlib, signal, sys, synod, synod.aio
     style, name, ending = sys.argv[1:]
     instance = name, "10.0.0.7", 8080
 
@@ -154,6 +154,23 @@ ENDING_PROGRAM = """
             async with client.register(*instance) as web:
                 serve(web)
 
+    async def main_with_finally():
+        client = synod.aio.Client()
+        try:
+            serve(await client.register(*instance))
+        finally:
+            await client.close()
+
+    async def main_with_task():
+        async def stay_registered():
+            async with synod.aio.Client() as client, client.register(*instance) as web:
+                registered.set_result(web)
+                await asyncio.Event().wait()
+
+        registered = asyncio.get_running_loop().create_future()
+        task = asyncio.create_task(stay_registered())
+        serve(await registered)
+
     if style == "blocks":
         with synod.Client() as client, client.register(*instance) as web:
             serve(web)
@@ -167,13 +184,32 @@ ENDING_PROGRAM = """
         web = client.register(*instance)
         atexit.register(client.close if style == "handler of client" else web.close)
         serve(web)
+    elif style.startswith("finally"):
+        client = synod.Client()
+        web = client.register(*instance)
+        try:
+            serve(web)
+        finally:
+            (client if style == "finally of client" else web).close()
+    elif style == "closing":
+        with contextlib.closing(synod.Client()) as client:
+            serve(client.register(*instance))
+    elif style == "signal":
+        client = synod.Client()
+        signal.signal(signal.SIGTERM, lambda *_: (client.close(), sys.exit(1)))
+        try:
+            serve(client.register(*instance))
+        except RuntimeError:  # it would retry
+            signal.raise_signal(signal.SIGTERM)
     else:
-        asyncio.run(main())
+        asyncio.run({"async finally": main_with_finally, "task": main_with_task}.get(style, main)())
 """
 
 
 @pytest.mark.parametrize("style, ending", [
     *((style, "error") for style in ("blocks", "client", "plain", "async blocks", "async client")),
+    *((style, "error") for style in ("finally of client", "finally of instance", "async finally", "closing")),
+    ("finally of client", "exit"), ("signal", "handled error"), ("task", "error"), ("task", "exit"),
     ("handler of client", "error"), ("handler of instance", "error"), ("handler of client", "exit"),
     ("blocks", "exit"), ("plain", "exit"), ("plain", "interrupt"), ("async blocks", "exit"), ("blocks", "undrained")])
 def test_drain_outlasts_only_a_failing_program(ensemble, client, name, style, ending):

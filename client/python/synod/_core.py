@@ -15,6 +15,7 @@ import warnings
 import weakref
 from collections.abc import Iterable
 from ctypes import POINTER, c_bool, c_char_p, c_int64, c_uint64
+from types import FrameType
 from typing import Callable, Optional, Union
 
 from . import _arguments, _handle, _structures
@@ -99,9 +100,32 @@ def _has_uncaught_exception() -> bool:
     return not hasattr(sys, "ps1") and is_failure(type(getattr(sys, "last_exc", getattr(sys, "last_value", None))))
 
 
+def _handling_frame(error: Optional[BaseException]) -> Optional[FrameType]:
+    """Return the frame that ERROR has reached, if it is a failure."""
+    if error is None or error.__traceback__ is None or not is_failure(type(error)):
+        return None
+    return error.__traceback__.tb_frame
+
+
+def _is_called_for_failure() -> bool:
+    """Whether the caller is a `finally` or `except` clause for a failure, or a task that one has cancelled.
+
+    Only the direct caller counts, because a signal handler also sees the exception of the code that it interrupts."""
+    error = sys.exception()
+    if error is None:
+        return False
+    cause = _handling_frame(error.__context__)
+    if cause and cause.f_globals.get("__name__") == "asyncio.runners":  # it ends the tasks of a failed main()
+        return True
+    caller = sys._getframe()
+    while caller.f_back and caller.f_globals.get("__name__", "").partition(".")[0] in ("synod", "contextlib"):
+        caller = caller.f_back
+    return caller is _handling_frame(error)
+
+
 def has_failed() -> bool:
-    """Whether an exception has ended the main thread.  The program's own exit handlers run before ours."""
-    return _has_uncaught_exception() and not threading.main_thread().is_alive()
+    """Whether an exception causes this call, or has ended the main thread.  Other exit handlers run before ours."""
+    return _is_called_for_failure() or (_has_uncaught_exception() and not threading.main_thread().is_alive())
 
 
 @atexit.register
