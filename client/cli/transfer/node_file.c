@@ -145,6 +145,7 @@ node_file_parse(struct slice text, struct synod_stat *stat, struct synod_acl *ac
 	const char *problem = text_check(text);
 	char *copy, *rest, *line;
 	size_t number = 0;
+	bool has_setting = false;
 
 	if (problem != NULL)
 		return must_copy(problem);
@@ -154,8 +155,12 @@ node_file_parse(struct slice text, struct synod_stat *stat, struct synod_acl *ac
 		for (size_t end = strlen(line); end > 0 && strchr("\r \t", line[end - 1]); end--)
 			line[end - 1] = '\0';
 		number++;
+		has_setting |= strchr(line, ':') != nullptr && line[strspn(line, " \t")] != '#';
 		problem = take_line(line, stat, acl, flags);
 	}
 	free(copy);
+	if (problem == nullptr && !has_setting)
+		return must_copy("the file has no setting: restore its content, or delete it if "
+		                 "the node needs no ACL");
 	return problem != NULL ? must_format("line %zu: %s", number, problem) : NULL;
 }

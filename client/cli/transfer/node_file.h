@@ -12,8 +12,9 @@
  *     acl: digest:ann:HASH:cdrwa        one line for each entry
  *
  * Missing lines mean an ordinary node.  Empty lines and comments, which start with '#', are
- * skipped, and any other line is an error.  Releases up to 0.10.0 skip unknown keys, but refuse an
- * unknown format.  So a file with flags says "format 3", and one with only an ACL "format 2".
+ * skipped, and any other line is an error.  So is a file without a key, which may have lost its ACL
+ * in a failed write.  Releases up to 0.10.0 skip unknown keys, but refuse an unknown format.  So a
+ * file with flags says "format 3", and one with only an ACL "format 2".
  */
 #ifndef CLIENT_CLI_NODE_FILE_H
 #define CLIENT_CLI_NODE_FILE_H

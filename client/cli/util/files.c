@@ -109,6 +109,8 @@ files_similar_metadata(const char *file)
 {
 	char start[sizeof "synodnode"] = {};
 
+	if (file[0] != '.' || files_name_of_file(file) != file)
+		return nullptr;
 	for (size_t size = 0; *file != '\0' && size < sizeof start - 1; file++)
 		if (isalnum((unsigned char)*file))
 			start[size++] = (char)tolower((unsigned char)*file);

@@ -36,8 +36,8 @@ bool files_has_long_name(const char *file);
 char *files_read_long_name(const char *directory, int follow);
 /* Return true if FILE describes the node of its directory, and is no child of it. */
 bool files_is_metadata(const char *file);
-/* Return FILES_NODE_NAME or FILES_DATA_NAME if FILE starts with that name, apart from case and
- * punctuation; otherwise nullptr. */
+/* Return FILES_NODE_NAME or FILES_DATA_NAME if FILE starts with a dot, is not escaped, and starts
+ * with that name apart from case and punctuation; otherwise nullptr. */
 const char *files_similar_metadata(const char *file);
 /* Return true for .git and the like, which import skips. */
 bool files_is_version_control(const char *file);

@@ -247,6 +247,14 @@ mistyped_metadata() {
 	echo 'ACL: world:anyone:a' >"$dir/db/.synod-node"
 	exits 1 synod -q import "$dir" /plain 2>"$out/said"
 	exits 3 synod stat /plain/db 2>/dev/null # it would be open
+	for line in '' $'\n' '# owner: ann' 'format 2'; do
+		printf %s "$line" >"$dir/db/.synod-node"
+		stops 1 'db/.synod-node: not imported: the file has no setting'
+	done
+	ln -sf missing "$dir/db/.synod-node"
+	exits 1 synod -q import --follow --skip-invalid "$dir" /plain 2>"$out/said"
+	exits 3 synod stat /plain/db 2>/dev/null
+	rm "$dir/db/.synod-node"
 	echo 'format 4' >"$dir/db/.synod-node"
 	stops 1 'unknown format'
 	echo 'ttl_ms: 5000' >"$dir/db/.synod-node"
@@ -266,12 +274,22 @@ misnamed_metadata() {
 		mv "$dir/db/$real" "$dir/db/$name"
 		stops 1 "db/$name: not imported: its name resembles $real"
 		stops 1 "db/$name: not imported" --follow --force --overwrite
+		exits 1 synod -q import --skip-invalid "$dir" /misnamed-copy 2>"$out/said"
+		said "db/$name: not imported: its name resembles $real"
+		exits 3 synod stat /misnamed-copy/db 2>/dev/null
 		mv "$dir/db/$name" "$dir/db/$real"
 	done
 	touch "$dir"/db/{..synod-node.swp,.synod-node~,.synod-data.orig} "$dir"/{.gitignore,.synod,.node,.synod-=node}
 	syncs 0
 	syncs 0 --follow
 	[ "$(synod acl get "$top/db")" = world:anyone:rwa ]
+	# As a child, a copy of the value would not have the ACL.
+	echo 'acl: world:anyone:cr' >"$dir/db/.synod-node"
+	touch "$dir"/db/{synod-data,.synod-=.synod-node.txt}
+	exits 1 synod -q import "$dir" /misnamed-copy 2>"$out/said"
+	said 'db/.synod-data.orig: not imported: .*.synod-='
+	[ "$(synod ls /misnamed-copy/db | xargs)" = '.synod-node.txt host port synod-data' ]
+	[ "$(synod acl get /misnamed-copy/db)" = world:anyone:cr ]
 }
 
 incomplete_directories() {
