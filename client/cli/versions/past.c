@@ -179,21 +179,29 @@ static void
 add_nodes(struct snapshot *snapshot, const char *path, const struct synod_past *past,
           bool for_export)
 {
-	size_t restricted = 0;
-
 	for (size_t i = 0; i < past->node_count; i++) {
 		const struct synod_node node = past_node(&past->nodes[i]);
 
 		if (for_export)
 			add_ancestors(snapshot, slice_of(path), slice_of(node.path));
 		snapshot_add(snapshot, must_copy(node.path), &node);
-		restricted +=
-			past->nodes[i].was_restricted ||
-			(past->nodes[i].has_current && past->nodes[i].current.acl_summary != 0);
 	}
-	if (for_export && restricted > 0)
-		cli_warn(path, "the files lack the ACLs of %zu node%s, because ACLs are not stored",
-		         restricted, plural(restricted));
+}
+
+/* Versions have no ACLs, so an import of the files would leave these nodes open. */
+static int
+refuse_protected(const struct synod_past *past)
+{
+	for (size_t i = 0; i < past->node_count; i++) {
+		const struct synod_old_node *node = &past->nodes[i];
+
+		if (node->was_restricted || (node->has_current && node->current.acl_summary != 0))
+			return cli_refuse(
+				node->path, SYNOD_DENIED,
+				"its files would lack its ACL, because versions have none",
+				"use `synod rollback` or a backup, or add --without-acls");
+	}
+	return 0;
 }
 
 int
@@ -210,6 +218,8 @@ past_snapshot(struct cli *cli, const char *path, bool for_export, struct snapsho
 		code = cli_refuse(path, SYNOD_DENIED,
 		                  "a rule or an ACL hides a part of the subtree or of its history",
 		                  "export smaller subtrees, or use an administrator's credentials");
+	if (code == 0 && for_export && !cli->options.given[OPTION_WITHOUT_ACLS])
+		code = refuse_protected(result->past);
 	if (code == 0) {
 		past_warn_partial(path, result);
 		add_nodes(snapshot, path, result->past, for_export);

@@ -120,6 +120,11 @@ acls() {
 	synod -q create "$top/secret" s3cret --acl ip:10.9.9.9:cdrwa
 	good=$(now)
 	synod -q put "$top/secret" other
+	says 1 synod export "$top" --at "$good" "$out/unprotected"
+	said 'secret: .*lack its ACL'
+	[ ! -e "$out/unprotected" ]
+	synod -q export "$top" --at "$good" --without-acls "$out/unprotected"
+	has "$out/unprotected/secret" s3cret
 	roll_back 0
 	is secret s3cret
 	synod -q delete "$top/secret"
