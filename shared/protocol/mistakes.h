@@ -20,7 +20,7 @@ const char *mistake_in_rule(const char *subject, const char *path);
 
 /* The warning about a rule for a subject that is neither a user nor a role. */
 #define UNKNOWN_SUBJECT_WARNING                                                                    \
-	"no such user or role: the rule applies to any client whose certificate has this name, "   \
-	"or whose SASL login is mapped to it"
+	"no password, token or role has this name: the rule applies only to a client whose "       \
+	"certificate has it, or whose SASL login is mapped to it"
 
 #endif

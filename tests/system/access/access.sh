@@ -68,7 +68,7 @@ refuses "expected USER" synod access grant ann / admin
 refuses "unknown permission" synod access grant ann everything /
 refuses "PERMISSIONS is empty" synod access grant ann '' /app
 synod access grant ann admin /
-prints "no such user or role" synod access grant wbe read /app
+prints "no password, token or role has this name" synod access grant wbe read /app
 refuses "is not a wildcard" synod access grant ann none '/app/secret-*'
 refuses "is not a wildcard" synod access grant 'web-*' none /app
 refuses "ends with a space" synod access grant ann none '/app/secret '
