@@ -14,7 +14,9 @@ etcdctl put app/binary <binary
 etcdctl put -- /app -
 etcdctl put /empty ''
 etcdctl put "$hostile" $'two\n\n'
+etcdctl put --lease "$(etcdctl lease grant 3600 | cut -d' ' -f2)" /leased x
 again 'Migrating data' 1
+exits 3 synod stat /leased
 synod get /app/binary | cmp - binary
 expect '^-$' synod get /app
 synod get /empty | cmp - /dev/null
