@@ -1082,7 +1082,7 @@ struct synod_event {
 	/* CHANGES: the last revision continues in the next event.  STATE: the state continues if
 	 * the next event is a STATE of the same revision; otherwise it starts again. */
 	bool more;
-	bool compacted; /* STATE: changes were missed because the history was trimmed */
+	bool compacted; /* STATE: changes were missed (trimmed, restore, permissions) */
 	const struct synod_change *changes;
 	size_t change_count;
 	const struct synod_node *nodes; /* each with its full path and stat */

@@ -62,8 +62,8 @@ take_state(struct follow *follow, const struct synod_event *event)
 		return 0;
 	if (event->compacted)
 		cli_warn(follow->cli->words[0],
-		         "changes were missed because the history was trimmed or permissions "
-		         "changed; continuing from the current state");
+		         "changes were missed because the history was trimmed, permissions "
+		         "changed or the ensemble was restored; continuing from the current state");
 	if (follow->has_command) {
 		code = watch_command_state(&follow->command, state, event->compacted);
 	} else {

@@ -48,6 +48,10 @@ typedef void catalog_read_done(void *context, int error, const struct catalog_vi
 struct catalog_read *catalog_index_read(struct catalog_index *index, struct event_loop *loop,
                                         enum synod_consistency consistency, uint64_t at_least,
                                         catalog_read_done *done, void *context);
+/* The same for a lookup of instances.  After a restore it waits until they have had time to
+ * register again, or fails if there is no leader meanwhile. */
+typeof(catalog_index_read) catalog_index_look_up;
+bool catalog_index_delays_lookups(const struct catalog_index *index);
 void catalog_read_cancel(struct catalog_read *read); /* accepts NULL */
 
 /* Return the loop of a thread for long work on views (document.h), or NULL if it cannot start. */

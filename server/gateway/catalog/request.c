@@ -14,6 +14,7 @@ struct request {
 	struct exchange *exchange;
 	catalog_request_done *done;
 	void *context;
+	typeof(catalog_index_read) *start_read;
 	struct catalog_read *read;
 	uint64_t revision;
 	char user[ACCESS_NAME_MAX + 1];
@@ -80,15 +81,15 @@ on_user(void *context, const struct synod_result *result)
 	snprintf(request->user, sizeof request->user, "%s",
 	         result->node.data != NULL ? (const char *)result->node.data : "");
 	request->revision = result->revision;
-	request->read = catalog_index_read(client->options.catalog, client->loop, SYNOD_AT_LEAST,
-	                                   result->revision, on_view, request);
+	request->read = request->start_read(client->options.catalog, client->loop, SYNOD_AT_LEAST,
+	                                    result->revision, on_view, request);
 	exchange->work = request;
 	exchange->on_gone = on_gone;
 }
 
-void
-catalog_request_start(struct exchange *exchange, enum synod_consistency consistency,
-                      catalog_request_done *done, void *context)
+static void
+start(struct exchange *exchange, enum synod_consistency consistency, catalog_request_done *done,
+      void *context, typeof(catalog_index_read) *start_read)
 {
 	struct request *request = check_malloc(sizeof *request);
 	struct synod *synod = exchange_synod(exchange);
@@ -98,9 +99,24 @@ catalog_request_start(struct exchange *exchange, enum synod_consistency consiste
 	};
 	int error;
 
-	*request = (struct request){.exchange = exchange, .done = done, .context = context};
+	*request = (struct request){
+		.exchange = exchange, .done = done, .context = context, .start_read = start_read};
 	error = synod != NULL ? handle_call(synod, OP_ACCESS, "/", NULL, 0, &options, NULL)
 	                      : SYNOD_NO_MEMORY;
 	if (error != SYNOD_OK)
 		fail(request, error, NULL);
+}
+
+void
+catalog_request_start(struct exchange *exchange, enum synod_consistency consistency,
+                      catalog_request_done *done, void *context)
+{
+	start(exchange, consistency, done, context, catalog_index_read);
+}
+
+void
+catalog_lookup_start(struct exchange *exchange, enum synod_consistency consistency,
+                     catalog_request_done *done, void *context)
+{
+	start(exchange, consistency, done, context, catalog_index_look_up);
 }

@@ -25,4 +25,7 @@ typedef void catalog_request_done(struct exchange *exchange, const struct catalo
 void catalog_request_start(struct exchange *exchange, enum synod_consistency consistency,
                            catalog_request_done *done, void *context);
 
+/* The same for a lookup of instances: see catalog_index_look_up(). */
+typeof(catalog_request_start) catalog_lookup_start;
+
 #endif

@@ -95,7 +95,8 @@ look_up(struct dns *dns, struct dns_request *request)
 	const struct catalog_view *view = NULL;
 
 	request->catch_up_slot = readiness != NULL ? atomic_load(&readiness->catch_up_slot) : 0;
-	if (dns->subscription != NULL && request->catch_up_slot == dns->catch_up_slot)
+	if (dns->subscription != NULL && request->catch_up_slot == dns->catch_up_slot &&
+	    !catalog_index_delays_lookups(dns->options.catalog))
 		view = catalog_index_view(dns->options.catalog);
 	if (view != NULL || dns->request_count == REQUESTS_MAX) {
 		respond(request, view);
@@ -106,8 +107,8 @@ look_up(struct dns *dns, struct dns_request *request)
 	dns->request_count++;
 	if (request->peer.connection != NULL)
 		dns_tcp_hold(request->peer.connection);
-	request->read = catalog_index_read(dns->options.catalog, &dns->loop, SYNOD_LOCAL, 0,
-	                                   on_view, request);
+	request->read = catalog_index_look_up(dns->options.catalog, &dns->loop, SYNOD_LOCAL, 0,
+	                                      on_view, request);
 }
 
 void

@@ -414,5 +414,5 @@ resolve_get(struct exchange *exchange)
 	if (exchange->path[0] != '/' || !record_name_is_valid(exchange->path + 1))
 		exchange_fail(exchange, SYNOD_BAD_PATH, "invalid service name");
 	else
-		catalog_request_start(exchange, SYNOD_LINEARIZABLE, on_access, NULL);
+		catalog_lookup_start(exchange, SYNOD_LINEARIZABLE, on_access, NULL);
 }

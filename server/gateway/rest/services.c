@@ -226,7 +226,7 @@ list_instances(struct exchange *exchange, const struct catalog_document_type *ty
 	if (naming_check_name(service_name(exchange)) != NULL)
 		exchange_fail(exchange, SYNOD_BAD_PATH, "invalid service name");
 	else
-		catalog_request_start(exchange, SYNOD_LOCAL, on_access, (void *)type);
+		catalog_lookup_start(exchange, SYNOD_LOCAL, on_access, (void *)type);
 }
 
 void
@@ -341,7 +341,7 @@ on_services(void *exchange, const struct synod_result *result)
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
 		exchange_fail(exchange, result->error, result->message);
 	else
-		catalog_request_start(exchange, SYNOD_LOCAL, list_names, NULL);
+		catalog_lookup_start(exchange, SYNOD_LOCAL, list_names, NULL);
 }
 
 void

@@ -15,6 +15,10 @@
  *
  * Once the promise files exist, the member can be stopped at any point, and goes on at the next
  * start without --restore.
+ *
+ * The restored state lacks the instances of sessions, and those that are newer than the backup.
+ * Their programs and agents register them again within about a second of the first election.  Until
+ * then, the gateways delay lookups, because their callers would take an empty result for the truth.
  */
 #ifndef SERVER_MEMBER_RESTORING_H
 #define SERVER_MEMBER_RESTORING_H
@@ -31,6 +35,8 @@ struct restoring {
 	uint64_t vote_ms; /* as in the file */
 	bool is_agreed;
 	bool has_vote_file;
+	/* When the delay of lookups ends; 0: there is none. */
+	uint64_t lookups_from_ms;
 	struct restore_report reports[PAXOS_VOTERS_MAX]; /* of the founders, by id from 1 */
 };
 
@@ -46,10 +52,16 @@ int restoring_resume(struct member *member, char *why);
 /* Read the origin of the opened database. */
 int restoring_load(struct member *member, const struct opened *opened, char *why);
 
+/* Begin the delay of lookups if it is needed.  Call it once the ensemble's id has been read. */
+void restoring_delay_lookups(struct member *member);
+
 /* ---- in the member's strand ---- */
 
 /* Must the member stay out of Paxos? */
 bool restoring_is_pending(const struct member *member);
+
+/* End the delay of lookups when it is due. */
+void restoring_tick(struct member *member);
 
 /* Report to PEER.  Call it before anything else is sent on the new link. */
 void restoring_on_up(struct member *member, uint64_t peer);

@@ -9,6 +9,8 @@ ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
+# shellcheck source=tests/support/dns.sh
+. tests/support/dns.sh
 
 next_token() {
 	synod lock /locks/counter -- printenv SYNOD_LOCK_TOKEN
@@ -30,6 +32,33 @@ all_agree() {
 # The token of the waiting lease, once it holds the lock.
 token_of_waiter() {
 	member_curl a ann "/v1/locks/app/lock?lease=$waiter&wait=30" -f -X PUT | grep -o '"token": *[0-9]*' | tr -dc 0-9
+}
+
+# answered_at NAME COMMAND...: stores the time of the command's first success.
+answered_at() {
+	until_true "${@:2}"
+	date +%s%3N >"$out/answered-$1"
+}
+
+dns_answers() {
+	[ "$(dns_ask a web.service)" = NXDOMAIN ]
+}
+
+# The first lookups wait until instances have had time to register again.
+lookups_are_delayed() {
+	local name from_ms clients=()
+	answered_at dns dns_answers &
+	clients+=($!)
+	for name in services/web health/service/web; do
+		answered_at "${name%%/*}" member_curl a admin "/v1/$name" -f &
+		clients+=($!)
+	done
+	wait "${clients[@]}"
+	until_true has "$ENSEMBLE_DIR/a.log" 'serving lookups'
+	from_ms=$(date -d "$(awk '/serving lookups/ { print $1 }' "$ENSEMBLE_DIR/a.log")" +%s%3N)
+	for name in dns services health; do
+		[ "$(cat "$out/answered-$name")" -ge "$from_ms" ] || fail "the lookup '$name' was not delayed"
+	done
 }
 
 remaining_ms() {
@@ -74,12 +103,17 @@ spawned+=("$pid")
 left=$(remaining_ms "$lost")
 until_true was_renewed "$lost"
 token=$(next_token)
+spawn watcher watch --initial /app/leased
+spawned+=("$pid")
+until_true has "$out/watcher" state
 
 destroy_ensemble
 for name in a b c; do
 	member_start "$name" --restore "$out/backup"
 done
+lookups_are_delayed
 all_agree
+until_true has "$out/watcher" 'the ensemble was restored'
 granted=$(token_of_waiter)
 [ "$granted" -gt "$token" ] || fail "the waiting lease got token $granted after the restore, not one above $token"
 ends 6 "$holder"
@@ -91,6 +125,11 @@ kill -0 "$keeper" || fail "the client gave up a lease that the backup has: $(cat
 as_user ann exits 1 synod put /elsewhere x 2>"$out/denied"
 has "$out/denied" DENIED || fail "access control is off after the restore: $(cat "$out/denied")"
 token=$(next_token)
+member_stop a
+member_start a
+until_true member_curl a admin /v1/services/web -f
+all_agree
+[ "$(grep -c 'serving lookups' "$ENSEMBLE_DIR/a.log")" = 1 ] || fail "an ordinary restart delayed the lookups"
 
 # The same backup again.  The first member waits for a majority, also across a restart without --restore.
 destroy_ensemble

@@ -27,9 +27,9 @@ list(struct exchange *exchange, enum listing_kind kind, const char *subject)
 	}
 	listing = consul_listing_new(exchange, kind);
 	if (listing != NULL)
-		catalog_request_start(exchange,
-		                      consul_read_options(exchange, NULL, NULL).consistency,
-		                      on_access, listing);
+		catalog_lookup_start(exchange,
+		                     consul_read_options(exchange, NULL, NULL).consistency,
+		                     on_access, listing);
 }
 
 void
