@@ -205,6 +205,9 @@ say_losses(const struct member_options *options, const struct recovery *recovery
 	     newest);
 	if (recovery->extraction == EXTRACTION_WITHOUT_SESSIONS)
 		puts("  - all leases, with their nodes, because the table of sessions is damaged");
+	if (recovery->extraction == EXTRACTION_WITHOUT_VERSIONS)
+		puts("  - the stored versions, which are damaged, and possibly a rollback in the\n"
+		     "    last slots; afterwards, check the subtrees with `synod versions`");
 	puts("  - all sessions, with their locks and ephemeral nodes; clients open new sessions\n"
 	     "  - the change history (synod log)\n"
 	     "\n"

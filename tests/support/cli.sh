@@ -68,6 +68,15 @@ flip() {
 	printf "\\x$(printf %02x $((byte ^ 16)))" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 
+# flip_root_page DATABASE TABLE: one bit in the root page of this table or index.
+flip_root_page() {
+	local page
+	page=$(python3 -c 'import sqlite3, sys
+database = sqlite3.connect(f"file:{sys.argv[1]}?immutable=1", uri=True)
+print(*database.execute("SELECT rootpage FROM sqlite_schema WHERE name = ?", sys.argv[2:]).fetchone())' "$1" "$2")
+	flip "$1" $(((page - 1) * 4096 + 2000))
+}
+
 # has FILE PATTERN
 has() {
 	grep -qs -e "$2" "$1"

@@ -165,7 +165,10 @@ open_for_recovery(struct member *member, struct opened *opened, char *why)
 		if (opened->extraction == EXTRACTION_NONE)
 			opened->extraction = EXTRACTION_COMPLETE;
 	}
-	if (error ? error != SYNOD_CORRUPT : opened->extraction != EXTRACTION_WITHOUT_SESSIONS)
+	bool has_losses = opened->extraction == EXTRACTION_WITHOUT_SESSIONS ||
+	                  opened->extraction == EXTRACTION_WITHOUT_VERSIONS;
+
+	if (error ? error != SYNOD_CORRUPT : !has_losses)
 		return error;
 	if (startup_is_journal_trimmed(member))
 		return error ? refuse_damage(

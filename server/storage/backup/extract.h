@@ -4,6 +4,7 @@
  * Unused pages, indexes and the change history are not read, and the state hash proves that the
  * copy lacks nothing else.  If the sessions are unreadable, the hash cannot match, and every other
  * table must be readable instead.  The owners of nodes then become sessions for the restore to end.
+ * Unreadable stored versions are dropped under the same condition.
  */
 #ifndef SERVER_STORAGE_BACKUP_EXTRACT_H
 #define SERVER_STORAGE_BACKUP_EXTRACT_H
@@ -14,7 +15,8 @@ enum extraction {
 	EXTRACTION_NONE,
 	EXTRACTION_COMPLETE,
 	EXTRACTION_WITHOUT_SESSIONS, /* and without leases; later commands cannot be applied */
-	EXTRACTION_FROM_JOURNAL,     /* no rows were copied, and the journal has every command */
+	EXTRACTION_WITHOUT_VERSIONS,
+	EXTRACTION_FROM_JOURNAL, /* no rows were copied, and the journal has every command */
 };
 
 /* Read all pages of DATABASE, and return true if one is damaged. */

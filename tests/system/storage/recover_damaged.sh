@@ -22,13 +22,9 @@ recover() {
 
 # damage TABLE: start again from the intact directory, and change the root page of this table or index.
 damage() {
-	local page
 	rm -r "$data"
 	cp -a "$out/intact" "$data"
-	page=$(python3 -c 'import sqlite3, sys
-database = sqlite3.connect(f"file:{sys.argv[1]}?immutable=1", uri=True)
-print(*database.execute("SELECT rootpage FROM sqlite_schema WHERE name = ?", sys.argv[2:]).fetchone())' "$data/namespace.db" "$1")
-	flip "$data/namespace.db" $(((page - 1) * 4096 + 2000))
+	flip_root_page "$data/namespace.db" "$1"
 }
 
 # The journal of a restored member starts after the backup, so it cannot rebuild the database.
@@ -40,6 +36,12 @@ head -c 50000 /dev/urandom >"$out/large"
 setup_synod -q set -p /data/large --file "$out/large"
 setup_synod -q set /data/small value
 setup_synod -q create /leased x --lease "$(setup_synod lease grant 3600)"
+setup_synod -q versions keep /config
+old=$(setup_synod --json put -p /config/host db1 | jq .revision)
+setup_synod -q put /config/host db2
+setup_synod -q queue put /jobs job
+# shellcheck disable=SC2016 # for the command's shell
+exits 1 setup_synod queue work --once /jobs -- sh -c 'echo "$SYNOD_CLAIM"; false' >"$out/claim"
 member_stop a
 cp -a "$data" "$out/intact"
 
@@ -54,8 +56,39 @@ recover --yes || fail "$(cat "$out/recover")"
 has "$out/recover" 'its nodes are intact'
 start
 [ "$(synod get /data/last)" = acknowledged ] || fail "the last write is lost"
+[ "$(synod get /config/host --at "$old")" = db1 ] || fail "the stored versions are lost"
 synod backup "$out/new.db"
 member_stop a
+
+# Damaged versions cost no node and no write, and new ones are stored afterwards.
+for table in version version_scope; do
+	damage "$table"
+	if [ "$table" = version ]; then
+		start
+		setup_synod -q set /data/small acknowledged
+		refuses 7 'stored data is corrupt' get --timeout 3 /config/host --at "$old"
+		member_kill a
+	fi
+	recover --yes || fail "$table: $(cat "$out/recover")"
+	has "$out/recover" 'the stored versions, which are damaged'
+	start
+	if [ "$table" = version ]; then
+		[ "$(synod get /data/small)" = acknowledged ] || fail "the last write is lost"
+	else
+		synod -q versions keep /config
+	fi
+	refuses 1 'begin at revision' rollback /config --to "$old"
+	good=$(synod --json put /config/other value | jq .revision)
+	synod -q delete -r /config
+	synod -q rollback /config --to "$good"
+	[ "$(synod get /config/host)" = db2 ] || fail "the rollback has not restored /config/host"
+	exits 6 synod txn <<<"put /result stale ; ack $(cat "$out/claim")"
+	# shellcheck disable=SC2016 # for the command's shell
+	synod queue work --once /jobs -- sh -c 'echo "put /result $SYNOD_DELIVERIES ; ack $SYNOD_CLAIM" | "$0" txn' "$SYNOD_BIN/synod"
+	[ "$(synod get /result)" = 2 ] || fail "the item was not delivered again"
+	synod backup --force "$out/new.db"
+	member_stop a
+done
 
 # The member needs these to start.  The table `cut` is empty.
 for table in change cut session; do
