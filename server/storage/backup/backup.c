@@ -340,10 +340,28 @@ flush_deferred(sqlite3 *db, const char *path, char *why)
 	return error;
 }
 
+/* Free pages still have deleted and forgotten values.  The commit of a full auto-vacuum removes
+ * them in linear time, which an incremental one does not. */
+static int
+remove_free_pages(const char *path, char *why)
+{
+	static const char sql[] = "COMMIT; PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF;"
+				  "PRAGMA auto_vacuum=FULL; PRAGMA auto_vacuum=INCREMENTAL";
+	sqlite3 *db = NULL;
+	int error = backup_open(path, NULL, SQLITE_OPEN_READWRITE, &db, why);
+
+	if (!error && sqlite3_exec(db, sql, NULL, NULL, NULL) != SQLITE_OK)
+		error = backup_fault(db, path, sqlite3_errcode(db), why);
+	sqlite3_close(db);
+	return error;
+}
+
 int
 backup_complete(const char *path, struct backup_facts *facts, char *why)
 {
-	return backup_complete_in(path, NULL, facts, why);
+	int error = backup_complete_in(path, NULL, facts, why);
+
+	return error ? error : remove_free_pages(path, why);
 }
 
 int

@@ -13,9 +13,12 @@ write_filler() {
 	setup_synod -q put /filler <"$ENSEMBLE_DIR/filler"
 }
 
-backup_has_shrunk() {
-	synod -q backup --force "$backup" || fail "backup"
-	[ "$(stat -c %s "$backup")" -lt $((20 << 20)) ]
+# Each commit in the WAL has the number of pages of the database.
+wal_has_shrunk() {
+	python3 -c 'import sys
+wal = open(sys.argv[1], "rb").read()
+pages = [int.from_bytes(wal[at + 4:at + 8]) for at in range(32, len(wal), 4120) if wal[at + 8:at + 16] == wal[16:24]]
+sys.exit(not any(0 < count < (20 << 20) // 4096 for count in pages))' "$ENSEMBLE_DIR/a/namespace.db-wal"
 }
 
 # The file gets shorter at a checkpoint, and only writes bring one about.
@@ -36,9 +39,10 @@ agree
 event "a large delete"
 state delete_bulk
 # At first the WAL still has pages that lie beyond the new end of the database.
-until backup_has_shrunk; do
+until wal_has_shrunk; do
 	for _ in 1 2 3 4; do write_filler; done
 done
+synod -q backup "$backup"
 state save shrunk
 add_member d voter
 check d
