@@ -853,6 +853,9 @@ enum synod_old_state {
 	SYNOD_OLD_ABSENT = 0, /* only with only_differences: the node was created later */
 	SYNOD_OLD_EXISTS = 1,
 	SYNOD_OLD_GONE = 2, /* unknown: it was trimmed or forgotten */
+	/* Only with only_differences: a TTL node, a container or Consul flags at this path have
+	 * changed since.  This can follow another entry for the path, even beyond the limit. */
+	SYNOD_OLD_UNVERSIONED = 3,
 };
 
 /* A versioned node at a past revision. */

@@ -148,6 +148,23 @@ is_present_sync_list(const struct synod_old_node *node)
 	       slice_equal(path_name(slice_of(node->path)), slice_of(FILES_SYNC_NAME));
 }
 
+/* Report NODE in the step for its path, or else in a new one at END.  Return the new end. */
+static struct rollback_step *
+add_unversioned(struct rollback *plan, const struct synod_old_node *node, struct rollback_step *end)
+{
+	static const char reason[] =
+		"a TTL node, a container or Consul flags have changed here, and are not restored";
+	struct rollback_step *step = find_step(plan, slice_of(node->path));
+
+	if (step != nullptr && step->reason == nullptr) {
+		step->reason = reason;
+		return end;
+	}
+	*end = (struct rollback_step){.node = node, .action = ROLLBACK_KEEP, .reason = reason};
+	plan->counts[ROLLBACK_KEEP]++;
+	return end + 1;
+}
+
 static void
 decide_all(struct rollback *plan, const struct synod_past *past, unsigned flags)
 {
@@ -155,7 +172,7 @@ decide_all(struct rollback *plan, const struct synod_past *past, unsigned flags)
 	for (size_t i = 0; i < past->node_count; i++) {
 		if (is_present_sync_list(&past->nodes[i]))
 			plan->has_sync = true;
-		else
+		else if (past->nodes[i].state != SYNOD_OLD_UNVERSIONED)
 			plan->steps[plan->count++].node = &past->nodes[i];
 	}
 	qsort(plan->steps, plan->count, sizeof *plan->steps, compare_steps);
@@ -164,6 +181,12 @@ decide_all(struct rollback *plan, const struct synod_past *past, unsigned flags)
 		inform_ancestors(plan, &plan->steps[i]);
 		plan->counts[plan->steps[i].action]++;
 	}
+	struct rollback_step *end = plan->steps + plan->count;
+
+	for (size_t i = 0; i < past->node_count; i++)
+		if (past->nodes[i].state == SYNOD_OLD_UNVERSIONED)
+			end = add_unversioned(plan, &past->nodes[i], end);
+	plan->count = (size_t)(end - plan->steps);
 }
 
 /* ---- the transaction ---- */

@@ -47,7 +47,7 @@ struct rollback_step {
 };
 
 struct rollback {
-	struct rollback_step *steps; /* each before what is below it */
+	struct rollback_step *steps; /* each write before those below it */
 	size_t count;
 	size_t counts[ROLLBACK_ACTIONS];
 	size_t write_count;

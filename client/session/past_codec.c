@@ -7,7 +7,7 @@
 constexpr size_t ITEM_SIZE_MIN = 8; /* bytes: a count that promises more items is wrong */
 
 static_assert((int)SYNOD_OLD_ABSENT == OLD_ABSENT && (int)SYNOD_OLD_EXISTS == OLD_EXISTS &&
-              (int)SYNOD_OLD_GONE == OLD_GONE);
+              (int)SYNOD_OLD_GONE == OLD_GONE && (int)SYNOD_OLD_UNVERSIONED == OLD_UNVERSIONED);
 
 static bool
 field_bool(struct fields *fields)
@@ -49,7 +49,7 @@ read_old_node(struct arena *arena, struct cursor *cursor, struct synod_old_node 
 	struct fields fields = fields_enter(cursor, 9);
 
 	*node = (struct synod_old_node){.path = arena_copy(arena, field_string(&fields))};
-	node->state = (enum synod_old_state)field_number(&fields, OLD_GONE);
+	node->state = (enum synod_old_state)field_number(&fields, OLD_UNVERSIONED);
 	node->data = field_data(arena, &fields, &node->size);
 	node->created = field_u64(&fields);
 	node->modified = field_u64(&fields);

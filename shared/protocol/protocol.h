@@ -469,7 +469,8 @@ struct change {
 enum old_state {
 	OLD_ABSENT = 0,
 	OLD_EXISTS = 1,
-	OLD_GONE = 2, /* trimmed or forgotten */
+	OLD_GONE = 2,        /* trimmed or forgotten */
+	OLD_UNVERSIONED = 3, /* a TTL node, a container or Consul flags have changed since */
 };
 
 /* What a watch is about. */

@@ -156,7 +156,7 @@ print_step(const struct attempt *attempt, const struct rollback_step *step)
 	if (step->reason != nullptr)
 		printf(": %s", step->reason);
 	putchar('\n');
-	if (attempt->present == nullptr)
+	if (attempt->present == nullptr || step->action == ROLLBACK_KEEP)
 		return;
 	const struct synod_old_node *now = past_find(attempt->present, step->node->path);
 

@@ -127,12 +127,12 @@ roll_back(struct request *request)
 	if (!has_failed(exchange, error, result) &&
 	    exchange_number(exchange, "if_revision", result->revision, &request->since)) {
 		const struct synod_past *past = result->past;
-		const struct synod_past own = {.nodes = past->nodes,
-		                               .node_count =
-		                                       past->node_count > 0 &&
-		                                       strcmp(past->nodes[0].path, path) == 0};
+		struct synod_past own = {.nodes = past->nodes};
 		const struct synod_result node = {.revision = result->revision, .past = &own};
 
+		while (own.node_count < past->node_count &&
+		       strcmp(past->nodes[own.node_count].path, path) == 0)
+			own.node_count++;
 		if (request->since > result->revision)
 			exchange_fail(exchange, SYNOD_BAD_ARGUMENT, "if_revision is in the future");
 		else if (past->node_count == 0 && history_lacks_path(request->synod, path))

@@ -18,6 +18,7 @@ struct walk {
 	const struct operation *operation;
 	struct query_page page;
 	struct old_node node;
+	struct version_row gap;
 	struct buffer parent, name, path; /* the current one */
 	struct buffer last;               /* the last path that was visited and may be shown */
 	bool is_full;
@@ -45,11 +46,26 @@ differs_from_present(const struct namespace *namespace, const struct old_node *n
 	       !slice_equal(node->value.data, node_data(node->live));
 }
 
+/* Has a TTL node, a container or Consul flags at PATH changed?  What began later matters only if
+ * it is still there, or may be the flags of a node that is restored. */
+static int
+find_unversioned(struct walk *walk, struct slice path, bool *has_changed)
+{
+	const struct node *live = walk->node.live;
+	uint64_t revision = walk->operation->as_of;
+	int error = version_row_find_gap(walk->namespace, path, revision, &walk->gap);
+
+	*has_changed =
+		(live != nullptr && scope_omits(&live->stat) && live->stat.modified > revision) ||
+		(walk->gap.id != 0 &&
+	         (walk->gap.replaced.created <= revision || walk->node.state == OLD_EXISTS));
+	return error == SYNOD_OK ? meter_charge(walk->namespace, METER_COST_QUERY, 0) : error;
+}
+
 static void
-pack_node(const struct walk *walk, struct slice path)
+pack_node(const struct walk *walk, struct slice path, const struct old_node *node)
 {
 	struct buffer *out = &walk->namespace->items;
-	const struct old_node *node = &walk->node;
 	struct version_state value =
 		node->state == OLD_EXISTS ? node->value : (struct version_state){};
 
@@ -77,7 +93,7 @@ visit(struct walk *walk, struct slice path)
 	struct namespace *namespace = walk->namespace;
 	const struct operation *operation = walk->operation;
 	bool needs_data = (operation->flags & OP_WITH_DATA) != 0 || operation->only_differences;
-	bool is_wanted = false, may_see;
+	bool is_wanted = false, is_unversioned = false, may_see;
 	size_t start = namespace->items.size;
 	int error = query_may_see(namespace, operation->path, path, &may_see);
 
@@ -87,15 +103,21 @@ visit(struct walk *walk, struct slice path)
 			error == SYNOD_OK &&
 			(operation->only_differences ? differs_from_present(namespace, &walk->node)
 		                                     : walk->node.state != OLD_ABSENT);
+		if (error == SYNOD_OK && operation->only_differences)
+			error = find_unversioned(walk, path, &is_unversioned);
 	}
 	if (error != SYNOD_OK || !may_see) {
-		walk->page.is_partial |= is_wanted;
+		walk->page.is_partial |= is_wanted || is_unversioned;
 		return error;
 	}
-	if (is_wanted) {
-		pack_node(walk, path);
+	if (is_wanted)
+		pack_node(walk, path, &walk->node);
+	if (is_unversioned)
+		pack_node(walk, path,
+		          &(struct old_node){.state = OLD_UNVERSIONED, .live = walk->node.live});
+	if (is_wanted || is_unversioned)
 		walk->is_full = !query_page_add(namespace, operation, &walk->page, start);
-	}
+	walk->page.count += is_wanted && is_unversioned && !walk->is_full;
 	if (!walk->is_full)
 		set(&walk->last, path, "");
 	walk->is_full |= query_has_worked_enough(namespace);
@@ -225,7 +247,7 @@ read_one(struct walk *walk, struct answer *answer)
 	if (walk->node.state == OLD_GONE)
 		return answer_error(answer, SYNOD_COMPACTED,
 		                    "the state of this node in that revision is not kept");
-	pack_node(walk, operation->path);
+	pack_node(walk, operation->path, &walk->node);
 	walk->page.count = 1;
 	return SYNOD_OK;
 }
@@ -260,6 +282,7 @@ op_read_at(struct namespace *namespace, const struct operation *operation, struc
 		                  walk.is_full ? buffer_slice(&walk.last) : (struct slice){}, floor,
 		                  answer);
 	buffer_fini(&walk.node.row.storage);
+	buffer_fini(&walk.gap.storage);
 	buffer_fini(&walk.parent);
 	buffer_fini(&walk.name);
 	buffer_fini(&walk.path);

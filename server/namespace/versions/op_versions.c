@@ -66,7 +66,7 @@ step(struct namespace *namespace, struct version_scan *scan, struct slice top, s
 	if (error == SYNOD_OK)
 		error = meter_on_row(namespace, METER_COST_ROW, path->size, 0);
 	if (error != SYNOD_OK || scan->id == 0 || scan->kind == VERSION_CUT ||
-	    !path_is_within(*path, top))
+	    scan->kind == VERSION_GAP || !path_is_within(*path, top))
 		*path = (struct slice){};
 	return error;
 }

@@ -10,6 +10,7 @@
 #include "server/namespace/state.h"
 #include "server/namespace/tree/node.h"
 #include "server/namespace/versions/scopes.h"
+#include "shared/protocol/kv_key.h"
 #include "shared/protocol/path.h"
 
 constexpr unsigned READING = ACCESS_READ | ACCESS_HISTORY;
@@ -60,7 +61,8 @@ query_has_pending_cut(struct namespace *namespace, struct slice path, uint64_t s
 
 	for (size_t i = 0; i < namespace->cuts.count && error == SYNOD_OK && row.id == 0; i++) {
 		const struct cut *cut = &namespace->cuts.cuts[i];
-		struct slice top = {(const uint8_t *)cut->path, cut->path_size};
+		struct slice top = kv_governing_path(
+			(struct slice){(const uint8_t *)cut->path, cut->path_size});
 		uint64_t id = version_id_of_cut(cut->id);
 
 		if (cut->revision > since &&
@@ -159,7 +161,7 @@ bool
 query_page_add(struct namespace *namespace, const struct operation *operation,
                struct query_page *page, size_t start)
 {
-	if (page->count == (operation->limit > 0 ? operation->limit : LIST_LIMIT_MAX) ||
+	if (page->count >= (operation->limit > 0 ? operation->limit : LIST_LIMIT_MAX) ||
 	    (page->count > 0 && namespace->items.size > namespace->options.page_bytes)) {
 		namespace->items.size = start;
 		return false;

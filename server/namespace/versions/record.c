@@ -6,6 +6,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "server/namespace/acl/table.h"
 #include "server/namespace/session/client_record.h"
@@ -14,6 +15,7 @@
 #include "server/namespace/versions/row.h"
 #include "server/namespace/versions/scopes.h"
 #include "shared/base/array.h"
+#include "shared/protocol/kv_key.h"
 #include "shared/protocol/path.h"
 
 /* One path may have so many rows, and this fraction of its scope's size. */
@@ -29,6 +31,7 @@ constexpr uint64_t TRIM_BYTES = 4 << 20;
 struct version_note {
 	size_t order;
 	uint64_t cut; /* not 0: the note is about this tombstone */
+	uint64_t gap; /* not 0: a TTL node, a container or flags, created in this revision */
 	bool was_versioned, is_restricted;
 	struct version_state state;
 	struct slice path;
@@ -36,6 +39,20 @@ struct version_note {
 };
 
 /* ---- notes ---- */
+
+static bool
+is_flags(struct slice path)
+{
+	return path_is_within(path, slice_of(KV_METADATA_PATH)) &&
+	       slice_equal(path_name(path), slice_of(KV_FLAGS));
+}
+
+/* Return PATH or, if it has Consul flags, the path of their key. */
+static struct slice
+subject_of(struct slice path)
+{
+	return is_flags(path) ? kv_governing_path(path_parent(path)) : path;
+}
 
 /* Return true if the ACL of an existing node at or above PATH denies READ to some user. */
 static bool
@@ -67,7 +84,8 @@ add_note(struct namespace *namespace, struct slice path, struct version_state st
 	struct version_note *note = check_malloc(size);
 
 	*note = (struct version_note){.order = versions->note_count,
-	                              .is_restricted = is_hidden_by_acl(namespace, path),
+	                              .is_restricted =
+	                                      is_hidden_by_acl(namespace, subject_of(path)),
 	                              .state = state,
 	                              .path = {note->bytes, path.size}};
 	memcpy(note->bytes, path.bytes, path.size);
@@ -84,14 +102,19 @@ add_note(struct namespace *namespace, struct slice path, struct version_state st
 void
 versions_note(struct namespace *namespace, const struct node *node)
 {
-	if (scope_covering(namespace, node_path(node)) == nullptr ||
+	if (scope_covering(namespace, subject_of(node_path(node))) == nullptr ||
 	    (node->exists && node->stat.modified == revision_of_command(namespace)))
 		return;
 	bool is_versioned = node->exists && scope_admits(namespace, &node->stat);
 	struct version_state state = is_versioned ? version_state_of(&node->stat, node_data(node))
 	                                          : (struct version_state){};
+	struct version_note *note = add_note(namespace, node_path(node), state);
 
-	add_note(namespace, node_path(node), state)->was_versioned = is_versioned;
+	note->was_versioned = is_versioned;
+	if (is_flags(note->path))
+		note->gap = node->exists ? node->stat.created : revision_of_command(namespace);
+	else if (node->exists && scope_omits(&node->stat))
+		note->gap = node->stat.created;
 }
 
 void
@@ -99,7 +122,7 @@ versions_note_cut(struct namespace *namespace, struct slice path, uint64_t id)
 {
 	uint64_t floor;
 
-	if (scopes_overlap(namespace, path, &floor))
+	if (scopes_overlap(namespace, kv_governing_path(path), &floor))
 		add_note(namespace, path, (struct version_state){})->cut = id;
 }
 
@@ -201,6 +224,28 @@ append(struct namespace *namespace, struct version_scope *scope, struct version_
 	return version_row_insert(namespace, row);
 }
 
+/* Replace the gap of PATH by one that also covers the revisions from CREATED to that of ROW. */
+static int
+record_gap(struct namespace *namespace, struct slice path, uint64_t created, struct version_row row)
+{
+	struct version_row old = {};
+	int error = version_row_find_gap(namespace, path, 0, &old);
+
+	row.kind = VERSION_GAP;
+	row.path = path;
+	row.author = (struct version_author){.time_ms = row.author.time_ms};
+	row.replaced = (struct version_state){.created = created};
+	if (error == SYNOD_OK && old.id != 0) {
+		row.revision = MAX(row.revision, old.revision);
+		row.author.time_ms = MAX(row.author.time_ms, old.author.time_ms);
+		row.replaced.created = MIN(created, old.replaced.created);
+		row.is_restricted |= old.is_restricted;
+		error = version_row_delete(namespace, &old);
+	}
+	buffer_fini(&old.storage);
+	return error == SYNOD_OK ? append(namespace, scope_covering(namespace, path), &row) : error;
+}
+
 static struct version_author
 author_of_command(struct namespace *namespace)
 {
@@ -241,12 +286,17 @@ needs_limiting(const struct version_row *row, const struct node_stat *after, uin
 static int
 record_change(struct namespace *namespace, const struct version_note *note, struct version_row row)
 {
+	if (is_flags(note->path))
+		return record_gap(namespace, subject_of(note->path), note->gap, row);
 	struct version_scope *scope = scope_covering(namespace, note->path);
 	uint64_t share = scope->size_max / PATH_SHARE;
 	struct node *node;
 	int error = node_find(namespace, note->path, &node);
 	bool is_versioned = node != nullptr && scope_admits(namespace, &node->stat);
 
+	if (error == SYNOD_OK && note->gap != 0 &&
+	    (node == nullptr || !scope_omits(&node->stat) || node->stat.created != note->gap))
+		error = record_gap(namespace, note->path, note->gap, row);
 	if (error != SYNOD_OK || (!is_versioned && !note->was_versioned))
 		return error;
 	row.path = note->path;
@@ -367,15 +417,34 @@ correct_successor(struct namespace *namespace, struct slice path, uint64_t revis
 	return error;
 }
 
+/* A tombstone above all flags has no row. */
+static int
+record_purged_gap(struct namespace *namespace, const struct cut *cut, const struct state_item *node)
+{
+	uint64_t id = version_id_of_cut(cut->id);
+	struct version_row row = {};
+	int error = version_row_find(namespace, id, id, false, &row);
+
+	if (error == SYNOD_OK && row.id != 0)
+		error = find_hiding_row(namespace, cut, node->path, &row.is_restricted);
+	if (error == SYNOD_OK && row.id != 0)
+		error = record_gap(namespace, subject_of(node->path), node->stat.created, row);
+	buffer_fini(&row.storage);
+	return error;
+}
+
 int
 versions_on_purge(struct namespace *namespace, const struct cut *cut, const struct state_item *node)
 {
-	struct version_scope *scope = scope_covering(namespace, node->path);
+	struct version_scope *scope = scope_covering(namespace, subject_of(node->path));
 	struct version_row row = {};
 
+	if (scope == nullptr || cut->revision <= scope->floor)
+		return SYNOD_OK;
+	if (is_flags(node->path) || scope_omits(&node->stat))
+		return record_purged_gap(namespace, cut, node);
 	/* A node that the command of the cut had changed has its row already. */
-	if (scope == nullptr || cut->revision <= scope->floor ||
-	    node->stat.modified == cut->revision || !scope_admits(namespace, &node->stat))
+	if (node->stat.modified == cut->revision || !scope_admits(namespace, &node->stat))
 		return SYNOD_OK;
 	int error = version_row_read(namespace, version_id_of_cut(cut->id), false, &row);
 

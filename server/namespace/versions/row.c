@@ -175,7 +175,7 @@ decode_row(struct namespace *namespace, sqlite3_stmt *statement, struct version_
 		data.bytes != nullptr ? facts.bytes + facts.size : nullptr, data.size};
 	row->id = column_u64(statement, COLUMN_ID);
 	row->revision = column_u64(statement, COLUMN_REVISION);
-	row->kind = (enum version_kind)(column_u64(statement, COLUMN_PLACE) >> KIND_SHIFT & 3);
+	row->kind = (enum version_kind)(column_u64(statement, COLUMN_PLACE) >> KIND_SHIFT & 7);
 	row->size = column_u64(statement, COLUMN_SIZE);
 	row->is_restricted = column_u64(statement, COLUMN_RESTRICTED) != 0;
 	return decode_facts(facts, row) ? SYNOD_OK
@@ -209,6 +209,22 @@ version_row_read(struct namespace *namespace, uint64_t id, bool with_data, struc
 	return error == SYNOD_OK && row->id == 0
 	               ? fault_corrupt(namespace, "a stored version is missing")
 	               : error;
+}
+
+int
+version_row_find_gap(struct namespace *namespace, struct slice path, uint64_t revision,
+                     struct version_row *row)
+{
+	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_NODE_GAP);
+	bool has_row;
+
+	bind_path(statement, 1, path);
+	bind_u64(statement, 3, revision);
+	int error = statement_step(namespace, STATEMENT_NODE_GAP, &has_row);
+
+	row->id = has_row ? column_u64(statement, 0) : 0;
+	statement_reset(namespace, STATEMENT_NODE_GAP);
+	return has_row ? version_row_read(namespace, row->id, false, row) : error;
 }
 
 int
@@ -286,7 +302,7 @@ version_scan_step(struct namespace *namespace, struct version_scan *scan)
 	scan->size = column_u64(statement, COLUMN_SIZE);
 	scan->at.revision = column_u64(statement, COLUMN_REVISION);
 	scan->at.place = column_u64(statement, COLUMN_PLACE);
-	scan->kind = (enum version_kind)(scan->at.place >> KIND_SHIFT & 3);
+	scan->kind = (enum version_kind)(scan->at.place >> KIND_SHIFT & 7);
 	if (scan->node.bytes == nullptr) {
 		buffer_clear(&scan->path);
 		path_of_row(&scan->path, statement);

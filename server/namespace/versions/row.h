@@ -10,6 +10,7 @@ enum version_kind {
 	VERSION_DELETED,
 	VERSION_WRITTEN,
 	VERSION_CREATED,
+	VERSION_GAP, /* the scans of one path skip it */
 };
 
 struct version_author {
@@ -67,6 +68,9 @@ version_id_of_cut(uint64_t cut)
 /* The same for the row ID, which an index has named. */
 [[nodiscard]] int version_row_read(struct namespace *namespace, uint64_t id, bool with_data,
                                    struct version_row *row);
+/* The same for the gap of PATH, if it is later than REVISION.  Otherwise row->id is 0. */
+[[nodiscard]] int version_row_find_gap(struct namespace *namespace, struct slice path,
+                                       uint64_t revision, struct version_row *row);
 [[nodiscard]] int version_row_is_restricted(struct namespace *namespace, struct slice path,
                                             bool *is_restricted);
 [[nodiscard]] int version_rows_load(struct namespace *namespace);

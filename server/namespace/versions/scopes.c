@@ -74,6 +74,12 @@ scope_admits(const struct namespace *namespace, const struct node_stat *stat)
 	       (stat->has_data || !lifetime_is_automatic(namespace, stat));
 }
 
+bool
+scope_omits(const struct node_stat *stat)
+{
+	return stat->kind == NODE_TTL || stat->kind == NODE_CONTAINER;
+}
+
 /* ---- changing ---- */
 
 static struct state_hash

@@ -23,5 +23,7 @@ void scope_end_change(struct namespace *namespace, struct version_scope *scope);
 
 /* Return true if a node with STAT has versions when it is in a scope. */
 bool scope_admits(const struct namespace *namespace, const struct node_stat *stat);
+/* Return true for a node that has no versions, although it belongs to no session or lease. */
+bool scope_omits(const struct node_stat *stat);
 
 #endif

@@ -12,6 +12,10 @@
  * Rows are removed in two ways.  A scope that exceeds its size loses its oldest rows, which raises
  * its floor.  A path that exceeds its share loses its own older rows, but never its newest one.
  *
+ * TTL nodes, containers and Consul flags have no versions.  So that a rollback can name them, a
+ * path has at most one row of the kind VERSION_GAP.  Its revision is the last in which such a node
+ * ended or the flags changed, and its `created` is the first in which one of them existed.
+ *
  * A node that a tombstone hides gets its row when it is purged (tree/cut.c).  Until then, a row of
  * the kind VERSION_CUT holds the author, and old reads there answer RETRY.
  */

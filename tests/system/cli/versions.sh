@@ -94,6 +94,7 @@ times_and_authors() {
 	says 0 synod log "$top/b"
 	said "^[0-9]* deleted  $top/b at 20.*Z by ann from 127"
 	says 0 synod log "$top/a"
+	TZ=WEST8 is a one --at "$(sed -n '1s/.* at \([^ ]*\) by .*/\1/p' "$out/said")"
 	said 'by ann from .* "job \\"7\\""$'
 	as_user ann synod --json log "$top/a" | jq -se 'map(.user) == ["admin", "ann"] and all(has("address") | not)'
 }
@@ -214,6 +215,42 @@ other_kinds() {
 	[ "$(cat "$out/files/box/item")" = x ]
 }
 
+# Each of these is named, also by -q, if it has changed since the revision.
+unversioned_changes() {
+	start unversioned
+	local name
+	put_key() { member_curl a admin "/v1/kv$top/$1?flags=$2" -f -X PUT -d "$3" >/dev/null; }
+	for name in same deleted changed only-flags many/key; do put_key "$name" 42 old; done
+	for name in ttl-same ttl-deleted ttl-written ttl-replaced many/ttl; do synod -q put "$top/$name" old --ttl 1h; done
+	synod -q create "$top/box" --container
+	synod -q put "$top/box/item" x
+	fill "$top/many" 600 v
+	fill "/consul/keys$top/many" 600 v
+	good=$(now)
+	put_key same 42 new
+	put_key changed 7 new
+	put_key only-flags 7 old
+	put_key a 7 new
+	put_key added 7 new
+	for name in ttl-written ttl-added ttl-brief; do synod -q put "$top/$name" new --ttl 1h; done
+	synod -q put "$top/ttl-replaced" new --persistent
+	for name in deleted ttl-deleted ttl-brief box many; do synod -q delete -r "$top/$name"; done
+	roll_back 0 -q
+	sed -n "s|^\(.*\) $top/\(.*\): a TTL node, a container or Consul flags.*|\1 \2|p" "$out/said" | LC_ALL=C sort | diff - <(
+		printf 'create %s\n' deleted many/key
+		printf 'delete %s\n' ttl-replaced
+		printf 'keep %s\n' box many/ttl only-flags ttl-added ttl-deleted ttl-written
+		printf 'update %s\n' a changed
+	)
+	is box/item x
+	is changed old
+	member_curl a admin "/v1/kv$top/same" -f | jq -e '.[0].Flags == 42'
+	member_curl a admin "/v1/rollback$top/changed?to=$good" -f -X POST | jq -e '.kept == 1'
+	good=$(now)
+	stops 0 '^0 created' synod rollback "$top" --to "$good"
+	exits 1 has "$out/said" TTL
+}
+
 later_sync() {
 	top=/config/sync
 	mkdir "$out/git"
@@ -310,6 +347,16 @@ forgetting() {
 	says 0 synod versions forget --force "$top"
 	is db/host db1 --at "$good"
 
+	# The pages of a long value become free pages.
+	printf 'long-secret %.0s' {1..2000} | synod -q put "$top/long"
+	synod -q backup "$out/before.db"
+	synod -q put "$top/long" replaced
+	synod -q versions forget "$top/long"
+	synod -q backup "$out/after.db"
+	has "$out/before.db" long-secret
+	exits 1 has "$out/after.db" long-secret
+	synod -q backup --verify "$out/after.db"
+
 	synod -q access disable
 	says 1 as_user ann synod versions forget "$top/a"
 	said 'erasing old values needs'
@@ -321,6 +368,7 @@ doctor_reports() {
 	said '^ok  */config: versions: .* of 64.0 MiB, back to revision'
 }
 
+ENSEMBLE_GATEWAYS=yes
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
 base=$ENSEMBLE_DIR out=$ENSEMBLE_DIR
@@ -328,7 +376,7 @@ synod -q create /config
 ensemble_user ann read,write,create,delete,history /config
 ensemble_user writer read,write,create,delete,watch /config
 ensemble_user auditor read,history /config
-parts_start restores_and_undoes times_and_authors permissions acls added_acl wrong_paths busy_node other_kinds later_sync large_deletions exceeded_size doctor_reports
+parts_start restores_and_undoes times_and_authors permissions acls added_acl wrong_paths busy_node other_kinds unversioned_changes later_sync large_deletions exceeded_size doctor_reports
 parts_wait
 parts=()
 parts_start forgetting

@@ -6,8 +6,9 @@
 #include "tests/unit/namespace/parties.h"
 #include "tests/unit/namespace/rules.h"
 
-#define ABSENT "(absent)"
-#define GONE   "(gone)"
+#define ABSENT      "(absent)"
+#define GONE        "(gone)"
+#define UNVERSIONED "(unversioned)"
 
 constexpr uint64_t MIB = 1 << 20;
 
@@ -63,12 +64,14 @@ append_text(struct buffer *out, struct slice text, const char *suffix)
 static void
 describe_node(struct buffer *out, struct fields *fields)
 {
+	static const char *const names[] = {
+		[OLD_ABSENT] = ABSENT, [OLD_GONE] = GONE, [OLD_UNVERSIONED] = UNVERSIONED};
+
 	append_text(out, field_string(fields), "=");
 	uint64_t state = field_u64(fields);
 	struct slice data = field_binary(fields);
 
-	append_text(out, state == OLD_EXISTS ? data : slice_of(state == OLD_GONE ? GONE : ABSENT),
-	            " ");
+	append_text(out, state == OLD_EXISTS ? data : slice_of(names[state]), " ");
 }
 
 /* Append "USER:+PATH=VALUE ", with ~ for a write and - for a deletion. */
@@ -279,6 +282,46 @@ differences_are_what_a_rollback_must_change(void **state)
 	                                                   .as_of = good,
 	                                                   .only_differences = true}),
 	                    "/c/added=" ABSENT " /c/changed=1 /c/deleted=1 ");
+}
+
+static void
+differences_name_what_has_no_versions(void **state)
+{
+	struct fixture *f = *state;
+	struct operation differences = {.op = OP_READ_AT,
+	                                .flags = OP_RECURSIVE,
+	                                .path = slice_of("/c"),
+	                                .limit = 1,
+	                                .only_differences = true};
+
+	store(f, "/c/key", "1");
+	store(f, "/c/t/a", "1");
+	store(f, "/consul/keys/c/t/a/!flags", "7");
+	store(f, "/consul/keys/c/t/b/!flags", "7");
+	assert_int_equal(write_kind(f, OP_CREATE, "/c/t/ttl", NODE_TTL, 0, 60000), SYNOD_OK);
+	assert_int_equal(write_kind(f, OP_CREATE, "/c/same", NODE_TTL, 0, 60000), SYNOD_OK);
+	assert_int_equal(write_kind(f, OP_CREATE, "/c/box", NODE_CONTAINER, 0, 0), SYNOD_OK);
+	differences.as_of = now(f);
+	store(f, "/c/key", "2");
+	store(f, "/consul/keys/c/key/!flags", "7");
+	remove_tree(f, "/c/t");
+	remove_tree(f, "/c/box");
+	for (unsigned i = 0; i < 3; i++) {
+		assert_int_equal(write_kind(f, OP_CREATE, "/c/brief", NODE_TTL, 0, 9000), SYNOD_OK);
+		remove_tree(f, "/c/brief");
+	}
+	collect_all(f);
+	commit(f);
+	crash(f);
+	assert_string_equal(pages_of(f, differences),
+	                    "/c/box=" UNVERSIONED " /c/key=1 /c/key=" UNVERSIONED " /c/t= /c/t/a=1 "
+	                    "/c/t/a=" UNVERSIONED " /c/t/b=" UNVERSIONED " /c/t/ttl=" UNVERSIONED
+	                    " ");
+	assert_string_equal(tree_at(f, "/c", differences.as_of), "/c= /c/key=1 /c/t= /c/t/a=1 ");
+	assert_string_equal(versions_of(f, "/c/box", OP_RECURSIVE), "");
+	assert_int_equal(number_of_sql(f, "SELECT count(*) FROM version WHERE name = 'brief'"), 1);
+	differences.as_of = now(f);
+	assert_string_equal(pages_of(f, differences), "");
 }
 
 static void
@@ -621,6 +664,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(every_past_state_can_be_read_after_a_restart),
 		TEST(differences_are_what_a_rollback_must_change),
+		TEST(differences_name_what_has_no_versions),
 		TEST(a_transaction_is_one_version_or_none),
 		TEST(a_change_of_kind_is_a_deletion_and_locks_leave_no_trace),
 		TEST(a_large_deletion_is_recorded_when_it_is_purged),
