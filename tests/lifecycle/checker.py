@@ -10,20 +10,12 @@ from urllib.parse import quote
 
 import synod
 from fixture import READER, REVOKED_CERTIFICATE
-from interfaces import ADMIN, Login, Mismatch, expect, pick
+from interfaces import ADMIN, Login, Mismatch, expect, pick, raises
 from model import CONTENDER_FIELDS, INSTANCE_FIELDS, NODE_FIELDS
 
 ROOTS = ("/app", "/scratch")
 KINDS = ("persistent", "ephemeral", "leased", "container", "ttl")
 CONSUL_STATUS = {"passing": "passing", "warning": "warning", "critical": "critical", "draining": "critical"}
-
-
-def raises(what, error, call, *arguments, **options):
-    try:
-        call(*arguments, **options)
-    except error:
-        return
-    raise Mismatch(f"{what}: succeeded, expected {error}")
 
 
 def json_data(record):
@@ -75,6 +67,8 @@ class Checker:
             return  # the same
         if name.startswith("versions_") and not self.model.versions:
             return  # below feature level 9
+        if name.startswith("claims_") and not self.model.job:
+            return  # the same
         if name.startswith("access_") and not self.ensemble.pki:
             return
         try:
@@ -139,6 +133,12 @@ class Checker:
 
     def versions_rollback(self, member):
         self.fixture.versions.check_rollback(member)
+
+    def claims_library(self, member):
+        self.fixture.claims.check_reads(member)
+
+    def claims_acknowledge(self, member):
+        self.fixture.claims.check_writes(member)
 
     def idempotency_http(self, member):
         for key, first in self.model.idempotent.items():
@@ -415,7 +415,7 @@ READS = ("nodes_cli", "nodes_library", "nodes_http", "nodes_watch", "history_cli
          "health_cli", "health_consul", "keys_consul", "sessions_consul",
          "access_rules", "access_cli", "access_library", "access_http", "access_consul",
          "zookeeper_nodes", "zookeeper_administrator", "zookeeper_acls", "zookeeper_acls_cli", "zookeeper_acls_http",
-         "versions_cli")
+         "versions_cli", "claims_library")
 LOCAL_READS = ("nodes_library", "services_http", "services_dns", "keys_consul", "access_http")
 WRITES = ("counters", "quota_enforced", "fencing_sessions", "fencing_http", "renewal_http", "renewal_consul",
-          "health_changes", "health_session", "zookeeper_session", "versions_rollback")
+          "health_changes", "health_session", "zookeeper_session", "versions_rollback", "claims_acknowledge")

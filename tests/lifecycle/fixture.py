@@ -6,6 +6,7 @@
     /kv         Consul keys, one of them locked by a Consul session
     /services   three services, registered through the library and through Consul's API
     /config     stored versions: versions.py
+    /queues     claims and a paused item: claims.py
     /zk         the nodes of a ZooKeeper client, some with ACLs: zookeeper_state.py
 
 The user ann (a certificate) owns most of it, and bob (a token) has a second session.  health.py adds the rest.
@@ -18,6 +19,7 @@ import subprocess
 import threading
 
 import synod
+from claims import Claims
 from health import Health
 from interfaces import ADMIN, ANN, PATIENCE_S, Login, Mismatch, expect
 from model import Model, contender, instance
@@ -42,7 +44,8 @@ class Fixture:
         self.waiter = None
         self.health = Health(self)
         self.zookeeper = ZooKeeperState(self)
-        self.versions = StoredVersions(self)
+        self.versions = StoredVersions(self, READER)
+        self.claims = Claims(self, READER)
         self.mirror = {}  # /app as the watch has reported it
         self.mirror_revision = 0
         self._state = {}
@@ -111,13 +114,13 @@ class Fixture:
             self._set_up("role", "add", "writers", name)
         for path in ("/app", "/scratch", "/locks", "/kv", "/services", "/consul", "/consul/kv/services", "/zk",
                      "/imported"):
-            self._grant("writers", "read,write,create,delete,lock,watch", path)
-        self._grant("reader", "read,watch", "/app")
-        self._grant("reader", "none", "/app/secret")
+            self.grant("writers", "read,write,create,delete,lock,watch", path)
+        self.grant("reader", "read,watch", "/app")
+        self.grant("reader", "none", "/app/secret")
         self._set_up("user", "revoke", "--", self.tokens["revoked"])
         self._set_up("cert", "revoke", "eve", "--dir", self.ensemble.pki)
 
-    def _grant(self, subject, permissions, path):
+    def grant(self, subject, permissions, path):
         self._set_up("access", "grant", subject, permissions, path)
         self.model.rules[subject, path] = permissions
 

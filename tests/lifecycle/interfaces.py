@@ -55,6 +55,14 @@ def expect(what, found, expected):
         raise Mismatch(f"{what}: {difference(found, expected)}")
 
 
+def raises(what, error, call, *arguments, **options):
+    try:
+        call(*arguments, **options)
+    except error:
+        return
+    raise Mismatch(f"{what}: succeeded, expected {error}")
+
+
 def pick(record, *keys):
     return {key: record.get(key) for key in keys}
 

@@ -12,9 +12,9 @@ import sys
 import traceback
 
 import synod
-from checker import Checker, raises
+from checker import Checker
 from fixture import Fixture
-from interfaces import ADMIN, PATIENCE_S, Ensemble, Login, Member, Mismatch, expect
+from interfaces import ADMIN, PATIENCE_S, Ensemble, Login, Member, Mismatch, expect, raises
 
 
 class Commands:
@@ -44,6 +44,13 @@ class Commands:
 
     def build_level_9_state(self) -> None:
         self.fixture.versions.build()
+        self.fixture.claims.build()
+
+    def forget_secret(self) -> None:
+        self.fixture.versions.forget_secret()
+
+    def leak_secret(self) -> None:
+        self.fixture.versions.leak_secret()
 
     def delete_subtree(self):
         self.fixture.delete_subtree()
@@ -117,6 +124,7 @@ class Commands:
         fixture.withdraw("/locks/mixed", lease)
         fixture.open_sessions()
         fixture.zookeeper.restored()
+        fixture.claims.restored()
         fixture.contend("/locks/mixed", lease, holds=False)
 
     def _expect_renewal(self, lease):
@@ -140,6 +148,8 @@ class Commands:
             self.fixture.put(f"/scratch/{name}", b"to be deleted")
         self.fixture.put_key("kv/doomed", b"to be deleted", flags=1)
         self.fixture.health.set_first_target(200)
+        self.fixture.versions.leak_secret()
+        self.fixture.claims.prepare_full_disk()
 
     def growth_is_refused(self):
         def refused():
@@ -174,6 +184,8 @@ class Commands:
         fixture.consul("agent/check/fail/service:db1", member=agent)
         model.services["db"]["10.3.0.1"]["state"] = "critical"
         fixture.health.set_first_target(500)
+        fixture.versions.check_full_disk()
+        fixture.claims.check_full_disk()
 
     def growth_resumes(self):
         def write():

@@ -25,6 +25,10 @@ class Model:
         self.idempotent = {}  # Idempotency-Key: first response
         self.history = []  # (revision, data) of the writes to /app/probe that the change history must hold
         self.versions = {}  # revision: the values of the subtree of versions.py
+        self.job = None  # these four are those of claims.py
+        self.results = {}
+        self.failures = 0
+        self.paused_until = 0.0
         self._pinned = {}
 
     def pin(self, what, value):

@@ -62,4 +62,8 @@ state detects /app/secret access_rules access_cli access_library access_http acc
 synod -q versions forget -r /config/shop
 state detects /config/shop versions_cli versions_rollback
 
+synod -q delete -r /queues/jobs
+state detects /queues/jobs claims_library
+state detects claim claims_acknowledge
+
 lifecycle_end

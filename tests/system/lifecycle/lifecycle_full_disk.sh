@@ -21,6 +21,16 @@ fill() {
 	fallocate -l $((free - ($2 << 20))) "$ENSEMBLE_DIR/$1/filler"
 }
 
+# A member first makes room by trimming its own files.
+fill_until_refused() {
+	local name free
+	for name in a b c l; do
+		free=$(df --output=avail -B1 "$ENSEMBLE_DIR/$name" | tail -n 1)
+		[ "$free" -le $((12 << 20)) ] || fallocate -l $((free - (12 << 20))) "$(mktemp "$ENSEMBLE_DIR/$name/filler-XXXXXX")"
+	done
+	! synod put /resumed x 2>"$ENSEMBLE_DIR/refusal" && has "$ENSEMBLE_DIR/refusal" NO_SPACE
+}
+
 unmount() {
 	local name
 	for name in a b c l; do
@@ -35,7 +45,7 @@ trap 'unmount; lifecycle_cleanup' EXIT
 for name in a b c l; do
 	mv "$ENSEMBLE_DIR/$name" "$ENSEMBLE_DIR/moving"
 	mkdir "$ENSEMBLE_DIR/$name"
-	mount -t tmpfs -o size=80m none "$ENSEMBLE_DIR/$name"
+	mount -t tmpfs -o size=120m none "$ENSEMBLE_DIR/$name"
 	cp -a "$ENSEMBLE_DIR/moving/." "$ENSEMBLE_DIR/$name"
 	rm -r "$ENSEMBLE_DIR/moving"
 done
@@ -58,10 +68,26 @@ rm "$ENSEMBLE_DIR"/*/filler
 state growth_resumes
 check
 
+# Deleted values stay as versions, so only their removal makes room.
+event "disks that stored versions fill"
+synod -q versions keep /bulk
+head -c 1000000 /dev/urandom >"$ENSEMBLE_DIR/value"
+for number in {1..20}; do
+	until_true synod put -p "/bulk/$number" --file "$ENSEMBLE_DIR/value"
+done
+synod -q versions forget -r /bulk # drops the change history, which has the values too
+state forget_history
+until_true fill_until_refused
+synod -q delete -r /bulk
+synod -q versions keep /bulk --bytes 0 --force
+until_true synod put /resumed x
+rm "$ENSEMBLE_DIR"/*/filler*
+check l
+
 # The others go on writing more than the member has held back for itself.
 leader=$(ensemble_leader)
 event "the leader's disk filling up completely"
-head -c 80M /dev/zero >"$ENSEMBLE_DIR/$leader/filler" 2>/dev/null || true
+head -c 120M /dev/zero >"$ENSEMBLE_DIR/$leader/filler" 2>/dev/null || true
 state write_bulk 10
 state delete_bulk
 rm "$ENSEMBLE_DIR/$leader/filler"

@@ -8,15 +8,29 @@ set -eu
 MEMBER_OPTIONS+=(--journal-keep 1M)
 lifecycle_start
 
+# The learner keeps a secret that the others forget.
+state leak_secret
+agree
+stop_members l
+members_changed
+state forget_secret
+state check
+
 # A new member needs a snapshot once no member has the start of the Paxos log, on disk or in memory.
 state write_bulk 4
 state delete_bulk
-for name in a b c l; do
+for name in a b c; do
 	until_true [ ! -e "$ENSEMBLE_DIR/$name/journal/00000001.seg" ]
 done
-stop_members a b c l
-start_members a b c l
-agree
+stop_members a b c
+start_members a b c
+
+event "the return of a learner that is behind"
+start_members l
+check l
+has "$ENSEMBLE_DIR/l.log" 'now using the snapshot from member' || fail "l has not used a snapshot"
+synod -e "${MEMBER_CLIENTS[l]}" log -r /config >"$ENSEMBLE_DIR/changes"
+! has "$ENSEMBLE_DIR/changes" leaked || fail "l shows the forgotten value"
 
 event "a join by snapshot"
 add_member d voter
