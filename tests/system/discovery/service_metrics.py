@@ -134,7 +134,8 @@ def automatic_deregistration_passes_a_full_quota() -> None:
 
 @case
 def removal_of_a_long_failed_instance_is_orderly() -> None:
-    put("abandoned/1", state="critical", checks=[{"id": "old", "kind": "external", "status": "critical", "since_ms": 1}])
+    check = {"id": "old", "kind": "external", "status": "critical", "since_ms": 1}
+    put("abandoned/1", state="critical", checks=[check])
     reaches("abandoned", LOST | {"critical": 1})
     synod("service", "remove", "abandoned", "1")
     reaches("abandoned", STOPPED)
