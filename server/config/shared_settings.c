@@ -108,6 +108,18 @@ append_value(struct buffer *out, const struct setting *setting, const void *fiel
 	}
 }
 
+static bool
+has_default(const struct config *config, const struct config *defaults, unsigned index)
+{
+	const struct setting *setting = &settings[index];
+	bool zero_is_default = index == SETTING_history_changes || index == SETTING_history_bytes ||
+	                       index == SETTING_history_age_ms;
+
+	if (zero_is_default && *(const uint64_t *)((const char *)config + setting->offset) == 0)
+		return true;
+	return setting_is_equal(setting, config, defaults);
+}
+
 void
 shared_settings_format(const struct config *config, struct buffer *out)
 {
@@ -116,7 +128,7 @@ shared_settings_format(const struct config *config, struct buffer *out)
 	config_init(defaults);
 	for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++) {
 		const struct setting *setting = &settings[shared[i]];
-		bool is_default = setting_is_equal(setting, config, defaults);
+		bool is_default = has_default(config, defaults, shared[i]);
 
 		if (is_default && shared[i] != SETTING_audit)
 			continue;
