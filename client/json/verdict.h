@@ -23,7 +23,8 @@ struct verdict {
 	uint64_t reachable;     /* different members that answered */
 	uint64_t taking_part;   /* of these, the leader and those that follow it closely */
 	uint64_t busy;          /* endpoints that refused the request because of a limit */
-	uint64_t more_may_fail; /* the fewest that a participating voter tolerates */
+	uint64_t slow;          /* participating voters that are much slower than others */
+	uint64_t more_may_fail; /* the fewest that a participating voter tolerates, less the slow */
 	uint64_t chosen;        /* the furthest that any member knows */
 	const char *leader;     /* name; NULL when no reachable member leads */
 	uint64_t leader_chosen;
@@ -35,6 +36,8 @@ struct verdict {
 	uint64_t hash_members; /* how many members were compared there */
 	uint64_t applied;      /* by every voter that answered */
 	uint64_t awaited;      /* what was chosen a moment ago, if anybody knows; else UINT64_MAX */
+
+	const struct synod_member_status *slow_voter; /* one of the slow; NULL: there is none */
 };
 
 /* Judge STATUS.  The texts point into it. */
@@ -77,8 +80,9 @@ int verdict_refusal(const struct synod_status *status);
 /* True if ERROR says that the member is running, but has too many clients or requests. */
 bool verdict_is_busy(int error);
 
-/* True if one voter leads, all others follow it and reach each other, and all agree at one slot, or
- * have applied what is awaited where writes go on: any of them may be stopped now. */
+/* True if one voter leads, all others follow it and reach each other, no quorum would need a slow
+ * one, and all agree at one slot, or have applied what is awaited where writes go on: any of them
+ * may be stopped now. */
 bool verdict_is_settled(const struct verdict *verdict);
 
 #endif

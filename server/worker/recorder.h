@@ -127,4 +127,7 @@ bool recorder_is_whole(const struct recorder *recorder);
 /* Any thread: see recent_latency.h. */
 uint64_t recorder_sync_p99_us(const struct recorder *recorder, uint64_t now_ms);
 
+/* Return true if the last commit took a second or more, and that was not a single stall. */
+bool recorder_is_slow(const struct recorder *recorder, uint64_t now_ms);
+
 #endif

@@ -7,4 +7,7 @@
 #define SLOW_PAUSES  SLOW_MEMBER "it keeps pausing; check its CPU limit and the load of its host"
 #define SLOW_LINKS   SLOW_MEMBER "its links are late; check its network for congestion and loss"
 
+/* The measure for those needs a steady load.  This one needs two writes, but compares nothing. */
+#define SLOW_JOURNAL "its last journal writes took a second or more; check its disk"
+
 #endif

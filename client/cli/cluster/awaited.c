@@ -116,6 +116,9 @@ awaited_describe(const struct roll_call *roll_call, const struct verdict *verdic
 	    (condition != NULL && find_broken_link(&roll_call->status, verdict, text)) ||
 	    find_unready_voter(&roll_call->status, verdict, text))
 		return true;
+	if (condition != NULL && verdict->slow_voter != NULL && verdict->leader != NULL &&
+	    verdict->hashes != HASHES_DIFFER)
+		return name_member(text, verdict->slow_voter->name, verdict->slow_voter->problem);
 	snprintf(text, AWAITED_SIZE, "%s", condition != NULL ? condition : "");
 	return condition != NULL;
 }

@@ -157,6 +157,13 @@ judge_quorum(struct diagnosis *diagnosis, const struct verdict *verdict,
 		add(diagnosis, "ensemble", "quorum",
 		    "try again; if this persists, check the network between the members",
 		    "there is no leader");
+	else if (verdict->more_may_fail == 0 && verdict->voters > 2 && verdict->slow > 0 &&
+	         verdict->taking_part == verdict->voters)
+		add(diagnosis, "ensemble", "quorum",
+		    "repair or replace the slow member, and until then stop no other voter",
+		    "%s is slow: if another voter fails, the quorum needs it, and clients can lose "
+		    "their locks",
+		    verdict->slow_voter->name);
 	else if (verdict->more_may_fail == 0 && verdict->voters > 2)
 		add(diagnosis, "ensemble", "quorum", next_for_bare_quorum(verdict),
 		    "%" PRIu64 " of %" PRIu64
@@ -326,6 +333,8 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 	const char *slow_action = action_in(member->problem, SLOW_MEMBER);
 	char why[VERDICT_WHY_SIZE];
 
+	if (slow_action == NULL)
+		slow_action = action_in(member->problem, SLOW_JOURNAL);
 	if (verdict_is_foreign(verdict, member) && verdict_is_idle(verdict, member, why))
 		add(diagnosis, member->name, "health",
 		    "stop this member, or remove its address from the endpoints", "%s", why);

@@ -156,6 +156,8 @@ print_summary(const struct cli *cli, const struct verdict *verdict)
 	if (verdict->taking_part < verdict->reachable)
 		printf("%s%" PRIu64 " not participating%s; ", cli_red(cli),
 		       verdict->reachable - verdict->taking_part, cli_plain(cli));
+	if (verdict->slow > 0)
+		printf("%s%" PRIu64 " slow%s; ", cli_red(cli), verdict->slow, cli_plain(cli));
 	if (verdict->is_undecided)
 		printf("%s" VERDICT_UNDECIDED "%s; ", cli_red(cli), cli_plain(cli));
 	else if (!verdict->has_quorum)

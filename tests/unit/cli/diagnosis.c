@@ -265,8 +265,9 @@ a_slow_member_gets_the_advice_for_its_cause(void **state)
 	(void)state;
 	members[2].problem = SLOW_PAUSES;
 	diagnose();
-	only("b", "health", "it keeps pausing");
+	assert_int_equal(diagnosis.wrong_count, 2);
 	assert_non_null(strstr(next_for("b", "health"), "CPU limit"));
+	assert_non_null(strstr(next_for("ensemble", "quorum"), "stop no other voter"));
 }
 
 static void

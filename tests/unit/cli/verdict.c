@@ -10,6 +10,7 @@
 
 #include "client/json/verdict.h"
 #include "shared/base/error.h"
+#include "shared/protocol/slow_member.h"
 
 static struct synod_member_status
 member(uint64_t id, const char *role, uint64_t applied, const char *hash)
@@ -90,6 +91,50 @@ a_cut_between_the_followers_leaves_no_failure_to_tolerate(void **state)
 	assert_ptr_equal(link.one, &members[1]);
 	assert_ptr_equal(link.other, &members[2]);
 	assert_false(verdict_next_broken_link(&status, &verdict, &link));
+}
+
+static void
+a_slow_voter_counts_as_failed(void **)
+{
+	struct synod_member_status members[6];
+
+	for (unsigned i = 0; i < 6; i++) {
+		members[i] = member(i + 1, i == 0 ? "leader" : "follower", 10, "aa");
+		members[i].voters = 5;
+		members[i].tolerates = 2;
+	}
+	members[5].role = "learner";
+	members[5].problem = SLOW_STORAGE;
+	for (unsigned slow = 0; slow < 4; slow++) {
+		struct verdict verdict = judge(members, 6);
+
+		assert_true(verdict.has_quorum);
+		assert_int_equal(verdict.more_may_fail, slow < 2 ? 2 - slow : 0);
+		assert_int_equal(verdict_is_settled(&verdict), slow == 0);
+		members[slow].problem = slow == 1 ? SLOW_LINKS : SLOW_STORAGE;
+	}
+}
+
+static void
+a_slow_journal_counts_only_beside_a_much_faster_one(void **)
+{
+	struct synod_member_status members[3];
+
+	for (unsigned i = 0; i < 3; i++) {
+		members[i] = member(i + 1, i == 0 ? "leader" : "follower", 10, "aa");
+		members[i].sync_p99_us = 1500000;
+		members[i].problem = SLOW_JOURNAL;
+	}
+	assert_int_equal(judge(members, 3).more_may_fail, 1);
+	members[0].problem = "";
+	members[0].sync_p99_us = 0; /* it has just restarted */
+	assert_int_equal(judge(members, 3).more_may_fail, 1);
+	members[0].sync_p99_us = 800000;
+	assert_int_equal(judge(members, 3).more_may_fail, 1);
+	members[0].sync_p99_us = 2000;
+	assert_int_equal(judge(members, 3).more_may_fail, 0);
+	members[1].problem = members[2].problem = ""; /* their last writes were fast */
+	assert_int_equal(judge(members, 3).more_may_fail, 1);
 }
 
 /* It already counts as failed. */
@@ -336,6 +381,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(is_settled_when_all_agree_at_one_slot),
 		cmocka_unit_test(a_cut_between_the_followers_leaves_no_failure_to_tolerate),
+		cmocka_unit_test(a_slow_voter_counts_as_failed),
+		cmocka_unit_test(a_slow_journal_counts_only_beside_a_much_faster_one),
 		cmocka_unit_test(an_isolated_voter_does_not_lower_what_the_others_tolerate),
 		cmocka_unit_test(a_new_ensemble_is_settled_once_the_others_follow),
 		cmocka_unit_test(compares_hashes_at_equal_slots_only),

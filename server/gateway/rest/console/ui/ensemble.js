@@ -92,7 +92,7 @@ export function ensembleSummary(status) {
     ),
     status.taking_part === status.voters &&
       toleratesFewer(status) &&
-      make("p", {}, "Not all voters reach each other. Stop no member, and run ", code("synod doctor"), "."),
+      make("p", {}, "Not all voters reach each other, or one is slow. Stop no member, and run ", code("synod doctor"), "."),
     held && make("p", {}, `Feature level ${held.level} is held for an upgrade; see `, code("synod upgrade"), "."),
     problems.length > 0 && make("ul", {}, problems),
   );
