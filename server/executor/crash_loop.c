@@ -156,3 +156,9 @@ executor_paused_slot(const struct executor *executor)
 {
 	return executor->crash_loop.slot;
 }
+
+uint64_t
+executor_applied_before(const struct executor *executor)
+{
+	return executor->crash_loop.record.table.highest_applied;
+}

@@ -62,6 +62,13 @@ catch_up_init(struct member *member, const struct opened *opened)
 	member->catch_up = (struct catch_up){.began_obsolete = is_obsolete};
 }
 
+/* It was ahead of its journal, and the lost slots could contain anything. */
+void
+catch_up_on_restart(struct member *member, uint64_t applied_before)
+{
+	member->catch_up.began_obsolete |= applied_before > member->view.length;
+}
+
 static bool
 must_catch_up(const struct member *member)
 {

@@ -31,10 +31,12 @@ struct catch_up {
 	uint64_t heard_ms;   /* when it last heard a leader, or served as one; 0: never */
 	uint64_t resumed_ms; /* when the last long silence ended */
 	bool is_confirmed;   /* it has been up to date since the start */
-	bool began_obsolete; /* the database lacked a change of permissions or members */
+	bool began_obsolete; /* the database may lack a change of permissions or members */
 };
 
 void catch_up_init(struct member *member, const struct opened *opened);
+/* APPLIED_BEFORE is the last slot that an earlier process applied. */
+void catch_up_on_restart(struct member *member, uint64_t applied_before);
 
 /* Call these around each Paxos step. */
 void catch_up_before_step(struct member *member, const struct paxos_event *event);

@@ -3,8 +3,9 @@
  * where this one died.  That needs no signal handler, and so includes the kernel's OOM kill.
  *
  * The file is mapped into memory and never synced: a slot costs a few stores.  It is only a hint.
- * If it is lost, damaged or out of date, the member tries a slot again or pauses before it; the
- * replicated state is never affected.  Earlier releases ignore it.
+ * If it is lost, damaged or out of date, the member tries a slot again or pauses before it, or does
+ * not know that it was ahead of its journal; the replicated state is never affected.  Earlier
+ * releases ignore it.
  */
 #ifndef SERVER_STORAGE_CRASH_RECORD_H
 #define SERVER_STORAGE_CRASH_RECORD_H

@@ -171,6 +171,7 @@ stage_start(struct stage *stage, unsigned index)
 		.cache_entries = stage->cache_entries,
 		.window_entries = stage->window_entries,
 		.snapshot_lag = stage->snapshot_lag,
+		.program_id = stage->program_id,
 		.restore = stage->restore,
 		.key = STAGE_KEY,
 	};

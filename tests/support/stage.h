@@ -51,6 +51,7 @@ struct stage {
 	/* Of the core, for members started from now on; 0: as usual. */
 	unsigned cache_entries, window_entries, level_limit;
 	uint64_t snapshot_lag, journal_keep;
+	uint64_t program_id;                     /* 0: they keep no crash record */
 	const struct stage_zookeeper *zookeeper; /* NULL: members have no such port */
 	bool is_on_files;
 	const char *restore;                            /* a backup that new members begin with */

@@ -11,6 +11,7 @@
 #include "server/member/zookeeper/listener.h"
 #include "shared/base/error.h"
 #include "shared/protocol/acl.h"
+#include "tests/support/disk_memory.h"
 #include "tests/support/stage.h"
 
 #define WAIT_MS 10000
@@ -189,9 +190,21 @@ read_after_restart_alone(unsigned index)
 }
 
 static void
+restart_with_crash_record(unsigned index)
+{
+	stage->program_id = 1;
+	stage_stop(stage, index);
+	assert_int_equal(stage_start(stage, index), SYNOD_OK);
+	stage_run(stage, 1000);
+}
+
+static void
 a_member_without_a_leader_serves_its_last_state(void **state)
 {
 	(void)state;
+	restart_with_crash_record(2);
+	put("/other");
+	stage_run(stage, 200);
 	stage_stop(stage, 2);
 	assert_int_equal(read_after_restart_alone(2), SYNOD_OK);
 }
@@ -224,6 +237,47 @@ a_database_that_lacks_a_journaled_rule_is_not_served(void **state)
 	assert_int_equal(read_after_restart_alone(2), SYNOD_RETRY);
 }
 
+static const struct disk_ops *usual_ops;
+static struct disk_ops slow_ops;
+
+static int
+open_slowly_once(struct disk *disk, const char *path, unsigned flags, struct disk_file **file)
+{
+	disk->ops = usual_ops;
+	fake_world_run_for(stage->world, 2 * LEADER_WAIT_MS);
+	return disk->ops->open(disk, path, flags, file);
+}
+
+static void
+a_slow_start_does_not_use_up_the_wait_for_a_leader(void **)
+{
+	struct disk *disk = stage->members[2].disk;
+
+	stage_stop(stage, 2);
+	protect_by_acl();
+	usual_ops = disk->ops;
+	slow_ops = *usual_ops;
+	slow_ops.open = open_slowly_once;
+	disk->ops = &slow_ops;
+	assert_int_equal(read_after_restart_alone(2), SYNOD_OK);
+	assert_ptr_equal(disk->ops, usual_ops);
+}
+
+static void
+a_member_that_was_ahead_of_its_journal_does_not_go_back(void **)
+{
+	restart_with_crash_record(2);
+	stage->members[2].is_recorder_stuck = true;
+	protect_by_acl();
+	stage_run(stage, 200);
+	assert_true(stage->members[2].member->applied >
+	            stage->members[2].member->view.durable_length);
+	memory_disk_crash(stage->members[2].disk, CRASH_KEEP);
+	stage_stop(stage, 2);
+	stage->members[2].is_recorder_stuck = false;
+	assert_int_equal(read_after_restart_alone(2), SYNOD_RETRY);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
@@ -236,6 +290,8 @@ main(void)
 		TEST(a_member_without_a_leader_serves_its_last_state),
 		TEST(a_new_member_without_a_leader_serves_nothing),
 		TEST(a_database_that_lacks_a_journaled_rule_is_not_served),
+		TEST(a_slow_start_does_not_use_up_the_wait_for_a_leader),
+		TEST(a_member_that_was_ahead_of_its_journal_does_not_go_back),
 	};
 
 	alarm(120);
