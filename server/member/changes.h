@@ -50,6 +50,9 @@ uint64_t changes_absent_ms(const struct member *member, uint64_t id);
 /* Observe a message from another member. */
 void changes_note(struct member *member, uint64_t from, const struct paxos_message *message);
 
+/* The leader, even of an epoch that this member has yet to enter; 0: none is known. */
+uint64_t changes_newest_leader(const struct member *member);
+
 void changes_tick(struct member *member);
 
 /*

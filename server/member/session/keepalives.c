@@ -27,6 +27,7 @@
 
 #include "server/base/log.h"
 #include "server/executor/lease_guard.h"
+#include "server/member/changes.h"
 #include "server/member/leadership.h"
 #include "server/member/request/read_index.h"
 #include "server/member/session/expiry.h"
@@ -629,10 +630,11 @@ keepalives_on_sessions(struct member *member, uint64_t from, struct slice body)
 
 /* ---- on another member ---- */
 
+/* Entering an epoch takes many syncs, which on a slow disk would outlast the sessions. */
 static bool
 send_to_leader(struct member *member, struct keepalive_batch *batch)
 {
-	uint64_t leader = member->view.leader;
+	uint64_t leader = changes_newest_leader(member);
 
 	if (leader == 0 || leader == member->identity.self || !links_is_up(member->links, leader))
 		return false;

@@ -381,6 +381,32 @@ a_change_that_would_cost_the_quorum_is_refused(void **state)
 	end();
 }
 
+static void
+sessions_live_while_a_slow_disk_keeps_their_member_in_the_old_epoch(void **)
+{
+	const struct member *slow;
+	const struct told *alive;
+	struct caller pinned;
+
+	begin(3);
+	slow = stage->members[2].member;
+	caller_open(&pinned, stage, 2);
+	caller_open_session(&pinned, 10000);
+	stage->members[2].is_recorder_stuck = true;
+	assert_int_equal(add("d", STANDING_LEARNER, ""), SYNOD_OK);
+	assert_int_equal(stage_join(stage), SYNOD_OK);
+	stage_run(stage, 2000);
+	assert_true(slow->view.epoch < stage->members[0].member->view.epoch);
+	assert_int_equal(slow->view.leader, 0);
+	caller_keepalive(&pinned, 1);
+	alive = caller_alive(&pinned, 1, 1000);
+	assert_non_null(alive);
+	assert_int_equal(alive->error, SYNOD_OK);
+	stage->members[2].is_recorder_stuck = false;
+	caller_close(&pinned);
+	end();
+}
+
 int
 main(void)
 {
@@ -396,6 +422,8 @@ main(void)
 		cmocka_unit_test(the_leader_can_be_removed_and_another_one_follows),
 		cmocka_unit_test(every_member_knows_its_epoch_after_a_power_cut),
 		cmocka_unit_test(a_change_that_would_cost_the_quorum_is_refused),
+		cmocka_unit_test(
+			sessions_live_while_a_slow_disk_keeps_their_member_in_the_old_epoch),
 	};
 
 	alarm(120);
