@@ -217,7 +217,8 @@ fetch_all(struct fetch *fetch)
 
 /* ---- members ---- */
 
-/* Followers first: the leader has enough to do. */
+/* Followers first: the leader has enough to do.  But a backup makes the clients of a member with a
+ * slow disk wait for its journal. */
 static void
 put_followers_first(struct answer *answers, unsigned count)
 {
@@ -229,7 +230,7 @@ put_followers_first(struct answer *answers, unsigned count)
 
 		if (moved.error != SYNOD_OK ||
 		    member_status_decode(moved.result, &status) != SYNOD_OK ||
-		    status.role != ROLE_FOLLOWER)
+		    status.role != ROLE_FOLLOWER || status.problem.size > 0)
 			continue;
 		answers[i] = answers[followers];
 		answers[followers++] = moved;
