@@ -10,6 +10,7 @@
 #include "server/agent/config/address_template.h"
 #include "server/agent/forward/upstreams.h"
 #include "server/base/interfaces.h"
+#include "server/base/ip_network.h"
 #include "server/base/log.h"
 #include "server/gateway/consul_format/values.h"
 #include "shared/base/check.h"
@@ -24,8 +25,6 @@
 static const struct {
 	const char *name, *usual, *advice;
 } unsupported[] = {
-	{"http_config.block_endpoints", "", "use the members' access control"},
-	{"http_config.allow_write_http_from", "", "use the members' access control"},
 	{"dns_config.use_cache", "", "DNS fails while no member answers"},
 	{"advertise_addr_ipv4", "", "set advertise_addr"},
 	{"advertise_addr_ipv6", "", "set advertise_addr"},
@@ -265,6 +264,43 @@ read_recursors(const struct reading *reading)
 		warn(reading, "recursors", problem);
 }
 
+/* ---- restrictions ---- */
+
+/* A single value counts as a list of one. */
+static void
+read_list(const struct reading *reading, const char *name, cJSON **list)
+{
+	const cJSON *value = value_of(reading, name);
+	const char *text = json_as_text(value);
+
+	cJSON_Delete(*list);
+	*list = nullptr;
+	if (!is_set(reading, name, ""))
+		return;
+	*list = cJSON_IsArray(value) ? cJSON_Duplicate(value, true)
+	                             : cJSON_CreateStringArray(&text, 1);
+	CHECK(*list != nullptr);
+}
+
+static void
+read_restrictions(const struct reading *reading)
+{
+	static const char writers[] = "http_config.allow_write_http_from";
+	struct agent_restrictions *restrictions = &reading->settings->restrictions;
+	struct ip_networks networks;
+	bool are_valid = true;
+	const cJSON *item;
+
+	read_list(reading, "http_config.block_endpoints", &restrictions->blocked_endpoints);
+	read_list(reading, writers, &restrictions->writers);
+	cJSON_ArrayForEach(item, restrictions->writers)
+	{
+		are_valid &= ip_networks_parse(json_as_text(item), &networks) == nullptr;
+	}
+	if (!are_valid)
+		warn(reading, writers, "one of them is not a network, and admits nobody");
+}
+
 /* ---- all settings ---- */
 
 static void
@@ -320,6 +356,7 @@ read_all(struct agent_settings *settings)
 	    is_set(&reading, "client_addr", "127.0.0.1"))
 		warn(&reading, "client_addr", NEEDS_OPTIONS);
 	read_recursors(&reading);
+	read_restrictions(&reading);
 	settings->relay.only_passing = read_flag(&reading, "dns_config.only_passing");
 	settings->leaves_on_terminate = read_flag(&reading, "leave_on_terminate");
 	settings->has_domain = domain[0] != '\0';

@@ -23,6 +23,7 @@ struct agent_settings {
 	/* These follow the files at each reload. */
 	cJSON *others; /* as in struct agent_config */
 	struct dns_relay_settings relay;
+	struct agent_restrictions restrictions;
 	bool denies_by_default; /* acl.default_policy */
 	bool leaves_on_terminate;
 	char datacenter[256];

@@ -16,6 +16,7 @@
 
 struct agent_config;
 struct agent_request;
+struct cJSON;
 
 /* How the forwarder calls the layer above it.  Any function may be NULL. */
 struct agent_hooks {
@@ -31,6 +32,12 @@ struct agent_hooks {
 	/* Append to TEXT a line, with its newline, for each kind of thing that the members refuse.
 	 * It quotes no token and no content of a file but IDs. */
 	void (*describe_problems)(void *context, struct buffer *text);
+};
+
+/* Consul's `http_config`.  Each is a list that is not empty, or NULL. */
+struct agent_restrictions {
+	struct cJSON *blocked_endpoints; /* prefixes of paths */
+	struct cJSON *writers;           /* networks; an invalid one admits nobody */
 };
 
 enum agent_state {
@@ -52,6 +59,7 @@ struct agent {
 	char *credentials; /* the agent's own, as in struct call_options, or NULL */
 	/* For clients' requests that have none, in the same form; or NULL. */
 	char *default_credentials;
+	const struct agent_restrictions *restrictions;
 	/* Read the files that options name, for on_files_read().  Runs on another thread. */
 	void (*read_option_files)(void);
 	/* The files were read again.  If they are bad, CONFIG is NULL and WHY has the error.

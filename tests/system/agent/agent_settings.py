@@ -152,16 +152,49 @@ def only_settings_that_change_answers_are_mentioned() -> None:
         for name in "datacenter domain ports.https ports.http dns_config.only_passing recursors watches".split():
             assert f"{name} is not in effect" in status(agent), (name, status(agent))
         write(agent, "later", acl={"tokens": {"default": TOKEN}}, acl_token=TOKEN, dns_config={"use_cache": True},
-              http_config={"block_endpoints": ["/v1/kv"], "allow_write_http_from": ["10.7.0.0/24"]},
               service={"name": "redis", "enable_tag_override": True})
         reload(agent)
-        for name in ("later.json:1: acl.tokens.default", "acl_token", "dns_config.use_cache", "enable_tag_override",
-                     "http_config.block_endpoints", "http_config.allow_write_http_from"):
+        for name in ("later.json:1: acl.tokens.default", "acl_token", "dns_config.use_cache", "enable_tag_override"):
             assert f"{name} is not in effect" in status(agent), (name, status(agent))
         assert TOKEN not in status(agent) + agent.log.read_text()
         write(agent, "later", acl={"tokens": {"default": ""}}, http_config={"block_endpoints": []})
         reload(agent)
         assert status(agent) == "ok\n", status(agent)
+
+
+@case
+def http_config_blocks_endpoints_and_writers() -> None:
+    blocked = (403, b"Endpoint is blocked by agent configuration")
+    restricted = (403, b"Access is restricted")
+    with new_agent(http_config={"block_endpoints": ["/v1/catalog/service/", "/v1/agent/self"]}) as agent:
+        def allow_writes_from(*networks: str) -> None:
+            write(agent, "later", http_config={"allow_write_http_from": networks})
+
+        def register() -> tuple[int, bytes]:
+            return agent.request("PUT", "/v1/agent/service/register", {"Name": "web", "Check": {"TTL": "1h"}})
+
+        allow_writes_from("10.7.0.0/24", "::/0")
+        agent.start()
+        for target in "/v1/agent/self?pretty", "/v1/agent/s%65lf", "/v1/catalog/service/web", "/v1/catalog/service":
+            assert agent.request("GET", target) == blocked, target
+        assert register() == restricted
+        assert agent.request("DELETE", "/v1/tree/services/web") == restricted
+        assert agent.request("GET", "/v1/agent/check/pass/service:web") == restricted
+        assert "web" not in agent.ok("GET", "/v1/catalog/services")
+        assert status(agent) == "ok\n", status(agent)
+
+        # A mistake must not admit all clients.
+        allow_writes_from("127.0.0/8")
+        agent.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: "allow_write_http_from is not in effect" in status(agent), "the mistake is reported")
+        assert register() == restricted
+
+        allow_writes_from("10.7.0.0/24", "127.0.0.0/8")
+        agent.process.send_signal(signal.SIGHUP)
+        wait_until(lambda: register()[0] == 200, "loopback may write")
+        allow_writes_from()
+        reload(agent)
+        agent.ok("PUT", "/v1/agent/service/deregister/web")
 
 
 @case
