@@ -46,6 +46,8 @@ startup_remove_extracted(const struct member_options *options)
 {
 	char path[STARTUP_PATH_SIZE];
 
+	startup_path(options, EXTRACTED "-synced", path);
+	options->disk->ops->remove(options->disk, path);
 	startup_path(options, EXTRACTED "-wal", path);
 	options->disk->ops->remove(options->disk, path);
 	startup_path(options, EXTRACTED, path);

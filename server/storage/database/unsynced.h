@@ -10,6 +10,10 @@
  * So the failure is noted in a file beside the log, and the next one that opens the
  * database writes the whole log again before anything else.  The note itself needs no
  * sync: without power nothing of the unsynced log is there either.
+ *
+ * A full disk may refuse a new file, but it permits a deletion.  So an empty file, the seal, is
+ * created in advance, and a failed sync deletes it.  A log without a seal is rewritten too.
+ * Version 0.10.0 knows only the note.
  */
 #ifndef SERVER_STORAGE_UNSYNCED_H
 #define SERVER_STORAGE_UNSYNCED_H
@@ -24,5 +28,11 @@ bool unsynced_note(sqlite3_vfs *vfs, const char *log);
 /* Before the database PATH is opened: write its log again if need be.  SQLITE_OK, or an error: then
  * it must not be opened. */
 int unsynced_mend(sqlite3_vfs *vfs, const char *path);
+
+/* Call this after unsynced_mend(), once PATH is open.  A failure only costs a rewrite. */
+void unsynced_seal(sqlite3_vfs *vfs, const char *path);
+
+/* Call this when the database PATH is closed.  The seal stays if the log does. */
+void unsynced_tidy(sqlite3_vfs *vfs, const char *path);
 
 #endif

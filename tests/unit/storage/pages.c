@@ -45,11 +45,15 @@ set_up(void **state)
 static int
 tear_down(void **state)
 {
+	char seal[sizeof log_path + sizeof "-synced"];
+
 	(void)state;
 	database_close(database);
 	database = NULL;
 	unlink(path);
 	unlink(log_path);
+	snprintf(seal, sizeof seal, "%s-synced", path);
+	unlink(seal);
 	return rmdir(directory);
 }
 

@@ -27,18 +27,19 @@
 static sqlite3_vfs *vfs;  /* under test */
 static struct disk *disk; /* what it stores its files on */
 static char directory[64];
-static char path[NAME_SIZE], wal_path[NAME_SIZE], marker_path[NAME_SIZE];
+static char path[NAME_SIZE], wal_path[NAME_SIZE], marker_path[NAME_SIZE], seal_path[NAME_SIZE];
 static char why[256];
 static struct database *database;
 static uint8_t bytes[1 << 20];
 
-/* A layer over the VFS under test that counts the writes of the WAL and fails its syncs. */
+/* A layer over the VFS under test that counts the writes of the WAL and fails its syncs.  It can
+ * also refuse to create files, as a full disk does. */
 static struct {
 	sqlite3_vfs vfs;
 	sqlite3_io_methods methods;
 	const sqlite3_io_methods *base;
 	uint64_t written_bytes, synced_bytes;
-	bool fails_sync;
+	bool fails_sync, is_full;
 } spies[2], *spy;
 
 static int
@@ -63,7 +64,8 @@ spy_sync(sqlite3_file *file, int flags)
 static int
 spy_open(sqlite3_vfs *layer, const char *name, sqlite3_file *file, int flags, int *out_flags)
 {
-	int result = vfs->xOpen(vfs, name, file, flags, out_flags);
+	int result = vfs->xOpen(vfs, name, file, spy->is_full ? flags & ~SQLITE_OPEN_CREATE : flags,
+	                        out_flags);
 
 	(void)layer;
 	if (result == SQLITE_OK && (flags & SQLITE_OPEN_WAL) != 0) {
@@ -84,7 +86,8 @@ set_up(const char *spy_name)
 	snprintf(path, sizeof path, "%s/test.db", directory);
 	snprintf(wal_path, sizeof wal_path, "%s/test.db-wal", directory);
 	snprintf(marker_path, sizeof marker_path, "%s/test.db-unsynced", directory);
-	spy->fails_sync = false;
+	snprintf(seal_path, sizeof seal_path, "%s/test.db-synced", directory);
+	spy->fails_sync = spy->is_full = false;
 	if (spy->vfs.zName)
 		return 0;
 	spy->vfs = *vfs;
@@ -140,6 +143,7 @@ tear_down(void **state)
 	disk->ops->remove(disk, path);
 	disk->ops->remove(disk, wal_path);
 	disk->ops->remove(disk, marker_path);
+	disk->ops->remove(disk, seal_path);
 	return disk->ops->remove(disk, directory);
 }
 
@@ -478,30 +482,28 @@ a_torn_first_page_is_replaced_from_the_wal(void **state)
 
 /* Returns the size of the WAL. */
 static uint64_t
-stop_after_failed_sync(void)
+stop_after_failed_sync(bool is_full)
 {
 	store_large_value();
 	spy->fails_sync = true;
+	spy->is_full = is_full;
 	assert_int_equal(execute("PRAGMA wal_checkpoint(FULL)") & 0xff, SQLITE_IOERR);
 	close_without_checkpoint();
-	assert_true(is_accessible(marker_path, SQLITE_ACCESS_READWRITE));
+	assert_int_equal(is_accessible(marker_path, SQLITE_ACCESS_READWRITE), !is_full);
 
 	sqlite3_file *wal = open_expecting(wal_path, WAL, SQLITE_OK);
 	uint64_t size = (uint64_t)size_of(wal);
 
 	close_file(wal);
 	assert_true(size > VALUE_BYTES);
-	spy->fails_sync = false;
+	spy->fails_sync = spy->is_full = false;
 	spy->written_bytes = spy->synced_bytes = 0;
 	return size;
 }
 
 static void
-the_whole_wal_is_rewritten_once_after_a_failed_sync(void **state)
+expect_one_rewrite(uint64_t size)
 {
-	uint64_t size = stop_after_failed_sync();
-
-	(void)state;
 	for (unsigned start = 0; start < 2; start++) {
 		assert_int_equal(open_database(), SYNOD_OK);
 		assert_int_equal(spy->synced_bytes, size);
@@ -512,10 +514,46 @@ the_whole_wal_is_rewritten_once_after_a_failed_sync(void **state)
 }
 
 static void
+the_whole_wal_is_rewritten_once_after_a_failed_sync(void **state)
+{
+	(void)state;
+	expect_one_rewrite(stop_after_failed_sync(false));
+}
+
+static void
+a_failed_sync_is_recorded_without_a_new_file(void **state)
+{
+	(void)state;
+	expect_one_rewrite(stop_after_failed_sync(true));
+}
+
+/* 0.10.0 leaves both files after a failed sync. */
+static void
+the_marker_overrides_the_seal(void **state)
+{
+	uint64_t size = stop_after_failed_sync(false);
+
+	(void)state;
+	close_file(open_expecting(seal_path, WAL | SQLITE_OPEN_CREATE, SQLITE_OK));
+	expect_one_rewrite(size);
+}
+
+static void
+the_seal_is_removed_with_the_wal(void **state)
+{
+	(void)state;
+	store_large_value();
+	assert_true(is_accessible(seal_path, SQLITE_ACCESS_READWRITE));
+	database_close(database);
+	database = nullptr;
+	assert_false(is_accessible(seal_path, SQLITE_ACCESS_READWRITE));
+}
+
+static void
 the_database_stays_closed_until_the_wal_is_rewritten(void **state)
 {
 	(void)state;
-	stop_after_failed_sync();
+	stop_after_failed_sync(false);
 	spy->fails_sync = true;
 	assert_int_equal(open_database(), SYNOD_IO);
 	assert_true(is_accessible(marker_path, SQLITE_ACCESS_READWRITE));
@@ -528,7 +566,7 @@ static void
 a_marker_without_a_wal_is_removed(void **state)
 {
 	(void)state;
-	stop_after_failed_sync();
+	stop_after_failed_sync(false);
 	assert_int_equal(vfs->xDelete(vfs, wal_path, 0), SQLITE_OK);
 	assert_int_equal(open_database(), SYNOD_OK);
 	assert_false(is_accessible(marker_path, SQLITE_ACCESS_READWRITE));
@@ -555,6 +593,9 @@ main(void)
 		BOTH(a_damaged_large_value_is_never_returned),
 		BOTH(a_torn_first_page_is_replaced_from_the_wal),
 		BOTH(the_whole_wal_is_rewritten_once_after_a_failed_sync),
+		BOTH(a_failed_sync_is_recorded_without_a_new_file),
+		BOTH(the_marker_overrides_the_seal),
+		BOTH(the_seal_is_removed_with_the_wal),
 		BOTH(the_database_stays_closed_until_the_wal_is_rewritten),
 		BOTH(a_marker_without_a_wal_is_removed),
 	};
