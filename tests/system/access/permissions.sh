@@ -53,8 +53,8 @@ as_user web refuses 1 "user 'web' lacks the watch permission on /queue" queue wo
 synod access revoke web /queue
 as_user nobody refuses 1 "user 'nobody' lacks .* which a lease needs" lease grant 60
 
-synod access grant bob read /elsewhere 2>&1 | exits 1 has - 'no such user' # bob has only a certificate
-synod access grant bbo read /elsewhere 2>&1 | has - 'no such user'
+synod access grant bob read /elsewhere 2>&1 | exits 1 has - 'no password, token or role has this name' # bob has only a certificate
+synod access grant bbo read /elsewhere 2>&1 | has - 'no password, token or role has this name'
 as_user web synod log /app/colour >"$out/log" 2>&1
 has "$out/log" blue
 exits 1 has "$out/log" withheld
