@@ -282,7 +282,9 @@ disturb(struct check_divergence *check)
 		host_stop(host, absent_us);
 	} else {
 		world_trace(world, host, "crashes");
-		host_crash(host, kind == 2);
+		/* A power failure can revive the record of a crash loop.  A sole voter would then
+		 * take the victim's snapshot, with no state to compare it with. */
+		host_crash(host, kind == 2 && world->crash_loop == NULL);
 		world_schedule(world, absent_us, start, host, host->incarnation);
 	}
 }

@@ -95,7 +95,9 @@ has_too_many(const struct world *world, const struct member *member)
 		sum += other->loads.own.clients;
 		count++;
 	}
-	return own > least + member->options.placement_slack && own * count > sum;
+	/* The slack is at least a tenth of the average. */
+	return own > least + member->options.placement_slack && own * count > sum &&
+	       own > least + (sum + count - 1) / count / 10;
 }
 
 /* Return what is wrong with the place of CLIENT, or NULL. */
