@@ -146,8 +146,9 @@ side_by_side() {
 
 side_by_side "$(nproc)" "${together[@]}" -- bash "$0" --one
 if unshare --net ip link set lo up 2>/dev/null; then
-	# These tests spend much of their time waiting.
-	side_by_side $(($(nproc) * 2)) "${apart[@]}" -- unshare --net bash "$0" --apart
+	# These tests wait for two thirds of their time, or for less under a sanitizer.
+	[[ $B == *san ]] && jobs_per_cpu=2 || jobs_per_cpu=3
+	side_by_side $(($(nproc) * jobs_per_cpu)) "${apart[@]}" -- unshare --net bash "$0" --apart
 	TEST_JOBS=1 side_by_side 1 "${heavy[@]}" -- unshare --net bash "$0" --apart
 else
 	alone=("${apart[@]}" "${heavy[@]}" "${alone[@]}")

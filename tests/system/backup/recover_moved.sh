@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # --recover on a host that no longer has the member's address.  It still finds a majority, also at new addresses.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

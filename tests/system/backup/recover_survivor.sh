@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The last survivor of three has a damaged database.  The preview changes no file, and the recovery keeps the nodes.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Watches, caches, resolvers, event streams and blocking queries converge after a member goes back to a copy of its disk.
+# test: suite=nightly
 set -eu
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

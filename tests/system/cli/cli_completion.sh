@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Completion in real shells, each on a terminal of its own: what is put on the command line means the
 # node that it stands for, and nothing in a name is ever run.
+# test: suite=nightly
 # shellcheck disable=SC2016,SC1003 # nothing here is to be expanded
 set -eu
 # shellcheck source=tests/support/skip.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The manual's units for `synod run`, `lock`, `elect` and `follow`, under a real systemd and with the manual's permissions.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

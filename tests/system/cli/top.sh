@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `synod top`, in a terminal and without one.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `synod upgrade`, `status` and `doctor` describe an ensemble that holds a level below 8, and their advice works.
-# test: needs=releases
+# test: suite=nightly needs=releases
 set -euo pipefail
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The shipped HAProxy configuration, installed as the manual says, and the sessions of hosts that fail.
-# test: run=early
+# test: suite=nightly run=early
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

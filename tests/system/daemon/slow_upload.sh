@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A write that takes longer than its session's timeout is sent once, through every interface and with the latest release's library.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

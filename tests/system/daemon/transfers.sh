@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Large transfers through a slow link all finish, and cost no lock.  `make bench-transfers` has more combinations.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/transfers.sh
 . tests/support/transfers.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Clients behind a slow router do not delay a local client that uses the same interface of the members.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/transfers.sh
 . tests/support/transfers.sh

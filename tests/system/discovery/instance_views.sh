@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `services`, `resolve`, `doctor` and `host list` agree about instances that are drained, silent or both.
+# test: suite=nightly
 set -eu
 ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A dead instance stays out of lookups when its address and port are registered again after all members have restarted, and
 # a live one that shares its port stays in them.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Members on machines that sleep for longer than sessions live: whoever wakes up believing that it leads
 # shows nothing old, and ends nothing that could not reach it.
+# test: suite=nightly
 # shellcheck disable=SC2030,SC2031 # each part is a shell of its own, and ends what it has spawned
 set -eu
 : "${CC:=cc}"

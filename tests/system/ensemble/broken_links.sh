@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Links between members that fail in part are reported: by `synod status`, `synod doctor` and the readiness probe.
-# test: omit=asan needs=firewall
+# test: suite=nightly omit=asan needs=firewall
 set -eu
 # shellcheck source=tests/support/partial_network.sh
 . tests/support/partial_network.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Copies of a secured ensemble's disks run with new peers.  Neither they nor their clients contact the original addresses.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

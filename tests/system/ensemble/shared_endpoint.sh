@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Clients reach a secured ensemble only by one name or through one TCP balancer, while members are busy, frozen or without a leader.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh

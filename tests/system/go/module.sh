@@ -56,7 +56,7 @@ suspended=()
 ! have_namespaces "the clock's test of suspended time" --time --boottime 86400 --fork ||
 	suspended=(unshare --time --boottime 86400 --fork)
 set -o pipefail
-TMPDIR=$ENSEMBLE_DIR "${suspended[@]}" "$SYNOD_BIN/go.test" -test.v -test.parallel 6 -test.timeout 200s -test.run "${GO_TESTS:-}" 2>&1 |
+TMPDIR=$ENSEMBLE_DIR "${suspended[@]}" "$SYNOD_BIN/go.test" -test.v -test.parallel 6 -test.timeout 400s -test.run "${GO_TESTS:-}" 2>&1 |
 	summarize
 # This build has no coverage guidance, so it only mutates the protocol's vectors.  `make fuzz-go` searches further.
 "$SYNOD_BIN/go.test" -test.run '^$' -test.fuzz FuzzDecoder -test.fuzztime 3000x -test.parallel 1 -test.fuzzcachedir "$ENSEMBLE_DIR/fuzz"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # .ci/run with made-up sections: what it selects, what runs together, and what fails it.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

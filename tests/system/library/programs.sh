@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The kinds of programs that people write, side by side, while the leader is killed twice: each goes on,
 # loses nothing, and ends well.  They are in tests/system/library/programs, one file each.
+# test: suite=nightly
 set -eu
 : "${SYNOD_BIN:?names the directory of libsynod.so}" "${CC:=cc}" "${CXX:=c++}"
 # shellcheck source=tests/support/skip.sh

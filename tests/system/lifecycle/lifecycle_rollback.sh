@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Life-cycle matrix: an upgrade from the latest release under a hold is rolled back, repeated and finalized.
 # A release that has the current level blocks nothing, and can also return after finalization.
+# test: suite=nightly
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Both CAs are rotated under continuous writes, and no request fails.  Steps that come too early are refused.
+# test: suite=nightly
 set -eu
 ENSEMBLE_STEADY=no
 # shellcheck source=tests/support/ensemble.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A member of this version serves nothing beside a majority of the latest release that holds level 7, and says why.  It
 # serves once the command of that release has ended the hold.
-# test: subject=ensemble needs=releases
+# test: suite=nightly subject=ensemble needs=releases
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

@@ -5,7 +5,7 @@
 #
 #     SEED=1 ROUNDS=4       the first seed, and the number of seeds; each round is independent of the others
 #     TRANSCRIPTS=FOLDER    keep the transcripts there, and reuse the release's until the test's own files change
-# test: subject=discovery,consul needs=releases
+# test: suite=nightly subject=discovery,consul needs=releases
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A member takes its auth_to_local rules from a file of its own, and ignores those of the host's krb5.conf.
+# test: suite=nightly
 # shellcheck disable=SC2016 # the variables are those of the rules
 set -eu
 # shellcheck source=tests/support/sasl_member.sh
