@@ -255,6 +255,10 @@ is_error_possible(const struct cache_user *user, int error)
 	/* A read times out with this error while a full disk keeps the database closed. */
 	if (error == SYNOD_NO_SPACE)
 		return user->client->living->world->options.f_full > 0;
+	/* A walk cannot find a readable node below an unreadable one, and says so. */
+	if (error == SYNOD_TOO_LARGE && user->began_with_walk &&
+	    guest_name(user->client->host) != NULL)
+		return true;
 	return error == SYNOD_OK || (error == SYNOD_TOO_LARGE && user->bytes_max != 0) ||
 	       (error == SYNOD_CLOSED && user->client->is_closing);
 }

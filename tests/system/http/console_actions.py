@@ -253,7 +253,7 @@ def rules_are_refused_and_warned_of_as_by_the_command() -> None:
         set_rule(subject, path)
         news(text, tone="bad")
     set_rule("bbo", "/draft")
-    news("No such user or role", tone="warn")
+    news("No password, token or role has this name", tone="warn")
     synod("access", "grant", "bob", "admin", "/team")
     set_rule("bob", "/team/a")
     browser.see("bob at /team/a")

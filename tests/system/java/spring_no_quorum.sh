@@ -11,15 +11,17 @@ ENSEMBLE_STEADY=no
 . tests/support/spring.sh
 spring_use "$SPRING_NEWEST"
 
-lacks_quorum() { ! synod --timeout 1 get /config/shop; }
+# For its first 1.5 s, clients take an outage for an election.
+reports_outage() { [ "$(grep -c 'no leader with a quorum' "$ENSEMBLE_DIR/a.log")" -gt "$earlier_outages" ]; }
 
 ensemble_start a b
 failure_context() { tail -n 15 "$ENSEMBLE_DIR/shop.log"; }
 spring_create_user
 synod put -p /config/shop 'spring.application.name: imported'
 ensemble_agrees 60
+earlier_outages=$(grep -c 'no leader with a quorum' "$ENSEMBLE_DIR/a.log" || true)
 member_kill b
-until_true lacks_quorum
+until_true reports_outage
 # As under `synod -e 127.0.0.1:1 lock`, whose endpoints must not override the application's own credentials file.
 member_spawn shop env -C "$ENSEMBLE_DIR" -u SYNOD_CREDENTIALS SYNOD_ENDPOINTS=127.0.0.1:1 SYNOD_INHERITED='127.0.0.1:1 ' "${JAVA[@]}" -Djava.io.tmpdir=. -cp "$SPRING_CLASSES" \
 	synod.spring.RestartedApplication --spring.profiles.active=front --server.port=0 --synod.registration.enabled=false \
