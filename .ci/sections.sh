@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 #
 # A section is a row below and a function run_NAME.  An optional build_NAME is the part that can be done in advance.
-# The budget is in seconds of CPU time, with the build, in a whole run from a clean clone.  Those of the gate add up to 4,000.
+# The budget is in seconds of CPU time, with the build, in a whole run from a clean clone.  Those of the gate add up to 3,500.
 #
 # The stage decides what shares the machine:
 #
@@ -12,16 +12,16 @@
 #     alone      keeps the machine busy and has deadlines, so nothing runs beside it
 
 #       name            stage     budget
-gate    check           first     660
-gate    setup           first     30
-gate    containers      waits     60
-gate    install         waits     120
-gate    lint            computes  580
-gate    simulation      computes  40
-gate    planted         alone     160
-gate    release         alone     1440
-gate    asan            alone     800
-gate    tsan            alone     110
+gate    check           first     580
+gate    setup           first     20
+gate    containers      waits     30
+gate    install         waits     70
+gate    lint            computes  380
+gate    simulation      computes  20
+gate    planted         alone     140
+gate    release         alone     1560
+gate    asan            alone     630
+gate    tsan            alone     70
 
 nightly clients         waits     250
 nightly more-install    waits     400
