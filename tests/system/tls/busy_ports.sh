@@ -14,4 +14,5 @@ ip link set lo up
 . tests/support/cpu_quota.sh
 
 limited_ensemble_start a
+failure_context() { tail -n 15 "$ENSEMBLE_DIR/a.log"; }
 QUOTA_FILE=$(quota_file a) drive tests/system/tls/busy_ports.py
