@@ -39,6 +39,7 @@ static const char *const added[][2] = {
 	{"", ""},
 	{"", ""},
 	{" ADD TAKE CLAIM ", ""},
+	{" ACK NACK KEEP FORGET ", " ACK NACK UNCHANGED "},
 };
 
 #define RELEASED_LEVELS (sizeof added / sizeof added[0])
