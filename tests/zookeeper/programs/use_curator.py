@@ -89,8 +89,11 @@ def test(server):
     share_services(server, recipes)
     recipes.process.kill()
     expect_ports(server, "the instances go with their session", [70])
-    until("none stays as a suspect, and the container goes", lambda: run("synod", "ls", "/services/web") == "native" and
-          run("synod", "ls", "/services") == "web")
+    until("none stays as a suspect", lambda: run("synod", "ls", "/services/web") == "native" and
+          run("synod", "ls", "/services/api") == "")
+    assert "api" in run("synod", "ls", "/services").split(), "a service whose last instance has expired is lost"
+    run("synod", "service", "remove", "api")
+    assert run("synod", "ls", "/services") == "web"
 
 
 main(test, lambda: client_version("curator-recipes", "libcurator-recipes-java"))
