@@ -8,7 +8,7 @@ import pytest
 
 import synod
 from cluster import Cluster
-from frame_relay import FrameRelay, frame
+from frame_relay import HELLO, FrameRelay, frame
 from program import SHORT_SESSION, Program, until
 from protocol import WAIT, Call, Failure, Remote, fails
 from steps import contenders, owner_of, session_of
@@ -200,7 +200,11 @@ def test_a_member_that_cannot_acknowledge_gets_no_claim(program: Program, ensemb
     if program.library in ("c", "python"):
         pytest.skip("libsynod also acknowledges at feature level 8")
     relay = program.cleanup.enter_context(FrameRelay(ensemble))
-    relay.replace_once(b"synod", lambda kind, hello: frame(kind, hello[:-2] + b"\x08\xc0"))
+
+    def lower_level(kind: int, body: bytes) -> bytes:
+        relay.replace_once(b"synod", lower_level)  # a slow client connects more than once
+        return frame(kind, body[:-2] + b"\x08\xc0" if kind == HELLO else body)
+    relay.replace_once(b"synod", lower_level)
     client = program.connect(endpoints=relay.address)
     client.enqueue(path=program.path, data="job")
     with fails(synod.Unsupported):

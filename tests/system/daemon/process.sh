@@ -219,8 +219,10 @@ elif have_namespaces "a read-only /tmp" --mount; then
 	kill -TERM "$pid"
 	wait "$pid"
 	cp "$SYNOD_BIN/synodd" "$place/old/"
+	# The sanitizer's usual log may be below /tmp too.
 	# shellcheck disable=SC2016 # the inner shell expands them
-	unshare --mount --fork --kill-child sh -c 'mount --bind "$0" /mnt && mount -t tmpfs -o ro none /tmp &&
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:log_path=stderr \
+		unshare --mount --fork --kill-child sh -c 'mount --bind "$0" /mnt && mount -t tmpfs -o ro none /tmp &&
 		mount -t tmpfs -o ro none /var/tmp && cd /tmp && exec env -u TMPDIR /mnt/synodd --data /mnt --name a "$@"' \
 		"$place/old" "${own[@]}" 2>"$place/g.log" &
 	address "$place/g.log" >/dev/null
