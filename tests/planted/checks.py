@@ -53,6 +53,7 @@ class Runner:
         environment = dict(os.environ, PLANTED=",".join(bugs))
         if is_unit(check):
             environment["PLANTED_TEST"] = " ".join(arguments) or "*"
+            environment["CMOCKA_TEST_ABORT"] = "1"  # a teardown could use what the failed test had on its stack
         else:
             command += arguments
         # A test that fails does not remove its files.
