@@ -267,7 +267,6 @@ ordered_wake(struct executor *executor)
 	return first_ready(&executor->ordered) != NULL;
 }
 
-/* Each read counts as at least a microsecond, so that a turn also ends under a coarse clock. */
 uint64_t
 ordered_take_turn(struct executor *executor, uint64_t now_us)
 {
@@ -277,15 +276,14 @@ ordered_take_turn(struct executor *executor, uint64_t now_us)
 	readers_begin_turn(&executor->readers, queue->turn.due);
 	while (queue->first != NULL && queue->client->reads.used_us < end_us) {
 		enum placement placement = place_first(executor, queue);
-		uint64_t before_us = now_us;
 
 		if (placement == PLACE_NOT_YET) {
 			block(&executor->ordered, queue, now_us / 1000);
 			return now_us;
 		}
 		finish(executor, take_first(queue), placement);
-		now_us = clock_now_us(executor->options.clock);
-		readers_charge(queue->client, now_us - before_us + 1);
+		now_us = readers_charge(&executor->readers, executor->options.clock, queue->client,
+		                        now_us);
 	}
 	if (queue->first == NULL)
 		queue_free(&executor->ordered, queue);

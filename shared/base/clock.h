@@ -27,6 +27,8 @@ struct clock_ops {
 	uint64_t (*wall_ms)(struct clock *clock); /* Unix time */
 	/* SIZE unpredictable bytes (getrandom). */
 	void (*random)(struct clock *clock, void *bytes, size_t size);
+	/* The CPU time of the calling thread.  Only a member's clock needs it. */
+	uint64_t (*thread_us)(struct clock *clock);
 };
 
 struct clock {

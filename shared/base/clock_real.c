@@ -33,6 +33,14 @@ real_wall_ms(struct clock *clock)
 	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
+static uint64_t
+real_thread_us(struct clock *)
+{
+	struct timespec used = read_clock(CLOCK_THREAD_CPUTIME_ID);
+
+	return (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
+}
+
 /* Secrets come from here, so there is no weaker source to fall back on. */
 static void
 real_random(struct clock *clock, void *bytes, size_t size)
@@ -74,6 +82,7 @@ clock_real(void)
 		.now_us = real_now_us,
 		.wall_ms = real_wall_ms,
 		.random = real_random,
+		.thread_us = real_thread_us,
 	};
 	static struct clock clock = {&ops};
 

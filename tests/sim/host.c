@@ -84,7 +84,7 @@ draw(struct clock *clock, void *bytes, size_t size)
 		to[i] = (uint8_t)(random_next(&host->random) >> 32);
 }
 
-static const struct clock_ops clock_ops = {now_us, wall_ms, draw};
+static const struct clock_ops clock_ops = {now_us, wall_ms, draw, now_us};
 
 /* ---- running ---- */
 

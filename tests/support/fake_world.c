@@ -120,7 +120,7 @@ draw(struct clock *clock, void *bytes, size_t size)
 		to[i] = (uint8_t)(random_next(&world_of_clock(clock)->random) >> 56);
 }
 
-static const struct clock_ops clock_ops = {now_us, wall_ms, draw};
+static const struct clock_ops clock_ops = {now_us, wall_ms, draw, now_us};
 
 /* ---- the network: a fixed delay, and cuts ---- */
 

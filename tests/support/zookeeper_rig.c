@@ -435,7 +435,7 @@ rig_packet(struct rig *rig, struct rig_packet *packet)
 void
 rig_init(struct rig *rig)
 {
-	static const struct clock_ops clock_ops = {now_us, wall_ms, fill_random};
+	static const struct clock_ops clock_ops = {now_us, wall_ms, fill_random, now_us};
 	static const struct stream_handler handler = {NULL, on_frames, on_closed};
 
 	*rig = (struct rig){

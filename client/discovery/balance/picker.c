@@ -68,7 +68,8 @@ coarse_random(struct clock *clock, void *bytes, size_t size)
 struct clock *
 picker_clock_coarse(void)
 {
-	static const struct clock_ops ops = {coarse_now_us, coarse_wall_ms, coarse_random};
+	static const struct clock_ops ops = {
+		.now_us = coarse_now_us, .wall_ms = coarse_wall_ms, .random = coarse_random};
 	static struct clock coarse = {&ops};
 
 	return &coarse;

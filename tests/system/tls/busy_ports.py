@@ -90,21 +90,42 @@ def the_https_port_admits_newcomers():
         assert_shared([stack.enter_context(contextlib.closing(each)) for each in connections], look_up, visit)
 
 
+def connect_zookeeper():
+    return wire.Client(ZOOKEEPER["a"], tls=CONTEXT)
+
+
+@contextlib.contextmanager
+def zookeeper_readers(path):
+    """Yield connected clients, and the work that each repeats."""
+    with connect_zookeeper() as client:
+        client.pipeline([wire.create(path)] + [wire.create(f"{path}/{number}") for number in range(200)])
+    # Decoding the names would make this process slower than the member.
+    listing = wire.get_children(path)._replace(read=lambda reader: setattr(reader, "offset", len(reader.data)))
+
+    def work(client):
+        client.pipeline([listing] * 8)
+        return client
+    with contextlib.ExitStack() as stack:
+        yield [stack.enter_context(connect_zookeeper()) for _ in range(CONNECTED)], work
+
+
 @case
 def the_zookeeper_port_admits_newcomers():
-    def connect():
-        return wire.Client(ZOOKEEPER["a"], tls=CONTEXT)
-
     def visit():
-        with connect() as client:
+        with connect_zookeeper() as client:
             client.ok(wire.exists("/"))
-    with connect() as client:
-        client.pipeline([wire.create("/wide")] + [wire.create(f"/wide/{number}") for number in range(200)])
-    # Decoding the names would make this process slower than the member.
-    listing = wire.get_children("/wide")._replace(read=lambda reader: setattr(reader, "offset", len(reader.data)))
-    with contextlib.ExitStack() as stack:
-        clients = [stack.enter_context(connect()) for _ in range(CONNECTED)]
-        assert_shared(clients, lambda client: client.pipeline([listing] * 8), visit)
+    with zookeeper_readers("/wide") as (clients, work):
+        assert_shared(clients, work, visit)
+
+
+@case
+def the_pauses_of_a_quota_stall_no_reader():
+    rounds = 25
+    with zookeeper_readers("/other") as (clients, work), looping(clients, work) as done:
+        wait_until(lambda: len(done) >= rounds * CONNECTED, "the clients have had their rounds", 300)
+    least = min(done.count(client) for client in clients)
+    print(f"the slowest client has had {least} of about {rounds} rounds")
+    assert least >= rounds / 3
 
 
 @case

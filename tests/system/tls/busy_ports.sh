@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Connected clients keep a member's port with TLS busy.  New clients are still admitted, and do not shut the others out.
+# Connected clients keep a member's port with TLS busy.  New clients are still admitted, and no client is shut out.
 # test: suite=nightly run=alone subject=http,daemon omit=asan
 set -eu
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes

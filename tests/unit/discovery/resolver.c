@@ -75,7 +75,7 @@ test_random(struct clock *clock, void *bytes, size_t size)
 	memset(bytes, 0x5a, size);
 }
 
-static const struct clock_ops test_ops = {test_now_us, test_wall_ms, test_random};
+static const struct clock_ops test_ops = {test_now_us, test_wall_ms, test_random, NULL};
 static struct clock test_clock = {&test_ops};
 
 /* ---- the resolver ---- */

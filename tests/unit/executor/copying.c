@@ -38,7 +38,7 @@ now_us(struct clock *clock)
 	return (uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_nsec / 1000;
 }
 
-static const struct clock_ops clock_ops = {now_us, now_us, NULL};
+static const struct clock_ops clock_ops = {now_us, now_us, NULL, now_us};
 static struct clock real_clock = {&clock_ops};
 
 static void

@@ -213,7 +213,7 @@ store_newest_level(struct fixture *fixture)
 static struct fixture *
 fixture_new(void)
 {
-	static const struct clock_ops clock_ops = {now_us, now_us, NULL};
+	static const struct clock_ops clock_ops = {now_us, now_us, NULL, now_us};
 	static const struct actor_handler handler = {on_item, NULL};
 	struct fixture *fixture = check_calloc(1, sizeof *fixture);
 
@@ -1721,7 +1721,7 @@ static int
 start_backup(struct fixture *fixture)
 {
 	struct pending *pending = ask(fixture, &fixture->sink, OP_BACKUP, 1);
-	static const struct clock_ops clock_ops = {now_us, now_us, fill_with_ones};
+	static const struct clock_ops clock_ops = {now_us, now_us, fill_with_ones, now_us};
 	struct buffer body = BUFFER_EMPTY;
 
 	fixture->clock.ops = &clock_ops; /* a copy has a random id */

@@ -13,6 +13,33 @@
 static struct readers readers;
 static struct client clients[CLIENTS];
 static struct pending reads[CLIENTS][100];
+static uint64_t elapsed_us, paused_us;
+
+static uint64_t
+now_us(struct clock *)
+{
+	return elapsed_us;
+}
+
+static uint64_t
+thread_us(struct clock *)
+{
+	return elapsed_us - paused_us;
+}
+
+static const struct clock_ops clock_ops = {.now_us = now_us, .thread_us = thread_us};
+static struct clock fake_clock = {&clock_ops};
+
+/* Charge CLIENT for a read of CPU_US, during which the thread also did not run for PAUSE_US. */
+static void
+charge(struct client *client, unsigned cpu_us, unsigned pause_us)
+{
+	uint64_t before_us = readers_begin_slice(&readers, &fake_clock);
+
+	elapsed_us += cpu_us + pause_us - 1; /* readers_charge() rounds up */
+	paused_us += pause_us;
+	readers_charge(&readers, &fake_clock, client, before_us);
+}
 
 static int
 begin(void **state)
@@ -42,7 +69,8 @@ serve(unsigned took_us, uint64_t *number)
 	struct pending *pending = readers_next(&readers);
 
 	assert_non_null(pending);
-	readers_charge(pending->client, took_us);
+	if (took_us > 0)
+		charge(pending->client, took_us, 0);
 	*number = pending->xid;
 	return (unsigned)(pending->client - clients);
 }
@@ -76,7 +104,7 @@ connections_share_the_time_and_each_keeps_its_order(void **state)
 
 		assert_int_equal(number, next[client]++);
 		if (client == 0)
-			readers_charge(&clients[0], 20);
+			charge(&clients[0], 20, 0);
 		took_us[client] += client == 0 ? 25 : 5;
 	}
 	assert_in_range(took_us[0], took_us[1] - 75, took_us[1] + 75);
@@ -114,7 +142,7 @@ assert_equal_shares(unsigned single_us)
 	while (used_us[1] < 100000) {
 		unsigned client = serve(0, &number), took_us = client == 0 ? 5 : single_us;
 
-		readers_charge(&clients[client], took_us);
+		charge(&clients[client], took_us, 0);
 		used_us[client] += took_us;
 		ask(client, (unsigned)number, 1);
 	}
@@ -152,6 +180,33 @@ an_idle_connection_saves_only_a_little_time(void **state)
 	assert_in_range(count, READERS_CREDIT_US / 100, (READERS_CREDIT_US + 1100) / 100);
 }
 
+/* Return how many reads of 100 us another connection gets after one such read of client 0. */
+static unsigned
+reads_of_another_after(unsigned cpu_us, unsigned pause_us)
+{
+	uint64_t number;
+	unsigned count = 0;
+
+	charge(&clients[0], cpu_us, pause_us);
+	ask(0, 0, 1);
+	ask(1, 0, 100);
+	while (serve(100, &number) == 1)
+		count++;
+	return count;
+}
+
+static void
+a_pause_of_the_thread_counts_only_as_a_short_wait(void **)
+{
+	assert_in_range(reads_of_another_after(100, 90000), 5, 7);
+}
+
+static void
+an_expensive_read_counts_in_full_despite_a_pause(void **)
+{
+	assert_in_range(reads_of_another_after(5000, 90000), 54, 56);
+}
+
 int
 main(void)
 {
@@ -163,6 +218,8 @@ main(void)
 		TEST(single_large_reads_do_not_starve_a_pipeline),
 		TEST(single_reads_below_the_quantum_do_not_starve_a_pipeline),
 		TEST(an_idle_connection_saves_only_a_little_time),
+		TEST(a_pause_of_the_thread_counts_only_as_a_short_wait),
+		TEST(an_expensive_read_counts_in_full_despite_a_pause),
 	};
 #undef TEST
 

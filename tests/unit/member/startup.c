@@ -68,7 +68,7 @@ set_name(struct fixture *fixture, const char *name)
 static struct fixture *
 fixture_new(void)
 {
-	static const struct clock_ops clock_ops = {now, now, draw};
+	static const struct clock_ops clock_ops = {now, now, draw, now};
 	struct fixture *fixture = check_calloc(1, sizeof *fixture);
 	struct member_options *options = &fixture->member.options;
 

@@ -178,7 +178,7 @@ open_recorder(struct fixture *fixture)
 static struct fixture *
 fixture_new(void)
 {
-	static const struct clock_ops clock_ops = {now_us, now_us, NULL};
+	static const struct clock_ops clock_ops = {now_us, now_us, NULL, now_us};
 	static const struct actor_handler handler = {on_item, NULL};
 	struct fixture *fixture = check_calloc(1, sizeof *fixture);
 
