@@ -58,9 +58,9 @@ def looping(connections, work):
         each.result()
 
 
-def assert_admitted(idle_ms, busy_ms, ratio_max=12):
+def assert_admitted(idle_ms, busy_ms):
     print(f"CPU time per newcomer: {idle_ms:.1f} ms at an idle member, {busy_ms:.1f} ms at a busy one")
-    assert busy_ms < ratio_max * idle_ms
+    assert busy_ms < 12 * idle_ms
 
 
 def assert_shared(connections, work, visit):
@@ -139,8 +139,8 @@ def the_native_port_admits_newcomers():
     with subprocess.Popen([SYNOD, "bench", "read", "-c", str(CONNECTED), "-o", "20000", "--seconds", "120"]) as load:
         try:
             wait_until(lambda: lookups() > before + 100000, "the load runs")
-            with quota():  # each of the command's round trips also waits for the load's 20,000 reads
-                assert_admitted(idle_ms, admission_ms(visit), 30)
+            with quota():
+                assert_admitted(idle_ms, admission_ms(visit))
         finally:
             load.kill()
 
