@@ -59,7 +59,7 @@ files_is_version_control(const char *file)
 char *
 files_name_of_node(const char *name)
 {
-	bool is_taken = name[0] == '.';
+	bool is_taken = name[0] == '.' || files_similar_metadata(name) != nullptr;
 
 	if (strlen(name) + (is_taken ? strlen(FILES_ESCAPE) : 0) > NAME_SIZE_MAX)
 		return hashed_name(name);
@@ -108,15 +108,19 @@ const char *
 files_similar_metadata(const char *file)
 {
 	char start[sizeof "synodnode"] = {};
+	const char *dot = strchr(file, '.');
 
-	if (file[0] != '.' || files_name_of_file(file) != file)
+	if (dot == nullptr || (dot > file && isalnum((unsigned char)dot[-1])) ||
+	    files_name_of_file(file) != file || strcmp(file, FILES_SYNC_NAME) == 0)
 		return nullptr;
-	for (size_t size = 0; *file != '\0' && size < sizeof start - 1; file++)
-		if (isalnum((unsigned char)*file))
-			start[size++] = (char)tolower((unsigned char)*file);
-	if (strcmp(start, "synodnode") == 0)
-		return FILES_NODE_NAME;
-	return strcmp(start, "synoddata") == 0 ? FILES_DATA_NAME : nullptr;
+	for (size_t size = 0; *dot != '\0' && size < sizeof start - 1; dot++)
+		if (isalnum((unsigned char)*dot))
+			start[size++] = (char)tolower((unsigned char)*dot);
+	if (strcmp(start, "synoddata") == 0)
+		return FILES_DATA_NAME;
+	return strcmp(start, "synodnode") == 0 || strncmp(file, ".synod-", strlen(".synod-")) == 0
+	               ? FILES_NODE_NAME
+	               : nullptr;
 }
 
 char *

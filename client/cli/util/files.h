@@ -14,7 +14,8 @@
 /* Beside it, what else there is to say of the node: see node_file.h. */
 #define FILES_NODE_NAME ".synod-node"
 
-/* In front of the names of nodes that start with a dot, which a sync would skip. */
+/* In front of the names of nodes that start with a dot, which a sync would skip, or that
+ * resemble the two above. */
 #define FILES_ESCAPE ".synod-="
 
 /* A node whose name is too long for a file becomes a directory with this prefix and a hash.  Its
@@ -36,8 +37,8 @@ bool files_has_long_name(const char *file);
 char *files_read_long_name(const char *directory, int follow);
 /* Return true if FILE describes the node of its directory, and is no child of it. */
 bool files_is_metadata(const char *file);
-/* Return FILES_NODE_NAME or FILES_DATA_NAME if FILE starts with a dot, is not escaped, and starts
- * with that name apart from case and punctuation; otherwise nullptr. */
+/* Return FILES_NODE_NAME or FILES_DATA_NAME if FILE is not escaped and may be a copy or a
+ * misspelling of it, such as "#.synod-data#", ".Synod_Node.txt" or ".synod-acl"; else nullptr. */
 const char *files_similar_metadata(const char *file);
 /* Return true for .git and the like, which import skips. */
 bool files_is_version_control(const char *file);

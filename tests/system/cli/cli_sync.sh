@@ -269,7 +269,7 @@ misnamed_metadata() {
 	echo 'acl: world:anyone:rwa' >"$dir/db/.synod-node"
 	printf value >"$dir/db/.synod-data"
 	syncs 0
-	for name in .synod-node.txt .Synod-Node .synod_node .synod-data.txt .SYNOD_DATA; do
+	for name in .synod-node.txt .Synod-Node .synod_node .synod-mode .synod-data.txt .SYNOD_DATA '#.synod-data#'; do
 		case $name in *ode*) real=.synod-node ;; *) real=.synod-data ;; esac
 		mv "$dir/db/$real" "$dir/db/$name"
 		stops 1 "db/$name: not imported: its name resembles $real"
@@ -285,11 +285,13 @@ misnamed_metadata() {
 	[ "$(synod acl get "$top/db")" = world:anyone:rwa ]
 	# As a child, a copy of the value would not have the ACL.
 	echo 'acl: world:anyone:cr' >"$dir/db/.synod-node"
-	touch "$dir"/db/{synod-data,.synod-=.synod-node.txt}
+	touch "$dir"/db/{synod-data,eu.synod-node1,.synod-=.synod-node.txt,'#.synod-data#','Copy of .synod-data','.synod-=_.synod-data'}
 	exits 1 synod -q import "$dir" /misnamed-copy 2>"$out/said"
 	said 'db/.synod-data.orig: not imported: .*.synod-='
-	[ "$(synod ls /misnamed-copy/db | xargs)" = '.synod-node.txt host port synod-data' ]
+	[ "$(synod ls /misnamed-copy/db | xargs)" = '.synod-node.txt _.synod-data eu.synod-node1 host port synod-data' ]
 	[ "$(synod acl get /misnamed-copy/db)" = world:anyone:cr ]
+	synod -q export /misnamed-copy "$out/misnamed-copy"
+	[ -e "$out/misnamed-copy/db/.synod-=_.synod-data" ]
 }
 
 incomplete_directories() {
