@@ -63,7 +63,7 @@ fed_random(struct clock *clock, void *bytes, size_t size)
 static inline void
 fed_open(const struct synod_resolver_options *options)
 {
-	static const struct clock_ops ops = {fed_now_us, fed_wall_ms, fed_random};
+	static const struct clock_ops ops = {fed_now_us, fed_wall_ms, fed_random, NULL};
 	static struct clock clock = {&ops};
 	const struct synod_options handle = {.endpoints = "127.0.0.1:1", .own_loop = true};
 
