@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks client/go/synodgrpc with go vet and go test, with real gRPC clients and servers.  module.sh runs gofmt on it.
-# test: needs=go-modules
+# test: suite=nightly needs=go-modules
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -1,5 +1,6 @@
 #!/bin/bash
 # `synod import --from-zookeeper` from Debian's ZooKeeper into an ensemble with TLS and access control.
+# test: suite=nightly
 set -euo pipefail
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
